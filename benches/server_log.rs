@@ -11,7 +11,7 @@
 use std::fmt::Write as _;
 use std::time::Instant;
 
-use krescue::testing::observe::server_log::{Boots, LogReader};
+use krescue::testing::observe::server_log::{LoggedStartups, ServerLogReader};
 
 const SIZE: usize = 1 << 30;
 const ROUNDS: usize = 5;
@@ -25,8 +25,8 @@ fn main() {
 
 /// Parses the log repeatedly until 1 GiB is read, and returns MB per second.
 fn round(log: &str) -> usize {
-    let mut boots = Boots::default();
-    let mut reader = LogReader::new();
+    let mut boots = LoggedStartups::default();
+    let mut reader = ServerLogReader::new();
     let began = Instant::now();
     let mut read = 0;
     while read < SIZE {

@@ -110,7 +110,6 @@
 mod check;
 pub mod cli;
 mod client;
-mod cluster;
 mod context;
 mod dashboard;
 pub mod demo;
@@ -119,6 +118,7 @@ pub mod engine;
 mod format;
 mod host;
 pub mod log;
+mod metadata;
 mod mirror;
 mod observe;
 mod ops;

@@ -13,8 +13,7 @@ pub mod cli {
 pub mod client {
     pub use crate::client::admin::metadata::PartitionMetadata;
     pub use crate::client::api::decode_any;
-    pub use crate::client::frame::{FrameReader, MAX_FRAME};
-    pub use crate::client::message::decode_response;
+    pub use crate::client::frame::{FrameReader, MAX_FRAME, decode_response};
     pub use crate::client::{Address, Api, Client, ClientError, Recipient};
 
     pub mod fuzzing {
@@ -23,7 +22,7 @@ pub mod client {
 }
 
 pub mod cluster {
-    pub use crate::cluster::{
+    pub use crate::metadata::{
         CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, FoldFinding, FoldedDir, FollowedDir, ImageFold,
         LogConfig, LogConfigValue, MetadataImage, fold_dir,
     };
@@ -38,49 +37,46 @@ pub mod dashboard {
     pub use crate::dashboard::run::terminal::Screen;
     pub use crate::dashboard::screen::root::{Appearance, Charset, Root};
     pub use crate::dashboard::state::plan_request::PlanRequest;
-    pub use crate::dashboard::state::{Setup, State, Subject};
+    pub use crate::dashboard::state::{ScreenSource, Setup, State};
     pub use crate::dashboard::update::handle;
 }
 
 pub mod demo {
-    pub use crate::demo::broker::write_broker;
     pub use crate::demo::full_disk::{FullVolume, fill_disk};
     pub use crate::demo::large::{LargeSpec, write_large};
     pub use crate::demo::mirror::write_mirror;
-    pub use crate::demo::recordings::{boot_recording, cluster_recording};
+    pub use crate::demo::recordings::{cluster_recording, startup_recording};
+    pub use crate::demo::scenarios::write_broker;
 }
 
 pub mod disk {
     pub use crate::disk::unpack::unpack;
     pub use crate::disk::{
-        DiskAction, DiskError, FileStat, Listed, LockState, LogDirLock, Ownership, Piece, ReadAt, ReadOptions,
+        CopyRange, DiskAction, DiskError, FileStat, ListedEntry, LockState, LogDirLock, Ownership, ReadAt, ReadOptions,
         ReadRateLimiter, RealStorage, SegmentBytes, Storage, Volume, WindowBuffer, lock_state, users_in, writers_in,
     };
 }
 
 pub mod engine {
     pub use crate::engine::apply::run::apply_here;
-    pub use crate::engine::audit::audit_file::AUDIT_FILE;
+    pub use crate::engine::audit::AUDIT_FILE;
+    pub use crate::engine::cleanup::{CleanupSpec, make_cleanup};
     pub use crate::engine::event::Phase;
     pub use crate::engine::job::handle::{JobState, list_jobs};
-    pub use crate::engine::mirror_facts::{FactsRequest, read_cluster_facts};
-    pub use crate::engine::planning::cleanup_job::{CleanupSpec, make_cleanup};
+    pub use crate::engine::mirror::{FactsRequest, read_cluster_facts};
     pub use crate::engine::planning::plan_job::plan_here;
-    pub use crate::engine::planning::plan_spec::{BrokerActivity, TruncationSpec};
-    pub use crate::engine::planning::relocation_job::{RelocationSpec, make_relocation};
-    pub use crate::engine::read::metadata_dir::read_metadata_dir;
-    pub use crate::engine::read::node_files::read_node_files;
-    pub use crate::engine::segments::{RetentionSpec, read_retention};
-    pub use crate::engine::store::live_store::LiveStore;
+    pub use crate::engine::planning::plan_spec::{LogDirUse, TruncationSpec};
+    pub use crate::engine::read::metadata_dir::{read_metadata_dir, read_node_files};
+    pub use crate::engine::relocation::{RelocationSpec, make_relocation};
+    pub use crate::engine::retention::{RetentionSpec, read_retention};
+    pub use crate::engine::store::admin_store::LiveStore;
     pub use crate::engine::store::verify_store::VerifyStore;
-    pub use crate::engine::survey::volume_facts::volume_facts;
-    pub use crate::engine::survey::volume_samples::volume_samples;
-    pub use crate::engine::survey::volume_survey::survey_all;
+    pub use crate::engine::volumes::{survey_all, volume_facts, volume_samples};
 }
 
 pub mod format {
     pub mod archive {
-        pub use crate::format::archive::{Node, entries};
+        pub use crate::format::archive::{ArchiveNode, entries};
     }
 
     pub mod argument {
@@ -148,7 +144,7 @@ pub mod format {
     }
 
     pub mod mirror_record {
-        pub use crate::format::mirror_record::{Heartbeat, MirrorCheckpoint, OffsetSync};
+        pub use crate::format::mirror_record::{MirrorCheckpoint, MirrorHeartbeat, OffsetSync};
     }
 
     pub mod offset_checkpoint {
@@ -160,7 +156,7 @@ pub mod format {
     }
 
     pub mod partition_metadata {
-        pub use crate::format::partition_metadata::PartitionMetadata;
+        pub use crate::format::partition_metadata::PartitionMetadataFile;
     }
 
     pub mod producer_snapshot {
@@ -209,7 +205,7 @@ pub mod format {
 pub mod log {
     pub use crate::log::cut_search::CutSearch;
     pub use crate::log::header_walk::NextOffsetWalk;
-    pub use crate::log::index_search::OffsetIndexSearch;
+    pub use crate::log::offset_search::OffsetIndexSearch;
     pub use crate::log::parser::{Feed, SegmentLimits, SegmentParser};
     pub use crate::log::producer_replay::ProducerReplay;
     pub use crate::log::segment_scan::{RebuiltIndex, ScanStop, SegmentScan};
@@ -223,17 +219,17 @@ pub mod mirror {
     pub use crate::mirror::filter::NamePattern;
     pub use crate::mirror::flow::flows_of_file;
     pub use crate::mirror::known_flows::known_flows;
-    pub use crate::mirror::lint::rule::{LintReport, lint};
+    pub use crate::mirror::lint::{LintReport, lint};
     pub use crate::mirror::policy::ReplicationPolicy;
     pub use crate::mirror::promote::checklist;
     pub use crate::mirror::properties::ConfigValue;
     pub use crate::mirror::translate::translate;
     pub use crate::mirror::{
-        AclFact, Acls, ClusterFacts, ClusterMetadata, CommitFact, ConfigOrigin, ConnectFile, Content, CopyFact,
-        CopyProducer, ExcessFact, Facts, Flow, FlowName, FlowState, Folded, GroupFacts, InternalRecord, InternalTopic,
-        Lint, LiveFacts, LogFacts, MirrorProperties, PositionNote, PositionSource, SyncsFacts, Thinning, TopicMetadata,
-        TransactionalIds, Translated, TranslationReason, detail_requests, failover_positions, flow_status,
-        translations,
+        AclFact, Acls, CommitFact, ConnectFile, CopyFact, CopyProducer, ExcessFact, Flow, FlowConfigOrigin, FlowName,
+        FlowState, Folded, GroupFacts, InternalRecord, InternalTopic, InternalTopicContent, Lint, LiveFacts,
+        MirrorClusterFacts, MirrorClusterMetadata, MirrorFacts, MirrorLogFacts, MirrorProperties, PositionNote,
+        PositionSource, SyncsFacts, Thinning, TopicMetadata, TransactionalIds, Translated, TranslationReason,
+        detail_requests, failover_positions, flow_status, translations,
     };
 }
 
@@ -250,9 +246,11 @@ pub mod observe {
     }
 
     pub mod server_log {
-        pub use crate::observe::server_log::cause::cause;
+        pub use crate::observe::server_log::exception::cause;
         pub use crate::observe::server_log::line::LogLine;
-        pub use crate::observe::server_log::{Boot, BootEnd, BootEvent, Boots, LogReader, TimedEvent};
+        pub use crate::observe::server_log::{
+            LoggedStartup, LoggedStartups, ServerLogReader, StartupEnd, StartupEvent, TimedEvent,
+        };
     }
 }
 
@@ -273,10 +271,9 @@ pub mod ops {
 pub mod plan {
     pub use crate::format::quantity::size_text;
     pub use crate::plan::admin::{AdminRequest, QuotaLimit};
-    pub use crate::plan::content::Content;
-    pub use crate::plan::inputs::{LogConfig, RecoveryInputs};
-    pub use crate::plan::recovery_plan::{FileStamp, PlanKind, StopState};
+    pub use crate::plan::recovery_plan::{FileStamp, PlanKind, RecoveryConfig, RecoveryInputs, StopState};
     pub use crate::plan::replicas::{EvidenceSource, ReplicaEvidence};
+    pub use crate::plan::step::StepContent;
     pub use crate::plan::truncation::{Truncation, TruncationTarget};
     pub use crate::plan::verdict::LossReason;
     pub use crate::plan::virtual_dir::{DirEntry, EntryKind};
@@ -290,7 +287,7 @@ pub mod plan {
     }
 
     pub mod recovery {
-        pub use crate::plan::recovery::{LogPart, Need, Recovery};
+        pub use crate::plan::recovery::{Need, Recovery, SegmentLocation};
     }
 
     pub mod retention {
@@ -311,7 +308,7 @@ pub mod plan {
 
 pub mod present {
     pub mod facts {
-        pub use crate::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence};
+        pub use crate::present::facts::{BrokerFacts, BrokerRunState, LogDirOverview, PartitionOverview};
     }
 
     pub mod mirror {
@@ -343,7 +340,7 @@ pub mod present {
 
 pub mod settings {
     pub use crate::settings::topic_config::parse_topic_config;
-    pub use crate::settings::{ConfigCheck, ConfigIssueKind, ConfigOrigin, Overrides, is_tmpfs};
+    pub use crate::settings::{ConfigCheck, ConfigIssueKind, Overrides, SettingLocation, is_tmpfs};
 }
 
 pub mod terms {

@@ -15,7 +15,7 @@ use krescue::terms::{KafkaVersion, Offset, Timestamp};
 use krescue::testing::client::PartitionMetadata;
 use krescue::testing::cluster::LogConfig;
 use krescue::testing::dashboard::{
-    Appearance, Charset, Event, RetentionFacts, Root, Setup, State, Subject, Theme, handle,
+    Appearance, Charset, Event, RetentionFacts, Root, ScreenSource, Setup, State, Theme, handle,
 };
 use krescue::testing::disk::RealStorage;
 use krescue::testing::engine::{survey_all, volume_facts};
@@ -25,7 +25,7 @@ use krescue::testing::plan::retention::{
     SegmentFacts, TimeSource,
 };
 use krescue::testing::plan::volumes::VolumeReport;
-use krescue::testing::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence};
+use krescue::testing::present::facts::{BrokerFacts, BrokerRunState, LogDirOverview, PartitionOverview};
 use krescue::testing::present::replicas::facts::ClusterFacts;
 use krescue::testing::present::volumes::VolumesFacts;
 use ratatui::buffer::Buffer;
@@ -54,7 +54,7 @@ impl Screen {
             host: "bench".to_owned(),
             zone: jiff::tz::TimeZone::UTC,
             forbidden: None,
-            subject: Subject::Host,
+            subject: ScreenSource::Host,
             armed: false,
             now: NOW,
         };
@@ -158,7 +158,7 @@ fn broker() -> BrokerFacts {
         version_source: "--kafka-version".to_owned(),
         is_version_guessed: false,
         config: None,
-        presence: Presence::Down,
+        presence: BrokerRunState::Down,
         supervisor: None,
         flags: Vec::new(),
         metadata: Vec::new(),
@@ -167,15 +167,15 @@ fn broker() -> BrokerFacts {
     }
 }
 
-fn listing(plan: &RecoveryPlan) -> Vec<LogDirFacts> {
-    let partition = |log: &PartitionPlan| PartitionFacts {
+fn listing(plan: &RecoveryPlan) -> Vec<LogDirOverview> {
+    let partition = |log: &PartitionPlan| PartitionOverview {
         dir_name: log.dir_name.clone(),
         segments: log.segments.len() as u64,
         bytes: log.segments.iter().map(|segment| segment.bytes).sum(),
         boot_reads: Some(log.scan_bytes),
         findings: Vec::new(),
     };
-    let dirs = plan.log_dirs.iter().map(|dir| LogDirFacts {
+    let dirs = plan.log_dirs.iter().map(|dir| LogDirOverview {
         path: dir.path.clone(),
         stop: Some(dir.stop),
         why: String::new(),

@@ -8,8 +8,8 @@ use krescue::terms::Offset;
 use krescue::testing::dashboard::Event;
 use krescue::testing::format::mirror_record::OffsetSync;
 use krescue::testing::mirror::{
-    ClusterFacts, CommitFact, Content, Facts, GroupFacts, InternalRecord, InternalTopic, LogFacts, Thinning,
-    known_flows,
+    CommitFact, GroupFacts, InternalRecord, InternalTopic, InternalTopicContent, MirrorClusterFacts, MirrorFacts,
+    MirrorLogFacts, Thinning, known_flows,
 };
 use krescue::testing::present::mirror::MirrorState;
 
@@ -35,10 +35,10 @@ pub(crate) fn run() {
 }
 
 /// Returns two clusters, with groups that commit on the first one's topics, all of which are copied.
-fn mirrored() -> Facts {
-    let mut source = ClusterFacts::default();
-    let mut target = ClusterFacts::default();
-    let log = |content| LogFacts {
+fn mirrored() -> MirrorFacts {
+    let mut source = MirrorClusterFacts::default();
+    let mut target = MirrorClusterFacts::default();
+    let log = |content| MirrorLogFacts {
         host: "bench".to_owned(),
         dir: String::new(),
         leader_epoch: None,
@@ -47,7 +47,7 @@ fn mirrored() -> Facts {
         newest_timestamp: Some(NOW),
         content,
     };
-    let mut syncs = Content::new(InternalTopic::OffsetSyncs, Thinning::Cursor);
+    let mut syncs = InternalTopicContent::new(InternalTopic::OffsetSyncs, Thinning::Cursor);
     let mut groups = BTreeMap::new();
     let topics = GROUPS / 10;
     let partitions = 10;
@@ -79,7 +79,10 @@ fn mirrored() -> Facts {
     source.live_groups = Some(groups);
     target.live_groups = Some(BTreeMap::new());
     source.put("mm2-offset-syncs.west.internal", 0, log(Some(syncs)));
-    let checkpoints = Content::new(InternalTopic::Checkpoints, Thinning::Cursor);
+    let checkpoints = InternalTopicContent::new(InternalTopic::Checkpoints, Thinning::Cursor);
     target.put("east.checkpoints.internal", 0, log(Some(checkpoints)));
-    Facts { clusters: BTreeMap::from([("east".to_owned(), source), ("west".to_owned(), target)]), ..Facts::default() }
+    MirrorFacts {
+        clusters: BTreeMap::from([("east".to_owned(), source), ("west".to_owned(), target)]),
+        ..MirrorFacts::default()
+    }
 }

@@ -1,7 +1,7 @@
 //! Detects crash loops, predicts a kill of the current startup, and compares waiting with an offline recovery.
 
-use crate::observe::server_log::{BootEnd, BootPhase};
-use crate::observe::{Attempt, BootReport, History, TimeEstimate};
+use crate::observe::server_log::{StartupEnd, StartupPhase};
+use crate::observe::{StartupAttempt, StartupHistory, StartupReport, TimeEstimate};
 use crate::plan::preflight::ASSUMED_RATES;
 use crate::terms::{CommandLine, Timestamp, shell};
 
@@ -27,7 +27,7 @@ const DISK_RATE: u64 = ASSUMED_RATES.disk as u64;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ForecastInput<'a> {
     /// The earlier startups and the supervisor.
-    pub history: &'a History,
+    pub history: &'a StartupHistory,
     /// When the process began.
     pub began: Option<Timestamp>,
     pub now: Timestamp,
@@ -38,12 +38,12 @@ pub(crate) struct ForecastInput<'a> {
 }
 
 impl<'a> ForecastInput<'a> {
-    pub(crate) fn of(report: &BootReport, history: &'a History, reads: OfflineReads) -> Self {
+    pub(crate) fn of(report: &StartupReport, history: &'a StartupHistory, reads: OfflineReads) -> Self {
         Self {
             history,
             began: report.began,
             now: report.at,
-            left: if report.phase <= BootPhase::Loading {
+            left: if report.phase <= StartupPhase::Loading {
                 report.progress.and_then(|progress| progress.left)
             } else {
                 None
@@ -76,7 +76,7 @@ pub(crate) enum Basis {
 
 /// The forecast for a startup.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Forecast {
+pub(crate) struct StartupForecast {
     /// The crash loop, as a sentence; `None` if there is none.
     pub crash_loop: Option<String>,
     /// The kill that will end this startup before it finishes.
@@ -98,8 +98,9 @@ pub(crate) struct Kill {
 }
 
 /// Returns the forecast for a startup that is in progress or has just ended.
-pub(crate) fn forecast(prospect: &ForecastInput<'_>) -> Forecast {
-    let mut foresight = Forecast { killed: kill(prospect), limit: possible_kill(prospect), ..Forecast::default() };
+pub(crate) fn forecast(prospect: &ForecastInput<'_>) -> StartupForecast {
+    let mut foresight =
+        StartupForecast { killed: kill(prospect), limit: possible_kill(prospect), ..StartupForecast::default() };
     foresight.crash_loop = crash_loop(prospect, foresight.killed.as_ref()).map(|text| format!("{LABEL}{text}"));
     foresight.advice = advice(prospect, foresight.killed.as_ref());
     foresight
@@ -115,31 +116,35 @@ pub(crate) struct OfflineReads {
 }
 
 /// Returns the forecast for a report.
-pub(crate) fn forecast_report(report: &BootReport, history: &History, reads: OfflineReads) -> Forecast {
+pub(crate) fn forecast_report(
+    report: &StartupReport,
+    history: &StartupHistory,
+    reads: OfflineReads,
+) -> StartupForecast {
     let mut foresight = forecast(&ForecastInput::of(report, history, reads));
-    foresight.limit.take_if(|_| report.phase > BootPhase::Loading);
+    foresight.limit.take_if(|_| report.phase > StartupPhase::Loading);
     foresight
 }
 
 /// Returns the crash loop of a broker that is down, as a sentence; `None` if there is none.
-pub(crate) fn while_down(history: &History) -> Option<String> {
+pub(crate) fn while_down(history: &StartupHistory) -> Option<String> {
     failures_in_a_row(history).map(|text| format!("{LABEL}{text}"))
 }
 
 /// Works like [`while_down`], without the label.
-pub(crate) fn failures_in_a_row(history: &History) -> Option<String> {
+pub(crate) fn failures_in_a_row(history: &StartupHistory) -> Option<String> {
     let failed = &history.failed;
     (failed.len() >= 2).then(|| format!("{} failed startups in a row, {}", failed.len(), ends(failed)))
 }
 
 /// Describes the crash loop that a running startup is part of, without the label.
-pub(crate) fn crash_loop_of(report: &BootReport, history: &History) -> Option<String> {
+pub(crate) fn crash_loop_of(report: &StartupReport, history: &StartupHistory) -> Option<String> {
     let input = ForecastInput::of(report, history, OfflineReads::default());
     crash_loop(&input, kill(&input).as_ref())
 }
 
 /// Returns how many seconds krescue takes to read what it needs. It reads no faster than a disk-bound broker.
-fn offline(report: &BootReport, reads: OfflineReads) -> Option<(u64, Basis)> {
+fn offline(report: &StartupReport, reads: OfflineReads) -> Option<(u64, Basis)> {
     let progress = report.progress?;
     let needed = reads.bytes.unwrap_or(progress.bytes_total);
     if let Some(rate) = reads.rate {
@@ -168,25 +173,25 @@ fn kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
 }
 
 /// Checks whether a startup of `age` ms can still end as the last recoveries did. If it outlives them, the limit was raised.
-pub(crate) fn is_kill_ahead(history: &History, age: i64) -> bool {
-    let was_loading = |attempt: &Attempt| attempt.was_killed() && attempt.logs.0 < attempt.logs.1;
+pub(crate) fn is_kill_ahead(history: &StartupHistory, age: i64) -> bool {
+    let was_loading = |attempt: &StartupAttempt| attempt.was_killed() && attempt.logs.0 < attempt.logs.1;
     let were_recoveries = history.failed.last_chunk::<2>().is_some_and(|last| last.iter().all(was_loading));
     were_recoveries && latest_end(history).is_some_and(|end| age <= end)
 }
 
 /// Returns the age in ms by which a startup has ended, if the same limit ends it as the last two.
-pub(super) fn latest_end(history: &History) -> Option<i64> {
+pub(super) fn latest_end(history: &StartupHistory) -> Option<i64> {
     let [first, last] = history.failed.last_chunk()?;
     let lived = match last.end {
         // SIGKILL leaves no line in the log.
-        BootEnd::Killed => last.began?.0.saturating_sub(first.began?.0),
+        StartupEnd::Killed => last.began?.0.saturating_sub(first.began?.0),
         _ => last.lasted_ms?,
     };
     Some(lived.saturating_add(lived / 4).saturating_add_unsigned(JVM_START_MS))
 }
 
 /// Names what keeps killing the log recovery, in full sentences.
-pub(crate) fn recovery_killer(history: &History) -> Option<String> {
+pub(crate) fn recovery_killer(history: &StartupHistory) -> Option<String> {
     let (ms, who, _) = limit(history, 2)?;
     // A limit that is much longer has been raised since, or did not end them.
     i64::try_from(ms).ok().filter(|ms| *ms > 0 && is_kill_ahead(history, *ms))?;
@@ -241,15 +246,15 @@ enum Setting<'a> {
 type Limit<'a> = (u64, String, Setting<'a>);
 
 /// Checks whether out-of-memory kills explain the startups that ended without a message.
-pub(super) fn lacks_memory(history: &History) -> bool {
+pub(super) fn lacks_memory(history: &StartupHistory) -> bool {
     let supervision = &history.supervision;
-    let silent = history.failed.iter().filter(|of| of.end == BootEnd::Killed).count();
+    let silent = history.failed.iter().filter(|of| of.end == StartupEnd::Killed).count();
     let in_cgroup = supervision.cgroup.as_ref().and_then(|of| of.oom_kills);
     silent > 0 && (in_cgroup > Some(0) || supervision.kills.len() >= silent)
 }
 
 /// Returns the unit's limit, or else the time after which `at_least` earlier startups were killed.
-fn limit(history: &History, at_least: usize) -> Option<Limit<'_>> {
+fn limit(history: &StartupHistory, at_least: usize) -> Option<Limit<'_>> {
     let supervision = &history.supervision;
     if let Some(unit) = &supervision.unit
         && let Some((ms, key)) = unit.deadline()
@@ -322,21 +327,21 @@ fn crash_loop(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
 }
 
 /// Summarizes how the startups ended: `each killed at about 58 %`.
-fn ends(failed: &[Attempt]) -> String {
+fn ends(failed: &[StartupAttempt]) -> String {
     let killed = failed.iter().filter(|attempt| attempt.was_killed()).count();
     let how = match killed {
         all if all == failed.len() => "each killed".to_owned(),
         0 => "each with an error".to_owned(),
         some => format!("{some} of {} killed", failed.len()),
     };
-    let shares: Vec<u64> = failed.iter().filter_map(Attempt::share).collect();
+    let shares: Vec<u64> = failed.iter().filter_map(StartupAttempt::share).collect();
     let sum: u64 = shares.iter().sum();
     let how = match sum.checked_div(shares.len() as u64) {
         Some(share) => format!("{how} at about {share} % of its partitions"),
         None => how,
     };
     match failed.last().map(|attempt| &attempt.end) {
-        Some(BootEnd::Died { cause }) => format!("{how} (last failure: {cause})"),
+        Some(StartupEnd::Died { cause }) => format!("{how} (last failure: {cause})"),
         _ => how,
     }
 }
@@ -393,14 +398,13 @@ fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<St
 mod tests {
     use super::*;
     use crate::observe::server_log::LineTime;
-    use crate::observe::supervisor::Supervision;
-    use crate::observe::supervisor::cgroup::Cgroup;
     use crate::observe::supervisor::systemd::UnitLimits;
+    use crate::observe::supervisor::{Cgroup, Supervision};
 
     const MIN: i64 = 60_000;
 
-    fn attempt(began_min: i64, lasted_min: i64, done: u64, end: BootEnd) -> Attempt {
-        Attempt {
+    fn attempt(began_min: i64, lasted_min: i64, done: u64, end: StartupEnd) -> StartupAttempt {
+        StartupAttempt {
             began: Some(LineTime(began_min * MIN)),
             lasted_ms: Some(lasted_min * MIN),
             logs: (done, 400),
@@ -409,17 +413,17 @@ mod tests {
         }
     }
 
-    fn killed_twice() -> History {
-        History {
+    fn killed_twice() -> StartupHistory {
+        StartupHistory {
             failed: vec![
-                attempt(0, 15, 230, BootEnd::Killed),
-                attempt(16, 15, 234, BootEnd::Stopped { signal: "SIGTERM".to_owned() }),
+                attempt(0, 15, 230, StartupEnd::Killed),
+                attempt(16, 15, 234, StartupEnd::Stopped { signal: "SIGTERM".to_owned() }),
             ],
             supervision: Supervision::default(),
         }
     }
 
-    fn prospect(history: &History, left_min: i64) -> ForecastInput<'_> {
+    fn prospect(history: &StartupHistory, left_min: i64) -> ForecastInput<'_> {
         ForecastInput {
             history,
             began: Some(Timestamp(0)),
@@ -487,7 +491,7 @@ mod tests {
 
     #[test]
     fn the_shorter_way_is_advised() {
-        let history = History::default();
+        let history = StartupHistory::default();
         // 11 min with the restart.
         let long = forecast(&prospect(&history, 90)).advice.unwrap();
         assert!(long.starts_with("recovering offline is faster: it takes about 11 min"), "{long}");

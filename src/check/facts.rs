@@ -1,25 +1,32 @@
-//! What a verdict rests on. A fact that was not read keeps its default, and raises no alarm. It allows no
-//! all-clear either, because its source is then missing.
+//! The facts that a verdict rests on.
+//!
+//! A fact that was not read keeps its default, and raises no alarm. It allows no all-clear either, because its source
+//! is then missing.
+//!
+//! The same holds for files that krescue's user may not read. The broker usually runs as another user, so such an error
+//! says nothing about Kafka's startup: the result is unknown, not fatal.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::denied::Denials;
+use serde::Serialize;
+
 use super::health::Refusals;
 use super::health::diagnosis::Diagnosis;
 use super::report::{BrokerState, Stage, StartRisk};
-use crate::check::last_stop::LastStop;
-use crate::log::Finding;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::observe::StartupAttempt;
+use crate::observe::container_engine::PendingStart;
 use crate::plan::RecoveryPlan;
 use crate::plan::cleanup::CleanerNeed;
 use crate::plan::loss::LossAccount;
-use crate::plan::preflight::{CheckSources, Problem};
+use crate::plan::preflight::{CheckSources, Problem, ProblemKind};
 use crate::plan::saved_scan::SavedScanUse;
 use crate::plan::volumes::Pressure;
-use crate::terms::Offset;
+use crate::terms::{FileError, IoFailure, Offset, Timestamp, lead_in, rights};
 
-/// What a check has read so far. Each problem has the severity that it would have without any [`Evidence`].
+/// What a check has read so far. Each problem has the severity that it would have without any [`MitigatingEvidence`].
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CheckFacts {
     pub(crate) stage: Stage,
@@ -40,7 +47,7 @@ pub(crate) struct CheckFacts {
     pub(crate) cuts_ahead: Vec<CutAhead>,
     /// Which of the sources that an all-clear needs were read.
     pub(crate) sources: CheckSources,
-    pub(crate) evidence: Evidence,
+    pub(crate) evidence: MitigatingEvidence,
     /// What is lost if the broker starts now.
     pub(crate) loss: LossAccount,
     pub(crate) last_stop: Option<LastStop>,
@@ -63,9 +70,17 @@ pub(crate) struct CutAhead {
     pub(crate) finding: Finding,
 }
 
+impl CutAhead {
+    /// Checks whether the cut removes the damage that `finding` of `partition` reports.
+    pub(crate) fn removes(&self, partition: Option<&str>, finding: &Finding) -> bool {
+        partition == Some(&self.partition)
+            && finding.damage.is_some_and(|at| Some(at.first_offset) >= self.first_offset)
+    }
+}
+
 /// What makes a problem less serious than its files suggest, or explains it better. Partitions are named by their dirs.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Evidence {
+pub(crate) struct MitigatingEvidence {
     pub(crate) denials: Denials,
     /// The log dirs on whose devices the kernel has reported I/O errors.
     pub(crate) failing_dirs: Vec<PathBuf>,
@@ -91,4 +106,146 @@ pub(crate) struct Evidence {
     pub(crate) saved: BTreeSet<String>,
     /// The gaps that were compared with the leader, each as its partition and the segment before it.
     pub(crate) compared_gaps: BTreeSet<(String, String)>,
+}
+
+/// The last stop or failed startup of a broker. The field names are a contract of the JSON output.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(Default))]
+#[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
+pub(crate) struct LastStop {
+    /// The time in RFC 3339.
+    pub(crate) at: Option<String>,
+    pub(crate) outcome: &'static str,
+    /// The file or the journal that was read.
+    pub(crate) source: Option<String>,
+    /// What happened and when, and what krescue sees of the cause now, in full sentences.
+    pub(crate) text: String,
+    /// What to do before the next start.
+    pub(crate) next: Option<String>,
+    /// The finding that reports this, unless it is only information.
+    #[serde(skip)]
+    pub(crate) problem: Option<Problem>,
+    /// The same in a form for the dashboard's banner.
+    #[serde(skip)]
+    pub(crate) brief: Option<String>,
+    /// Only the innermost Java exception of an error, for a banner that has no room for `brief`.
+    #[serde(skip)]
+    pub(crate) exception: Option<String>,
+    #[serde(skip)]
+    pub(crate) is_cause_gone: bool,
+    /// Whether Kafka logged a fatal error.
+    #[serde(skip)]
+    pub(crate) is_error: bool,
+    /// A time at which the broker was still up, unless its last run failed. A log that names no log dir gives none,
+    /// because brokers that share an installation also share that file.
+    #[serde(skip)]
+    pub(crate) served_until: Option<Timestamp>,
+    #[serde(skip)]
+    pub(crate) series: FailureSeries,
+}
+
+impl LastStop {
+    /// Checks whether a signal asked the broker to stop.
+    pub(crate) fn was_asked_for(&self) -> bool {
+        matches!(self.outcome, "stopped" | "startup_stopped")
+    }
+
+    /// Returns the text, unless a finding shows it.
+    pub(crate) fn note(&self) -> Option<&str> {
+        self.problem.is_none().then_some(&self.text)
+    }
+}
+
+/// The startups that have failed in a row.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct FailureSeries {
+    pub(crate) failed: Vec<StartupAttempt>,
+    /// When their log was last written.
+    pub(crate) written_at: Option<Timestamp>,
+    /// Whether a supervisor is about to start the broker again.
+    pub(crate) is_restarting: bool,
+    /// How far that start is, if Docker or Podman makes it.
+    pub(crate) pending: Option<PendingStart>,
+    /// Whether a limit keeps ending the log recovery.
+    pub(crate) is_recovery_killed: bool,
+    /// Whether the run before them has logged its own end on a full volume. The host outlived it, and lost no write.
+    pub(crate) follows_full_volume: bool,
+}
+
+/// What krescue's user may not read.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Denials {
+    /// Whether krescue runs as the broker's user, so that Kafka would meet the same errors.
+    pub(crate) is_broker_user: bool,
+    /// The error of each partition dir that may not be listed. The rules see such a dir as empty.
+    pub(crate) partitions: BTreeMap<PathBuf, String>,
+    /// The same for the metadata log, without which every partition looks stray.
+    pub(crate) metadata_log: Option<String>,
+}
+
+impl Denials {
+    /// Checks whether `finding` reports a "permission denied" that Kafka's user need not meet.
+    pub(crate) fn explains(&self, finding: &Finding) -> bool {
+        !self.is_broker_user && finding.failure() == Some(IoFailure::DENIED)
+    }
+
+    /// Returns `finding`, or a warning that the state is unknown if only krescue's own permissions have caused it.
+    pub(crate) fn judged(&self, finding: Finding) -> Finding {
+        let is_explained = finding.severity > Severity::Warning && self.explains(&finding);
+        match finding.error() {
+            Some(error) if is_explained => denied_finding(&error.message, 0),
+            _ => finding,
+        }
+    }
+
+    /// Returns the "permission denied" error that `problem` reports, or the one that it follows from.
+    fn cause<'a>(&'a self, problem: &'a Problem) -> Option<&'a str> {
+        // The owner rule compares modes with the broker's user, so its result holds for anyone who runs krescue.
+        if problem.kind == ProblemKind::Permissions || problem.finding.code == FindingCode::WrongOwner {
+            return None;
+        }
+        if self.explains(&problem.finding) {
+            return Some(&problem.finding.error()?.message);
+        }
+        let path = problem.dir.as_ref().zip(problem.partition.as_ref()).map(|(dir, name)| dir.join(name));
+        let is_stray = problem.finding.code == FindingCode::StrayPartition;
+        let metadata_log = if is_stray { self.metadata_log.as_ref() } else { None };
+        path.and_then(|path| self.partitions.get(&path)).or(metadata_log).map(String::as_str)
+    }
+
+    /// Replaces the problems that only krescue's own permissions have caused with one warning for each log dir.
+    pub(crate) fn summarize(&self, problems: &mut Vec<Problem>) {
+        let mut errors: BTreeMap<Option<PathBuf>, BTreeSet<String>> = BTreeMap::new();
+        problems.retain(|problem| {
+            let Some(error) = self.cause(problem) else {
+                return true;
+            };
+            errors.entry(problem.dir.clone()).or_default().insert(error.to_owned());
+            false
+        });
+        for (dir, errors) in errors {
+            let is_reported =
+                problems.iter().any(|problem| problem.kind == ProblemKind::Permissions && problem.dir == dir);
+            if is_reported {
+                continue;
+            }
+            let Some(first) = errors.first() else {
+                continue;
+            };
+            let problem = Problem::of_finding(&denied_finding(first, errors.len() - 1), dir.as_deref());
+            let worse = problems.iter().take_while(|other| other.finding.severity > Severity::Warning).count();
+            problems.insert(worse, Problem { kind: ProblemKind::Permissions, ..problem });
+        }
+    }
+}
+
+fn denied_finding(error: &str, others: usize) -> Finding {
+    let others = match others {
+        0 => String::new(),
+        count => format!(", and {count} more"),
+    };
+    let error = FileError { message: format!("{}{error}", lead_in::DENIED_READ), failure: Some(IoFailure::DENIED) };
+    let finding = Finding::new(FindingCode::Unreadable, Severity::Warning, format!("{error}{others}"));
+    finding.caused_by(Some(&error)).next(rights::access_advice())
 }

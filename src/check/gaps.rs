@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::log::{Finding, OffsetGap, Severity};
-use crate::plan::loss::{Cause, LossEntry, RecordState};
+use crate::plan::loss::{LossCause, LossEntry, RecordState};
 use crate::plan::preflight::{Problem, ProblemKind};
 
 /// What the leader has answered about the offsets of a gap.
@@ -49,7 +49,7 @@ impl ComparedGap<'_> {
     /// Returns the records that the replica is proved to lack.
     pub(crate) fn loss(&self) -> Option<LossEntry> {
         let range = (Some(self.gap.from), Some(self.gap.to));
-        let entry = LossEntry::new(self.dir_name, range, Cause::AlreadyLost, RecordState::Missing);
+        let entry = LossEntry::new(self.dir_name, range, LossCause::AlreadyLost, RecordState::Missing);
         (self.on_leader == OnLeader::Records).then_some(LossEntry { on_leader: true, ..entry })
     }
 }

@@ -1,16 +1,20 @@
 //! Gives each problem its severity, once, and the broker its verdict.
+//!
+//! The problems of several sources are combined first, so that each is reported once.
 
 use std::collections::{BTreeSet, HashSet};
+use std::path::{Path, PathBuf};
 
-use super::facts::{CheckFacts, Evidence};
+use super::facts::{CheckFacts, CutAhead, MitigatingEvidence};
 use super::health::{Health, HealthFacts};
-use super::problems::{failing_disks, is_covered_elsewhere, scanned_problems, with_cuts_ahead};
 use super::report::{BrokerState, HostReport, Stage};
-use super::verdict::{Assessment, Impact, START_SOURCES};
-use crate::format::file_name::PartitionFile;
-use crate::log::{Finding, FindingCode, Severity};
+use super::verdict::{START_SOURCES, StartAssessment, StartupImpact};
+use crate::format::file_name::{DirName, PartitionFile};
+use crate::log::{Damage, Finding, FindingCode, Severity, is_stray_dir};
+use crate::plan::RecoveryPlan;
 use crate::plan::loss::has_lost_tail;
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
+use crate::terms::{CommandLine, IoFailure, Order, Placeholder};
 
 const CANNOT_LEAD: &str =
     "This replica cannot become leader, so starting the broker makes no other replica lose records.";
@@ -21,7 +25,7 @@ pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> Ho
     HostReport {
         stage: facts.stage,
         broker: facts.broker,
-        assessment: Assessment::of(problems.iter(), &facts.sources),
+        assessment: StartAssessment::of(problems.iter(), &facts.sources),
         health: process.map(|process| judge_process(process, Some(&problems))),
         problems,
         skipped: if facts.stage == Stage::Rules { Vec::new() } else { facts.sources.missing(START_SOURCES) },
@@ -45,7 +49,7 @@ pub(crate) fn judge_process(process: &HealthFacts<'_>, problems: Option<&[Proble
 }
 
 /// The part of [`judge`] that needs only the preflight rules.
-pub(crate) fn judge_rules(by_rules: &[Problem], evidence: &Evidence) -> Vec<Problem> {
+pub(crate) fn judge_rules(by_rules: &[Problem], evidence: &MitigatingEvidence) -> Vec<Problem> {
     let found = by_rules.iter().filter(|problem| !is_covered_elsewhere(problem, evidence));
     let mut problems: Vec<_> = found.map(|problem| settle(problem.clone(), Origin::Rules, evidence)).collect();
     evidence.denials.summarize(&mut problems);
@@ -64,7 +68,8 @@ fn problems(facts: &CheckFacts) -> Vec<Problem> {
         evidence.denials.summarize(&mut problems);
         problems.extend(failing_disks(&problems, evidence));
     }
-    let planned = in_other_partitions(&facts.planned, &problems, |problem| Impact::of(problem) == Impact::DataLoss);
+    let planned =
+        in_other_partitions(&facts.planned, &problems, |problem| StartupImpact::of(problem) == StartupImpact::DataLoss);
     problems.extend(planned.into_iter().map(|problem| settle(problem, Origin::StoredPlan, evidence)));
     problems.extend(facts.compared.iter().map(|problem| settle(problem.clone(), Origin::Comparison, evidence)));
     let problems = with_cuts_ahead(problems, &facts.cuts_ahead);
@@ -104,11 +109,11 @@ enum Excuse {
     Formatted,
 }
 
-fn excuse(problem: &Problem, origin: Origin, evidence: &Evidence) -> Option<Excuse> {
+fn excuse(problem: &Problem, origin: Origin, evidence: &MitigatingEvidence) -> Option<Excuse> {
     let finding = &problem.finding;
     let is_in = |names: &BTreeSet<String>| problem.partition.as_ref().is_some_and(|name| names.contains(name));
     let is_lost_tail = has_lost_tail(finding);
-    let is_loss = Impact::of(problem) == Impact::DataLoss;
+    let is_loss = StartupImpact::of(problem) == StartupImpact::DataLoss;
     match origin {
         Origin::Verification => (!finding.survives_startup()).then_some(Excuse::NotAtStartup),
         Origin::Comparison => (is_lost_tail && is_in(&evidence.accepted_ends)).then_some(Excuse::Accepted),
@@ -124,7 +129,7 @@ fn excuse(problem: &Problem, origin: Origin, evidence: &Evidence) -> Option<Excu
 }
 
 /// Returns `problem` with its final severity and advice.
-fn settle(mut problem: Problem, origin: Origin, evidence: &Evidence) -> Problem {
+fn settle(mut problem: Problem, origin: Origin, evidence: &MitigatingEvidence) -> Problem {
     let excuse = excuse(&problem, origin, evidence);
     let is_saved = problem.partition.as_ref().is_some_and(|name| evidence.saved.contains(name));
     let finding = &mut problem.finding;
@@ -152,7 +157,7 @@ fn settle(mut problem: Problem, origin: Origin, evidence: &Evidence) -> Problem 
     problem
 }
 
-fn is_about_to_be_formatted(problem: &Problem, evidence: &Evidence) -> bool {
+fn is_about_to_be_formatted(problem: &Problem, evidence: &MitigatingEvidence) -> bool {
     problem.finding.code == FindingCode::MetaProperties
         && problem.dir.as_ref().is_some_and(|dir| evidence.about_to_be_formatted.contains(dir))
 }
@@ -165,7 +170,7 @@ pub(crate) fn can_accept(problem: &Problem) -> bool {
 }
 
 /// The scan itself applies the acceptances of lost tails.
-fn is_accepted(problem: &Problem, evidence: &Evidence) -> bool {
+fn is_accepted(problem: &Problem, evidence: &MitigatingEvidence) -> bool {
     match (&problem.partition, PartitionFile::parse(problem.finding.file.as_deref().unwrap_or_default())) {
         (Some(name), PartitionFile::Segment { offset, .. }) => {
             evidence.accepted_segments.contains(&(name.clone(), offset))
@@ -187,6 +192,139 @@ fn is_truncation(finding: &Finding) -> bool {
     }
 }
 
+/// The findings of one partition dir.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PartitionFindings<'a> {
+    pub(crate) log_dir: &'a Path,
+    pub(crate) dir_name: &'a str,
+    pub(crate) findings: &'a [Finding],
+}
+
+/// Returns the findings of the partitions in `scan` that the preflight rules have not `reported`, worst first.
+fn scanned_problems(scan: &RecoveryPlan, reported: &[Problem]) -> Vec<Problem> {
+    let partitions = scan.log_dirs.iter().flat_map(|dir| {
+        let logs = dir.partitions.iter();
+        logs.map(|log| PartitionFindings { log_dir: &dir.path, dir_name: &log.dir_name, findings: &log.findings })
+    });
+    partition_problems(partitions, reported)
+}
+
+/// Returns the findings of the partitions that the preflight rules have not `reported`, worst first.
+pub(crate) fn partition_problems<'a>(
+    partitions: impl Iterator<Item = PartitionFindings<'a>>,
+    reported: &[Problem],
+) -> Vec<Problem> {
+    let places = |matches: fn(&Finding) -> bool| -> HashSet<(&Path, Option<&str>)> {
+        let matching = reported.iter().filter(|problem| matches(&problem.finding));
+        matching.filter_map(|problem| Some((problem.dir.as_deref()?, problem.partition.as_deref()))).collect()
+    };
+    let fatal = places(|finding| finding.severity == Severity::Fatal);
+    let stray = places(|finding| finding.code == FindingCode::StrayPartition);
+    // One problem stands for all missing indexes of a log dir, and one for all copies of a partition.
+    let unindexed = places(|finding| finding.code == FindingCode::IndexMissing);
+    let duplicates = places(|finding| finding.code == FindingCode::DuplicatePartition);
+    let duplicates: HashSet<_> =
+        duplicates.iter().filter_map(|(_, name)| DirName::parse((*name)?).partition().cloned()).collect();
+    let mut problems = Vec::new();
+    for partition in partitions {
+        let place = (partition.log_dir, Some(partition.dir_name));
+        // Kafka does not serve a partition that it has marked as stray.
+        let is_unused = is_stray_dir(partition.dir_name);
+        let is_reported = |finding: &&Finding| match finding.code {
+            FindingCode::IndexMissing if unindexed.contains(&(partition.log_dir, None)) => true,
+            FindingCode::DuplicatePartition => {
+                DirName::parse(partition.dir_name).partition().is_some_and(|name| duplicates.contains(name))
+            }
+            FindingCode::PartitionMetadata if stray.contains(&place) => true,
+            _ if finding.severity == Severity::Fatal => fatal.contains(&place),
+            _ => is_unused,
+        };
+        let found = partition.findings.iter().filter(|finding| !is_reported(finding));
+        problems.extend(
+            found.map(|finding| Problem::of_finding(finding, Some(partition.log_dir)).partition(partition.dir_name)),
+        );
+    }
+    problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
+    problems
+}
+
+/// Checks whether the problem of an evacuation, or of a comparison with the leader, says the same and more.
+fn is_covered_elsewhere(problem: &Problem, evidence: &MitigatingEvidence) -> bool {
+    let Some(partition) = &problem.partition else {
+        return false;
+    };
+    match (problem.finding.code, &problem.finding.file) {
+        (FindingCode::DuplicatePartition, _) => evidence.evacuated.contains(partition),
+        (FindingCode::SegmentMissing, Some(file)) => {
+            evidence.compared_gaps.contains(&(partition.clone(), file.clone()))
+        }
+        _ => false,
+    }
+}
+
+/// Returns a warning for each log dir whose disk has failed a call or has errors in the kernel log, unless one of
+/// `problems` says so.
+fn failing_disks(problems: &[Problem], evidence: &MitigatingEvidence) -> Vec<Problem> {
+    let failures = problems.iter().filter(|problem| problem.finding.failure().is_some_and(IoFailure::is_disk_failure));
+    let mut dirs: BTreeSet<&Path> = failures.filter_map(|problem| problem.dir.as_deref()).collect();
+    dirs.extend(evidence.failing_dirs.iter().map(PathBuf::as_path));
+    let names_disk = |problem: &&Problem| {
+        problem.finding.code == FindingCode::FailedDisk
+            || problem.kind == ProblemKind::Evacuation && problem.partition.is_none()
+    };
+    for named in problems.iter().filter(names_disk) {
+        dirs.retain(|dir| Some(*dir) != named.dir.as_deref());
+    }
+    let warning = |dir: &Path| {
+        let text = "The disk of this log dir is failing, and more of it may become unreadable.";
+        let next = format!(
+            "Check the kernel log. To copy its partitions to another disk, run: {}",
+            CommandLine::evacuate().dir(dir).to(Placeholder::Dir)
+        );
+        let problem = Problem::new(FindingCode::FailedDisk, StartupEffect::FailsLater, text);
+        Problem { kind: ProblemKind::Other("failed_disk"), ..problem.severity(Severity::Warning).dir(dir).next(next) }
+    };
+    dirs.into_iter().map(warning).collect()
+}
+
+/// Reports each of the `cuts` first, in place of the damage that it removes.
+fn with_cuts_ahead(mut problems: Vec<Problem>, cuts: &[CutAhead]) -> Vec<Problem> {
+    for cut in cuts {
+        let (removed, kept): (Vec<_>, Vec<_>) =
+            problems.into_iter().partition(|problem| cut.removes(problem.partition.as_deref(), &problem.finding));
+        let first = removed.into_iter().next().map(|problem| Problem { finding: cut.finding.clone(), ..problem });
+        problems = first.into_iter().chain(kept).collect();
+    }
+    problems
+}
+
+/// The damage that is known to be on a broker's disk.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum DiskDamage {
+    /// The first damaged place, and the number of the others.
+    Records { partition: String, damage: Damage, more: usize },
+    /// The oldest segments of this partition are missing.
+    RemovedHead(String),
+    /// A closed segment of this partition has lost all its records.
+    EmptiedSegment(String),
+}
+
+impl DiskDamage {
+    pub(crate) fn of(problems: &[Problem]) -> Option<Self> {
+        let mut damaged =
+            problems.iter().filter_map(|problem| problem.partition.as_deref().zip(problem.finding.damage));
+        let Some((name, damage)) = damaged.next() else {
+            if let Some(short) = problems.iter().find(|problem| problem.kind == ProblemKind::RemovedHead) {
+                return short.partition.clone().map(Self::RemovedHead);
+            }
+            let mut losses = problems.iter().filter(|problem| problem.finding.severity == Severity::Loss);
+            let emptied = losses.find(|problem| problem.finding.code == FindingCode::SegmentEmptied)?;
+            return emptied.partition.clone().map(Self::EmptiedSegment);
+        };
+        Some(Self::Records { partition: name.to_owned(), damage, more: damaged.count() })
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -201,7 +339,7 @@ mod tests {
         ["orders-0".to_owned()].into()
     }
 
-    fn verdict(problem: Problem, evidence: Evidence) -> StartVerdict {
+    fn verdict(problem: Problem, evidence: MitigatingEvidence) -> StartVerdict {
         let sources = CheckSources::read(START_SOURCES);
         judge(&CheckFacts { by_rules: vec![problem], evidence, sources, ..CheckFacts::default() }, None)
             .assessment
@@ -211,29 +349,29 @@ mod tests {
     #[test]
     fn a_lost_tail_forbids_the_start_unless_it_is_confirmed_or_cannot_spread() {
         let tail = || loss(FindingCode::EndBelowHighWatermark).loses(0);
-        assert_eq!(verdict(tail(), Evidence::default()), StartVerdict::DoNotStart);
+        assert_eq!(verdict(tail(), MitigatingEvidence::default()), StartVerdict::DoNotStart);
         assert_eq!(
-            verdict(tail(), Evidence { followed: orders(), ..Evidence::default() }),
+            verdict(tail(), MitigatingEvidence { followed: orders(), ..MitigatingEvidence::default() }),
             StartVerdict::StartWithCare
         );
         assert_eq!(
-            verdict(tail(), Evidence { confirmed_cuts: orders(), ..Evidence::default() }),
+            verdict(tail(), MitigatingEvidence { confirmed_cuts: orders(), ..MitigatingEvidence::default() }),
             StartVerdict::SafeToStart
         );
     }
 
     #[test]
     fn an_empty_log_dir_forbids_the_start_unless_an_entry_script_formats_it() {
-        let empty =
-            || Problem::new(FindingCode::MetaProperties, StartupEffect::Exits, "").dir(std::path::Path::new("/data"));
-        let formats = |dir: &str| Evidence { about_to_be_formatted: vec![dir.into()], ..Evidence::default() };
+        let empty = || Problem::new(FindingCode::MetaProperties, StartupEffect::Exits, "").dir(Path::new("/data"));
+        let formats =
+            |dir: &str| MitigatingEvidence { about_to_be_formatted: vec![dir.into()], ..MitigatingEvidence::default() };
         assert_eq!(verdict(empty(), formats("/other")), StartVerdict::DoNotStart);
         assert_eq!(verdict(empty(), formats("/data")), StartVerdict::StartWithCare);
     }
 
     #[test]
     fn a_leader_makes_up_for_a_truncation_but_not_for_a_moved_log_start() {
-        let copied = || Evidence { copied: orders(), ..Evidence::default() };
+        let copied = || MitigatingEvidence { copied: orders(), ..MitigatingEvidence::default() };
         assert_eq!(verdict(loss(FindingCode::SegmentDropped), copied()), StartVerdict::StartWithCare);
         assert_eq!(verdict(loss(FindingCode::LogStartBeyondEnd), copied()), StartVerdict::DoNotStart);
     }

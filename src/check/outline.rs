@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::step::{ClusterStep, HostStep, NextStep, ReplicaTask, SpaceStep, StepKind};
 use crate::format::file_name::DirName;
-use crate::plan::loss::{Cause, LossAccount, LossClaim, LossEntry};
+use crate::plan::loss::{LossAccount, LossCause, LossClaim, LossEntry};
 use crate::plan::volumes::{Heading, SegmentSaving};
 use crate::plan::{Class, OnLoss, PendingLimit};
 use crate::terms::{Offset, TopicPartition};
@@ -30,7 +30,7 @@ pub(crate) struct Outline {
 /// One step of an outline.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OutlineStep {
-    pub(crate) task: Task,
+    pub(crate) task: OutlineTask,
     pub(crate) code: Option<String>,
     /// What it does, as a command: `Start the broker`.
     pub(crate) title: String,
@@ -46,7 +46,7 @@ pub(crate) struct OutlineStep {
 /// The kind of a step. The names are those of the JSON output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Task {
+pub(crate) enum OutlineTask {
     Stop,
     /// Deletes files that are not Kafka's.
     DeleteFiles,
@@ -133,15 +133,15 @@ pub(crate) enum Hint {
 impl Outline {
     /// Checks whether it says more than the next step does.
     pub(crate) fn has_several_steps(&self) -> bool {
-        self.steps.len() > 1 && self.steps.iter().any(|step| step.task.is_plan() || step.task == Task::Stop)
+        self.steps.len() > 1 && self.steps.iter().any(|step| step.task.is_plan() || step.task == OutlineTask::Stop)
     }
 
     /// Returns the steps that a list shows. A wait is only the progress of the step before it.
     pub(crate) fn listed(&self) -> impl Iterator<Item = &OutlineStep> + Clone {
-        self.steps.iter().filter(|step| step.task != Task::Wait)
+        self.steps.iter().filter(|step| step.task != OutlineTask::Wait)
     }
 
-    pub(crate) fn has(&self, task: Task) -> bool {
+    pub(crate) fn has(&self, task: OutlineTask) -> bool {
         self.steps.iter().any(|step| step.task == task)
     }
 
@@ -167,11 +167,11 @@ impl Outline {
         let mut total = LossAccount::default();
         for cost in self.costs() {
             // A cleanup and a limit both delete the oldest records, so the later one can include the earlier one.
-            let deleted = cost.lost().filter(|entry| entry.cause == Cause::Plan && entry.last_offset.is_some());
+            let deleted = cost.lost().filter(|entry| entry.cause == LossCause::Plan && entry.last_offset.is_some());
             let deleted: BTreeMap<&str, &LossEntry> = deleted.map(|entry| (entry.partition.as_str(), entry)).collect();
             total.entries.retain(|earlier| {
                 let is_included = deleted.get(earlier.partition.as_str()).is_some_and(|later| covers(later, earlier));
-                earlier.cause != Cause::Plan || !is_included
+                earlier.cause != LossCause::Plan || !is_included
             });
             total.merge(cost.lost().cloned());
             total.unchecked.extend(&cost.loss.unchecked);
@@ -181,29 +181,29 @@ impl Outline {
 
     /// Returns the topics that pay for the space.
     pub(crate) fn paying_topics(&self) -> BTreeSet<String> {
-        let cleanups = self.steps.iter().filter(|step| step.task == Task::Cleanup);
-        let deleted = cleanups.flat_map(|step| step.cost.lost()).filter(|entry| entry.cause == Cause::Plan);
+        let cleanups = self.steps.iter().filter(|step| step.task == OutlineTask::Cleanup);
+        let deleted = cleanups.flat_map(|step| step.cost.lost()).filter(|entry| entry.cause == LossCause::Plan);
         let limited = self.limits().filter(|limit| limit.deletes_records());
         deleted.map(topic_of).chain(limited.map(|limit| limit.topic.clone())).collect()
     }
 
     /// Returns the steps that follow the start of the broker.
     pub(crate) fn after_start(&self) -> impl Iterator<Item = &OutlineStep> {
-        self.steps.iter().skip_while(|step| step.task != Task::Start).skip(1)
+        self.steps.iter().skip_while(|step| step.task != OutlineTask::Start).skip(1)
     }
 
     /// Returns the expected seconds until the broker serves, if the route starts it.
     pub(crate) fn seconds_until_start(&self) -> Option<u64> {
-        let start = self.steps.iter().position(|step| step.task == Task::Start)?;
+        let start = self.steps.iter().position(|step| step.task == OutlineTask::Start)?;
         // Kafka acts on a limit while the later steps run.
-        let blocking = self.steps.iter().take(start + 1).filter(|step| step.task != Task::Limit);
+        let blocking = self.steps.iter().take(start + 1).filter(|step| step.task != OutlineTask::Limit);
         Some(blocking.map(|step| step.seconds).sum())
     }
 }
 
 impl OutlineStep {
     /// Returns a step that costs nothing.
-    pub(crate) fn new(task: Task, title: String) -> Self {
+    pub(crate) fn new(task: OutlineTask, title: String) -> Self {
         Self {
             task,
             code: None,
@@ -217,12 +217,12 @@ impl OutlineStep {
 
     /// Returns the topics of a limit whose loss could not be counted. No confirmation of a route covers those.
     pub(crate) fn uncounted(&self) -> impl Iterator<Item = String> {
-        let is_limit = self.task == Task::Limit;
+        let is_limit = self.task == OutlineTask::Limit;
         self.cost.lost().filter(move |entry| is_limit && entry.count.number().is_none()).map(topic_of)
     }
 }
 
-impl Task {
+impl OutlineTask {
     /// Returns the kind of a step that needs no plan.
     pub(crate) fn of_manual(step: &NextStep) -> Self {
         match step.on_cluster() {

@@ -3,14 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::check::facts::LastStop;
 use crate::check::health::controller::ControllerSample;
 use crate::check::health::diagnosis::Diagnosis;
-use crate::check::health::{Health, PartitionState, Writes};
-use crate::check::label::Label;
-use crate::check::last_stop::LastStop;
+use crate::check::health::{Health, WorstPartitions, Writes};
 use crate::check::outline::Outline;
 use crate::check::step::NextStep;
-use crate::check::verdict::{Assessment, Impact, StartVerdict};
+use crate::check::verdict::{Label, StartAssessment, StartVerdict, StartupImpact};
 use crate::log::{FindingCode, Severity};
 use crate::observe::container_engine::PendingStart;
 use crate::plan::cleanup::CleanerNeed;
@@ -57,13 +56,13 @@ pub(crate) struct HostReport {
     pub(crate) problems: Vec<Problem>,
     /// One entry for each check that did not run.
     pub(crate) skipped: Vec<Problem>,
-    pub(crate) assessment: Assessment,
+    pub(crate) assessment: StartAssessment,
     /// The verdict while the log dirs are in use.
     pub(crate) health: Option<Health>,
     /// What is wrong with a broker that serves clients, worst first.
     pub(crate) diagnoses: Vec<Diagnosis>,
     /// The partitions of a stopped broker that refuse writes. The health names those of a running one.
-    pub(crate) refusing: Option<PartitionState>,
+    pub(crate) refusing: Option<WorstPartitions>,
     /// The state of each volume, worst first. It is empty before the scan has ended, and during a startup.
     pub(crate) pressure: Vec<Pressure>,
     /// What each volume must gain, so that the log cleaner has room for its copies right after the start.
@@ -105,7 +104,9 @@ impl HostReport {
     /// Returns the verdict, or `None` while the scan can still change it.
     pub(crate) fn verdict(&self) -> Option<StartVerdict> {
         // Whether a lost tail forbids the start depends on who leads.
-        let forbids = |problem: &Problem| Impact::of(problem) <= Impact::DataLoss && !has_lost_tail(&problem.finding);
+        let forbids = |problem: &Problem| {
+            StartupImpact::of(problem) <= StartupImpact::DataLoss && !has_lost_tail(&problem.finding)
+        };
         (self.stage > Stage::Rules || self.problems.iter().any(forbids)).then_some(self.assessment.verdict)
     }
 

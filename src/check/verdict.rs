@@ -1,13 +1,13 @@
-//! Decides whether a broker may start.
+//! The fixed set of verdicts on a host, and the decision whether a broker may start.
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::PartitionPlan;
-use crate::plan::loss::{Cause, Copies, LossAccount};
+use crate::plan::loss::{LossAccount, LossCause, OtherCopies};
 use crate::plan::preflight::{CheckSource, CheckSources, Problem, ProblemKind, StartupEffect};
+use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::terms::IoFailure;
 
 /// What SAFE TO START needs. It also needs the files of the log dirs, the metadata log and the server log. Their rules
@@ -47,7 +47,7 @@ impl StartVerdict {
 
 /// What a problem means for the next startup, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Impact {
+pub(crate) enum StartupImpact {
     /// Startup fails, in whole or in part.
     Fatal,
     DataLoss,
@@ -61,7 +61,7 @@ pub(crate) enum Impact {
     Note,
 }
 
-impl Impact {
+impl StartupImpact {
     pub(crate) fn of(problem: &Problem) -> Self {
         let finding = &problem.finding;
         match finding.severity {
@@ -90,7 +90,7 @@ pub(crate) fn is_unreadable(problem: &Problem) -> bool {
 pub(crate) fn fails_next_startup(problem: &Problem) -> bool {
     let is_lasting =
         problem.finding.failure().is_some_and(|failure| failure == IoFailure::DENIED || failure.is_disk_failure());
-    Impact::of(problem) == Impact::Fatal && (!is_unreadable(problem) || is_lasting)
+    StartupImpact::of(problem) == StartupImpact::Fatal && (!is_unreadable(problem) || is_lasting)
 }
 
 /// Checks whether startup deletes records of `log`, and `loss` proves that Kafka fetches all of them again.
@@ -114,19 +114,19 @@ pub(crate) fn is_refetched(log: &PartitionPlan, loss: &LossAccount) -> bool {
         .iter()
         .filter(|entry| {
             entry.partition == log.dir_name
-                && (entry.cause == Cause::StartupRecovery
-                    || entry.cause == Cause::AlreadyLost && entry.first_offset >= log.log_end_offset)
+                && (entry.cause == LossCause::StartupRecovery
+                    || entry.cause == LossCause::AlreadyLost && entry.first_offset >= log.log_end_offset)
         })
         .peekable();
     deleted.peek().is_some()
         && deleted.all(is_at_end)
         && entries.peek().is_some()
-        && entries.all(|entry| entry.other_copies == Copies::Proved)
+        && entries.all(|entry| entry.other_copies == OtherCopies::Proved)
 }
 
 /// The verdict on a start, and its main cause.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Assessment {
+pub(crate) struct StartAssessment {
     pub(crate) verdict: StartVerdict,
     pub(crate) cause: StartCause,
     pub(crate) problem: Option<Problem>,
@@ -160,31 +160,33 @@ pub(crate) enum StartCause {
     },
 }
 
-impl Assessment {
+impl StartAssessment {
     /// Gives the verdict on a start. Only this function says SAFE TO START.
     pub(crate) fn of<'a>(problems: impl Iterator<Item = &'a Problem>, sources: &CheckSources) -> Self {
         let missing = sources.missing(START_SOURCES);
         let out_of_reach = sources.out_of_reach();
         let unread_txn_segments = sources.unread_txn_segments;
-        let mut by_impact: BTreeMap<Impact, Vec<&Problem>> = BTreeMap::new();
+        let mut by_impact: BTreeMap<StartupImpact, Vec<&Problem>> = BTreeMap::new();
         for problem in problems {
-            by_impact.entry(Impact::of(problem)).or_default().push(problem);
+            by_impact.entry(StartupImpact::of(problem)).or_default().push(problem);
         }
         for problem in &missing {
-            by_impact.entry(Impact::Unchecked).or_default().push(problem);
+            by_impact.entry(StartupImpact::Unchecked).or_default().push(problem);
         }
         let verdict = match by_impact.keys().next() {
-            Some(Impact::Fatal | Impact::DataLoss) => StartVerdict::DoNotStart,
-            Some(Impact::Damage | Impact::Warning | Impact::Unchecked) => StartVerdict::StartWithCare,
-            Some(Impact::Note) | None => StartVerdict::SafeToStart,
+            Some(StartupImpact::Fatal | StartupImpact::DataLoss) => StartVerdict::DoNotStart,
+            Some(StartupImpact::Damage | StartupImpact::Warning | StartupImpact::Unchecked) => {
+                StartVerdict::StartWithCare
+            }
+            Some(StartupImpact::Note) | None => StartVerdict::SafeToStart,
         };
         let with = |impact| by_impact.get(&impact).map_or(&[][..], Vec::as_slice);
-        let damage = with(Impact::Damage);
-        let warnings = with(Impact::Warning);
-        let unchecked = with(Impact::Unchecked);
+        let damage = with(StartupImpact::Damage);
+        let warnings = with(StartupImpact::Warning);
+        let unchecked = with(StartupImpact::Unchecked);
         let warning = |kind| warnings.iter().copied().find(|problem| problem.kind == kind);
-        let main = (with(Impact::Fatal).first().map(|problem| (StartCause::Failure, *problem)))
-            .or_else(|| worst_loss(with(Impact::DataLoss)))
+        let main = (with(StartupImpact::Fatal).first().map(|problem| (StartCause::Failure, *problem)))
+            .or_else(|| worst_loss(with(StartupImpact::DataLoss)))
             .or_else(|| {
                 Some((StartCause::Unreadable, unchecked.iter().copied().find(|problem| is_unreadable(problem))?))
             })
@@ -197,7 +199,7 @@ impl Assessment {
             .or_else(|| Some((StartCause::Refill, warning(ProblemKind::Refills)?)))
             .or_else(|| Some((StartCause::LastStop, warning(ProblemKind::LastStop)?)))
             .or_else(|| {
-                let note = with(Impact::Note).iter().find(|problem| problem.kind == ProblemKind::NewDisk)?;
+                let note = with(StartupImpact::Note).iter().find(|problem| problem.kind == ProblemKind::NewDisk)?;
                 (verdict == StartVerdict::SafeToStart).then_some((StartCause::NewDisk, *note))
             });
         if let Some((cause, problem)) = main {
@@ -230,4 +232,149 @@ fn worst_loss<'a>(losses: &[&'a Problem]) -> Option<(StartCause, &'a Problem)> {
 pub(crate) fn subject(problem: &Problem) -> Option<String> {
     let dir = || Some(problem.dir.as_ref()?.display().to_string());
     problem.partition.clone().or_else(dir)
+}
+
+/// How far the check of a broker that is not known to be running has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CheckProgress {
+    Running,
+    /// It is running, and has yet to judge what an unfinished job has left.
+    AfterUnfinishedJob,
+    /// It has ended early, or may not read the batches.
+    Incomplete,
+    /// It has no log dir to read.
+    Impossible,
+    Done,
+}
+
+/// How urgent a situation is. It decides the color of a verdict.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Urgency {
+    /// There is nothing to do.
+    Fine,
+    /// Something is in progress.
+    Busy,
+    /// The operator has something to do.
+    Work,
+    /// Data or availability is at risk.
+    Danger,
+}
+
+/// The verdicts on a host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Label {
+    Checking,
+    /// The verdict of `preflight` on a stopped broker.
+    Start(StartVerdict),
+    Starting,
+    /// A recorded startup has succeeded, and the recording says nothing about the replicas.
+    Started,
+    Stopping,
+    CrashLoop,
+    StartupFailed,
+    CatchingUp,
+    DiskFilling,
+    DiskFull,
+    Degraded,
+    /// The broker is degraded, and partitions refuse the writes of producers.
+    WritesFail,
+    Healthy,
+    /// The facts that any other verdict needs are not available.
+    Unknown,
+    /// The host has no broker, and only MirrorMaker 2 is shown.
+    NoBroker,
+}
+
+impl Label {
+    pub(crate) const DO_NOT_START: Self = Self::Start(StartVerdict::DoNotStart);
+    pub(crate) const START_WITH_CARE: Self = Self::Start(StartVerdict::StartWithCare);
+
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            Self::Checking => "CHECKING",
+            Self::Start(verdict) => verdict.label(),
+            Self::Starting => "STARTING",
+            Self::Started => "STARTED",
+            Self::Stopping => "STOPPING",
+            Self::CrashLoop => "CRASH LOOP",
+            Self::StartupFailed => "STARTUP FAILED",
+            Self::CatchingUp => "CATCHING UP",
+            Self::DiskFilling => "DISK FILLING",
+            Self::DiskFull => "DISK FULL",
+            Self::Degraded => "DEGRADED",
+            Self::WritesFail => "WRITES FAIL",
+            Self::Healthy => "HEALTHY",
+            Self::Unknown => "UNKNOWN",
+            Self::NoBroker => "NO BROKER",
+        }
+    }
+
+    /// Returns the name in JSON and in the metrics, which is a contract. It has one value for a broker without a
+    /// problem.
+    pub(crate) fn name(self) -> String {
+        match self {
+            Self::Healthy | Self::Unknown => "running".to_owned(),
+            Self::WritesFail => Self::Degraded.name(),
+            label => label.text().to_lowercase().replace(' ', "_"),
+        }
+    }
+
+    /// Returns the verdict that a status line names. A name alone never shows that a broker is healthy.
+    pub(crate) fn of_name(name: &str) -> Self {
+        let known = [
+            Self::Checking,
+            Self::DO_NOT_START,
+            Self::START_WITH_CARE,
+            Self::Start(StartVerdict::SafeToStart),
+            Self::Starting,
+            Self::Stopping,
+            Self::CrashLoop,
+            Self::StartupFailed,
+            Self::CatchingUp,
+            Self::DiskFilling,
+            Self::DiskFull,
+            Self::Degraded,
+        ];
+        known.into_iter().find(|label| label.name() == name).unwrap_or(Self::Unknown)
+    }
+
+    pub(crate) fn urgency(self) -> Urgency {
+        match self {
+            Self::Healthy | Self::Started | Self::NoBroker | Self::Start(StartVerdict::SafeToStart) => Urgency::Fine,
+            Self::Checking | Self::Starting | Self::Stopping => Urgency::Busy,
+            Self::Start(StartVerdict::StartWithCare)
+            | Self::CatchingUp
+            | Self::DiskFilling
+            | Self::Degraded
+            | Self::Unknown => Urgency::Work,
+            Self::Start(StartVerdict::DoNotStart)
+            | Self::CrashLoop
+            | Self::StartupFailed
+            | Self::DiskFull
+            | Self::WritesFail => Urgency::Danger,
+        }
+    }
+
+    /// Returns the verdict while a check has reached `progress`. `so_far` is that of its newest report.
+    pub(crate) fn of_check(so_far: Option<StartVerdict>, progress: CheckProgress) -> Self {
+        match (so_far, progress) {
+            (Some(StartVerdict::DoNotStart), _) | (_, CheckProgress::AfterUnfinishedJob) => Self::DO_NOT_START,
+            (_, CheckProgress::Running) => Self::Checking,
+            (_, CheckProgress::Impossible) => Self::Unknown,
+            (Some(verdict), CheckProgress::Done) => Self::Start(verdict),
+            (None, CheckProgress::Done) | (_, CheckProgress::Incomplete) => Self::START_WITH_CARE,
+        }
+    }
+
+    /// Returns the verdict while a job applies `plan`. Only a cleanup can run while the broker is running.
+    pub(crate) fn during_job(plan: Option<&RecoveryPlan>, is_broker_running: bool) -> Self {
+        if !is_broker_running {
+            return Self::DO_NOT_START;
+        }
+        match plan {
+            Some(plan) if plan.is_outside_only() => Self::DiskFilling,
+            Some(plan) if plan.beside_broker => Self::DiskFull,
+            _ => Self::DO_NOT_START,
+        }
+    }
 }

@@ -1,34 +1,48 @@
 //! The flow of every command that changes the running cluster: show the plan, confirm it, apply it, report the result.
+//!
+//! The space that a change has freed on the brokers is reported once, or until the deletion has finished.
 
 use std::io::{self, Write};
+use std::time::{Duration, Instant};
 
-use super::args::Answers;
+use super::args::ApplyArgs;
 use super::confirm;
-use super::output::{self, Style, verdict};
-use super::report::{AdminPlanLine, Advice, JsonReport, Line, LiveSummaryLine, MovingLine, Summary, write_lines};
+use super::output::{self, Align, Style, Table, verdict};
+use super::report::{
+    AdminPlanLine, FreedLine, JsonLine, JsonReport, LiveSummaryLine, MovingLine, Summary, SummaryAdvice, write_lines,
+};
 use crate::check::step::{ClusterStep, NextStep};
+use crate::context::clock;
 use crate::engine::{Confirmed, LiveStore};
+use crate::host::{Host, HostAccess};
 use crate::ops::admin::MoveEnd;
 use crate::ops::admin::apply::{AppliedPlan, restore_command};
-use crate::ops::admin::freed::AppliedChange;
-use crate::ops::admin::next_step::step;
-use crate::ops::admin::route::{Route, find_plan, in_broker_paths, other_command, store_plan};
-use crate::ops::admin::workflow::{client_options, krescue_command};
+use crate::ops::admin::cluster_admin::{
+    ClusterAdmin, find_plan, in_broker_paths, other_command, store_plan, subcommand_step,
+};
+use crate::ops::admin::commands::{client_options, krescue_command};
+use crate::ops::admin::freed::{AppliedChange, FreedSample, FreedWatch};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::leaders::next_step::after_apply;
 use crate::ops::next_step::Proposal;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
-use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, ClusterRequest, LivePlan, PlanFormat};
-use crate::present::admin::ResultLine;
-use crate::present::admin::report::kafka_instructions;
+use crate::plan::{
+    AdminPlan, AdminRequest, BrokerResult, ChangeRequest, ClusterRequest, DeletionTimes, LivePlan, NothingFreed,
+    PlanFormat,
+};
+use crate::present::admin::freeing::broker_remark;
 use crate::present::admin::review::{headline, nothing_text};
+use crate::present::admin::{self, ResultLine, kafka_instructions, wait_text};
 use crate::present::command_line::short_hash;
 use crate::present::next_step::{KEEP_LIMIT, RESTORE_LATER};
 use crate::present::review::PlanReview;
-use crate::present::text::sentence;
-use crate::present::{account, admin, replicas};
-use crate::terms::shell;
+use crate::present::text::{bytes, count, sentence};
+use crate::present::{account, replicas};
+use crate::terms::{Timestamp, shell};
+
+/// The time between two polls of the freed space.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The result of [`run_request`].
 pub(crate) struct RequestOutcome {
@@ -42,7 +56,7 @@ pub(crate) fn run_request(
     context: &Context,
     live: &BlockingClient,
     request: impl Into<ChangeRequest>,
-    answers: &Answers,
+    answers: &ApplyArgs,
     json: bool,
     out: &mut dyn Write,
 ) -> Result<RequestOutcome, OpError> {
@@ -54,7 +68,7 @@ pub(crate) fn run_lasting_request(
     context: &Context,
     live: &BlockingClient,
     request: &ChangeRequest,
-    answers: &Answers,
+    answers: &ApplyArgs,
     json: bool,
     out: &mut dyn Write,
 ) -> Result<RequestOutcome, OpError> {
@@ -66,7 +80,7 @@ fn run(
     live: &BlockingClient,
     request: &ChangeRequest,
     permanence: Permanence,
-    answers: &Answers,
+    answers: &ApplyArgs,
     json: bool,
     out: &mut dyn Write,
 ) -> Result<RequestOutcome, OpError> {
@@ -102,7 +116,7 @@ pub(crate) enum Permanence {
 pub(crate) struct AdminRun<'a> {
     pub(crate) context: &'a Context,
     pub(crate) live: &'a BlockingClient,
-    pub(crate) answers: &'a Answers,
+    pub(crate) answers: &'a ApplyArgs,
     pub(crate) json: bool,
     pub(crate) permanence: Permanence,
     /// The arguments that make the plan again, without `--apply`.
@@ -159,7 +173,7 @@ impl<'a> AdminRun<'a> {
         shell::join(&self.arguments)
     }
 
-    fn route(&self) -> Route<'a> {
+    fn route(&self) -> ClusterAdmin<'a> {
         self.live.route(self.context)
     }
 
@@ -198,14 +212,14 @@ impl<'a> AdminRun<'a> {
         let again = |request: &AdminRequest| self.live.run(self.route().passing_plan(request.clone().into()));
         let next = if is_stale && self.request.and_then(again).is_some() {
             let code = Some(error.code.name());
-            step(self.context, "make the plan again", &self.arguments, code)
+            subcommand_step(self.context, "make the plan again", &self.arguments, code)
         } else {
             Proposal::outside(&error).shown
         };
         let summary = Summary {
             plan: Some(plan.hash.clone()),
             stored: self.context.forbidden().is_none(),
-            advice: Advice::of(&next, Some(&plan.loss)),
+            advice: SummaryAdvice::of(&next, Some(&plan.loss)),
             ..Summary::empty()
         };
         JsonReport::new(self.out).end_with_refusal(&error, None, summary)?;
@@ -222,7 +236,7 @@ impl<'a> AdminRun<'a> {
             let text = replicas::move_left(moving_left, moved_in_s);
             if self.json {
                 let line = MovingLine { moving_left, moved_in_s, text };
-                let _ = JsonReport::new(self.out).line(&Line::Moving(line));
+                let _ = JsonReport::new(self.out).line(&JsonLine::Moving(line));
                 let _ = self.out.flush();
             } else {
                 let _ = writeln!(output::stderr(), "Copying: {text}");
@@ -312,7 +326,7 @@ impl<'a> AdminRun<'a> {
                 self.route().kafka_command(plan),
                 &client_options(self.context, &self.live.client),
             );
-            return Ok(JsonReport::new(self.out).line(&Line::AdminPlan(Box::new(line)))?);
+            return Ok(JsonReport::new(self.out).line(&JsonLine::AdminPlan(Box::new(line)))?);
         }
         let name = output::heading(format!("Plan {}:", short_hash(&plan.hash)));
         verdict::write_styled(self.out, Style::Heading, format!("{name} {}", headline(plan)))?;
@@ -356,7 +370,7 @@ impl<'a> AdminRun<'a> {
             }
             Ok(()) => {
                 output::next_command(out, "Nothing was changed. To apply the plan:", command)?;
-                Ok(step(self.context, "apply this plan", &self.arguments, None))
+                Ok(subcommand_step(self.context, "apply this plan", &self.arguments, None))
             }
             Err(refusal) => {
                 let label = output::warning("This plan cannot be applied:");
@@ -408,10 +422,129 @@ impl<'a> AdminRun<'a> {
                 exit: exit.code(),
                 error_code: code.map(ErrorCode::name),
                 cause,
-                advice: Advice::of(next, Some(&plan.loss)),
+                advice: SummaryAdvice::of(next, Some(&plan.loss)),
             };
-            JsonReport::new(self.out).line(&Line::LiveSummary(Box::new(line)))?;
+            JsonReport::new(self.out).line(&JsonLine::LiveSummary(Box::new(line)))?;
         }
         Ok(exit)
     }
+}
+
+/// The report of the space that one applied change has freed.
+pub(super) struct FreedReport<'a> {
+    pub(super) context: &'a Context,
+    pub(super) live: &'a BlockingClient,
+    pub(super) watch: &'a FreedWatch,
+    pub(super) json: bool,
+}
+
+impl FreedReport<'_> {
+    /// Writes the freed space, and then why the other segments remain.
+    ///
+    /// With a `timeout`, polls until every broker has freed the expected space or must have run its retention check.
+    pub(super) fn write(&self, timeout: Option<Duration>, out: &mut dyn Write) -> Result<(), OpError> {
+        let is_final = if let Some(timeout) = timeout {
+            self.wait(timeout, out)?
+        } else {
+            let freed = self.sample(&mut DeletionTimes::default());
+            self.write_sample(&freed, out)?;
+            !freed.so_far.brokers.is_empty()
+        };
+        if is_final && !self.json {
+            let context = self.context;
+            let live = self.live;
+            let local = Host::find(context, HostAccess::FILES).ok();
+            let host = live.host.as_ref();
+            let local = local.as_ref();
+            let reasons = self.watch.why_segments_remain(context, &live.client, host, local);
+            let reasons = live.run(reasons)?;
+            writeln!(out, "\n{}", output::heading("Remaining segments"))?;
+            for reason in reasons {
+                output::paragraph(out, 2, reason)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes each sample that differs from the last one. Returns whether the deletion finished in time.
+    fn wait(&self, timeout: Duration, out: &mut dyn Write) -> Result<bool, OpError> {
+        let start = Instant::now();
+        let mut reported: Option<Vec<BrokerResult>> = None;
+        let mut times = DeletionTimes::default();
+        loop {
+            let freed = self.sample(&mut times);
+            if reported.as_ref() != Some(&freed.brokers) {
+                self.write_sample(&freed, out)?;
+                out.flush()?;
+            }
+            if freed.is_over() {
+                return Ok(true);
+            }
+            reported = Some(freed.brokers);
+            if start.elapsed() + POLL_INTERVAL >= timeout {
+                if !self.json {
+                    writeln!(out, "Stopped waiting. The brokers may still delete more.")?;
+                }
+                return Ok(false);
+            }
+            self.live.run(async { tokio::time::sleep(POLL_INTERVAL).await });
+        }
+    }
+
+    fn sample(&self, times: &mut DeletionTimes) -> FreedSample {
+        self.live.run(self.watch.sample(&self.live.client, times))
+    }
+
+    fn write_sample(&self, freed: &FreedSample, out: &mut dyn Write) -> Result<(), OpError> {
+        if !self.json {
+            return write_freed_table(freed, self.watch.waits_for_cleaner, out);
+        }
+        for broker in &freed.brokers {
+            JsonReport::new(out).line(&JsonLine::Freed(FreedLine {
+                topic: self.watch.topic().to_owned(),
+                broker: broker.broker,
+                before_bytes: broker.before.unwrap_or(0),
+                bytes: broker.now,
+                freed_bytes: broker.freed,
+                promised_bytes: freed.so_far.promised,
+                freed_records: broker.records.unwrap_or(0),
+                pending_bytes: broker.pending.map_or(0, |pending| pending.bytes),
+                pending_until: broker.pending.and_then(|pending| pending.until).map(Timestamp::rfc3339),
+                reason: broker.reason,
+            }))?;
+        }
+        Ok(())
+    }
+}
+
+fn write_freed_table(sample: &FreedSample, waits_for_cleaner: bool, out: &mut dyn Write) -> Result<(), OpError> {
+    let freed = &sample.so_far;
+    let expected = freed
+        .promised
+        .map_or_else(String::new, |expected| format!(" (expected: at most {} on each broker)", bytes(expected)));
+    writeln!(out, "\n{}{expected}", output::heading("Freed so far"))?;
+    let headings = ["BROKER", "FREED", "BEFORE", "NOW", "RECORDS DELETED"];
+    let mut table = Table::new(&headings.map(|name| (name, Align::Right))).indented(2);
+    let known = |text: Option<String>| text.unwrap_or_else(|| "unknown".to_owned());
+    for broker in &sample.brokers {
+        let cell = |text: Option<String>| match broker.reason {
+            Some(NothingFreed::NoReplica) => "-".to_owned(),
+            _ => known(text),
+        };
+        table.row(vec![
+            broker.broker.to_string(),
+            known(broker.freed.map(bytes)),
+            cell(broker.before.map(bytes)),
+            cell(broker.now.map(bytes)),
+            cell(broker.records.map(count)),
+        ]);
+    }
+    table.write(out)?;
+    for broker in &sample.brokers {
+        if let Some(remark) = broker_remark(broker) {
+            output::paragraph(out, 2, format!("Broker {}: {remark}.", broker.broker))?;
+        }
+    }
+    let next_check = wait_text(freed, waits_for_cleaner, clock::now());
+    Ok(output::paragraph(out, 2, sentence(&next_check))?)
 }

@@ -6,7 +6,7 @@ use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 
 use rustix::termios::{QueueSelector, tcflush};
 
-use super::args::Answers;
+use super::args::ApplyArgs;
 use super::output::{self, danger};
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::{Context, ErrorCode, OpError};
@@ -65,7 +65,7 @@ fn typed(question: &str, accepts: impl FnOnce(&str) -> bool) -> Result<(), OpErr
 pub(super) fn check_allowed(
     context: &Context,
     command: &str,
-    answers: &Answers,
+    answers: &ApplyArgs,
     like_kafka: bool,
 ) -> Result<(), OpError> {
     let policy = &context.settings.policy;

@@ -1,15 +1,18 @@
-//! Builds the [`Context`] of a run from the global options.
+//! Puts the global options into effect: builds the [`Context`] of a run, and chooses the login to the broker.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use super::args::GlobalArgs;
+use super::output::Console;
 use crate::context::host_name;
 use crate::disk::forbid_changes;
-use crate::ops::demo_folder;
 use crate::ops::mirror::MirrorSources;
 use crate::ops::state_dir::default_in_pod;
-use crate::ops::{Context, DataOrigin, OpError, clock};
-use crate::settings::{Flags, SYSTEM_FILE, Settings, broker_login};
+use crate::ops::{Context, DataOrigin, ErrorCode, OpError, clock, demo_folder};
+use crate::settings::{SYSTEM_FILE, SettingFlags, Settings, broker_login, broker_login_ban};
+use crate::terms::broker_login::{LOGIN_KEY, PURPOSE, general_step, set_step};
+use crate::terms::{CommandLine, GlobalOptions};
 
 impl Context {
     /// Reads the settings; `flags` are those of the command.
@@ -17,7 +20,7 @@ impl Context {
     /// # Errors
     ///
     /// A settings file or a value that cannot be used.
-    pub(crate) fn read(global: &GlobalArgs, flags: Flags) -> Result<Self, OpError> {
+    pub(crate) fn read(global: &GlobalArgs, flags: SettingFlags) -> Result<Self, OpError> {
         let mut switches = flags.switches;
         for (on, name) in
             [(global.read_only, "--read-only"), (global.allow_write, "--allow-write"), (global.ascii, "--ascii")]
@@ -26,7 +29,7 @@ impl Context {
                 switches.push(name);
             }
         }
-        let flags = Flags {
+        let flags = SettingFlags {
             config: global.config.clone(),
             log_dirs: global.log_dirs.clone(),
             kafka_version: global.kafka_version,
@@ -70,4 +73,37 @@ fn command_config_variable() -> Option<PathBuf> {
         return None;
     }
     std::env::var_os("KRESCUE_COMMAND_CONFIG").filter(|path| !path.is_empty()).map(Into::into)
+}
+
+/// Takes `--broker-login` for this process, or else words the offer to use it. `words` are the command line, with the
+/// program's name first.
+pub(super) fn choose_login(global: &GlobalArgs, console: Console, words: &[OsString]) -> Result<(), OpError> {
+    if !global.broker_login {
+        set_step(login_offer(console, words));
+        return Ok(());
+    }
+    if global.command_config.is_some() {
+        return Err(OpError::usage("--broker-login and --command-config name two different logins")
+            .hint("Leave out one of them."));
+    }
+    if let Some(ban) = broker_login_ban() {
+        return Err(OpError::refused(ban)
+            .code(ErrorCode::ReadOnly)
+            .hint("Pass the client properties of your own login with --command-config FILE."));
+    }
+    broker_login::request();
+    Ok(())
+}
+
+fn login_offer(console: Console, words: &[OsString]) -> String {
+    if console == Console::Dashboard {
+        return format!("To {PURPOSE}, press {LOGIN_KEY} in any pane.");
+    }
+    // A URL can have a password, and a word that is not UTF-8 would not be printed as it is.
+    let arguments = words.iter().skip(1).map(|word| word.to_str().filter(|text| !text.contains("://")));
+    let Some(arguments) = arguments.collect::<Option<Vec<&str>>>() else {
+        return general_step();
+    };
+    let flag = GlobalOptions::NONE.broker_login().arguments();
+    format!("To {PURPOSE}, run: {}", CommandLine::text_of(flag.iter().map(String::as_str).chain(arguments)))
 }

@@ -6,7 +6,7 @@ use super::output;
 use crate::host::{Host, HostAccess};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::planning_options;
-use crate::ops::offline::prepare::{Observer, Planner, Purpose};
+use crate::ops::offline::prepare::{Observer, OfflinePlanner, PlanPurpose};
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::RecoveryPlan;
@@ -32,7 +32,7 @@ pub(super) fn try_plan(
 ) -> Result<Option<RecoveryPlan>, OpError> {
     // A trial passes the checks of an apply, which refuse `--now`. This list is only a preview for that time.
     let context = &Context { now_given: false, ..context.clone() };
-    let mut planner = Planner { context, host, purpose: Purpose::Trial, earlier: None, observer };
+    let mut planner = OfflinePlanner { context, host, purpose: PlanPurpose::Trial, earlier: None, observer };
     Ok(planner.plan(request)?.map(|draft| draft.made.plan))
 }
 

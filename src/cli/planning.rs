@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use super::report::{ProgressLine, ProgressReport, RunLine};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
-use crate::host::{Candidate, Host, SearchResult, only_candidate};
+use crate::host::{BrokerCandidate, Host, SearchResult, only_candidate};
 use crate::ops::check::CheckObserver;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
 
 /// Returns the only broker, and warns of each file or process that may be another one but could not be inspected.
-pub(super) fn only_candidate_with_notes(found: SearchResult) -> Result<Candidate, OpError> {
+pub(super) fn only_candidate_with_notes(found: SearchResult) -> Result<BrokerCandidate, OpError> {
     if found.candidates.len() == 1 {
         found.notes.iter().for_each(super::output::warn);
     }
@@ -80,20 +80,20 @@ pub(super) fn follow(
 const TICK: Duration = Duration::from_millis(50);
 
 /// Shows only the progress of a check.
-pub(super) enum CheckProgress {
+pub(super) enum CheckProgressObserver {
     /// The caller wants no trial plan.
     Verdict,
     Step,
     Route,
 }
 
-impl Observer for CheckProgress {
+impl Observer for CheckProgressObserver {
     fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
         follow(handle, |_| Ok(()))
     }
 }
 
-impl CheckObserver for CheckProgress {
+impl CheckObserver for CheckProgressObserver {
     fn wants_step(&self) -> bool {
         !matches!(self, Self::Verdict)
     }

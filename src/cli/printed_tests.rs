@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use clap::error::ErrorKind;
 
-use super::args::invocation::Invocation;
+use super::args::command::Invocation;
 use crate::terms::command_line::Subcommand;
 use crate::terms::{CommandLine, GlobalOptions};
 

@@ -1,29 +1,33 @@
 //! Parses the command line, sets up output and logging, and dispatches to a command.
+//!
+//! A bare `undo`, `cleanup` or `truncate PARTITION` lists what the command can do on this broker. Such a command line
+//! is still a usage error. The list goes to standard error, and no plan is stored.
 
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _, Write};
 
 use super::args::GlobalArgs;
-use super::args::command::Command;
-use super::args::invocation::Invocation;
-use super::args::login::choose_login;
-use super::choices::list_choices;
+use super::args::command::{Command, Incomplete, Invocation};
+use super::command::cleanup::list_cleanups;
 use super::command::dump::DumpDepth;
-use super::command::metadata::args::{MetadataArgs, MetadataCommand};
-use super::command::status::args::StatusArgs;
+use super::command::metadata::{MetadataArgs, MetadataCommand};
+use super::command::quarantine::{LsArgs, quarantine_ls};
+use super::command::status::StatusArgs;
+use super::command::truncate::list_truncations;
+use super::context::choose_login;
 use super::output::{self, AsciiWriter, IgnoreBrokenPipe, TextWriter, status_line};
 use super::report::JsonReport;
 use super::{command, help};
 use crate::host::encoding::hidden_settings;
-use crate::host::names::select_on_host;
-use crate::host::partition_paths::check_partition_paths;
-use crate::host::topic_file::topic_config_problems;
+use crate::host::names::{check_partition_paths, select_on_host};
+use crate::host::topics::topic_config_problems;
 use crate::host::{SearchResult, choose_node};
 use crate::log::Finding;
-use crate::ops::mirror::input_files::halted_connectors;
+use crate::ops::mirror::sources::halted_connectors;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
-use crate::settings::Flags;
+use crate::settings::SettingFlags;
 use crate::terms::CommandLine;
+use crate::terms::command_line::Subcommand;
 use crate::terms::printable::{is_unprintable, printable};
 
 /// Parses `words` (the program's name first), runs the command and prints any error. The result converts
@@ -54,7 +58,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     let stdout = IgnoreBrokenPipe::new(io::BufWriter::new(status_line::stdout()));
     // The audit log is a listing, and the choices of an incomplete command go to standard error.
     let is_whole = matches!(invocation.command, Some(Command::Audit(_) | Command::Incomplete(_)));
-    let stdout = output::Page::new(stdout, !(is_whole || output::verbose() || invocation.prints_data()));
+    let stdout = output::FoldingWriter::new(stdout, !(is_whole || output::verbose() || invocation.prints_data()));
     let mut out: Box<dyn Write> = if options.ascii && !invocation.prints_data() {
         Box::new(TextWriter(AsciiWriter(stdout)))
     } else if invocation.is_for_programs() {
@@ -147,7 +151,7 @@ fn narrow(invocation: &mut Invocation) -> Result<(), OpError> {
     if names.is_empty() {
         return Ok(());
     }
-    select_on_host(&Context::read(&invocation.global, Flags::default())?, names, selected)
+    select_on_host(&Context::read(&invocation.global, SettingFlags::default())?, names, selected)
 }
 
 /// Checks the options that all commands share. Returns a warning to print if the command fails.
@@ -158,14 +162,14 @@ fn check_options(invocation: &Invocation) -> Result<Option<Finding>, OpError> {
     }
     // A command that also works without a broker must not take a wrong name for none. A job has its log dirs already.
     if global.node.is_some() && !matches!(command, Some(Command::Job(_))) {
-        SearchResult::to_check(&Context::read(global, Flags::default())?)?;
+        SearchResult::to_check(&Context::read(global, SettingFlags::default())?)?;
     }
     warn_of_unused_topic_config(invocation);
     if let Some(now) = global.now.filter(|now| (1..1_000_000_000).contains(&now.0)) {
         output::warn(format!("--now {} is a number of milliseconds, which means {}.", now.0, now.rfc3339()));
     }
     if !invocation.partition_paths.is_empty() {
-        let context = Context::read(global, Flags::default())?;
+        let context = Context::read(global, SettingFlags::default())?;
         check_partition_paths(&context, &invocation.partition_paths)?;
     }
     if global.record.is_some() && !matches!(command, None | Some(Command::Watch(_))) {
@@ -205,7 +209,7 @@ fn warn_of_unused_topic_config(args: &Invocation) {
         return;
     }
     // The command itself reports settings that cannot be read.
-    let Ok(context) = Context::read(&args.global, Flags::default()) else {
+    let Ok(context) = Context::read(&args.global, SettingFlags::default()) else {
         return;
     };
     for finding in topic_config_problems(&context) {
@@ -241,7 +245,7 @@ fn warn(finding: &Finding) {
 
 /// Opens the dashboard, or prints the status if there is no terminal.
 fn without_command(global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let context = Context::read(global, Flags::default())?;
+    let context = Context::read(global, SettingFlags::default())?;
     if command::has_terminal() {
         return command::dashboard(context, global.record.clone(), None);
     }
@@ -263,7 +267,7 @@ fn print_topic(name: &str, out: &mut dyn Write) -> Result<Exit, OpError> {
 
 fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let with_rate = |rate, quarantine| {
-        let flags = Flags { quarantine, rate, ..Flags::default() };
+        let flags = SettingFlags { quarantine, rate, ..SettingFlags::default() };
         Context::read(global, flags)
     };
     let with_quarantine = |quarantine| with_rate(None, quarantine);
@@ -316,4 +320,25 @@ fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Resu
         Command::Incomplete(incomplete) => Ok(list_choices(incomplete, global)),
         Command::Demo(args) => command::demo(args, global),
     }
+}
+
+/// Lists what an incomplete command can do on this broker, and returns the exit code of a usage error.
+fn list_choices(incomplete: &Incomplete, global: &GlobalArgs) -> Exit {
+    let (subcommand, choice) = match incomplete {
+        Incomplete::Undo => (Subcommand::Undo, "the plan to undo"),
+        Incomplete::Cleanup(_) => (Subcommand::Cleanup, "what to delete"),
+        Incomplete::Truncate(_) => (Subcommand::Truncate, "where to truncate"),
+    };
+    let err = &mut output::stderr();
+    let _ = writeln!(err, "Choose {choice}.\n");
+    let listed = Context::read(global, SettingFlags::default()).and_then(|context| match incomplete {
+        Incomplete::Undo => quarantine_ls(&context, &LsArgs { json: false }, err).map(drop),
+        Incomplete::Cleanup(on) => list_cleanups(&context, on.as_deref(), err),
+        Incomplete::Truncate(partition) => list_truncations(&context, partition, err),
+    });
+    if let Err(error) = listed {
+        let _ = error.write(err);
+    }
+    let _ = writeln!(err, "\nAll options: {}", CommandLine::from(subcommand).help());
+    Exit::Usage
 }

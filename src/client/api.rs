@@ -23,7 +23,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message};
 
 use super::shape::Kind::{Array, Bytes, Fixed, Numbers, Optional, Struct, TaggedArray, Text, Texts};
-use super::shape::{Field, Shape, all, between, since};
+use super::shape::{Shape, ShapeField, all, between, since};
 
 /// A request type, with its API key and its response type.
 pub trait Api: Message + Encodable + HeaderVersion + 'static {
@@ -60,12 +60,12 @@ macro_rules! api {
     };
 }
 
-const BYTE: Field = all(Fixed(1));
-const SHORT: Field = all(Fixed(2));
-const INT: Field = all(Fixed(4));
-const LONG: Field = all(Fixed(8));
-const TEXT: Field = all(Text);
-const INTS: Field = all(Numbers(4));
+const BYTE: ShapeField = all(Fixed(1));
+const SHORT: ShapeField = all(Fixed(2));
+const INT: ShapeField = all(Fixed(4));
+const LONG: ShapeField = all(Fixed(8));
+const TEXT: ShapeField = all(Text);
+const INTS: ShapeField = all(Numbers(4));
 
 api!(ApiVersionsRequest => ApiVersionsResponse, 18, "ApiVersions", ..=4, 3,
 &[SHORT, all(Array(&[SHORT, SHORT, SHORT])), since(1, Fixed(4))],
@@ -167,7 +167,8 @@ api!(DescribeClientQuotasRequest => DescribeClientQuotasResponse, 48, "DescribeC
 api!(AlterClientQuotasRequest => AlterClientQuotasResponse, 49, "AlterClientQuotas", ..=1, 1,
     &[INT, all(Array(&[SHORT, TEXT, all(Array(&[TEXT, TEXT]))]))]);
 
-const QUORUM_REPLICA: Field = all(Array(&[INT, since(2, Fixed(16)), LONG, since(1, Fixed(8)), since(1, Fixed(8))]));
+const QUORUM_REPLICA: ShapeField =
+    all(Array(&[INT, since(2, Fixed(16)), LONG, since(1, Fixed(8)), since(1, Fixed(8))]));
 
 api!(DescribeQuorumRequest => DescribeQuorumResponse, 55, "DescribeQuorum", ..=2, 0, &[
     SHORT,
@@ -213,7 +214,7 @@ api!(DescribeGroupsRequest => DescribeGroupsResponse, 15, "DescribeGroups", ..=6
     ])),
 ]);
 
-const GROUP_ASSIGNMENT: Field = all(Struct(&[all(Array(&[all(Fixed(16)), TEXT, INTS]))]));
+const GROUP_ASSIGNMENT: ShapeField = all(Struct(&[all(Array(&[all(Fixed(16)), TEXT, INTS]))]));
 
 api!(ConsumerGroupDescribeRequest => ConsumerGroupDescribeResponse, 69, "ConsumerGroupDescribe", ..=1, 0, &[
     INT,
@@ -327,8 +328,8 @@ api!(FetchSnapshotRequest => FetchSnapshotResponse, 59, "FetchSnapshot", ..=1, 0
 ///
 /// Fails if the frame is not such a response or krescue does not use the API.
 #[cfg(feature = "testing")]
-pub fn decode_any(key: i16, version: i16, frame: &[u8]) -> Result<(), super::message::MessageError> {
-    use super::message::{MessageError, decode_response};
+pub fn decode_any(key: i16, version: i16, frame: &[u8]) -> Result<(), super::frame::MessageError> {
+    use super::frame::{MessageError, decode_response};
 
     type Decode = fn(&[u8], i16, i32) -> Result<(), MessageError>;
     fn decode<A: Api>(frame: &[u8], version: i16, correlation: i32) -> Result<(), MessageError> {

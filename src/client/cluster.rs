@@ -1,4 +1,4 @@
-//! The cluster client: bootstrap, routing of requests to brokers, and retries.
+//! The cluster client: bootstrap, routing of requests to brokers, retries, and the reconnect backoff after a failure.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -11,17 +11,18 @@ use tokio::sync::Mutex as AsyncMutex;
 use super::address::Address;
 use super::api::Api;
 use super::config::ClientConfig;
-use super::connection::Connection;
+use super::connection::{Connection, RequestEffect, Versions};
 use super::error::{ClientError, KafkaError};
-use super::node::Node;
-use super::repeat::Effect;
-use super::security::{Connector, Security};
-use super::versions::Versions;
+use super::factory::{ClientFactory, Security};
 use crate::terms::Order;
 
 /// The initial and the maximum retry delay: the defaults of `retry.backoff.ms` and `retry.backoff.max.ms`.
 const BACK_OFF: Duration = Duration::from_millis(100);
 const MAX_BACK_OFF: Duration = Duration::from_secs(1);
+
+/// The initial and the maximum reconnect delay: the defaults of `reconnect.backoff.ms` and `reconnect.backoff.max.ms`.
+const RECONNECT_BACK_OFF: Duration = Duration::from_millis(50);
+const MAX_RECONNECT_BACK_OFF: Duration = Duration::from_secs(1);
 
 /// A broker as listed in the cluster metadata.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,7 +59,7 @@ pub struct Client {
     /// It is called once, when a bootstrap server is silent and no other broker is known.
     find_fallback: Mutex<Option<FindBrokers>>,
     known: Mutex<KnownBrokers>,
-    nodes: Mutex<BTreeMap<Key, Arc<AsyncMutex<Node>>>>,
+    nodes: Mutex<BTreeMap<ConnectionKey, Arc<AsyncMutex<BrokerConnection>>>>,
     requests: AtomicU64,
 }
 
@@ -75,7 +76,7 @@ struct KnownBrokers {
 
 /// Identifies a connection: by broker id, or by bootstrap address.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Key {
+enum ConnectionKey {
     Broker(i32),
     Bootstrap(Address),
 }
@@ -135,8 +136,8 @@ impl Client {
     }
 
     /// Returns the settings and the credentials of this client, for making another one.
-    pub(crate) fn connector(&self) -> Connector {
-        Connector { config: self.config.clone(), security: Arc::clone(&self.security) }
+    pub(crate) fn connector(&self) -> ClientFactory {
+        ClientFactory { config: self.config.clone(), security: Arc::clone(&self.security) }
     }
 
     /// Returns the user name or the subject of the certificate, if the client uses a broker's own login.
@@ -180,7 +181,7 @@ impl Client {
         match whom {
             Recipient::Broker(id) => {
                 let address = self.address(id).ok_or(ClientError::UnknownBroker(id))?;
-                self.ask_at(Key::Broker(id), &address, &build).await
+                self.ask_at(ConnectionKey::Broker(id), &address, &build).await
             }
             Recipient::Controller => {
                 let controller = self.known().controller;
@@ -206,7 +207,7 @@ impl Client {
         let attempt = || async {
             match self.ask(whom, &build).await {
                 Ok(answer) => check(&answer.0).map(|()| Ok(answer)),
-                Err(error) if Effect::of::<A>().forbids_repeat(&error) => Ok(Err(error)),
+                Err(error) if RequestEffect::of::<A>().forbids_repeat(&error) => Ok(Err(error)),
                 Err(error) => Err(error),
             }
         };
@@ -241,11 +242,16 @@ impl Client {
     /// Fails as [`Client::ask`] does.
     pub async fn versions(&self, id: i32) -> Result<Versions, ClientError> {
         let address = self.address(id).ok_or(ClientError::UnknownBroker(id))?;
-        self.connect(Key::Broker(id), &address, Effect::Reads).await
+        self.connect(ConnectionKey::Broker(id), &address, RequestEffect::Reads).await
     }
 
     /// Prepares a connection for a request with this `effect`, and returns the broker's API versions.
-    async fn connect(&self, key: Key, address: &Address, effect: Effect) -> Result<Versions, ClientError> {
+    async fn connect(
+        &self,
+        key: ConnectionKey,
+        address: &Address,
+        effect: RequestEffect,
+    ) -> Result<Versions, ClientError> {
         let node = self.node(key);
         let mut node = node.lock().await;
         node.drop_if_stale(address, effect);
@@ -259,7 +265,7 @@ impl Client {
 
     /// Waits until a broker whose last request has failed may be tried again.
     pub(crate) async fn wait_for_backoff(&self, broker: i32) {
-        let end = self.node(Key::Broker(broker)).lock().await.backoff_end();
+        let end = self.node(ConnectionKey::Broker(broker)).lock().await.backoff_end();
         if let Some(end) = end {
             tokio::time::sleep(end.saturating_duration_since(Instant::now())).await;
         }
@@ -269,28 +275,28 @@ impl Client {
         self.known().brokers.get(&id).cloned()
     }
 
-    fn node(&self, key: Key) -> Arc<AsyncMutex<Node>> {
+    fn node(&self, key: ConnectionKey) -> Arc<AsyncMutex<BrokerConnection>> {
         let mut nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(nodes.entry(key).or_default())
     }
 
     /// Returns the known brokers, then the bootstrap addresses. The `preferred` broker and the one that responded last
     /// come first, and those that have failed last, so that a frozen broker does not cost a timeout on every request.
-    fn candidates(&self, preferred: Option<i32>) -> Vec<(Key, Address)> {
+    fn candidates(&self, preferred: Option<i32>) -> Vec<(ConnectionKey, Address)> {
         let known = self.known();
         let brokers = known.brokers.iter();
-        let brokers = brokers.map(|(id, address)| (Key::Broker(*id), address.clone()));
+        let brokers = brokers.map(|(id, address)| (ConnectionKey::Broker(*id), address.clone()));
         let bootstrap = self.config.bootstrap.iter().chain(&known.fallback);
-        let bootstrap = bootstrap.map(|address| (Key::Bootstrap(address.clone()), address.clone()));
+        let bootstrap = bootstrap.map(|address| (ConnectionKey::Bootstrap(address.clone()), address.clone()));
         let mut all: Vec<_> = brokers.chain(bootstrap).collect();
         if let Some(at) = all.iter().position(|(_, address)| Some(address) == known.last_responder.as_ref()) {
             all.swap(0, at);
         }
         drop(known);
-        let has_failed = |key: &Key| self.node(key.clone()).try_lock().is_ok_and(|node| node.has_failed());
+        let has_failed = |key: &ConnectionKey| self.node(key.clone()).try_lock().is_ok_and(|node| node.has_failed());
         let failed = all.iter().filter(|(key, _)| has_failed(key));
         let failed: Vec<_> = failed.map(|(_, address)| address.clone()).collect();
-        let preferred = preferred.map(Key::Broker);
+        let preferred = preferred.map(ConnectionKey::Broker);
         all.order_by_key(|(key, address)| (failed.contains(address), Some(key) != preferred.as_ref()));
         all
     }
@@ -302,11 +308,11 @@ impl Client {
         build: &impl Fn(i16) -> A,
     ) -> Result<(A::Response, i16), ClientError> {
         let mut tried = Vec::new();
-        let effect = Effect::of::<A>();
+        let effect = RequestEffect::of::<A>();
         let mut candidates = VecDeque::from(self.candidates(preferred));
         while let Some((key, address)) = candidates.pop_front() {
             // A broker that fails before the request is sent cannot have applied it.
-            if effect == Effect::Acts
+            if effect == RequestEffect::Acts
                 && let Err(error) = self.connect(key.clone(), &address, effect).await
             {
                 tried.push(error);
@@ -330,7 +336,7 @@ impl Client {
                 Err(error) => {
                     if matches!(error, ClientError::TimedOut { .. }) {
                         let others = self.add_fallback().into_iter();
-                        candidates.extend(others.map(|address| (Key::Bootstrap(address.clone()), address)));
+                        candidates.extend(others.map(|address| (ConnectionKey::Bootstrap(address.clone()), address)));
                     }
                     tried.push(error);
                 }
@@ -349,15 +355,15 @@ impl Client {
 
     async fn ask_at<A: Api>(
         &self,
-        key: Key,
+        key: ConnectionKey,
         address: &Address,
         build: &impl Fn(i16) -> A,
     ) -> Result<(A::Response, i16), ClientError> {
         let node = self.node(key);
         let mut node = node.lock().await;
-        let effect = Effect::of::<A>();
+        let effect = RequestEffect::of::<A>();
         node.drop_if_stale(address, effect);
-        let mut may_repeat = effect == Effect::Reads && node.connection.is_some();
+        let mut may_repeat = effect == RequestEffect::Reads && node.connection.is_some();
         loop {
             let connection = self.connected(&mut node, address).await?;
             let answer = connection.ask(build).await;
@@ -398,7 +404,11 @@ impl Client {
     }
 
     /// Returns the connection of `node`, connecting if it has none.
-    async fn connected<'a>(&self, node: &'a mut Node, address: &Address) -> Result<&'a mut Connection, ClientError> {
+    async fn connected<'a>(
+        &self,
+        node: &'a mut BrokerConnection,
+        address: &Address,
+    ) -> Result<&'a mut Connection, ClientError> {
         if node.connection.is_none() {
             if let Some((ago, cause)) = node.backing_off(address, Instant::now()) {
                 return Err(ClientError::BackingOff { address: address.to_string(), ago, cause });
@@ -430,4 +440,97 @@ pub(super) fn check_error_code(
     let what = what();
     tracing::debug!(operation = %what, %code, "the broker returned an error");
     Err(ClientError::Refused { what, code, message: message.map(str::to_owned).filter(|text| !text.is_empty()) })
+}
+
+/// The connection state of one broker.
+#[derive(Default)]
+struct BrokerConnection {
+    connection: Option<Connection>,
+    failure: Option<ConnectionFailure>,
+}
+
+struct ConnectionFailure {
+    address: Address,
+    at: Instant,
+    wait: Duration,
+    cause: String,
+}
+
+impl BrokerConnection {
+    /// Drops a connection that cannot carry a request with this `effect` to `address`. That is not a failure.
+    fn drop_if_stale(&mut self, address: &Address, effect: RequestEffect) {
+        let reason = self.connection.as_ref().and_then(|connection| {
+            let has_moved = connection.address() != address;
+            has_moved.then_some("the broker has a new address").or_else(|| connection.why_stale(effect))
+        });
+        if let Some(reason) = reason {
+            tracing::debug!(broker = %address, reason, "reconnecting");
+            self.connection = None;
+        }
+    }
+
+    /// Returns the age and the cause of the last failure while the backoff lasts.
+    fn backing_off(&self, address: &Address, now: Instant) -> Option<(Duration, String)> {
+        let failure = self.failure.as_ref()?;
+        let ago = now.saturating_duration_since(failure.at);
+        // A broker with a new address is tried immediately.
+        (failure.address == *address && ago < failure.wait).then(|| (ago, failure.cause.clone()))
+    }
+
+    fn backoff_end(&self) -> Option<Instant> {
+        self.failure.as_ref().map(|failure| failure.at + failure.wait)
+    }
+
+    /// Checks whether the last attempt to reach the broker has failed.
+    fn has_failed(&self) -> bool {
+        self.failure.is_some()
+    }
+
+    /// Records a failure and doubles the backoff.
+    fn failed(&mut self, address: &Address, now: Instant, cause: String) {
+        self.connection = None;
+        // A broker that stays down is polled repeatedly, so only a new cause is a warning.
+        if self.failure.as_ref().is_some_and(|last| last.cause == cause) {
+            tracing::debug!(broker = %address, error = %cause, "connection failed again");
+        } else {
+            tracing::warn!("A broker is unavailable: {cause}");
+        }
+        let last = self.failure.as_ref().map(|failure| failure.wait * 2);
+        self.failure = Some(ConnectionFailure {
+            address: address.clone(),
+            at: now,
+            wait: last.map_or(RECONNECT_BACK_OFF, |wait| wait.min(MAX_RECONNECT_BACK_OFF)),
+            cause,
+        });
+    }
+
+    /// Resets the backoff.
+    fn succeeded(&mut self) {
+        if let Some(failure) = self.failure.take() {
+            tracing::info!("The broker at {} answers again.", failure.address);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_failure_doubles_the_wait_up_to_a_second() {
+        let address = Address::parse("a:1").unwrap();
+        let other = Address::parse("b:1").unwrap();
+        let mut node = BrokerConnection::default();
+        let begin = Instant::now();
+        assert!(node.backing_off(&address, begin).is_none());
+        for wait in [50, 100, 200, 400, 800, 1000, 1000] {
+            node.failed(&address, begin, "no".to_owned());
+            let at = |ms| begin + Duration::from_millis(ms);
+            assert!(node.backing_off(&address, at(wait - 1)).is_some(), "{wait}");
+            assert!(node.backing_off(&address, at(wait)).is_none(), "{wait}");
+            assert!(node.backing_off(&other, begin).is_none());
+        }
+        node.succeeded();
+        assert!(node.backing_off(&address, begin).is_none());
+    }
 }

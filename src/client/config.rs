@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::address::Address;
 use super::error::ClientError;
-use super::jaas::Login;
+use super::jaas::SaslLogin;
 use super::keys::Keys;
 use super::sasl::Authenticator;
 use super::secret::Secret;
@@ -60,7 +60,7 @@ pub(crate) struct Sasl {
     /// The value of `sasl.mechanism`.
     pub mechanism: Mechanism,
     /// The credentials from `sasl.jaas.config`.
-    pub login: Login,
+    pub login: SaslLogin,
 }
 
 /// A SASL mechanism that takes a user name and a password.

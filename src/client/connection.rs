@@ -1,12 +1,16 @@
 //! One connection to one broker.
 //!
+//! It negotiates the version of each API. A request's [`RequestEffect`] decides whether the request may be sent again
+//! when its response is lost.
+//!
 //! Only one request is in flight at a time. A broker does not read the next request from a connection until it has
 //! responded, so pipelining would gain nothing. Concurrency comes from querying several brokers.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kafka_protocol::messages::ApiVersionsRequest;
+use kafka_protocol::messages::{ApiKey, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_protocol::protocol::StrBytes;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
@@ -17,14 +21,10 @@ use super::address::Address;
 use super::api::Api;
 use super::config::ClientConfig;
 use super::error::{ClientError, KafkaError};
-use super::frame::FrameReader;
-use super::message::{decode_response, encode_request};
-use super::recorded;
-use super::repeat::Effect;
-use super::security::Security;
-use super::tls;
+use super::factory::Security;
+use super::frame::{FrameReader, decode_response, encode_request};
 use super::transport::Stream;
-use super::versions::Versions;
+use super::{recorded, tls};
 
 /// The size of one socket read, in bytes.
 const READ_BUFFER_LEN: usize = 64 << 10;
@@ -144,13 +144,13 @@ impl Connection {
     }
 
     /// Returns why a request with this `effect` needs a new connection, or `None` if this one can carry it.
-    pub(super) fn why_stale(&self, effect: Effect) -> Option<&'static str> {
+    pub(super) fn why_stale(&self, effect: RequestEffect) -> Option<&'static str> {
         let Peer::Socket(stream) = &self.peer else {
             return None;
         };
         let max_idle = match effect {
-            Effect::Reads => MAX_IDLE,
-            Effect::Sets | Effect::Acts => MAX_IDLE_BEFORE_CHANGE,
+            RequestEffect::Reads => MAX_IDLE,
+            RequestEffect::Sets | RequestEffect::Acts => MAX_IDLE_BEFORE_CHANGE,
         };
         if self.broken {
             Some("a response is outstanding")
@@ -302,5 +302,113 @@ impl Connection {
             }
             self.reader.feed(buffer.get(..count).unwrap_or_default());
         }
+    }
+}
+
+/// The API versions that a broker supports, and the finalized features of its cluster.
+#[derive(Debug, Clone, Default)]
+pub struct Versions {
+    apis: BTreeMap<i16, (i16, i16)>,
+    features: BTreeMap<String, i16>,
+}
+
+impl Versions {
+    fn of(response: &ApiVersionsResponse) -> Self {
+        let apis = response.api_keys.iter().map(|api| (api.api_key, (api.min_version, api.max_version)));
+        let features =
+            response.finalized_features.iter().map(|feature| (feature.name.to_string(), feature.max_version_level));
+        Self { apis: apis.collect(), features: features.collect() }
+    }
+
+    /// Logs a summary at debug level and every version range at trace level.
+    fn log(&self) {
+        tracing::debug!(apis = self.apis.len(), features = ?self.features, "received API versions");
+        tracing::trace!(ranges_by_key = ?self.apis, "supported API versions");
+    }
+
+    /// Returns the highest version that both sides support, or `None` if there is none.
+    pub(crate) fn highest<A: Api>(&self) -> Option<i16> {
+        let (min, max) = self.of_api::<A>()?;
+        let version = max.min(A::MOST);
+        (version >= min.max(A::VERSIONS.min)).then_some(version)
+    }
+
+    /// Returns the broker's lowest and highest version; `None` if it lacks the API.
+    pub(crate) fn of_api<A: Api>(&self) -> Option<(i16, i16)> {
+        self.apis.get(&A::KEY).copied()
+    }
+
+    /// Returns the levels of the features that the cluster has finalized, as they were when the connection was made.
+    pub(crate) fn features(&self) -> &BTreeMap<String, i16> {
+        &self.features
+    }
+}
+
+/// What a request does to the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum RequestEffect {
+    /// It changes nothing.
+    Reads,
+    /// It sets an absolute value or offset, so a second copy changes nothing more.
+    Sets,
+    /// A second copy may do harm. Every request that is not listed counts as this.
+    Acts,
+}
+
+impl RequestEffect {
+    pub(super) fn of<A: Api>() -> Self {
+        match ApiKey::try_from(A::KEY) {
+            _ if A::NAME.starts_with("Describe") || A::NAME.starts_with("List") => Self::Reads,
+            Ok(
+                ApiKey::ApiVersions
+                | ApiKey::ConsumerGroupDescribe
+                | ApiKey::Metadata
+                | ApiKey::Fetch
+                | ApiKey::FindCoordinator
+                | ApiKey::OffsetFetch
+                | ApiKey::OffsetForLeaderEpoch,
+            ) => Self::Reads,
+            // krescue only sets and deletes configs. It never appends to a list.
+            Ok(
+                ApiKey::IncrementalAlterConfigs
+                | ApiKey::AlterClientQuotas
+                | ApiKey::AlterPartitionReassignments
+                | ApiKey::DeleteRecords
+                | ApiKey::OffsetCommit,
+            ) => Self::Sets,
+            _ => Self::Acts,
+        }
+    }
+
+    /// Returns whether `error` leaves open that the broker applied the request, and a second copy may do harm.
+    pub(super) fn forbids_repeat(self, error: &ClientError) -> bool {
+        self == Self::Acts
+            && matches!(
+                error,
+                ClientError::Broken { .. }
+                    | ClientError::TimedOut { .. }
+                    | ClientError::Malformed { .. }
+                    | ClientError::NotKafka { .. }
+            )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kafka_protocol::messages::api_versions_response::ApiVersion;
+    use kafka_protocol::messages::{DescribeTopicPartitionsRequest, ListOffsetsRequest, OffsetFetchRequest};
+
+    #[test]
+    fn the_highest_common_version_is_taken() {
+        let api = |key, min, max| ApiVersion::default().with_api_key(key).with_min_version(min).with_max_version(max);
+        let versions = |list| Versions::of(&ApiVersionsResponse::default().with_api_keys(list));
+        // Kafka 2.8, a newer broker, and a broker that has dropped all versions that krescue supports.
+        assert_eq!(versions(vec![api(2, 0, 6)]).highest::<ListOffsetsRequest>(), Some(6));
+        assert_eq!(versions(vec![api(2, 1, 99)]).highest::<ListOffsetsRequest>(), Some(10));
+        assert_eq!(versions(vec![api(2, 50, 99)]).highest::<ListOffsetsRequest>(), None);
+        // From version 10, the response has no topic names.
+        assert_eq!(versions(vec![api(9, 1, 10)]).highest::<OffsetFetchRequest>(), Some(9));
+        assert_eq!(versions(vec![]).highest::<DescribeTopicPartitionsRequest>(), None);
     }
 }

@@ -16,7 +16,7 @@ use crate::format::properties::{Properties, Property};
 
 /// The credentials of a SASL login.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Login {
+pub(crate) struct SaslLogin {
     /// The user name, or the id of a delegation token.
     pub username: String,
     /// The password, or the HMAC of a delegation token.
@@ -25,7 +25,7 @@ pub(crate) struct Login {
     pub token: bool,
 }
 
-impl Login {
+impl SaslLogin {
     /// Returns the credentials among the options of a PLAIN or SCRAM module.
     pub(super) fn of(module: &LoginModule) -> Result<Self, String> {
         let option = |name| {
@@ -258,8 +258,8 @@ impl<'a> Tokens<'a> {
 mod tests {
     use super::*;
 
-    fn login(text: &str) -> Result<Login, String> {
-        Login::of(&LoginModule::parse(text)?)
+    fn login(text: &str) -> Result<SaslLogin, String> {
+        SaslLogin::of(&LoginModule::parse(text)?)
     }
 
     #[test]

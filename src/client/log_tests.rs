@@ -13,7 +13,7 @@ use tracing_subscriber::fmt::format::FmtSpan;
 
 use super::{Address, Client, ClientError, Recipient};
 use crate::format::Cursor;
-use crate::format::plain::put_string;
+use crate::format::cursor::put_string;
 use crate::format::properties::Properties;
 
 const PASSWORD: &str = "correct-horse-battery";

@@ -14,6 +14,7 @@ pub(crate) mod cluster;
 pub(crate) mod config;
 mod connection;
 mod error;
+mod factory;
 pub(crate) mod frame;
 #[cfg(feature = "testing")]
 pub(crate) mod fuzzing;
@@ -25,28 +26,24 @@ pub(crate) mod linking;
 mod listener;
 #[cfg(test)]
 mod log_tests;
-pub(crate) mod message;
 pub(crate) mod network;
-mod node;
 pub(crate) mod recorded;
-mod repeat;
 mod sasl;
 mod secret;
-mod security;
 mod shape;
 mod tls;
 mod transport;
-mod versions;
 pub(crate) mod zookeeper;
 
-pub use address::Address;
 pub(crate) use admin::*;
-pub use api::Api;
 pub(crate) use cluster::FindBrokers;
-pub use cluster::{Client, Recipient};
-pub use error::ClientError;
 pub(crate) use error::KafkaError;
+pub(crate) use factory::ClientFactory;
 pub(crate) use keys::{OpenFile, SettingsOwner};
 pub(crate) use listener::{Listener, ListenerEffect, ListenerFault, TlsUse};
 pub(crate) use sasl::use_kerberos_config;
-pub(crate) use security::Connector;
+
+pub use address::Address;
+pub use api::Api;
+pub use cluster::{Client, Recipient};
+pub use error::ClientError;

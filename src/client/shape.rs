@@ -10,14 +10,14 @@ use crate::format::{Cursor, FormatError};
 pub struct Shape {
     /// The first version with compact lengths and tagged fields.
     pub(super) flexible: i16,
-    pub(super) fields: &'static [Field],
+    pub(super) fields: &'static [ShapeField],
     /// The tagged fields that the message's decoder knows; others are skipped by their size.
     pub(super) tagged: &'static [(u32, Kind)],
 }
 
 /// A field and the inclusive range of versions that have it.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Field {
+pub(super) struct ShapeField {
     since: i16,
     until: i16,
     kind: Kind,
@@ -35,30 +35,30 @@ pub(super) enum Kind {
     /// A nullable byte array.
     Bytes,
     /// A presence byte, followed by a struct if it is 1.
-    Optional(&'static [Field]),
+    Optional(&'static [ShapeField]),
     /// A nullable array of structs with these fields.
-    Array(&'static [Field]),
+    Array(&'static [ShapeField]),
     /// Like `Array`, for structs with tagged fields that the decoder knows.
-    TaggedArray(&'static [Field], &'static [(u32, Kind)]),
+    TaggedArray(&'static [ShapeField], &'static [(u32, Kind)]),
     /// A struct with these fields.
-    Struct(&'static [Field]),
+    Struct(&'static [ShapeField]),
     /// A nullable array of values of this many bytes each.
     Numbers(usize),
 }
 
 /// Returns a field of all versions.
-pub(super) const fn all(kind: Kind) -> Field {
+pub(super) const fn all(kind: Kind) -> ShapeField {
     since(0, kind)
 }
 
 /// Returns a field that exists from version `since`.
-pub(super) const fn since(since: i16, kind: Kind) -> Field {
+pub(super) const fn since(since: i16, kind: Kind) -> ShapeField {
     between(since, i16::MAX, kind)
 }
 
 /// Returns a field of the versions `since` to `until`.
-pub(super) const fn between(since: i16, until: i16, kind: Kind) -> Field {
-    Field { since, until, kind }
+pub(super) const fn between(since: i16, until: i16, kind: Kind) -> ShapeField {
+    ShapeField { since, until, kind }
 }
 
 impl Shape {
@@ -94,7 +94,7 @@ struct Walk<'a> {
 }
 
 impl Walk<'_> {
-    fn fields(&mut self, fields: &'static [Field]) -> Result<(), FormatError> {
+    fn fields(&mut self, fields: &'static [ShapeField]) -> Result<(), FormatError> {
         for field in fields {
             if (field.since..=field.until).contains(&self.version) {
                 self.kind(field.kind)?;
@@ -103,7 +103,7 @@ impl Walk<'_> {
         Ok(())
     }
 
-    fn structure(&mut self, fields: &'static [Field]) -> Result<(), FormatError> {
+    fn structure(&mut self, fields: &'static [ShapeField]) -> Result<(), FormatError> {
         self.fields(fields)?;
         if self.compact { self.tags(&[]) } else { Ok(()) }
     }

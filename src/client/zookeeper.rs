@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use zookeeper_client::{Client, Error};
 
 use super::{Address, network};
-use crate::format::znode::{Assignment, ClusterId, Config, PartitionState, Topic, Znodes};
+use crate::format::znode::{AssignmentZnode, ClusterIdZnode, ConfigZnode, PartitionStateZnode, TopicZnodes, Znodes};
 
 const DEFAULT_PORT: u16 = 2181;
 /// How long a server may take to accept a connection.
@@ -153,7 +153,7 @@ impl Reader<'_> {
         // A follower may lag behind the ensemble's leader.
         self.client.sync("/").await?;
         let mut znodes = Znodes::default();
-        let id = self.get::<ClusterId>(&["/cluster/id".to_owned()]).await?;
+        let id = self.get::<ClusterIdZnode>(&["/cluster/id".to_owned()]).await?;
         znodes.cluster_id = match id.into_iter().next() {
             Some(Znode::Found(cluster)) => Some(cluster.id),
             Some(Znode::Missing) => return Ok(znodes),
@@ -179,16 +179,17 @@ impl Reader<'_> {
         Ok(znodes)
     }
 
-    async fn topics(&mut self) -> Result<BTreeMap<String, Topic>, Error> {
-        let assignments = self.children::<Assignment>("/brokers/topics").await?;
+    async fn topics(&mut self) -> Result<BTreeMap<String, TopicZnodes>, Error> {
+        let assignments = self.children::<AssignmentZnode>("/brokers/topics").await?;
         let names = assignments.iter().map(|(name, _)| name);
         let paths: Vec<_> = names.map(|name| format!("/config/topics/{name}")).collect();
-        let configs = self.get::<Config>(&paths).await?;
+        let configs = self.get::<ConfigZnode>(&paths).await?;
         let mut topics = BTreeMap::new();
         for ((name, assignment), config) in assignments.into_iter().zip(configs) {
             // Without its overrides a topic would seem to have none.
             if let (Some(assignment), false) = (assignment.found(), matches!(config, Znode::Unusable)) {
-                let topic = Topic { assignment, config: config.found().unwrap_or_default(), states: BTreeMap::new() };
+                let topic =
+                    TopicZnodes { assignment, config: config.found().unwrap_or_default(), states: BTreeMap::new() };
                 topics.insert(name, topic);
             }
         }
@@ -197,7 +198,7 @@ impl Reader<'_> {
             numbers.map(move |number| format!("/brokers/topics/{name}/partitions/{number}/state"))
         });
         let paths: Vec<_> = paths.collect();
-        let mut states = self.get::<PartitionState>(&paths).await?.into_iter();
+        let mut states = self.get::<PartitionStateZnode>(&paths).await?.into_iter();
         for topic in topics.values_mut() {
             let numbered = topic.assignment.partitions.keys().zip(states.by_ref());
             let found = numbered.filter_map(|(number, state)| Some((*number, state.found()?)));

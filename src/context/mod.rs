@@ -2,18 +2,16 @@
 
 pub(crate) mod clock;
 pub(crate) mod error;
-mod error_code;
-pub(crate) mod mirror_sources;
 
 use std::path::PathBuf;
 
-pub use self::error::Exit;
-pub(crate) use self::error::OpError;
-pub use self::error_code::ErrorCode;
-use self::mirror_sources::MirrorSources;
 use crate::engine::Who;
-use crate::settings::{Settings, Sourced};
-use crate::terms::Timestamp;
+use crate::settings::{Settings, SettingsError, Sourced};
+use crate::terms::{CommandLine, GlobalOptions, KafkaVersion, Timestamp, shell};
+
+pub(crate) use self::error::OpError;
+
+pub use self::error::{ErrorCode, Exit};
 
 /// The settings and the environment of one run.
 #[derive(Debug, Clone)]
@@ -36,15 +34,6 @@ pub(crate) struct Context {
     pub command_config: Option<PathBuf>,
 }
 
-/// The owner of the log dirs that a run works on.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum DataOrigin {
-    /// The log dirs belong to a real broker.
-    Broker,
-    /// The log dirs belong to a demo. The clock starts at the time of its data.
-    Demo,
-}
-
 impl Context {
     /// Returns the state dir.
     ///
@@ -53,7 +42,7 @@ impl Context {
     /// None is configured, and no default location is available.
     pub(crate) fn state_dir(&self) -> Result<&Sourced<PathBuf>, OpError> {
         let dir = self.settings.state_dir.as_ref();
-        Ok(dir.ok_or(crate::settings::SettingsError::NoStateDir)?)
+        Ok(dir.ok_or(SettingsError::NoStateDir)?)
     }
 
     /// Returns the user and the session that run this process, for the audit log.
@@ -78,6 +67,15 @@ impl Context {
     }
 }
 
+/// The owner of the log dirs that a run works on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DataOrigin {
+    /// The log dirs belong to a real broker.
+    Broker,
+    /// The log dirs belong to a demo. The clock starts at the time of its data.
+    Demo,
+}
+
 /// Returns the host name, or `?` if it cannot be read.
 pub(crate) fn host_name() -> String {
     std::fs::read_to_string("/proc/sys/kernel/hostname")
@@ -85,4 +83,87 @@ pub(crate) fn host_name() -> String {
         .ok()
         .filter(|name| !name.is_empty())
         .unwrap_or_else(|| "?".to_owned())
+}
+
+/// The files, log dirs and clusters to read. If none is named, the log dirs of this host's broker are read.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct MirrorSources {
+    /// The properties file of MirrorMaker 2. Without it, the settings come from the connectors' topics.
+    pub mm2: Option<PathBuf>,
+    /// The clusters, each with its alias.
+    pub cluster: Vec<ClusterSource>,
+    /// Files that `mirror facts` wrote on other hosts.
+    pub facts: Vec<PathBuf>,
+    /// The version of MirrorMaker 2. It overrides the version that the connectors report.
+    pub mm2_version: Option<KafkaVersion>,
+}
+
+impl MirrorSources {
+    /// Returns whether no file and no cluster was given.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.mm2.is_none() && self.cluster.is_empty() && self.facts.is_empty()
+    }
+
+    /// Returns the arguments that select the same sources.
+    pub(crate) fn words(&self) -> Vec<String> {
+        let mut words = vec![];
+        let mut add = |option: &str, value: String| words.extend(shell::option(option, value));
+        if let Some(file) = &self.mm2 {
+            add("--mm2", file.display().to_string());
+        }
+        for place in &self.cluster {
+            add("--cluster", format!("{}={}", place.alias, place.at));
+        }
+        for file in &self.facts {
+            add("--facts", file.display().to_string());
+        }
+        if let Some(version) = &self.mm2_version {
+            add("--mm2-version", version.to_string());
+        }
+        words
+    }
+
+    /// Returns the arguments of `krescue` that run a `mirror` subcommand on the same sources.
+    pub(crate) fn arguments(&self, subcommand: &[&str]) -> Vec<String> {
+        let words = ["mirror"].iter().chain(subcommand);
+        let words = words.map(|word| (*word).to_owned());
+        words.chain(self.words()).collect()
+    }
+
+    /// Returns a shell command that runs a `mirror` subcommand on the same sources, with the same client settings.
+    pub(crate) fn command(&self, context: &Context, subcommand: &[&str]) -> String {
+        let file = context.command_config.iter().map(|path| path.display());
+        let options = file.fold(GlobalOptions::default(), GlobalOptions::command_config);
+        CommandLine::text_of([options.arguments(), self.arguments(subcommand)].concat())
+    }
+}
+
+/// One `--cluster` option.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ClusterSource {
+    /// The cluster's alias in the MirrorMaker 2 configuration.
+    pub alias: String,
+    /// Where the cluster is read from.
+    pub at: ClusterLocation,
+}
+
+/// Where a cluster is read from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum ClusterLocation {
+    /// The log dirs of one of its brokers.
+    LogDirs(Vec<PathBuf>),
+    /// The comma-separated bootstrap addresses of a running cluster.
+    Live(String),
+}
+
+impl std::fmt::Display for ClusterLocation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::LogDirs(dirs) => {
+                let dirs: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
+                f.write_str(&dirs.join(","))
+            }
+            Self::Live(address) => f.write_str(address),
+        }
+    }
 }

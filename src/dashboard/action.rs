@@ -7,15 +7,15 @@ use tui_input::InputRequest;
 use crate::dashboard::kit::Direction;
 use crate::dashboard::panes::mirror::state::MirrorSort;
 use crate::dashboard::panes::recovery::state::column::LogColumn;
-use crate::dashboard::panes::replicas::state::column::ReplicaColumn;
+use crate::dashboard::panes::replicas::state::table::ReplicaColumn;
 use crate::dashboard::panes::segments::state::facts::MapScale;
-use crate::dashboard::panes::volumes::state::sort::VolumeColumn;
-use crate::dashboard::query::{Report, Rescue};
-use crate::dashboard::state::logs::partition_dir::PartitionDir;
+use crate::dashboard::panes::volumes::state::items::VolumeColumn;
+use crate::dashboard::query::{ReportCommand, RescueOrder};
+use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::logs::row::LogId;
 use crate::plan::{ChangeRequest, HandOver, OnLoss, TruncationTarget};
-use crate::present::cleanup::request::CleanupAsk;
-use crate::present::mirror::failover::FailoverRequest;
+use crate::present::cleanup::request::RequestedCleanup;
+use crate::present::mirror::FailoverRequest;
 use crate::present::service::ServiceAction;
 use crate::terms::Offset;
 
@@ -215,7 +215,7 @@ pub enum FormKind {
 
 /// The partitions that an action works on.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Target {
+pub enum OperationTarget {
     /// All log dirs.
     All,
     /// One log dir, by its index.
@@ -231,17 +231,17 @@ pub enum Operation {
     /// Reads the batches that Kafka checks at startup.
     Scan,
     /// Checks every segment, including those below the recovery point.
-    Verify(Target),
+    Verify(OperationTarget),
     /// Verifies the segments that a recovery has skipped.
     VerifySkipped,
     /// Checks for problems that would stop startup.
     Preflight,
     /// Opens the plan that fixes startup problems.
-    Mend,
+    Fix,
     /// Opens the plan that repairs the metadata log.
     RepairMetadata,
     /// Opens the plan of a recovery.
-    Recover(Target),
+    Recover(OperationTarget),
     /// Opens the plan that repairs one partition that needs a decision.
     Decide(LogId, OnLoss),
     /// Postpones the decision on a partition.
@@ -253,7 +253,7 @@ pub enum Operation {
     /// Opens the form that frees disk space.
     AskFree,
     /// Opens the plan of a cleanup.
-    CleanUp(CleanupAsk),
+    CleanUp(RequestedCleanup),
     /// Opens the plan that evens out the log dirs, offline or through the running broker.
     Balance,
     /// Lists the applied plans, to undo one.
@@ -273,12 +273,12 @@ pub enum Operation {
     /// Opens the command line with the start of a command for the running cluster.
     AskCommand(String),
     /// Opens the plan of a salvage or an evacuation with options.
-    Rescue(Rescue),
+    Rescue(RescueOrder),
     /// Opens the record viewer, at an offset or a time if the text is not empty.
     Records(PartitionDir, String),
     /// Asks for the file to which the records from this offset on are written.
     Export(PartitionDir, Offset),
-    Report(Report),
+    Report(ReportCommand),
     /// Runs `quarantine save` with these arguments.
     SaveDeleted(Vec<String>),
     ShowPlan,

@@ -4,18 +4,18 @@ use std::path::PathBuf;
 
 use crate::dashboard::forms::route::state::RouteTask;
 use crate::dashboard::forms::submission::Submission;
-use crate::dashboard::query::Question;
+use crate::dashboard::query::Query;
 use crate::dashboard::state::logs::row::LogId;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::plan::{ChangeRequest, PlanFormat};
-use crate::present::mirror::failover::{ChecklistRequest, FailoverRequest};
+use crate::present::mirror::{ChecklistRequest, FailoverRequest};
 use crate::present::recording::Fact;
 use crate::terms::{KafkaVersion, Position};
 
 /// The source of a log line. Each source has its own level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Target {
+pub enum LogLineSource {
     /// The notices of krescue itself.
     Krescue,
     /// The findings of scans and checks.
@@ -89,8 +89,8 @@ pub enum Effect {
     DrainInput,
     /// Writes a line to krescue's log.
     Log {
-        target: Target,
-        level: Level,
+        target: LogLineSource,
+        level: NoticeLevel,
         text: String,
     },
     /// Ends the program.
@@ -111,7 +111,7 @@ pub enum Effect {
     MakeChecklist(ChecklistRequest),
     /// Makes all later checks and plans for this Kafka version.
     UseVersion(KafkaVersion),
-    Ask(Question),
+    Ask(Query),
     /// Works out what a form has submitted. It cancels the previous submission.
     Submit(Submission),
     CancelSubmission,

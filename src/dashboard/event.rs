@@ -10,35 +10,34 @@ use crate::check::health::startup::StartupCheck;
 use crate::check::report::HostReport;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::forms::free_space::state::FreeFacts;
-use crate::dashboard::forms::plan::admin_state::{ActiveChanges, CheckedPlan};
+use crate::dashboard::forms::plan::state::{ActiveChanges, CheckedChange};
 use crate::dashboard::forms::route::state::RouteEvent;
 use crate::dashboard::forms::service::state::ServiceEvent;
 use crate::dashboard::forms::submission::{FormResult, Submission};
 use crate::dashboard::panes::kafka_log::state::LogRead;
 use crate::dashboard::panes::recovery::state::detail::BytesView;
-use crate::dashboard::panes::replicas::state::stored::StoredReplicas;
+use crate::dashboard::panes::replicas::state::StoredReplicas;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
-use crate::dashboard::query::Answer;
-use crate::dashboard::state::advice::{Advice, PlanFacts, Refused};
+use crate::dashboard::query::QueryAnswer;
+use crate::dashboard::state::advice::{BrokerAdvice, PlanFacts, Refused};
 use crate::dashboard::state::lifecycle::Lifecycle;
 use crate::dashboard::state::logs::row::LogId;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::sample::HostSample;
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::KilledJob;
 use crate::engine::{JobEvent, Progress};
 use crate::observe::cluster::HiddenTopics;
-use crate::observe::{BootReport, History};
-use crate::plan::cleanup::BackupPlace;
+use crate::observe::{StartupHistory, StartupReport};
+use crate::plan::cleanup::BackupVolume;
 use crate::plan::volumes::{FileUsage, Past, Pressure, SpaceFacts, UsedSample};
 use crate::plan::{BrokerResult, RecoveryPlan};
 use crate::present::admin::ResultLine;
 use crate::present::admin::freeing::Freeing;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
-use crate::present::facts::{BackupFacts, BrokerChoice, BrokerFacts, LogDirFacts};
-use crate::present::mirror::MirrorRead;
-use crate::present::mirror::failover::ChecklistRequest;
+use crate::present::facts::{BackupFacts, BrokerChoice, BrokerFacts, LogDirOverview};
+use crate::present::mirror::{ChecklistRequest, MirrorRead};
 use crate::present::recording::Verified;
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::volumes::VolumesFacts;
@@ -60,7 +59,7 @@ pub enum Event {
     Opened(Box<BrokerFacts>),
     /// A poll found the broker in the same state as before.
     Present(Timestamp),
-    Listed(Vec<LogDirFacts>),
+    Listed(Vec<LogDirOverview>),
     /// The log dirs could not be listed.
     ListFailed(String),
     /// The facts for the Segments pane were read, or the read failed.
@@ -115,9 +114,9 @@ pub enum Event {
     /// A job could not be started.
     ApplyFailed(String),
     /// The broker's startup was sampled.
-    Boot(Box<BootReport>),
+    Boot(Box<StartupReport>),
     /// The earlier startups of a stopped broker were looked up.
-    PastBoots(Box<History>),
+    PastBoots(Box<StartupHistory>),
     /// The bytes for the detail view were read.
     Bytes {
         log: LogId,
@@ -142,7 +141,7 @@ pub enum Event {
     ControllerFound,
     ControllerSampled(Arc<ControllerSample>),
     Notice {
-        level: Level,
+        level: NoticeLevel,
         text: String,
     },
     /// The automatic check began. It runs the preflight rules, and then a read-only scan of all partitions.
@@ -157,7 +156,7 @@ pub enum Event {
     CheckStopped,
     CheckFailed(String),
     /// The check has a newer report. The advice is the way to open its next step, if it has one.
-    Report(Arc<HostReport>, Option<Arc<Advice>>),
+    Report(Arc<HostReport>, Option<Arc<BrokerAdvice>>),
     Lifecycle(Lifecycle),
     StartupChecked(StartupCheck),
     Diagnosed(DiagnosisRun),
@@ -191,7 +190,7 @@ pub enum Event {
     /// For each plan that only later plans block, the one to undo first.
     UndoOrder(HashMap<String, String>),
     /// A change to the running cluster was planned.
-    ChangePlanned(Arc<CheckedPlan>),
+    ChangePlanned(Arc<CheckedChange>),
     /// No change could be planned, for this reason.
     ChangeNotPlanned(String),
     /// A change was applied with these results, or failed with this error.
@@ -204,7 +203,7 @@ pub enum Event {
     /// The changes whose old values are saved were listed.
     ChangesListed(ActiveChanges),
     Checklist(ChecklistRequest, Vec<String>),
-    Answered(Answer),
+    Answered(QueryAnswer),
     Service(ServiceEvent),
     Route(RouteEvent),
     /// The broker's server log has changed, or cannot be read.
@@ -212,7 +211,7 @@ pub enum Event {
     CleanupCandidates(Arc<CleanupCandidates>),
     CleanupAlternatives(Box<FreeOffer>),
     FreeFacts(Box<FreeFacts>),
-    BackupPlace(BackupPlace),
+    BackupPlace(BackupVolume),
     /// What a form has submitted has a result.
     FormAnswered(Submission, Box<FormResult>),
     /// The usage samples that earlier runs stored in the state dir.

@@ -1,7 +1,8 @@
 //! The dashboard.
 //!
 //! `screen` turns a key into an action. `update` changes the state and returns effects. `run` performs them, and reports
-//! their results as events. Only `run` has I/O and a clock. Only `run`, `screen` and the `view` modules use the terminal.
+//! their results as events. Only `run` has I/O and a clock. Only `run`, `screen`, the `view` modules and the forms
+//! that are one file use the terminal.
 
 pub(crate) mod action;
 pub(crate) mod effect;

@@ -4,22 +4,21 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::dashboard::state::logs::partition_dir::PartitionDir;
+use crate::dashboard::state::logs::PartitionDir;
 use crate::plan::retention::compacted_size::KeyBytes;
-use crate::plan::salvage::choices::SalvageChoices;
-use crate::present::records::{Anchor, Grain, Window};
+use crate::plan::salvage::SalvageChoices;
+use crate::present::records::{Grain, RecordWindow, WindowAnchor};
 use crate::present::service::{ServiceAction, ServiceOrder};
-use crate::terms::Offset;
-use crate::terms::TopicPartition;
+use crate::terms::{Offset, TopicPartition};
 
 /// A request that belongs to no form, and does not cancel that of a form.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Question {
+pub(crate) enum Query {
     /// Reads a window. It cancels the previous read.
     Records {
         id: u64,
         partition: PartitionDir,
-        anchor: Anchor,
+        anchor: WindowAnchor,
         grain: Grain,
     },
     StopReading,
@@ -34,7 +33,7 @@ pub(crate) enum Question {
     Commits(PartitionDir),
     /// Exports the records from an offset on to a file. The result arrives as a notice.
     Export(PartitionDir, Offset, PathBuf),
-    Report(Report),
+    Report(ReportCommand),
     /// Asks the terminal to copy this text.
     Copy(String),
     /// Prepares the start or the stop for the dialog with this id.
@@ -45,11 +44,11 @@ pub(crate) enum Question {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) enum Answer {
+pub(crate) enum QueryAnswer {
     /// The window of the read with this id, or `None` if no record matches.
-    Records(u64, Result<Option<Arc<Window>>, String>),
+    Records(u64, Result<Option<Arc<RecordWindow>>, String>),
     Commits(PartitionDir, BTreeMap<String, Offset>),
-    Report(Report, Vec<String>),
+    Report(ReportCommand, Vec<String>),
     /// How far the read of keys with this id has come.
     KeysProgress {
         id: u64,
@@ -60,13 +59,13 @@ pub(crate) enum Answer {
 
 /// A command of the command line that changes no log dir, and whose output the dashboard shows.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Report {
+pub(crate) struct ReportCommand {
     pub(crate) kind: ReportKind,
     /// The words after `krescue`.
     pub(crate) arguments: Vec<String>,
 }
 
-impl Report {
+impl ReportCommand {
     /// `arguments` are the words after the name of the command.
     pub(crate) fn new(kind: ReportKind, arguments: impl IntoIterator<Item = String>) -> Self {
         Self { kind, arguments: std::iter::once(kind.command().to_owned()).chain(arguments).collect() }
@@ -116,7 +115,7 @@ impl ReportKind {
 
 /// A salvage, an evacuation or a move with options.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Rescue {
+pub struct RescueOrder {
     pub(crate) subject: RescueSubject,
     /// A running broker through which the other replicas are asked for the damaged batches.
     pub(crate) bootstrap: Option<String>,

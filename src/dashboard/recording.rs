@@ -6,7 +6,7 @@ use crate::dashboard::event::Event;
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::world::World;
 use crate::engine::JobEvent;
-use crate::present::facts::{LogDirFacts, PartitionFacts};
+use crate::present::facts::{LogDirOverview, PartitionOverview};
 use crate::present::recording::{Fact, Recorded};
 use crate::present::volumes::VolumesFacts;
 
@@ -72,9 +72,9 @@ pub(crate) fn known(world: &World) -> Vec<Fact> {
     all.chain(hidden).chain(cluster).collect()
 }
 
-fn listing(logs: &Logs) -> Vec<LogDirFacts> {
+fn listing(logs: &Logs) -> Vec<LogDirOverview> {
     let dirs = logs.dirs.iter().enumerate();
-    dirs.map(|(index, dir)| LogDirFacts {
+    dirs.map(|(index, dir)| LogDirOverview {
         path: dir.path.clone(),
         stop: dir.stop,
         why: dir.why.clone(),
@@ -82,7 +82,7 @@ fn listing(logs: &Logs) -> Vec<LogDirFacts> {
         partitions: logs
             .rows()
             .filter(|row| row.dir == index)
-            .map(|row| PartitionFacts {
+            .map(|row| PartitionOverview {
                 dir_name: row.dir_name.clone(),
                 segments: row.segments.unwrap_or(0),
                 bytes: row.bytes.unwrap_or(0),

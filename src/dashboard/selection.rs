@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use crate::dashboard::action::PaneId;
-use crate::dashboard::panes::recovery::state::detail::{Detail, DetailItem};
+use crate::dashboard::panes::recovery::state::detail::{DetailItem, PartitionDetail};
 use crate::dashboard::panes::replicas::state::table::ReplicaPage;
 use crate::dashboard::panes::volumes::state::items::UsageKey;
 use crate::dashboard::state::State;
-use crate::dashboard::state::logs::row::{LogId, LogRow};
+use crate::dashboard::state::logs::row::{LogId, PartitionRow};
 use crate::terms::Offset;
 
 /// Returns the partition with this dir name; the first one if two log dirs have it.
@@ -17,7 +17,7 @@ pub(crate) fn find_log(name: &str, state: &State) -> Option<LogId> {
 }
 
 /// Returns the partition of this host that the viewer or the pane in front has selected.
-pub(crate) fn selected_partition(state: &State) -> Option<&LogRow> {
+pub(crate) fn selected_partition(state: &State) -> Option<&PartitionRow> {
     let view = &state.view;
     let world = state.shown();
     let find = |dir: &std::path::Path, name: &str| world.logs.row(world.logs.id(world.logs.dir_at(dir)?, name)?);
@@ -71,7 +71,7 @@ pub(super) fn selected_offset(state: &State) -> Option<Offset> {
         return Some(viewer.selected()?.first);
     }
     match view.pane {
-        PaneId::Recovery => match *Detail::items(world, row).get(view.detail.as_ref()?.cursor)? {
+        PaneId::Recovery => match *PartitionDetail::items(world, row).get(view.detail.as_ref()?.cursor)? {
             DetailItem::Segment(index) => Some(world.planned(row)?.segments.get(index)?.base_offset),
             DetailItem::Finding(_) => None,
         },

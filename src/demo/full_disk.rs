@@ -4,11 +4,10 @@
 use std::fs::{self, FileTimes};
 use std::path::{Path, PathBuf};
 
-use super::metadata_batch::append_batch;
-use super::tree::{DemoError, DemoTree};
+use super::tree::{DemoError, DemoTree, append_batch};
 use crate::disk::{VolumeSpace, files, mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
 use crate::format::file_name::PARTITION_METADATA;
-use crate::format::partition_metadata::PartitionMetadata;
+use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::terms::Uuid;
 
 /// The size of the volume while it is being filled.
@@ -92,7 +91,7 @@ fn add_stale_files(tree: &DemoTree, dir: &Path) -> Result<(), DemoError> {
     let stray = dir.join(format!("returns-0.{id}-stray"));
     copy_log(&metrics, &stray)?;
     // A topic that was deleted while the broker was down.
-    let metadata = PartitionMetadata { version: 0, topic_id: Uuid(*b"returns of 2025!") };
+    let metadata = PartitionMetadataFile { version: 0, topic_id: Uuid(*b"returns of 2025!") };
     let topic_record = [&[1, 2, 0][..], b"\x08returns", &metadata.topic_id.0, &[0]].concat();
     let remove_topic_record = [&[1, 9, 0][..], &metadata.topic_id.0, &[0]].concat();
     append_batch(tree, &[topic_record, remove_topic_record])?;

@@ -1,35 +1,46 @@
 //! The large demo: the embedded broker with added partitions of any total size, some of them damaged.
+//!
+//! Their segments are copies of a generated [`Template`], which can be moved to any base offset. The partitions are
+//! registered in the metadata log, because Kafka would otherwise treat them as strays.
 
-use std::fs::{self};
+use std::fs;
 use std::io::Write as _;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::template::Template;
-use super::tree::{DemoError, DemoTree, write_crashed};
+use super::tree::find_partition;
+use super::tree::{DemoError, DemoTree, append_batch, write_crashed};
 use crate::disk::{VolumeSpace, files};
 use crate::format::file_name::{
     FileKind, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, segment_file_name,
 };
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::format::partition_metadata::PartitionMetadataFile;
+use crate::format::record_batch::{BatchHeader, UncheckedBatch};
 use crate::format::{offset_index, producer_snapshot, time_index};
-use crate::log::SegmentLimits;
-use crate::terms::{LeaderEpoch, Offset, TopicPartition};
+use crate::log::{Feed, RebuiltIndex, SegmentLimits, SegmentParser as _, SegmentScanner};
+use crate::terms::{LeaderEpoch, Offset, TopicPartition, Uuid};
 
 /// The topics whose batches are repeated. They cover every codec and both timestamp types.
-pub(super) const TOPICS: [&str; 6] = ["clicks", "metrics", "audit", "invoices", "telemetry", "notifications"];
+const TOPICS: [&str; 6] = ["clicks", "metrics", "audit", "invoices", "telemetry", "notifications"];
 /// The number of partitions added to each topic.
-pub(super) const PARTITIONS: u64 = 8;
+const PARTITIONS: u64 = 8;
 /// The number of the first new partition.
-pub(super) const FIRST: i32 = 10;
+const FIRST_PARTITION: i32 = 10;
 /// The approximate number of segments per partition.
 const SEGMENTS: u64 = 4;
 const MIN_SEGMENT: u64 = 64 << 10;
 const MAX_SEGMENT: u64 = 64 << 20;
 /// The size of the preallocated indexes of an active segment.
 const LIMITS: SegmentLimits = SegmentLimits { index_interval_bytes: 4096, segment_index_bytes: 10 << 20 };
+
+/// The node id of the embedded broker.
+const BROKER: i32 = 1;
+
+/// The byte range of a batch's leader epoch, which the checksum does not cover.
+const EPOCH_FIELD: std::ops::Range<usize> = 12..16;
 
 /// The parameters of the large demo.
 #[derive(Debug, Clone, Copy)]
@@ -42,7 +53,7 @@ pub struct LargeSpec<'a> {
 
 /// The damage that an added partition receives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Damage {
+enum AddedDamage {
     None,
     /// The last batch is incomplete.
     Torn,
@@ -52,7 +63,7 @@ enum Damage {
     Flipped,
 }
 
-impl Damage {
+impl AddedDamage {
     /// Assigns damage to partitions deterministically.
     fn of(number: u64) -> Self {
         match number % 12 {
@@ -84,21 +95,21 @@ pub fn write_large(
     let all = TOPICS.len() as u64 * PARTITIONS;
     let each = spec.size / all;
     let segment = (each / SEGMENTS).clamp(MIN_SEGMENT, MAX_SEGMENT);
-    let mut writer = Writer { spec, on_progress, written: 0, ends: vec![Vec::new(); tree.log_dirs.len()] };
+    let mut writer = PartitionWriter { spec, on_progress, written: 0, ends: vec![Vec::new(); tree.log_dirs.len()] };
     let mut number = 0;
     for topic in TOPICS {
         let source = read_topic(&tree, topic)?;
         let len = usize::try_from(segment).unwrap_or(usize::MAX);
         let mut template =
             Template::new(&source.records, len, LIMITS).ok_or(DemoError::Missing("batch that can be repeated"))?;
-        for partition in (FIRST..).take(usize::try_from(PARTITIONS).unwrap_or(0)) {
+        for partition in (FIRST_PARTITION..).take(usize::try_from(PARTITIONS).unwrap_or(0)) {
             let at = usize::try_from(number).unwrap_or(0) % tree.log_dirs.len().max(1);
             let Some(dir) = tree.log_dirs.get(at) else {
                 continue;
             };
             let name = TopicPartition::new(topic, partition);
             let dir = dir.join(name.to_string());
-            let end = writer.partition(&dir, &source, &mut template, each, Damage::of(number))?;
+            let end = writer.partition(&dir, &source, &mut template, each, AddedDamage::of(number))?;
             if let Some(ends) = writer.ends.get_mut(at) {
                 ends.push((name, end));
             }
@@ -110,21 +121,12 @@ pub fn write_large(
 }
 
 /// A topic of the embedded broker.
-struct Source {
+struct SourceTopic {
     records: Vec<u8>,
     metadata: Vec<u8>,
 }
 
-/// Returns the directory of partition 0 of `topic`.
-pub(super) fn find_partition(tree: &DemoTree, topic: &str) -> Result<PathBuf, DemoError> {
-    tree.log_dirs
-        .iter()
-        .map(|dir| dir.join(format!("{topic}-0")))
-        .find(|dir| dir.is_dir())
-        .ok_or(DemoError::Missing("topic to repeat"))
-}
-
-fn read_topic(tree: &DemoTree, topic: &str) -> Result<Source, DemoError> {
+fn read_topic(tree: &DemoTree, topic: &str) -> Result<SourceTopic, DemoError> {
     let dir = find_partition(tree, topic)?;
     let mut logs: Vec<PathBuf> = fs::read_dir(&dir)
         .map_err(DemoError::at(&dir))?
@@ -139,10 +141,10 @@ fn read_topic(tree: &DemoTree, topic: &str) -> Result<Source, DemoError> {
     }
     let path = dir.join(PARTITION_METADATA);
     let metadata = fs::read(&path).map_err(DemoError::at(&path))?;
-    Ok(Source { records, metadata })
+    Ok(SourceTopic { records, metadata })
 }
 
-struct Writer<'a> {
+struct PartitionWriter<'a> {
     spec: LargeSpec<'a>,
     on_progress: &'a mut dyn FnMut(u64, u64),
     written: u64,
@@ -150,15 +152,15 @@ struct Writer<'a> {
     ends: Vec<Vec<(TopicPartition, Offset)>>,
 }
 
-impl Writer<'_> {
+impl PartitionWriter<'_> {
     /// Writes a partition of `size` bytes and returns its high watermark.
     fn partition(
         &mut self,
         dir: &Path,
-        source: &Source,
+        source: &SourceTopic,
         template: &mut Template,
         size: u64,
-        damage: Damage,
+        damage: AddedDamage,
     ) -> Result<Offset, DemoError> {
         files::create_dir(dir, 0o777).map_err(DemoError::at(dir))?;
         write(&dir.join(PARTITION_METADATA), &source.metadata)?;
@@ -178,9 +180,9 @@ impl Writer<'_> {
             let last = left - len < template.bytes().len() / 8;
             template.move_to(base);
             let here = match damage {
-                Damage::Flipped if segment == 1 => damage,
-                Damage::Torn | Damage::Zeros if last => damage,
-                _ => Damage::None,
+                AddedDamage::Flipped if segment == 1 => damage,
+                AddedDamage::Torn | AddedDamage::Zeros if last => damage,
+                _ => AddedDamage::None,
             };
             write_segment(dir, template, base, len, last, here)?;
             if base.0 > 0 {
@@ -189,7 +191,7 @@ impl Writer<'_> {
             }
             // The broker never acknowledged a batch that it did not finish writing.
             base = base.plus(match here {
-                Damage::Torn => template.up_to(len - 1).1,
+                AddedDamage::Torn => template.up_to(len - 1).1,
                 _ => offsets,
             });
             left -= len;
@@ -211,7 +213,7 @@ fn write_segment(
     base: Offset,
     len: usize,
     last: bool,
-    damage: Damage,
+    damage: AddedDamage,
 ) -> Result<(), DemoError> {
     let path = dir.join(segment_file_name(base, FileKind::Log));
     let file = files::create(&path, files::SHARED).map_err(DemoError::at(&path))?;
@@ -219,10 +221,10 @@ fn write_segment(
     let damaged = || -> std::io::Result<()> {
         (&file).write_all(bytes)?;
         match damage {
-            Damage::None => Ok(()),
-            Damage::Torn => file.set_len((len as u64).saturating_sub(23)),
-            Damage::Zeros => file.set_len(len as u64 + 8192),
-            Damage::Flipped => {
+            AddedDamage::None => Ok(()),
+            AddedDamage::Torn => file.set_len((len as u64).saturating_sub(23)),
+            AddedDamage::Zeros => file.set_len(len as u64 + 8192),
+            AddedDamage::Flipped => {
                 let at = template.middle(len) + 70;
                 let byte = bytes.get(at).copied().unwrap_or(0) ^ 0x10;
                 file.write_all_at(&[byte], at as u64)
@@ -276,13 +278,161 @@ fn add_high_watermarks(tree: &DemoTree, ends: &[Vec<(TopicPartition, Offset)>]) 
     Ok(())
 }
 
+/// Appends one batch to the metadata log, with a `PartitionRecord` for each added partition.
+pub(crate) fn register_partitions(tree: &DemoTree) -> Result<(), DemoError> {
+    let mut values = Vec::new();
+    for topic in TOPICS {
+        let topic_id = topic_id(&find_partition(tree, topic)?)?;
+        for (partition, _) in (FIRST_PARTITION..).zip(0..PARTITIONS) {
+            values.push(partition_record(topic_id, partition));
+        }
+    }
+    append_batch(tree, &values)
+}
+
+fn topic_id(partition: &Path) -> Result<Uuid, DemoError> {
+    let path = partition.join(PARTITION_METADATA);
+    let bytes = fs::read(&path).map_err(DemoError::at(&path))?;
+    let metadata = PartitionMetadataFile::parse(&bytes).map_err(|_| DemoError::Missing("topic id"))?;
+    Ok(metadata.topic_id)
+}
+
+/// Encodes version 0 of a `PartitionRecord` whose only replica is the embedded broker. Array lengths are stored plus one.
+fn partition_record(topic_id: Uuid, partition: i32) -> Vec<u8> {
+    const FRAME_TYPE_VERSION: [u8; 3] = [1, 3, 0];
+    const NO_REASSIGNMENT: [u8; 2] = [1, 1];
+    const LEADER_AND_PARTITION_EPOCH: [u8; 8] = [0; 8];
+    const NO_TAGGED_FIELDS: [u8; 1] = [0];
+    let leader = BROKER.to_be_bytes();
+    let replicas = [&[2][..], &leader].concat();
+    let isr = &replicas;
+    [
+        &FRAME_TYPE_VERSION[..],
+        &partition.to_be_bytes(),
+        &topic_id.0,
+        &replicas,
+        isr,
+        &NO_REASSIGNMENT,
+        &leader,
+        &LEADER_AND_PARTITION_EPOCH,
+        &NO_TAGGED_FIELDS,
+    ]
+    .concat()
+}
+
+/// A segment that repeats real batches.
+#[derive(Debug)]
+struct Template {
+    bytes: Vec<u8>,
+    /// The position of each batch, and its base offset relative to the segment's.
+    batches: Vec<(usize, i64)>,
+    /// The number of offsets in the segment.
+    offsets: i64,
+    /// The offset index. Its entries are relative, so it fits any base offset.
+    offset_index: Vec<u8>,
+    time_index: Vec<u8>,
+}
+
+impl Template {
+    /// Fills a segment of at most `len` bytes with those batches of `source` that have no producer id. Returns `None`
+    /// if none fits.
+    fn new(source: &[u8], len: usize, limits: SegmentLimits) -> Option<Self> {
+        let tape = plain_batches(source);
+        let mut this = Self {
+            bytes: Vec::with_capacity(len),
+            batches: Vec::new(),
+            offsets: 0,
+            offset_index: Vec::new(),
+            time_index: Vec::new(),
+        };
+        for (header, batch) in tape.iter().cycle() {
+            if this.bytes.len() + batch.len() > len {
+                break;
+            }
+            let at = this.bytes.len();
+            this.batches.push((at, this.offsets));
+            this.bytes.extend_from_slice(batch);
+            if let Some(epoch) = this.bytes.get_mut(at + EPOCH_FIELD.start..at + EPOCH_FIELD.end) {
+                epoch.fill(0);
+            }
+            this.offsets += i64::from(header.last_offset_delta) + 1;
+        }
+        (!this.batches.is_empty()).then(|| {
+            this.move_to(Offset(0));
+            this.add_indexes(limits);
+            this
+        })
+    }
+
+    /// Renumbers the batches to start at `base`.
+    fn move_to(&mut self, base: Offset) {
+        for (at, relative) in &self.batches {
+            let offset = base.plus(*relative).0.to_be_bytes();
+            if let Some(field) = self.bytes.get_mut(*at..at + offset.len()) {
+                field.copy_from_slice(&offset);
+            }
+        }
+    }
+
+    fn bytes(&self) -> &[u8] {
+        &self.bytes
+    }
+
+    /// Returns the byte count and offset count of the complete batches within the first `max_len` bytes.
+    fn up_to(&self, max_len: usize) -> (usize, i64) {
+        if max_len >= self.bytes.len() {
+            return (self.bytes.len(), self.offsets);
+        }
+        let cut = self.batches.iter().rfind(|(at, _)| *at <= max_len);
+        cut.copied().unwrap_or((0, 0))
+    }
+
+    /// Returns the position of the middle batch of the first `len` bytes.
+    fn middle(&self, len: usize) -> usize {
+        let behind = self.batches.iter().find(|(at, _)| *at >= len / 2);
+        behind.map_or(0, |(at, _)| *at)
+    }
+
+    fn add_indexes(&mut self, limits: SegmentLimits) {
+        let mut scanner = SegmentScanner::new(Offset(0), self.bytes.len() as u64, limits);
+        loop {
+            let from = usize::try_from(scanner.position().0).unwrap_or(usize::MAX);
+            match scanner.feed(self.bytes.get(from..).unwrap_or_default()) {
+                Feed::More { .. } => {}
+                Feed::Done => break,
+            }
+        }
+        let scan = scanner.finish();
+        let bytes = |index| match index {
+            RebuiltIndex::Bytes(bytes) => bytes,
+            RebuiltIndex::OnDisk { .. } | RebuiltIndex::Stored { .. } => Vec::new(),
+        };
+        self.offset_index = bytes(scan.offset_index);
+        self.time_index = bytes(scan.time_index);
+    }
+}
+
+/// Returns the valid record batches without a producer.
+fn plain_batches(mut source: &[u8]) -> Vec<(BatchHeader, &[u8])> {
+    let mut batches = Vec::new();
+    while let Ok((batch, rest)) = UncheckedBatch::split_first(source) {
+        source = rest;
+        let header = *batch.header();
+        let plain = !header.producer_id.is_some() && !header.attributes.is_control();
+        if let (true, Ok(batch)) = (plain, batch.check_crc()) {
+            batches.push((header, batch.bytes()));
+        }
+    }
+    batches
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn damage_is_spread_the_same_way_each_time() {
-        let damaged = (0..48).filter(|n| Damage::of(*n) != Damage::None).count();
+        let damaged = (0..48).filter(|n| AddedDamage::of(*n) != AddedDamage::None).count();
         assert_eq!(damaged, 12);
     }
 

@@ -3,14 +3,14 @@
 use std::io::Read;
 
 /// A recording of a 4.4.0 broker with two log dirs that recovers some GiB, as `watch --record` made it.
-const BOOT: &[u8] = include_bytes!("../../demo-data/boot.jsonl.zst");
+const STARTUP: &[u8] = include_bytes!("../../demo-data/boot.jsonl.zst");
 
 /// A recording of three 4.4.0 brokers, one of which stops, as `--record` made it on that broker's host.
 const CLUSTER: &[u8] = include_bytes!("../../demo-data/cluster.jsonl.zst");
 
 /// Returns the recording of a real broker startup.
-pub fn boot_recording() -> impl Read {
-    unpacked(BOOT)
+pub fn startup_recording() -> impl Read {
+    unpacked(STARTUP)
 }
 
 /// Returns the recording of a real cluster in which a follower falls behind and catches up.

@@ -1,13 +1,16 @@
-//! Unpacks the embedded crashed broker.
+//! Unpacks the embedded crashed broker, and edits its configuration and its metadata log.
 
 use std::fs;
-use std::io;
+use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use crate::disk::{UnpackError, files, unpack};
+use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::properties::{Properties, Property};
 use crate::format::quantity::size_text;
-use crate::terms::{KafkaVersion, Timestamp};
+use crate::format::record::NewRecord;
+use crate::format::record_batch::{Attributes, BatchHeader, UncheckedBatch, encode_batch};
+use crate::terms::{KafkaVersion, Offset, Timestamp};
 
 /// A real broker's log dirs as SIGKILL left them; `demo-data/README.md` says how it was made.
 const CRASHED: &[u8] = include_bytes!("../../demo-data/crashed.tar.zst");
@@ -123,6 +126,53 @@ pub(super) fn set_properties(config: &Path, values: &[(&str, &str)]) -> Result<(
     let new = config.with_extension("new");
     files::write(&new, text).map_err(DemoError::at(&new))?;
     files::rename(&new, config).map_err(DemoError::at(config))
+}
+
+/// Returns the directory of partition 0 of `topic`.
+pub(super) fn find_partition(tree: &DemoTree, topic: &str) -> Result<PathBuf, DemoError> {
+    tree.log_dirs
+        .iter()
+        .map(|dir| dir.join(format!("{topic}-0")))
+        .find(|dir| dir.is_dir())
+        .ok_or(DemoError::Missing("topic to repeat"))
+}
+
+/// Appends one batch with a record for each of `values`. The segment keeps its modification time.
+pub(super) fn append_batch(tree: &DemoTree, values: &[Vec<u8>]) -> Result<(), DemoError> {
+    let mut records = Vec::new();
+    let mut count = 0;
+    for value in values {
+        let record = NewRecord { offset_delta: count, value: Some(value.as_slice()), ..NewRecord::default() };
+        record.encode_into(&mut records);
+        count += 1;
+    }
+    let dir = find_partition(tree, "__cluster_metadata")?;
+    let path = dir.join(segment_file_name(Offset(0), FileKind::Log));
+    let last =
+        last_header(&fs::read(&path).map_err(DemoError::at(&path))?).ok_or(DemoError::Missing("metadata record"))?;
+    let header = BatchHeader {
+        base_offset: (last.base_offset).plus(i64::from(last.last_offset_delta) + 1),
+        attributes: Attributes::default(),
+        last_offset_delta: count - 1,
+        base_timestamp: last.max_timestamp,
+        records_count: count,
+        ..last
+    };
+    let file = files::append(&path);
+    file.and_then(|mut file| {
+        let written = file.metadata()?.modified()?;
+        file.write_all(&encode_batch(&header, &records))?;
+        file.set_modified(written)
+    })
+    .map_err(DemoError::at(&path))
+}
+
+fn last_header(mut log: &[u8]) -> Option<BatchHeader> {
+    let mut last = None;
+    while let Ok((batch, rest)) = UncheckedBatch::split_first(log) {
+        (last, log) = (Some(*batch.header()), rest);
+    }
+    last
 }
 
 #[cfg(test)]

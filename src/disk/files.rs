@@ -14,7 +14,7 @@ use nix::sys::stat::{Mode, mkdirat};
 use nix::unistd::{UnlinkatFlags, linkat, symlinkat, unlinkat};
 use rustix::fs::{Access, fstat};
 
-use super::links::{Place, is_roots_alone, is_symlink, path_of};
+use super::links::{ResolvedPath, is_roots_alone, is_symlink, path_of};
 use super::ownership::Ownership;
 use super::session::{Changed, check_confinement};
 use super::user::User;
@@ -25,14 +25,14 @@ pub(crate) const PRIVATE: u32 = 0o600;
 pub(crate) const SHARED: u32 = 0o666;
 
 /// Resolves the path of a change.
-pub(super) fn place_to_change(path: &Path, changed: Changed) -> io::Result<Place> {
+pub(super) fn place_to_change(path: &Path, changed: Changed) -> io::Result<ResolvedPath> {
     check_confinement(path, changed)?;
-    Place::of(path)
+    ResolvedPath::of(path)
 }
 
 /// Opens a file or a directory for reading. It does not wait for the writer of a FIFO.
 pub(crate) fn open(path: &Path) -> io::Result<File> {
-    Place::of(path)?.open(OFlag::O_RDONLY | OFlag::O_NONBLOCK, 0)
+    ResolvedPath::of(path)?.open(OFlag::O_RDONLY | OFlag::O_NONBLOCK, 0)
 }
 
 /// Opens an existing file for reading and writing.
@@ -47,7 +47,7 @@ pub(crate) fn append(path: &Path) -> io::Result<File> {
 
 /// Opens the `--log-file` only for appending, also in a demo. It can be a pipe or a terminal. A new file is private.
 pub(crate) fn append_output(path: &Path) -> io::Result<File> {
-    Place::of(path)?.open(OFlag::O_WRONLY | OFlag::O_APPEND | OFlag::O_CREAT, PRIVATE)
+    ResolvedPath::of(path)?.open(OFlag::O_WRONLY | OFlag::O_APPEND | OFlag::O_CREAT, PRIVATE)
 }
 
 /// Creates a file that must not exist yet.
@@ -60,7 +60,7 @@ pub(crate) fn create(path: &Path, mode: u32) -> io::Result<File> {
     create_at(&mut place_to_change(path, Changed::Name)?, mode)
 }
 
-fn create_at(place: &mut Place, mode: u32) -> io::Result<File> {
+fn create_at(place: &mut ResolvedPath, mode: u32) -> io::Result<File> {
     let flags = OFlag::O_WRONLY | OFlag::O_CREAT | OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK;
     match place.open(flags | OFlag::O_EXCL, mode) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
@@ -92,7 +92,7 @@ pub(super) fn open_attributes(path: &Path, flags: OFlag) -> io::Result<File> {
 }
 
 /// Refuses a file that a user's link leads to, unless it is that user's.
-fn check_owned(place: &mut Place, file: &File) -> io::Result<()> {
+fn check_owned(place: &mut ResolvedPath, file: &File) -> io::Result<()> {
     let stat = fstat(file)?;
     place.find_hard_link(&stat)?;
     match &place.link {
@@ -110,8 +110,11 @@ pub(crate) fn check_attributes(path: &Path) -> io::Result<()> {
 
 /// Checks, without a change, that `path` can be used as `wanted`. Only a directory can be searched.
 pub(crate) fn check_access(path: &Path, wanted: Access) -> io::Result<()> {
-    let mut place =
-        if wanted.contains(Access::WRITE_OK) { place_to_change(path, Changed::Target)? } else { Place::of(path)? };
+    let mut place = if wanted.contains(Access::WRITE_OK) {
+        place_to_change(path, Changed::Target)?
+    } else {
+        ResolvedPath::of(path)?
+    };
     let entry = place.follow(!wanted.contains(Access::EXEC_OK))?.ok_or(Errno::ENOENT)?;
     if wanted.contains(Access::WRITE_OK) {
         place.find_hard_link(&fstat(entry)?)?;
@@ -183,7 +186,7 @@ pub(super) fn hard_link(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 /// Makes a call that changes names in two directories.
-fn between(from: &Path, to: &Path, call: fn(&Place, &Place) -> nix::Result<()>) -> io::Result<()> {
+fn between(from: &Path, to: &Path, call: fn(&ResolvedPath, &ResolvedPath) -> nix::Result<()>) -> io::Result<()> {
     let mut from = place_to_change(from, Changed::Name)?;
     let mut to = place_to_change(to, Changed::Name)?;
     // A user may change every name in their own directory, so root can link a file from there into its quarantine.
@@ -200,7 +203,7 @@ fn between(from: &Path, to: &Path, call: fn(&Place, &Place) -> nix::Result<()>) 
 
 /// Creates `to` as a symbolic link with the target and the owner of the link `from`.
 pub(crate) fn copy_link(from: &Path, to: &Path) -> io::Result<()> {
-    let old = Place::of(from)?.open(OFlag::O_PATH | OFlag::O_NOFOLLOW, 0)?;
+    let old = ResolvedPath::of(from)?.open(OFlag::O_PATH | OFlag::O_NOFOLLOW, 0)?;
     let owner = fstat(&old)?;
     let target = nix::fcntl::readlinkat(&old, "")?;
     let place = place_to_change(to, Changed::Name)?;
@@ -262,7 +265,7 @@ pub(crate) fn create_dir_all(path: &Path, mode: u32) -> io::Result<()> {
 /// Resolves the links in the path of a directory, unless that would hide a link of another user from later calls.
 pub(crate) fn real_dir(path: &Path) -> io::Result<PathBuf> {
     let real = path.canonicalize()?;
-    let mut place = Place::of(path)?;
+    let mut place = ResolvedPath::of(path)?;
     let reached = fstat(place.follow(false)?.ok_or(Errno::ENOENT)?)?;
     let named = rustix::fs::stat(&real)?;
     if place.link.is_none() && (reached.st_dev, reached.st_ino) == (named.st_dev, named.st_ino) {

@@ -1,35 +1,43 @@
 //! Keeps a disk that stops answering from stopping krescue.
 //!
-//! No signal ends a call that waits for a disk. A call that may wait therefore runs on a helper thread, which the caller
-//! abandons after a timeout. That costs two thread switches, so [`Care`] limits it to the calls that are likely to wait.
-//! The [watchdog](super::watchdog) names any other call that hangs.
+//! No signal ends a call that waits for a disk. A call that may wait therefore runs on a helper thread, which the
+//! caller abandons after a timeout. That costs two thread switches, so [`Care`] limits it to the calls that are likely
+//! to wait.
+//!
+//! A watchdog names any other call that hangs on a log dir. `/proc` shows the system call in which each thread waits,
+//! so the calls themselves pay nothing for this.
 
 use std::cell::{Cell, RefCell};
-use std::io;
+use std::collections::HashMap;
+use std::ffi::{CStr, OsStr};
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
-use std::sync::{Arc, Mutex, PoisonError, RwLock, Weak};
+use std::sync::{Arc, Mutex, Once, PoisonError, RwLock, Weak};
 use std::time::Duration;
+use std::{fs, io};
 
+use nix::libc;
 use nix::sys::signal::{SigSet, SigmaskHow};
 
 use super::error::{DiskAction, DiskError};
+use super::plain_file;
 use super::volume::Volume;
-use super::{direct, watchdog};
 use crate::format::file_name::META_PROPERTIES;
 use crate::terms::{DISK_HANGS, FileError, IoFailure};
 
 /// Waits are counted in ticks, so that a suspended process does not blame the disk.
-pub(super) const TICK: Duration = Duration::from_secs(1);
-pub(super) const TIMEOUT_TICKS: u32 = 7;
+const TICK: Duration = Duration::from_secs(1);
+const TIMEOUT_TICKS: u32 = 7;
 /// The timeout of a thread in the idle I/O class, which a busy disk serves last.
 const IDLE_TIMEOUT_TICKS: u32 = 40;
 /// The timeout while another call on the same log dir is stuck.
 const SHORT_TIMEOUT_TICKS: u32 = 1;
 /// With this many stuck calls, the whole log dir is given up until one of them returns.
 const MAX_STUCK: usize = 3;
-pub(super) const HELPER_NAME: &str = "krescue-disk";
+const HELPER_NAME: &str = "krescue-disk";
 
 /// Which calls on a log dir run on a helper thread. Each level includes those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -84,7 +92,7 @@ fn reporter() -> Option<Reporter> {
 }
 
 /// Reports a call that has waited for `seconds`. `effect` says what krescue does about it.
-pub(super) fn report(log_dir: &Path, action: DiskAction, path: &Path, seconds: u32, effect: &str) {
+fn report(log_dir: &Path, action: DiskAction, path: &Path, seconds: u32, effect: &str) {
     let log_dir = log_dir.display();
     let path = path.display();
     let text = format!(
@@ -102,7 +110,7 @@ pub(crate) fn watch_log_dirs(log_dirs: &[PathBuf]) -> Vec<DiskError> {
         take_care(dir, Care::UncachedReads);
     }
     if reporter().is_some() {
-        watchdog::start();
+        start_watchdog();
     }
     let test = |dir: &PathBuf| {
         let error = on_helper(DiskAction::Read, dir, probe).err()?;
@@ -122,12 +130,12 @@ fn probe(log_dir: &Path) {
     if Volume::of(log_dir).is_ok_and(is_remote) {
         take_care(log_dir, Care::Remote);
     }
-    let _ = std::fs::read_dir(log_dir).map(|mut entries| entries.next());
+    let _ = fs::read_dir(log_dir).map(|mut entries| entries.next());
     let meta = log_dir.join(META_PROPERTIES);
     if super::check_container_links(&meta).is_ok()
-        && let Ok(file) = direct::open(&meta)
+        && let Ok(file) = plain_file::open_direct(&meta)
     {
-        let _ = direct::read_pages(&file, &mut [0], 0);
+        let _ = plain_file::read_pages(&file, &mut [0], 0);
     }
 }
 
@@ -145,7 +153,7 @@ fn take_care(log_dir: &Path, care: Care) {
 }
 
 /// Checks whether `path` is `dir` or is spelled as a path below it.
-pub(super) fn is_inside(path: &Path, dir: &Path) -> bool {
+fn is_inside(path: &Path, dir: &Path) -> bool {
     // Comparing bytes is several times faster than comparing components, and every call on a file gets here.
     let [path, dir] = [path, dir].map(|path| path.as_os_str().as_encoded_bytes());
     let rest = path.strip_prefix(dir.strip_suffix(b"/").unwrap_or(dir));
@@ -159,7 +167,7 @@ fn with_watched<T>(path: &Path, take: impl FnOnce(&Path, Care) -> T) -> Option<T
 }
 
 /// Returns the watched log dir that contains `path`.
-pub(super) fn log_dir_of(path: &Path) -> Option<PathBuf> {
+fn log_dir_of(path: &Path) -> Option<PathBuf> {
     with_watched(path, |dir, _| dir.to_owned())
 }
 
@@ -315,6 +323,103 @@ impl DiskError {
     }
 }
 
+/// How the arguments of a system call name its file.
+#[derive(Clone, Copy)]
+enum FileArgument {
+    Descriptor,
+    Path,
+    /// By the descriptor of a directory, and a path that may be relative to it.
+    At,
+}
+
+/// The system calls that the watchdog looks for. A sync is left out, because it can take minutes on a healthy disk.
+const WATCHED_CALLS: &[(libc::c_long, DiskAction, FileArgument)] = &[
+    (libc::SYS_read, DiskAction::Read, FileArgument::Descriptor),
+    (libc::SYS_pread64, DiskAction::Read, FileArgument::Descriptor),
+    (libc::SYS_write, DiskAction::Write, FileArgument::Descriptor),
+    (libc::SYS_pwrite64, DiskAction::Write, FileArgument::Descriptor),
+    (libc::SYS_getdents64, DiskAction::List, FileArgument::Descriptor),
+    (libc::SYS_statfs, DiskAction::Stat, FileArgument::Path),
+    (libc::SYS_openat, DiskAction::Open, FileArgument::At),
+    (libc::SYS_openat2, DiskAction::Open, FileArgument::At),
+    (libc::SYS_fstat, DiskAction::Stat, FileArgument::Descriptor),
+    (libc::SYS_statx, DiskAction::Stat, FileArgument::At),
+    (libc::SYS_readlinkat, DiskAction::Stat, FileArgument::At),
+    #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+    (libc::SYS_newfstatat, DiskAction::Stat, FileArgument::At),
+    #[cfg(target_arch = "x86_64")]
+    (libc::SYS_open, DiskAction::Open, FileArgument::Path),
+    #[cfg(target_arch = "x86_64")]
+    (libc::SYS_readlink, DiskAction::Stat, FileArgument::Path),
+    #[cfg(target_arch = "x86_64")]
+    (libc::SYS_renameat, DiskAction::Rename, FileArgument::At),
+];
+
+/// A thread that waits in a call. Two equal values mean that it has not run in between.
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct Wait {
+    action: DiskAction,
+    path: PathBuf,
+    task: PathBuf,
+    /// The thread's counters of context switches.
+    switches: String,
+}
+
+/// Starts the watchdog, unless it is running.
+fn start_watchdog() {
+    static STARTED: Once = Once::new();
+    STARTED.call_once(|| drop(spawn_without_signals("krescue-watch", run_watchdog)));
+}
+
+fn run_watchdog() {
+    let mut ticks: HashMap<Wait, u32> = HashMap::new();
+    loop {
+        std::thread::sleep(TICK);
+        let tasks = fs::read_dir("/proc/self/task").into_iter().flatten();
+        let waits = tasks.flatten().filter_map(|task| wait_of(&task.path()));
+        let counted = waits.map(|wait| {
+            let count = ticks.get(&wait).map_or(0, |count| count.saturating_add(1));
+            (wait, count)
+        });
+        ticks = counted.collect();
+        if let Some((wait, _)) = ticks.iter().find(|(_, count)| **count == TIMEOUT_TICKS)
+            && let Some(log_dir) = log_dir_of(&wait.path)
+        {
+            let effect =
+                "krescue cannot cancel this call. To work without this disk, name the other log dirs with --log-dirs.";
+            report(&log_dir, wait.action, &wait.path, TIMEOUT_TICKS, effect);
+        }
+    }
+}
+
+/// Returns the call on a file in which the thread with this directory in `/proc` waits.
+fn wait_of(task: &Path) -> Option<Wait> {
+    let line = fs::read_to_string(task.join("syscall")).ok()?;
+    let mut words = line.split(' ');
+    let number: libc::c_long = words.next()?.parse().ok()?;
+    let (_, action, named) = *WATCHED_CALLS.iter().find(|(call, ..)| *call == number)?;
+    let mut argument = || u64::from_str_radix(words.next()?.strip_prefix("0x")?, 16).ok();
+    let opened = |descriptor: u64| fs::read_link(format!("/proc/self/fd/{descriptor}")).ok();
+    let path = match named {
+        FileArgument::Descriptor => opened(argument()?)?,
+        FileArgument::Path => path_at(argument()?)?,
+        FileArgument::At => opened(argument()?).unwrap_or_default().join(path_at(argument()?)?),
+    };
+    let name = fs::read_to_string(task.join("comm")).ok()?;
+    let status = fs::read_to_string(task.join("status")).ok()?;
+    let switches = status.lines().filter(|line| line.contains("ctxt_switches"));
+    (name.trim_end() != HELPER_NAME).then(|| Wait { action, path, task: task.to_owned(), switches: switches.collect() })
+}
+
+/// Reads a string of this process through the kernel, which is safe even if the call has returned and freed it.
+fn path_at(address: u64) -> Option<PathBuf> {
+    let mut bytes = [0; 4096];
+    let memory = fs::File::open("/proc/self/mem").ok()?;
+    memory.read_at(&mut bytes, address).ok()?;
+    let text = CStr::from_bytes_until_nul(&bytes).ok()?;
+    Some(OsStr::from_bytes(text.to_bytes()).into())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -347,5 +452,23 @@ mod tests {
         assert_eq!(care("/no/such/data1/t-0"), Some(Care::Remote));
         assert_eq!(care("/no/such/data1"), Some(Care::Remote));
         assert_eq!(care("/no/such/data10/t-0"), None);
+    }
+
+    #[test]
+    fn a_thread_that_waits_for_a_file_is_found_with_its_path() {
+        let dir = tempfile::tempdir().unwrap();
+        let fifo = dir.path().join("fifo");
+        nix::unistd::mkfifo(&fifo, nix::sys::stat::Mode::S_IRWXU).unwrap();
+        std::thread::scope(|scope| {
+            scope.spawn(|| fs::File::open(&fifo).unwrap());
+            let find = || {
+                let tasks = fs::read_dir("/proc/self/task").unwrap().flatten();
+                let mut waits = tasks.filter_map(|task| wait_of(&task.path()));
+                waits.find(|wait| wait.path == fifo)
+            };
+            let wait = std::iter::repeat_with(find).take(100_000).flatten().next();
+            fs::File::create(&fifo).unwrap();
+            assert_eq!(wait.unwrap().action, DiskAction::Open);
+        });
     }
 }

@@ -39,7 +39,7 @@ fn is_of_container(path: &Path) -> bool {
 
 /// Fails if `path` is reached through a container's link. It is for the calls that follow any other link, such as a listing.
 pub(crate) fn check_container_links(path: &Path) -> io::Result<()> {
-    if is_of_container(path) { Place::of(path)?.follow(true).map(drop) } else { Ok(()) }
+    if is_of_container(path) { ResolvedPath::of(path)?.follow(true).map(drop) } else { Ok(()) }
 }
 
 /// A link that a user other than root can have placed.
@@ -61,7 +61,7 @@ impl UserLink {
 }
 
 /// A name in an open directory, with the rights by which it may be used.
-pub(super) struct Place {
+pub(super) struct ResolvedPath {
     /// `None` is the working directory.
     dir: Option<OwnedFd>,
     /// The path of `dir`, for messages.
@@ -74,7 +74,7 @@ pub(super) struct Place {
     followed: u32,
 }
 
-impl Place {
+impl ResolvedPath {
     /// Resolves all of `path` but its last name.
     pub(super) fn of(path: &Path) -> io::Result<Self> {
         let mut place = Self {
@@ -277,7 +277,7 @@ impl Place {
     }
 }
 
-/// Opens a file for reading with one call, if no link can lend it root's rights. `None` leaves the path to a [`Place`].
+/// Opens a file for reading with one call, if no link can lend it root's rights. `None` leaves the path to a [`ResolvedPath`].
 pub(super) fn open_without_links(path: &Path) -> Option<io::Result<File>> {
     if !*KERNEL_GUARDS_HARD_LINKS {
         return None;

@@ -1,7 +1,14 @@
-//! Lists directories and reads file metadata.
+//! Lists directories and reads file metadata, and packs the listings that stay in memory.
 //!
-//! This uses raw system calls. A broker has thousands of directories, and `opendir` costs an
-//! extra system call and a heap buffer each time.
+//! This uses raw system calls. A broker has thousands of directories, and `opendir` costs an extra system call and a
+//! heap buffer each time.
+//!
+//! A [`PackedListing`] takes about 30 bytes for each entry, where a [`ListedEntry`] takes 130:
+//!
+//! ```text
+//! entry:  13 numbers | the end of the name that differs from the name before
+//! number: XOR with the same number of the entry before, in groups of 7 bits, lowest first
+//! ```
 
 use std::borrow::Cow;
 use std::ffi::{CStr, OsStr};
@@ -15,7 +22,7 @@ use rustix::fs::{AtFlags, FileType, Mode, OFlags, RawDir, Stat, statat};
 use rustix::io::{Errno, retry_on_intr};
 
 use super::error::{DiskAction, DiskError};
-use super::storage::{EntryKind, FileStat, Listed};
+use super::storage::{DiskEntryKind, FileStat, ListedEntry};
 use super::workers::map_while_waiting;
 use crate::terms::Order;
 
@@ -29,7 +36,7 @@ const MANY_DIRS: usize = 32;
 
 /// The result of reading a directory once.
 struct Listing {
-    entries: Vec<Listed>,
+    entries: Vec<ListedEntry>,
     skipped: Vec<String>,
     has_changed: bool,
 }
@@ -39,7 +46,7 @@ struct Listing {
 ///
 /// A file that Kafka renames meanwhile can be absent under both names, which looks like damage. So a directory that
 /// changes is read again.
-pub(super) fn list(dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+pub(super) fn list(dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
     super::links::check_container_links(dir).map_err(DiskError::of(DiskAction::List, dir))?;
     let mut listing = read_once(dir, spares)?;
     for _ in 1..MAX_READS {
@@ -51,7 +58,7 @@ pub(super) fn list(dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>,
             read => read?,
         };
     }
-    super::activity::DIRS_LISTED.add(1);
+    super::read_progress::DIRS_LISTED.add(1);
     listing.entries.order_by(|a, b| a.name.cmp(&b.name));
     Ok((listing.entries, listing.skipped))
 }
@@ -74,7 +81,7 @@ fn read_once(dir: &Path, spares: fn(&str) -> bool) -> Result<Listing, DiskError>
         match stat {
             Ok(stat) => {
                 let text = name.to_string_lossy();
-                entries.push(Listed {
+                entries.push(ListedEntry {
                     is_utf8: matches!(text, Cow::Borrowed(_)),
                     name: text.into_owned(),
                     is_only_name: kind == FileType::RegularFile && stat.st_nlink == 1,
@@ -143,9 +150,9 @@ pub(super) fn file_stat(stat: &Stat) -> FileStat {
     let in_ns = |seconds: i64, ns: i64| seconds.saturating_mul(1_000_000_000).saturating_add(ns);
     FileStat {
         kind: match FileType::from_raw_mode(stat.st_mode) {
-            FileType::RegularFile => EntryKind::File,
-            FileType::Directory => EntryKind::Dir,
-            _ => EntryKind::Other,
+            FileType::RegularFile => DiskEntryKind::File,
+            FileType::Directory => DiskEntryKind::Dir,
+            _ => DiskEntryKind::Other,
         },
         len: fit(stat.st_size),
         allocated: fit::<u64>(stat.st_blocks).saturating_mul(512),
@@ -159,6 +166,96 @@ pub(super) fn file_stat(stat: &Stat) -> FileStat {
     }
 }
 
+/// A directory listing in the packed form above.
+pub(crate) struct PackedListing {
+    entries: usize,
+    bytes: Box<[u8]>,
+}
+
+impl PackedListing {
+    pub(crate) fn of(listed: &[ListedEntry]) -> Self {
+        let mut bytes = Vec::with_capacity(64 + 40 * listed.len());
+        let mut numbers_before = [0; 13];
+        let mut name_before = "";
+        for ListedEntry { name, is_utf8, is_only_name, stat } in listed {
+            let pairs = name.bytes().zip(name_before.bytes());
+            let shared = pairs.take_while(|(a, b)| a == b).count();
+            let numbers = [
+                shared as u64,
+                (name.len() - shared) as u64,
+                u64::from(*is_utf8) | u64::from(*is_only_name) << 1,
+                stat.kind as u64,
+                stat.len,
+                stat.allocated,
+                stat.inode,
+                stat.device,
+                stat.mtime_ns.cast_unsigned(),
+                stat.changed_ns.cast_unsigned(),
+                stat.uid.into(),
+                stat.gid.into(),
+                stat.mode.into(),
+            ];
+            for (number, before) in numbers.iter().zip(numbers_before) {
+                let mut rest: u64 = number ^ before;
+                while rest > 0x7f {
+                    bytes.push((rest & 0x7f) as u8 | 0x80);
+                    rest >>= 7;
+                }
+                bytes.push((rest & 0x7f) as u8);
+            }
+            bytes.extend(name.bytes().skip(shared));
+            (numbers_before, name_before) = (numbers, name.as_str());
+        }
+        Self { entries: listed.len(), bytes: bytes.into() }
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes.len()
+    }
+
+    pub(crate) fn unpack(&self) -> Option<Vec<ListedEntry>> {
+        let mut rest = &*self.bytes;
+        let mut numbers = [0_u64; 13];
+        let mut name = Vec::new();
+        let mut listed = Vec::with_capacity(self.entries);
+        while !rest.is_empty() {
+            for number in &mut numbers {
+                let mut shift = 0;
+                while let [byte, after @ ..] = rest {
+                    *number ^= u64::from(byte & 0x7f) << shift;
+                    (rest, shift) = (after, shift + 7);
+                    if *byte <= 0x7f {
+                        break;
+                    }
+                }
+            }
+            let [shared, own, flags, kind, len, allocated, ..] = numbers;
+            let [.., inode, device, mtime_ns, changed_ns, uid, gid, mode] = numbers;
+            name.truncate(shared.try_into().ok()?);
+            name.extend_from_slice(rest.split_off(..usize::try_from(own).ok()?)?);
+            let mut kinds = [DiskEntryKind::File, DiskEntryKind::Dir, DiskEntryKind::Other].into_iter();
+            listed.push(ListedEntry {
+                name: String::from_utf8(name.clone()).ok()?,
+                is_utf8: flags & 1 != 0,
+                is_only_name: flags & 2 != 0,
+                stat: FileStat {
+                    kind: kinds.find(|candidate| *candidate as u64 == kind)?,
+                    len,
+                    allocated,
+                    inode,
+                    device,
+                    mtime_ns: mtime_ns.cast_signed(),
+                    changed_ns: changed_ns.cast_signed(),
+                    uid: uid.try_into().ok()?,
+                    gid: gid.try_into().ok()?,
+                    mode: mode.try_into().ok()?,
+                },
+            });
+        }
+        Some(listed)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::{MetadataExt as _, symlink};
@@ -166,6 +263,7 @@ mod tests {
     use std::sync::Mutex;
 
     use super::*;
+    use crate::disk::{RealStorage, Storage as _};
 
     #[test]
     fn a_dir_larger_than_the_buffer_is_listed_with_metadata() {
@@ -178,7 +276,7 @@ mod tests {
         assert!(listed.iter().map(|entry| &entry.name).eq(&names));
         let told = std::fs::metadata(dir.path().join(&names[7])).unwrap();
         let expected = FileStat {
-            kind: EntryKind::File,
+            kind: DiskEntryKind::File,
             len: 200,
             allocated: told.blocks() * 512,
             inode: told.ino(),
@@ -224,6 +322,18 @@ mod tests {
         }
         let (listed, _) = list(dir.path(), |_| true).unwrap();
         let kinds: Vec<_> = listed.iter().map(|entry| entry.stat.kind).collect();
-        assert_eq!(kinds, [EntryKind::Dir, EntryKind::Other, EntryKind::Other]);
+        assert_eq!(kinds, [DiskEntryKind::Dir, DiskEntryKind::Other, DiskEntryKind::Other]);
+    }
+
+    #[test]
+    fn a_listing_survives_the_round_trip() {
+        let dir = tempfile::tempdir().unwrap();
+        for name in ["0.log", "0.log.deleted", "ä", "ö"] {
+            std::fs::write(dir.path().join(name), name).unwrap();
+        }
+        let mut listed = RealStorage.list(dir.path()).unwrap();
+        (listed[1].stat.mtime_ns, listed[1].stat.inode) = (-1, u64::MAX);
+        (listed[2].stat.kind, listed[2].is_utf8) = (DiskEntryKind::Other, false);
+        assert_eq!(PackedListing::of(&listed).unpack(), Some(listed));
     }
 }

@@ -11,7 +11,7 @@ use nix::libc;
 use super::error::{DiskAction, DiskError};
 use super::files;
 use super::hang::{Care, guarded};
-use super::new_owner::NewOwner;
+use super::ownership::NewOwner;
 use super::session::check_writable;
 use super::storage::Storage;
 

@@ -1,10 +1,33 @@
-//! Lists the top level of a log dir.
+//! Lists the top level of a log dir, and decides whether a directory provably is one. krescue changes no other
+//! directory.
+//!
+//! A configuration can name any directory, and the broker's user may be able to edit it. Names such as `backup-1` or
+//! `1.log` prove nothing, although Kafka would take them for a partition and a segment.
 
 use std::path::{Path, PathBuf};
 
 use super::error::DiskError;
-use super::storage::{EntryKind, FileStat, Listed, Storage};
-use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, META_PROPERTIES};
+use super::storage::{DiskEntryKind, FileStat, ListedEntry, Storage};
+use crate::format::file_name::{
+    CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT,
+    LOG_START_CHECKPOINT, META_PROPERTIES, PARTITION_METADATA, RECOVERY_POINT_CHECKPOINT,
+};
+
+/// The names that only Kafka creates in a log dir. The first one is almost always there.
+const LOG_DIR_NAMES: [&str; 7] = [
+    META_PROPERTIES,
+    RECOVERY_POINT_CHECKPOINT,
+    HIGH_WATERMARK_CHECKPOINT,
+    LOG_START_CHECKPOINT,
+    CLEANER_CHECKPOINT,
+    CLEAN_SHUTDOWN_MARKER,
+    "__cluster_metadata-0",
+];
+/// The same for a partition dir.
+const PARTITION_NAMES: [&str; 2] = [PARTITION_METADATA, LEADER_EPOCH_CHECKPOINT];
+
+/// The next step for a directory that is not provably a log dir.
+pub(crate) const CHECK_LOG_DIRS: &str = "Check log.dirs, and that the volume is mounted.";
 
 /// The entries of a log dir at one moment.
 #[derive(Debug, Clone)]
@@ -12,7 +35,7 @@ pub(crate) struct LogDirListing {
     /// The path of the log dir, spelled as configured.
     pub path: PathBuf,
     /// The entries with metadata. Directories named like partitions are left out, to save thousands of `stat` calls.
-    entries: Vec<Listed>,
+    entries: Vec<ListedEntry>,
     /// The name of each dir, sorted, and whether it is UTF-8.
     sub_dirs: Vec<(String, bool)>,
     has_marker: bool,
@@ -34,15 +57,15 @@ impl LogDirListing {
     pub(crate) fn read(storage: &dyn Storage, path: &Path) -> Result<Self, DiskError> {
         let is_numbered = |name: &str| name.ends_with(|last: char| last.is_ascii_digit());
         let (entries, spared) = storage.list_sparing(path, is_numbered)?;
-        let dirs = entries.iter().filter(|entry| entry.stat.kind == EntryKind::Dir);
+        let dirs = entries.iter().filter(|entry| entry.stat.kind == DiskEntryKind::Dir);
         let mut names: Vec<_> = dirs.map(|dir| (dir.name.clone(), dir.is_utf8)).collect();
         names.extend(spared.into_iter().map(|name| (name, true)));
         names.sort_unstable();
         // Java treats a dangling symlink as missing.
         let marker = entries.iter().find(|entry| entry.name == CLEAN_SHUTDOWN_MARKER);
         let has_marker = marker.is_some_and(|marker| match marker.stat.kind {
-            EntryKind::File | EntryKind::Dir => true,
-            EntryKind::Other => storage.stat(&path.join(&marker.name)).is_ok(),
+            DiskEntryKind::File | DiskEntryKind::Dir => true,
+            DiskEntryKind::Other => storage.stat(&path.join(&marker.name)).is_ok(),
         });
         Ok(Self { path: path.to_owned(), entries, sub_dirs: names, has_marker })
     }
@@ -76,7 +99,7 @@ impl LogDirListing {
 
     /// Returns the metadata of `name` if it is a regular file.
     pub(crate) fn file(&self, name: &str) -> Option<&FileStat> {
-        self.entry(name).filter(|stat| stat.kind == EntryKind::File)
+        self.entry(name).filter(|stat| stat.kind == DiskEntryKind::File)
     }
 
     /// Returns the dirs, sorted by name; links to dirs count, as in Java.
@@ -87,6 +110,53 @@ impl LogDirListing {
             parsed: DirName::parse(name),
         })
     }
+}
+
+/// Who has named a directory as a log dir.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NamedBy {
+    /// The directory needs one of the files that Kafka keeps beside the partitions.
+    Configuration,
+    /// A folder with a copy of a partition is enough.
+    Operator,
+}
+
+/// Checks whether Kafka's own files prove that `dir` is a log dir. An error proves nothing either way.
+pub(crate) fn is_log_dir(storage: &dyn Storage, dir: &Path, named_by: NamedBy) -> Result<bool, DiskError> {
+    if has_any(storage, dir, &LOG_DIR_NAMES)? {
+        return Ok(true);
+    }
+    if named_by == NamedBy::Operator {
+        let listing = LogDirListing::read(storage, dir)?;
+        for partition in listing.sub_dirs().filter(|sub_dir| sub_dir.parsed.partition().is_some()) {
+            if has_any(storage, &dir.join(partition.name), &PARTITION_NAMES)? {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
+}
+
+/// Returns why `dir` gets no change, without a final period.
+pub(crate) fn not_a_log_dir_text(dir: &Path) -> String {
+    format!(
+        "{} has neither {META_PROPERTIES} nor a checkpoint of Kafka, so krescue does not take it for a log dir and \
+         changes nothing in it",
+        dir.display()
+    )
+}
+
+fn has_any(storage: &dyn Storage, dir: &Path, names: &[&str]) -> Result<bool, DiskError> {
+    let mut failure = None;
+    for name in names {
+        match storage.stat(&dir.join(name)) {
+            Ok(_) => return Ok(true),
+            Err(error) if error.is_not_found() => {}
+            Err(error) if error.is_hang() => return Err(error),
+            Err(error) => failure = Some(error),
+        }
+    }
+    failure.map_or(Ok(false), Err)
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The owner, group, mode and extended attributes that a new file must receive.
+//! Chooses and sets the owner, group, mode and extended attributes of whatever krescue creates in a log dir.
 
 use std::ffi::{CStr, CString};
 use std::fs::{File, Metadata};
@@ -7,12 +7,20 @@ use std::os::fd::AsFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use nix::unistd::{getegid, geteuid, getgroups};
 use rustix::fs::{Gid, Mode, Uid, XattrFlags};
 use rustix::io::{Errno, retry_on_intr};
+use serde::{Deserialize, Serialize};
 
 use super::error::{DiskAction, DiskError};
 use super::hang::{Care, guarded};
-use super::links::{Place, path_of};
+use super::links::{ResolvedPath, path_of};
+use crate::format::file_name::{
+    HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT, META_PROPERTIES, RECOVERY_POINT_CHECKPOINT,
+};
+
+/// The Linux limit for an attribute value or a list of attribute names, in bytes.
+const MAX_ATTRIBUTE: usize = 64 << 10;
 
 /// The attributes of a file that krescue creates, so that the broker's user can keep using it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -62,7 +70,7 @@ impl Ownership {
     }
 
     fn read(path: &Path, is_file: bool) -> io::Result<(Self, Metadata)> {
-        let mut place = Place::of(path)?;
+        let mut place = ResolvedPath::of(path)?;
         let entry = File::from(place.follow(is_file)?.ok_or(Errno::NOENT)?);
         let metadata = entry.metadata()?;
         let mut owner =
@@ -138,9 +146,6 @@ impl Inheritance {
     }
 }
 
-/// The Linux limit for an attribute value or a list of attribute names, in bytes.
-const MAX_ATTRIBUTE: usize = 64 << 10;
-
 /// Reads the attributes that a rewritten file keeps.
 fn attributes(path: &Path) -> Vec<(CString, Vec<u8>)> {
     let kept = attribute_names(path).into_iter().filter(|name| is_kept(name));
@@ -178,6 +183,79 @@ fn is_kept(name: &CStr) -> bool {
         || name.starts_with(b"user.")
         || name.starts_with(b"trusted.")
         || (name.starts_with(b"security.") && !of_bytes.contains(&name))
+}
+
+/// Checks whether this process can give one of its files to the group `gid`.
+pub(crate) fn may_give_to_group(gid: u32) -> bool {
+    let group = nix::unistd::Gid::from_raw(gid);
+    geteuid().is_root() || group == getegid() || getgroups().is_ok_and(|groups| groups.contains(&group))
+}
+
+/// The ids of the user that the broker runs as.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct BrokerUser {
+    pub(crate) uid: u32,
+    /// `None` if the user has no known login group.
+    pub(crate) gid: Option<u32>,
+}
+
+/// The owner of new files. Without a known user, the files of each log dir show it.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct NewOwner(Option<BrokerUser>);
+
+impl NewOwner {
+    /// Only root can give a file to another user, so any other process ignores `user`.
+    pub(crate) fn of(user: Option<BrokerUser>) -> Self {
+        Self(if geteuid().is_root() { user } else { None })
+    }
+
+    /// Returns the owner and mode with which `path` is written. An existing file keeps its own.
+    pub(crate) fn of_file(self, log_dir: &Path, path: &Path) -> Result<Ownership, DiskError> {
+        Ownership::of(path).or_else(|_| {
+            let owner = self.of_new_file(log_dir)?;
+            // Where root has taken over the top of a log dir, a partition dir still shows the broker's user.
+            let parent = if owner.uid == 0 { path.parent().and_then(|dir| Ownership::of(dir).ok()) } else { None };
+            let (uid, gid) = parent
+                .filter(|parent| parent.uid != 0)
+                .map_or((owner.uid, owner.gid), |parent| (parent.uid, parent.gid));
+            Ok(Ownership { uid, gid, ..owner })
+        })
+    }
+
+    /// Returns the owner and mode of a new file. They are those of `meta.properties`, which show how the broker creates
+    /// files, unless another user has formatted the dir.
+    pub(crate) fn of_new_file(self, log_dir: &Path) -> Result<Ownership, DiskError> {
+        let dir = Ownership::of(log_dir).map_err(DiskError::of(DiskAction::Stat, log_dir))?;
+        let file = |name| Ownership::of(&log_dir.join(name)).ok();
+        let model = match file(META_PROPERTIES) {
+            // A broker can write to a dir of root's through its group. Its checkpoints then show its user.
+            meta if dir.uid == 0 && meta.as_ref().is_none_or(|meta| meta.uid == 0) => {
+                let checkpoints = [RECOVERY_POINT_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT];
+                checkpoints.into_iter().filter_map(file).find(|checkpoint| checkpoint.uid != 0).or(meta)
+            }
+            meta => meta.filter(|meta| meta.uid == dir.uid || dir.uid == 0),
+        };
+        let owner = match model {
+            Some(file) => {
+                // Some images give the log dir to root's group, of which their user is no member.
+                let gid = if may_give_to_group(dir.gid) { dir.gid } else { file.gid };
+                Ownership { uid: file.uid, gid, mode: file.mode & 0o666 | 0o600, ..dir }
+            }
+            None => Ownership { mode: 0o644, ..dir },
+        };
+        Ok(match self.0 {
+            Some(user) if user.uid != owner.uid => {
+                Ownership { uid: user.uid, gid: user.gid.unwrap_or(owner.gid), ..owner }
+            }
+            _ => owner,
+        })
+    }
+
+    /// Returns the owner and mode of a new directory.
+    pub(crate) fn of_new_dir(self, log_dir: &Path) -> Result<Ownership, DiskError> {
+        let Ownership { uid, gid, .. } = self.of_new_file(log_dir)?;
+        Ok(Ownership { uid, gid, ..Ownership::of_dir(log_dir)? })
+    }
 }
 
 #[cfg(test)]

@@ -1,23 +1,29 @@
-//! Positional reads of a regular file.
+//! Reads a regular file by position, through the page cache or past it.
+//!
+//! The page cache reads in units of 256 KiB and more, and one bad sector fails the whole unit. A direct read fails only
+//! for the page that holds the sector.
 
-use std::fs::File;
+use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::fd::{AsFd, AsRawFd as _};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rustix::io::{Errno, ReadWriteFlags, retry_on_intr};
 
-use super::direct;
 use super::error::DiskAction;
 use super::hang::{Care, care_of, guarded, on_helper};
 use super::listing::file_stat;
-use super::read_tally::ReadTally;
-use super::storage::{EntryKind, ReadAt};
+use super::read_progress::{BYTES_READ, FILES_OPENED, ReadTally};
+use super::storage::{DiskEntryKind, ReadAt};
 
 /// Holes are skipped in a file that has at least this many bytes in them.
 const MIN_HOLE: u64 = 64 << 10;
+
+/// The unit of a direct read, in bytes. It is a multiple of the sector size of every disk.
+pub(crate) const PAGE_BYTES: u64 = PAGE as u64;
+const PAGE: usize = 4096;
 
 /// An open regular file.
 #[derive(Debug)]
@@ -41,12 +47,12 @@ impl PlainFile {
 
     fn open_here(path: &Path) -> io::Result<Self> {
         let file = super::links::open_without_links(path).unwrap_or_else(|| super::files::open(path))?;
-        super::activity::FILES_OPENED.add(1);
+        FILES_OPENED.add(1);
         let stat = file_stat(&retry_on_intr(|| rustix::fs::fstat(&file))?);
-        if stat.kind == EntryKind::Dir {
+        if stat.kind == DiskEntryKind::Dir {
             return Err(io::Error::from(io::ErrorKind::IsADirectory));
         }
-        if stat.kind != EntryKind::File {
+        if stat.kind != DiskEntryKind::File {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "not a regular file"));
         }
         Ok(Self {
@@ -204,12 +210,61 @@ fn read_full(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize>
             Err(_) if done > 0 => break,
             Err(error) if error.raw_os_error() == Some(nix::libc::EIO) => {
                 let path = format!("/proc/self/fd/{}", file.as_raw_fd());
-                let read = direct::open(Path::new(&path)).and_then(|file| direct::read_pages(&file, rest, position));
+                let read = open_direct(Path::new(&path)).and_then(|file| read_pages(&file, rest, position));
                 return read.map_err(|_| error);
             }
             Err(error) => return Err(error),
         }
     }
-    super::activity::BYTES_READ.add(done as u64);
+    BYTES_READ.add(done as u64);
     Ok(done)
+}
+
+#[repr(align(4096))]
+struct Page([u8; PAGE]);
+
+/// Opens a file for direct reads. Some file systems refuse that.
+pub(super) fn open_direct(path: &Path) -> io::Result<File> {
+    OpenOptions::new().read(true).custom_flags(nix::libc::O_DIRECT | nix::libc::O_NONBLOCK).open(path)
+}
+
+/// Reads page by page until `buffer` is full, the file ends, or a page fails. It fails only if the first page does.
+pub(super) fn read_pages(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+    let mut page = Page([0; PAGE]);
+    let mut done = 0;
+    while let Some(rest) = buffer.get_mut(done..).filter(|rest| !rest.is_empty()) {
+        let at = position + done as u64;
+        let skip = usize::try_from(at % PAGE_BYTES).unwrap_or(0);
+        let read = match file.read_at(&mut page.0, at - at % PAGE_BYTES) {
+            Ok(read) => read,
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
+            Err(_) if done > 0 => break,
+            Err(error) => return Err(error),
+        };
+        let len = read.saturating_sub(skip).min(rest.len());
+        match rest.get_mut(..len).zip(page.0.get(skip..skip + len)) {
+            Some((to, from)) if len > 0 => to.copy_from_slice(from),
+            _ => break,
+        }
+        done += len;
+    }
+    Ok(done)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unaligned_range_is_read_up_to_the_end_of_the_file() {
+        let bytes: Vec<u8> = (0..=250).cycle().take(10_000).collect();
+        let file = tempfile::tempfile().unwrap();
+        file.write_all_at(&bytes, 0).unwrap();
+        let mut buffer = [0; 9000];
+        assert_eq!(read_pages(&file, &mut buffer, 7).unwrap(), 9000);
+        assert_eq!(buffer, bytes[7..9007]);
+        assert_eq!(read_pages(&file, &mut buffer, 4097).unwrap(), 5903);
+        assert_eq!(buffer[..5903], bytes[4097..]);
+        assert_eq!(read_pages(&file, &mut buffer, 10_001).unwrap(), 0);
+    }
 }

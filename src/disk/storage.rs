@@ -1,4 +1,4 @@
-//! The trait through which every file in a log dir is read and changed.
+//! The trait through which every file in a log dir is read and changed, and its read-only views.
 //!
 //! Tests wrap [`RealStorage`] to stop after the n-th change, which simulates SIGKILL.
 
@@ -20,7 +20,7 @@ use super::{files, listing};
 
 /// The type of a directory entry. Symlinks are followed, as Java's `File` does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum EntryKind {
+pub enum DiskEntryKind {
     /// A regular file.
     File,
     /// A directory, or a symlink to one.
@@ -32,7 +32,7 @@ pub enum EntryKind {
 /// A file's metadata at one moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FileStat {
-    pub kind: EntryKind,
+    pub kind: DiskEntryKind,
     /// The length in bytes, including holes.
     pub len: u64,
     /// The bytes allocated on the volume.
@@ -54,7 +54,7 @@ pub struct FileStat {
 /// One entry of a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub struct Listed {
+pub struct ListedEntry {
     /// The name, with U+FFFD in place of invalid UTF-8.
     pub name: String,
     /// Whether the name is valid UTF-8. If not, `name` cannot be used to open the entry.
@@ -67,7 +67,7 @@ pub struct Listed {
 
 /// A byte range to copy from one file into another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Piece {
+pub struct CopyRange {
     /// The start position in the source file.
     pub from: u64,
     pub len: u64,
@@ -129,11 +129,11 @@ pub trait ReadAt: Send + Sync {
 /// Every file operation that krescue performs in log dirs and in the quarantine.
 pub trait Storage: Send + Sync {
     /// Lists a directory, sorted by name, without entries that vanish during the listing.
-    fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
+    fn list(&self, dir: &Path) -> Result<Vec<ListedEntry>, DiskError> {
         Ok(self.list_sparing(dir, |_| false)?.0)
     }
     /// Like [`Self::list`], but may return the subdirectories that match `spares` as unsorted names without metadata.
-    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError>;
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError>;
     /// Returns a file's metadata, following symlinks.
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError>;
     /// Opens a file for reading.
@@ -143,7 +143,7 @@ pub trait Storage: Send + Sync {
     /// Creates `to` with mode 0600, containing `len` bytes of `from` starting at `position`. Holes stay holes.
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError>;
     /// Copies a range of `from` into the existing file `to`, which grows as needed.
-    fn copy_into(&self, from: &Path, piece: Piece, to: &Path) -> Result<(), DiskError>;
+    fn copy_into(&self, from: &Path, piece: CopyRange, to: &Path) -> Result<(), DiskError>;
     /// Applies `owner` to a file or directory. Fails on a symlink.
     fn set_owner(&self, path: &Path, owner: &Ownership) -> Result<(), DiskError>;
     /// Sets a file's modification time, in ns since 1970.
@@ -172,21 +172,8 @@ pub trait Storage: Send + Sync {
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RealStorage;
 
-/// Adds `bytes` to a new file that [`Storage::write_file`] has begun, for contents that are too large for memory.
-pub(crate) fn append_to_file(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
-    check_writable(DiskAction::Write, path)?;
-    let append = || {
-        let file = files::edit(path)?;
-        let end = file.metadata()?.len();
-        file.write_all_at(bytes, end)?;
-        super::page_cache::start_writeback(&file, end, bytes.len() as u64);
-        Ok(())
-    };
-    append().map_err(DiskError::of(DiskAction::Write, path))
-}
-
 impl Storage for RealStorage {
-    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
         let list = move |dir: &Path| listing::list(dir, spares);
         guarded(Care::Failing, (DiskAction::List, dir), list).map_err(DiskError::of(DiskAction::List, dir))?
     }
@@ -210,11 +197,11 @@ impl Storage for RealStorage {
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Write, to)?;
         let target = files::create(to, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, to))?;
-        let piece = Piece { from: position, len, to: 0 };
+        let piece = CopyRange { from: position, len, to: 0 };
         copy_piece(from, piece, &target, to)
     }
 
-    fn copy_into(&self, from: &Path, piece: Piece, to: &Path) -> Result<(), DiskError> {
+    fn copy_into(&self, from: &Path, piece: CopyRange, to: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Write, to)?;
         let target = files::edit(to).map_err(DiskError::of(DiskAction::Open, to))?;
         copy_piece(from, piece, &target, to)
@@ -290,13 +277,26 @@ impl Storage for RealStorage {
     }
 }
 
+/// Adds `bytes` to a new file that [`Storage::write_file`] has begun, for contents that are too large for memory.
+pub(crate) fn append_to_file(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
+    check_writable(DiskAction::Write, path)?;
+    let append = || {
+        let file = files::edit(path)?;
+        let end = file.metadata()?.len();
+        file.write_all_at(bytes, end)?;
+        super::page_cache::start_writeback(&file, end, bytes.len() as u64);
+        Ok(())
+    };
+    append().map_err(DiskError::of(DiskAction::Write, path))
+}
+
 thread_local! {
     /// A new buffer for each piece would cost a page fault for every 4 KiB of it.
     static COPY_BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
 }
 
 /// Copies a range of a regular file into an open file. A hole is skipped where the target has no old bytes.
-fn copy_piece(from: &Path, piece: Piece, target: &File, to: &Path) -> Result<(), DiskError> {
+fn copy_piece(from: &Path, piece: CopyRange, target: &File, to: &Path) -> Result<(), DiskError> {
     /// The disk starts writing after this many bytes, and at the end of a large piece.
     const WRITEBACK_STEP: u64 = 16 << 20;
     let source = PlainFile::open(from).map_err(DiskError::of(DiskAction::Open, from))?;
@@ -338,6 +338,108 @@ fn copy_piece(from: &Path, piece: Piece, target: &File, to: &Path) -> Result<(),
     Ok(())
 }
 
+/// Another way to read a storage. Each view is a [`Storage`] that refuses every change.
+pub(crate) trait DiskView: Send + Sync {
+    /// Returns the storage that answers whatever the view does not.
+    fn base(&self) -> &dyn Storage;
+
+    /// Implements [`Storage::open`].
+    fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError>;
+
+    /// Implements [`Storage::list`].
+    fn entries(&self, dir: &Path) -> Result<Vec<ListedEntry>, DiskError> {
+        self.base().list(dir)
+    }
+
+    /// Implements [`Storage::list_sparing`].
+    fn entries_sparing(
+        &self,
+        dir: &Path,
+        spares: fn(&str) -> bool,
+    ) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
+        self.base().list_sparing(dir, spares)
+    }
+}
+
+fn read_only(path: &Path) -> Result<(), DiskError> {
+    let error = io::ErrorKind::ReadOnlyFilesystem.into();
+    Err(DiskError::new(DiskAction::Write, path, error))
+}
+
+impl<V: DiskView> Storage for V {
+    fn list(&self, dir: &Path) -> Result<Vec<ListedEntry>, DiskError> {
+        self.entries(dir)
+    }
+
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
+        self.entries_sparing(dir, spares)
+    }
+
+    fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
+        self.base().stat(path)
+    }
+
+    fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
+        self.open_file(path)
+    }
+
+    fn write_file(&self, path: &Path, _: &[u8], _: &Ownership) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn copy_range(&self, _: &Path, _: u64, _: u64, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn copy_into(&self, _: &Path, _: CopyRange, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn set_owner(&self, path: &Path, _: &Ownership) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn set_mtime(&self, path: &Path, _: i64) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn set_len(&self, path: &Path, _: u64) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn rename(&self, path: &Path, _: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn link(&self, path: &Path, _: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn remove(&self, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn remove_dir(&self, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn create_dir(&self, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn sync_file(&self, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn sync_volume(&self, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -349,10 +451,10 @@ mod tests {
         let to = dir.path().join("to");
         std::fs::write(&from, b"0123456789").unwrap();
         std::fs::write(&to, b"abc").unwrap();
-        let piece = Piece { from: 4, len: 3, to: 2 };
+        let piece = CopyRange { from: 4, len: 3, to: 2 };
         RealStorage.copy_into(&from, piece, &to).unwrap();
         assert_eq!(std::fs::read(&to).unwrap(), b"ab456");
-        let beyond = Piece { from: 8, ..piece };
+        let beyond = CopyRange { from: 8, ..piece };
         assert!(RealStorage.copy_into(&from, beyond, &to).is_err());
         assert!(RealStorage.copy_into(&from, piece, &dir.path().join("no")).is_err());
         for mtime_ns in [1_796_033_700_123_456_789, -1] {

@@ -107,7 +107,7 @@ pub(crate) fn mount_identity(dir: &Path) -> Option<String> {
         driver @ ("xfs" | "f2fs") => sysfs_id(driver, &volume).or_else(|| mount_id(dir))?,
         "btrfs" | "zfs" | "overlay" => mount_id(dir)?,
         // Its files end with the mount.
-        "tmpfs" | super::simulated::FS_TYPE => String::new(),
+        "tmpfs" | super::volume::SIMULATED_FS_TYPE => String::new(),
         _ => return None,
     };
     let boot = read_to_string("/proc/sys/kernel/random/boot_id").ok()?;

@@ -8,7 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use super::files;
 use super::{DiskAction, DiskError};
-use crate::format::archive::{ArchiveError, Entry, Node, entries};
+use crate::format::archive::{ArchiveEntry, ArchiveError, ArchiveNode, entries};
 
 /// The maximum size of a decompressed archive, in bytes. The largest embedded one has 14 MB.
 const LIMIT: u64 = 256 << 20;
@@ -36,11 +36,11 @@ pub fn unpack(packed: &[u8], folder: &Path) -> Result<(), UnpackError> {
         let entry = entry?;
         let path = folder.join(&*entry.path);
         match &entry.node {
-            Node::Directory => {
+            ArchiveNode::Directory => {
                 files::create_dir_all(&path, 0o777).map_err(DiskError::of(DiskAction::Create, &path))?;
                 dirs.push((path, entry));
             }
-            Node::File { length, parts } => {
+            ArchiveNode::File { length, parts } => {
                 write_file(&path, *length, parts)?;
                 set_attributes(&path, &entry)?;
             }
@@ -75,7 +75,7 @@ fn write_file(path: &Path, length: u64, parts: &[(u64, &[u8])]) -> Result<(), Di
     write().map_err(DiskError::of(DiskAction::Write, path))
 }
 
-fn set_attributes(path: &Path, entry: &Entry<'_>) -> Result<(), DiskError> {
+fn set_attributes(path: &Path, entry: &ArchiveEntry<'_>) -> Result<(), DiskError> {
     let set = || -> io::Result<()> {
         let modified = UNIX_EPOCH + Duration::from_secs(entry.modified);
         let file = files::open_attributes(path, nix::fcntl::OFlag::empty())?;

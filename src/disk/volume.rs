@@ -1,12 +1,41 @@
-//! Identifies the volume of a log dir, and reads its properties and free space.
+//! Identifies the volume of a log dir, and reads its properties, its size and its free space.
+//!
+//! The subvolumes of btrfs share their free space, and so do the datasets of a ZFS pool. [`pool_of`] finds them.
+//!
+//! The volumes of a demo are plain directories with a stated capacity, because a mount needs privileges.
+//!
+//! `statvfs` leaves out the journal and the inode tables of ext2, ext3 and ext4, so [`ext_bytes`] reads their size from
+//! the superblock. It starts at byte 1024 of the device, and is little-endian:
+//!
+//! ```text
+//! 0x004 u32 blocks, low half
+//! 0x018 u32 log2(block size) - 10
+//! 0x038 u16 magic, 0xEF53
+//! 0x060 u32 features, 0x80 = 64-bit
+//! 0x150 u32 blocks, high half, if 64-bit
+//! ```
 
-use std::os::unix::fs::MetadataExt;
+use std::fs::File;
+use std::os::unix::fs::{FileExt as _, FileTypeExt as _, MetadataExt};
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use super::error::{DiskAction, DiskError};
 use super::hang::{Care, guarded};
-use super::mounts::{missing_mount, mount_of, read_mounts};
-use super::simulated::SimulatedVolume;
+use super::mounts::{Mount, missing_mount, mount_of, read_mounts};
+use super::tree_usage::tree_usage;
+
+const BTRFS_MAGIC: u32 = 0x9123_683E;
+const ZFS_MAGIC: u32 = 0x2FC1_2FC1;
+/// The free space of a pool may change by this many bytes between two readings.
+const POOL_DRIFT: u64 = 16 << 20;
+
+pub(super) const SIMULATED_FS_TYPE: &str = "simulated";
+const SIMULATED_BLOCK: u64 = 4096;
+
+const SUPERBLOCK_START: u64 = 1024;
+const EXT_MAGIC: u64 = 0xEF53;
+const EXT_IS_64_BIT: u64 = 0x80;
 
 /// The file system that holds a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,25 +55,6 @@ pub struct Volume {
     pub options: String,
     /// The size of the underlying block device in bytes, if there is one.
     pub device_bytes: Option<u64>,
-}
-
-/// The capacity and free space of a volume.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct VolumeSpace {
-    /// The capacity in bytes.
-    pub total: u64,
-    /// Bytes that this process may still use.
-    pub free: u64,
-    /// The free bytes, including those reserved for root.
-    pub free_root: u64,
-    /// Bytes that a process without privileges may still use.
-    pub free_user: u64,
-    /// The total number of inodes, or `None` if the file system allocates them on demand.
-    pub inodes: Option<u64>,
-    /// The block size in bytes.
-    pub block: u64,
-    /// The number of free inodes, or `None` if the file system allocates them on demand.
-    pub free_inodes: Option<u64>,
 }
 
 impl Volume {
@@ -133,6 +143,33 @@ impl Volume {
         let mut here = mounts.lines().filter(|line| line.split(' ').nth(4) == self.mount_point.to_str());
         self.mount_point == Path::new("/") || here.any(|line| line.contains("/kubernetes.io~empty-dir/"))
     }
+
+    /// Returns a number that is equal for all volumes that share their free space.
+    pub(crate) fn pool(&self) -> u64 {
+        match self.fs_type.as_str() {
+            "btrfs" | "zfs" => pool_device(&self.mount_point).unwrap_or(self.device),
+            _ => self.device,
+        }
+    }
+}
+
+/// The capacity and free space of a volume.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct VolumeSpace {
+    /// The capacity in bytes.
+    pub total: u64,
+    /// Bytes that this process may still use.
+    pub free: u64,
+    /// The free bytes, including those reserved for root.
+    pub free_root: u64,
+    /// Bytes that a process without privileges may still use.
+    pub free_user: u64,
+    /// The total number of inodes, or `None` if the file system allocates them on demand.
+    pub inodes: Option<u64>,
+    /// The block size in bytes.
+    pub block: u64,
+    /// The number of free inodes, or `None` if the file system allocates them on demand.
+    pub free_inodes: Option<u64>,
 }
 
 impl VolumeSpace {
@@ -263,9 +300,132 @@ fn through_link(path: &Path) -> Option<PathBuf> {
     path.ancestors().find_map(resolve)
 }
 
+/// Returns a number that is equal for all paths that share their free space.
+pub(crate) fn pool_of(path: &Path) -> Option<u64> {
+    if let Some(simulated) = SimulatedVolume::of(path) {
+        return Some(simulated.device);
+    }
+    let device = std::fs::metadata(path).ok()?.dev();
+    // Subvolumes and datasets have anonymous devices. Reading the mount table for others would be wasted.
+    let is_pooled = rustix::fs::major(device) == 0
+        && rustix::fs::statfs(path).is_ok_and(|stat| matches!(u32::try_from(stat.f_type), Ok(BTRFS_MAGIC | ZFS_MAGIC)));
+    let pool = is_pooled.then(|| pool_device(&path.canonicalize().ok()?));
+    Some(pool.flatten().unwrap_or(device))
+}
+
+/// The mount table has one device for all subvolumes of btrfs, although `stat` gives each its own.
+fn pool_device(real: &Path) -> Option<u64> {
+    let mounts = read_mounts();
+    let mut mount = mount_of(&mounts, real)?;
+    if mount.fs_type == "zfs" {
+        let free = |mount: &Mount| Some(VolumeSpace::of(&mount.mount_point).ok()?.free_user);
+        mount = first_dataset(&mounts, mount, free)?;
+    }
+    let (major, minor) = mount.device.split_once(':')?;
+    Some(rustix::fs::makedev(major.parse().ok()?, minor.parse().ok()?))
+}
+
+/// Returns the first dataset of the same pool that has the same free space. A quota gives a dataset a space of its own.
+fn first_dataset<'a>(mounts: &'a [Mount], own: &Mount, free: impl Fn(&Mount) -> Option<u64>) -> Option<&'a Mount> {
+    let ours = free(own)?;
+    mounts.iter().find(|mount| {
+        mount.fs_type == own.fs_type
+            && mount.source.split('/').next() == own.source.split('/').next()
+            && free(mount).is_some_and(|theirs| theirs.abs_diff(ours) <= POOL_DRIFT + ours / 100)
+    })
+}
+
+static SIMULATED_VOLUMES: OnceLock<Vec<SimulatedVolume>> = OnceLock::new();
+
+/// A directory of a demo that counts as a volume.
+struct SimulatedVolume {
+    dir: PathBuf,
+    capacity: u64,
+    /// No real device has this number.
+    device: u64,
+}
+
+impl SimulatedVolume {
+    fn of(path: &Path) -> Option<&'static Self> {
+        let volumes = SIMULATED_VOLUMES.get()?;
+        let real = path.canonicalize().ok()?;
+        volumes.iter().find(|volume| real.starts_with(&volume.dir)).filter(|volume| volume.capacity > 0)
+    }
+
+    fn volume(&self) -> Volume {
+        Volume {
+            device: self.device,
+            mount_point: self.dir.clone(),
+            fs_type: SIMULATED_FS_TYPE.to_owned(),
+            source: "demo".to_owned(),
+            read_only: false,
+            rotational: None,
+            options: "rw,noatime".to_owned(),
+            device_bytes: None,
+        }
+    }
+
+    fn space(&self) -> VolumeSpace {
+        let inner = SIMULATED_VOLUMES.get().into_iter().flatten().filter(|volume| volume.capacity > 0);
+        let inner = inner.filter(|volume| volume.dir != self.dir && volume.dir.starts_with(&self.dir));
+        let elsewhere: u64 = inner.map(|volume| tree_usage(&volume.dir).allocated).sum();
+        let free = self.capacity.saturating_sub(tree_usage(&self.dir).allocated.saturating_sub(elsewhere));
+        VolumeSpace {
+            total: self.capacity,
+            free,
+            free_root: free,
+            free_user: free,
+            inodes: None,
+            block: SIMULATED_BLOCK,
+            free_inodes: None,
+        }
+    }
+}
+
+/// Makes this process treat each directory as a volume of that many bytes. The first one that contains a path holds it.
+/// A directory with 0 bytes keeps its real volume.
+pub(crate) fn simulate_volumes(real_dirs: Vec<(PathBuf, u64)>) {
+    let volumes = real_dirs.into_iter().zip(0..).map(|((dir, capacity), index)| SimulatedVolume {
+        dir,
+        capacity,
+        device: u64::MAX / 2 - index,
+    });
+    SIMULATED_VOLUMES.get_or_init(|| volumes.collect());
+}
+
+/// Returns the size of the file system that holds `dir`, or `None` unless `device` is its readable ext device.
+pub(crate) fn ext_bytes(device: &Path, dir: &Path) -> Option<u64> {
+    let node = std::fs::metadata(device).ok()?;
+    if !node.file_type().is_block_device() || node.rdev() != std::fs::metadata(dir).ok()?.dev() {
+        return None;
+    }
+    let mut block = [0; 1024];
+    let file = File::open(device).ok()?;
+    file.read_exact_at(&mut block, SUPERBLOCK_START).ok()?;
+    ext_bytes_in(&block)
+}
+
+/// Returns the size that an ext superblock states.
+pub(crate) fn ext_bytes_in(block: &[u8]) -> Option<u64> {
+    let number = |at: usize, len: usize| {
+        let bytes = block.get(at..at + len)?.iter().rev();
+        Some(bytes.fold(0, |sum, byte| (sum << 8) | u64::from(*byte)))
+    };
+    if number(0x38, 2)? != EXT_MAGIC {
+        return None;
+    }
+    let high = match number(0x60, 4)? & EXT_IS_64_BIT {
+        0 => 0,
+        _ => number(0x150, 4)?,
+    };
+    let block_bytes = 2_u64.checked_pow(u32::try_from(number(0x18, 4)? + 10).ok()?)?;
+    ((high << 32) | number(0x04, 4)?).checked_mul(block_bytes)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::disk::parse_mount;
 
     #[test]
     fn a_dir_has_a_volume_with_free_space() {
@@ -329,5 +489,19 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         std::os::unix::fs::symlink("/absent/kafka", dir.path().join("link")).unwrap();
         assert_eq!(through_link(&dir.path().join("link/logs")), Some("/absent/kafka/logs".into()));
+    }
+
+    #[test]
+    fn datasets_share_a_pool_unless_a_quota_limits_them() {
+        let mounts = [
+            "90 22 0:50 / /a rw - zfs tank/a rw",
+            "91 22 0:51 / /b rw - zfs tank/kafka/b rw",
+            "92 22 0:52 / /c rw - zfs tank/quota rw",
+            "93 22 0:53 / /d rw - zfs tanker/d rw",
+        ]
+        .map(|line| parse_mount(line.as_bytes()).unwrap());
+        let free = |mount: &Mount| Some(if mount.source == "tank/quota" { 0 } else { 1 << 30 });
+        let firsts = mounts.each_ref().map(|mount| first_dataset(&mounts, mount, free).unwrap().device.as_str());
+        assert_eq!(firsts, ["0:50", "0:50", "0:52", "0:53"]);
     }
 }

@@ -42,11 +42,11 @@ pub enum ArchiveError {
 
 /// A file or directory of an archive.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Entry<'a> {
+pub struct ArchiveEntry<'a> {
     /// The relative path, without `.`, `..` or a trailing slash.
     pub path: Cow<'a, str>,
     /// The type and contents of the entry.
-    pub node: Node<'a>,
+    pub node: ArchiveNode<'a>,
     pub mode: u32,
     /// The modification time, in seconds since 1970.
     pub modified: u64,
@@ -54,7 +54,7 @@ pub struct Entry<'a> {
 
 /// The type and contents of an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Node<'a> {
+pub enum ArchiveNode<'a> {
     /// A directory. Its children are separate entries.
     Directory,
     /// A regular file, which may be sparse.
@@ -80,7 +80,7 @@ pub struct Entries<'a> {
 }
 
 impl<'a> Iterator for Entries<'a> {
-    type Item = Result<Entry<'a>, ArchiveError>;
+    type Item = Result<ArchiveEntry<'a>, ArchiveError>;
 
     fn next(&mut self) -> Option<Self::Item> {
         let item = self.step();
@@ -92,7 +92,7 @@ impl<'a> Iterator for Entries<'a> {
 }
 
 impl<'a> Entries<'a> {
-    fn step(&mut self) -> Option<Result<Entry<'a>, ArchiveError>> {
+    fn step(&mut self) -> Option<Result<ArchiveEntry<'a>, ArchiveError>> {
         loop {
             let position = self.position;
             let rest = self.archive.get(position..)?;
@@ -113,7 +113,7 @@ impl<'a> Entries<'a> {
 
     /// Reads the entry of `header` and advances past it. Returns `None` for a long-name entry, which only names the
     /// next one.
-    fn entry(&mut self, header: Header<'a>) -> Result<Option<Entry<'a>>, ArchiveError> {
+    fn entry(&mut self, header: Header<'a>) -> Result<Option<ArchiveEntry<'a>>, ArchiveError> {
         let position = header.position;
         header.check_sum()?;
         let stored = usize::try_from(header.number(124, 12)?).map_err(|_| ArchiveError::Number { position })?;
@@ -133,12 +133,12 @@ impl<'a> Entries<'a> {
             None => header.name(),
         };
         let node = match kind {
-            b'5' => Node::Directory,
-            b'0' | 0 => Node::File { length: stored as u64, parts: vec![(0, content)] },
+            b'5' => ArchiveNode::Directory,
+            b'0' | 0 => ArchiveNode::File { length: stored as u64, parts: vec![(0, content)] },
             b'S' => header.sparse(content)?,
             kind => return Err(ArchiveError::Kind { position, kind }),
         };
-        Ok(Some(Entry {
+        Ok(Some(ArchiveEntry {
             path: relative(name).ok_or(ArchiveError::Name { position })?,
             node,
             mode: u32::try_from(header.number(100, 8)?).map_err(|_| ArchiveError::Number { position })?,
@@ -189,7 +189,7 @@ impl<'a> Header<'a> {
         Cow::Borrowed(name)
     }
 
-    fn sparse(self, mut content: &'a [u8]) -> Result<Node<'a>, ArchiveError> {
+    fn sparse(self, mut content: &'a [u8]) -> Result<ArchiveNode<'a>, ArchiveError> {
         let position = self.position;
         if self.byte(482) != 0 {
             return Err(ArchiveError::Kind { position, kind: b'S' });
@@ -215,7 +215,7 @@ impl<'a> Header<'a> {
             content = rest;
             parts.push((from, part));
         }
-        Ok(Node::File { length, parts })
+        Ok(ArchiveNode::File { length, parts })
     }
 }
 
@@ -286,12 +286,12 @@ mod tests {
 
         let found: Vec<_> = entries(&archive).map(Result::unwrap).collect();
         assert_eq!(found.len(), 3);
-        assert_eq!((&*found[0].path, &found[0].node), ("dir", &Node::Directory));
+        assert_eq!((&*found[0].path, &found[0].node), ("dir", &ArchiveNode::Directory));
         assert_eq!(found[1].path, long);
         assert_eq!((found[1].mode, found[1].modified), (0o644, 15));
-        let abc = Node::File { length: 3, parts: vec![(0, b"abc")] };
+        let abc = ArchiveNode::File { length: 3, parts: vec![(0, b"abc")] };
         assert_eq!(found[1].node, abc);
-        let holes = Node::File { length: 1024, parts: vec![(512, b"wxyz")] };
+        let holes = ArchiveNode::File { length: 1024, parts: vec![(512, b"wxyz")] };
         assert_eq!(found[2].node, holes);
     }
 
@@ -321,14 +321,14 @@ mod tests {
         let length = |path: &str| {
             let entry = demo.iter().find(|entry| entry.path == path).unwrap();
             match &entry.node {
-                Node::Directory => None,
-                Node::File { length, .. } => Some(*length),
+                ArchiveNode::Directory => None,
+                ArchiveNode::File { length, .. } => Some(*length),
             }
         };
         assert_eq!(length("data1/payments-1"), None);
         assert!(length("server.properties").is_some());
         let full_size = demo.iter().filter(|entry| {
-            matches!(entry.node, Node::File { length: 10_485_760, .. }) && entry.path.ends_with(".index")
+            matches!(entry.node, ArchiveNode::File { length: 10_485_760, .. }) && entry.path.ends_with(".index")
         });
         assert!(full_size.count() > 10);
 

@@ -113,13 +113,13 @@ impl CheckpointError {
 }
 
 /// A line with its number, from 1, and its fields.
-pub(super) struct Line<'a> {
+pub(super) struct CheckpointLine<'a> {
     number: usize,
     text: &'a str,
     pub(super) fields: Vec<&'a str>,
 }
 
-impl Line<'_> {
+impl CheckpointLine<'_> {
     pub(super) fn number(&self) -> usize {
         self.number
     }
@@ -144,7 +144,7 @@ impl Line<'_> {
 /// Parses a checkpoint, calling `parse_entry` for each entry line.
 pub(super) fn parse<T>(
     bytes: &[u8],
-    parse_entry: impl Fn(&Line<'_>) -> Result<T, CheckpointError>,
+    parse_entry: impl Fn(&CheckpointLine<'_>) -> Result<T, CheckpointError>,
 ) -> Result<Vec<T>, CheckpointError> {
     let text = std::str::from_utf8(bytes).map_err(|_| CheckpointError::NotUtf8)?;
     let mut lines = java::lines(text).zip(1..);
@@ -165,7 +165,7 @@ pub(super) fn parse<T>(
         return Err(CheckpointError::NegativeCount { count: expected });
     }
     let entries: Vec<T> = lines
-        .map(|(text, number)| parse_entry(&Line { number, text, fields: java::split_whitespace(text) }))
+        .map(|(text, number)| parse_entry(&CheckpointLine { number, text, fields: java::split_whitespace(text) }))
         .collect::<Result<_, _>>()?;
     if usize::try_from(expected) != Ok(entries.len()) {
         return Err(CheckpointError::Count { expected, found: entries.len() });

@@ -235,7 +235,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::format::compression::tests::compress;
+    use crate::format::compression::tests::compress_any_size;
     use crate::format::record::NewRecord;
     use crate::format::record_batch::{Attributes, MAGIC, encode_batch};
     use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
@@ -256,7 +256,7 @@ mod tests {
             base_sequence: -1,
             records_count: count,
         };
-        encode_batch(&header, &compress(codec, records))
+        encode_batch(&header, &compress_any_size(codec, records))
     }
 
     fn record(key: Option<&[u8]>, value: Option<&[u8]>) -> Vec<u8> {

@@ -2,6 +2,25 @@
 //!
 //! Fixed integers are big-endian. Variable-length integers are those of Kafka's `ByteUtils`: seven bits a byte, lowest
 //! first, at most 5 bytes for 32 bits and 10 for 64; bits that do not fit are dropped, as Java's shifts drop them.
+//!
+//! Messages and schemas that are not flexible use these primitives:
+//!
+//! ```text
+//! string   i16 length, UTF-8; −1 null
+//! bytes    i32 length, bytes; −1 null
+//! array    i32 count, items;  −1 null
+//! ```
+//!
+//! Flexible messages, such as KRaft's records, use the compact ones:
+//!
+//! ```text
+//! string   uvarint length + 1, UTF-8; 0 null
+//! array    uvarint count + 1, items;  0 null
+//! uuid     16 bytes
+//! struct   its fields, then tagged ones: uvarint count, each uvarint tag, uvarint size, bytes
+//! ```
+
+use crate::terms::Uuid;
 
 /// A decoding error.
 ///
@@ -193,6 +212,140 @@ impl<'a> Cursor<'a> {
     fn torn(&self, needed: usize) -> FormatError {
         FormatError::Torn { needed, available: self.bytes.len(), position: self.position }
     }
+
+    /// Reads a string that may not be null.
+    pub(crate) fn string(&mut self) -> Result<&'a str, FormatError> {
+        let position = self.position();
+        self.nullable_string()?.ok_or(FormatError::UnexpectedNull { position })
+    }
+
+    /// Reads a string that may be null.
+    pub(crate) fn nullable_string(&mut self) -> Result<Option<&'a str>, FormatError> {
+        let position = self.position();
+        let length = self.i16()?;
+        if length == -1 {
+            return Ok(None);
+        }
+        let length =
+            usize::try_from(length).map_err(|_| FormatError::InvalidLength { length: i64::from(length), position })?;
+        let position = self.position();
+        std::str::from_utf8(self.bytes(length)?).map(Some).map_err(|_| FormatError::InvalidUtf8 { position })
+    }
+
+    /// Reads a length-prefixed byte array. Null yields an empty slice.
+    pub(crate) fn sized_bytes(&mut self) -> Result<&'a [u8], FormatError> {
+        match self.plain_length()? {
+            Some(length) => self.bytes(length),
+            None => Ok(&[]),
+        }
+    }
+
+    /// Reads the length of bytes or the count of an array; `None` for null.
+    pub(crate) fn plain_length(&mut self) -> Result<Option<usize>, FormatError> {
+        let position = self.position();
+        let length = self.i32()?;
+        if length == -1 {
+            return Ok(None);
+        }
+        usize::try_from(length)
+            .map(Some)
+            .map_err(|_| FormatError::InvalidLength { length: i64::from(length), position })
+    }
+
+    /// Reads a compact string that may not be null.
+    pub(crate) fn compact_string(&mut self) -> Result<&'a str, FormatError> {
+        let position = self.position();
+        self.compact_nullable_string()?.ok_or(FormatError::UnexpectedNull { position })
+    }
+
+    /// Reads a compact string that may be null.
+    pub(crate) fn compact_nullable_string(&mut self) -> Result<Option<&'a str>, FormatError> {
+        let Some(length) = self.compact_length()? else {
+            return Ok(None);
+        };
+        let position = self.position();
+        std::str::from_utf8(self.bytes(length)?).map(Some).map_err(|_| FormatError::InvalidUtf8 { position })
+    }
+
+    /// Reads a compact array that may not be null, of items of `N` bytes each.
+    #[inline]
+    pub(crate) fn compact_chunks<const N: usize>(&mut self) -> Result<&'a [[u8; N]], FormatError> {
+        let position = self.position();
+        self.compact_nullable_chunks()?.ok_or(FormatError::UnexpectedNull { position })
+    }
+
+    /// Reads a compact array that may be null, of items of `N` bytes each.
+    #[inline]
+    pub(crate) fn compact_nullable_chunks<const N: usize>(&mut self) -> Result<Option<&'a [[u8; N]]>, FormatError> {
+        let Some(count) = self.compact_length()? else {
+            return Ok(None);
+        };
+        Ok(Some(self.bytes(count.saturating_mul(N))?.as_chunks().0))
+    }
+
+    /// Reads a compact array that may not be null, item by item; an item takes at least one byte.
+    pub(crate) fn compact_array<T>(
+        &mut self,
+        mut item: impl FnMut(&mut Self) -> Result<T, FormatError>,
+    ) -> Result<Vec<T>, FormatError> {
+        let position = self.position();
+        let count = self.compact_length()?.ok_or(FormatError::UnexpectedNull { position })?;
+        if count > self.remaining() {
+            return Err(FormatError::Torn { needed: count, available: self.remaining(), position });
+        }
+        (0..count).map(|_| item(self)).collect()
+    }
+
+    /// Reads a 16-byte id.
+    pub(crate) fn uuid(&mut self) -> Result<Uuid, FormatError> {
+        self.array().map(Uuid)
+    }
+
+    /// Reads a bool. Kafka treats every non-zero byte as true.
+    pub(crate) fn bool(&mut self) -> Result<bool, FormatError> {
+        Ok(self.i8()? != 0)
+    }
+
+    /// Reads the tagged fields at the end of a struct. `field` is called for each and may leave bytes unread.
+    pub(crate) fn tagged_fields(
+        &mut self,
+        mut field: impl FnMut(u32, &mut Cursor<'a>) -> Result<(), FormatError>,
+    ) -> Result<(), FormatError> {
+        for _ in 0..self.unsigned_varint()? {
+            let tag = self.unsigned_varint()?;
+            let position = self.position();
+            let size = self.unsigned_varint()?;
+            let size =
+                usize::try_from(size).map_err(|_| FormatError::InvalidLength { length: i64::from(size), position })?;
+            field(tag, &mut Cursor::new(self.bytes(size)?))?;
+        }
+        Ok(())
+    }
+
+    /// Skips the tagged fields at the end of a struct.
+    pub(crate) fn skip_tagged_fields(&mut self) -> Result<(), FormatError> {
+        self.tagged_fields(|_, _| Ok(()))
+    }
+
+    /// Fails if bytes are left.
+    pub(crate) fn expect_end(&self) -> Result<(), FormatError> {
+        if self.is_empty() {
+            return Ok(());
+        }
+        Err(FormatError::TrailingBytes { count: self.remaining(), position: self.position() })
+    }
+
+    #[inline]
+    fn compact_length(&mut self) -> Result<Option<usize>, FormatError> {
+        let position = self.position();
+        let length = self.unsigned_varint()?;
+        length
+            .checked_sub(1)
+            .map(|length| {
+                usize::try_from(length).map_err(|_| FormatError::InvalidLength { length: i64::from(length), position })
+            })
+            .transpose()
+    }
 }
 
 /// Appends an unsigned variable-length integer.
@@ -221,6 +374,14 @@ pub(crate) fn put_varint(out: &mut Vec<u8>, value: i32) {
 /// Appends a zigzag variable-length integer.
 pub(crate) fn put_varlong(out: &mut Vec<u8>, value: i64) {
     put_unsigned_varlong(out, (value << 1 ^ value >> 63).cast_unsigned());
+}
+
+/// Appends a length-prefixed string. It is truncated at 32,767 bytes, which no Kafka name reaches.
+#[cfg(feature = "testing")]
+pub(crate) fn put_string(out: &mut Vec<u8>, text: &str) {
+    let length = i16::try_from(text.len()).unwrap_or(i16::MAX);
+    out.extend(length.to_be_bytes());
+    out.extend(text.bytes().take(usize::from(length.unsigned_abs())));
 }
 
 #[cfg(test)]
@@ -292,6 +453,57 @@ mod tests {
             let _ = cursor.bytes(count);
             let _ = cursor.i64();
             prop_assert_eq!(cursor.position() + cursor.remaining(), bytes.len());
+        }
+    }
+
+    #[test]
+    fn strings_are_length_prefixed() {
+        let mut bytes = vec![];
+        put_string(&mut bytes, "söt");
+        bytes.extend([0xff, 0xff, 0xff, 0xfe]);
+        let mut cursor = Cursor::new(&bytes);
+        assert_eq!(cursor.string(), Ok("söt"));
+        assert_eq!(cursor.nullable_string(), Ok(None));
+        assert_eq!(cursor.nullable_string(), Err(FormatError::InvalidLength { length: -2, position: 8 }));
+        assert_eq!(Cursor::new(&[0xff, 0xff]).string(), Err(FormatError::UnexpectedNull { position: 0 }));
+        assert!(Cursor::new(&[0, 0, 0, 9, 1]).sized_bytes().is_err());
+    }
+
+    #[test]
+    fn lengths_are_one_more_than_what_follows() {
+        let mut cursor = Cursor::new(&[3, b'h', b'i', 0, 1, 3, 7, 8, 0]);
+        assert_eq!(cursor.compact_string(), Ok("hi"));
+        assert_eq!(cursor.compact_nullable_string(), Ok(None));
+        assert_eq!(cursor.compact_string(), Ok(""));
+        assert_eq!(cursor.compact_array(Cursor::i8), Ok(vec![7, 8]));
+        assert_eq!(cursor.expect_end(), Err(FormatError::TrailingBytes { count: 1, position: 8 }));
+        assert_eq!(cursor.compact_array(Cursor::i8), Err(FormatError::UnexpectedNull { position: 8 }));
+    }
+
+    #[test]
+    fn a_count_above_the_bytes_left_is_torn_at_once() {
+        let mut cursor = Cursor::new(&[0xff, 0xff, 0xff, 0xff, 0x0f, 1]);
+        assert!(matches!(cursor.compact_array(Cursor::i8), Err(FormatError::Torn { available: 1, .. })));
+    }
+
+    #[test]
+    fn unknown_tags_are_skipped_by_their_size() {
+        let mut cursor = Cursor::new(&[2, 0, 1, 5, 9, 2, 1, 1, 77]);
+        let mut seen = vec![];
+        let read = cursor.tagged_fields(|tag, field| {
+            seen.push((tag, field.i8()?));
+            Ok(())
+        });
+        assert_eq!(read, Ok(()));
+        assert_eq!(seen, [(0, 5), (9, 1)]);
+        assert_eq!(cursor.rest(), [77]);
+    }
+
+    proptest! {
+        #[test]
+        fn any_compact_bytes_are_read_without_a_panic(bytes: Vec<u8>) {
+            let _ = Cursor::new(&bytes).compact_array(|cursor| cursor.compact_nullable_string().map(|_| ()));
+            let _ = Cursor::new(&bytes).skip_tagged_fields();
         }
     }
 }

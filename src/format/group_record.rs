@@ -141,7 +141,7 @@ pub struct ClassicGroupValue<'a> {
 
 impl<'a> ClassicGroupValue<'a> {
     pub fn decode(value: &'a [u8]) -> Result<Self, FormatError> {
-        let mut reader = Reader { cursor: Cursor::new(value), flexible: false };
+        let mut reader = FlexibleReader { cursor: Cursor::new(value), flexible: false };
         let version = known_version(&mut reader.cursor)?;
         reader.flexible = version >= FLEXIBLE;
         let protocol_type = reader.string()?.unwrap_or_default();
@@ -160,7 +160,7 @@ impl<'a> ClassicGroupValue<'a> {
 }
 
 /// Reads a member and returns its client id.
-fn member<'a>(reader: &mut Reader<'a>, version: i16) -> Result<&'a str, FormatError> {
+fn member<'a>(reader: &mut FlexibleReader<'a>, version: i16) -> Result<&'a str, FormatError> {
     reader.string()?;
     if version >= 3 {
         reader.string()?;
@@ -180,12 +180,12 @@ fn member<'a>(reader: &mut Reader<'a>, version: i16) -> Result<&'a str, FormatEr
 }
 
 /// Reads fields that are compact in flexible versions.
-pub(super) struct Reader<'a> {
+pub(super) struct FlexibleReader<'a> {
     pub(super) cursor: Cursor<'a>,
     pub(super) flexible: bool,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> FlexibleReader<'a> {
     pub(super) fn string(&mut self) -> Result<Option<&'a str>, FormatError> {
         if self.flexible { self.cursor.compact_nullable_string() } else { self.cursor.nullable_string() }
     }

@@ -1,8 +1,9 @@
-//! Text as Java reads it, where that differs from Rust.
+//! Reads text and regular expressions as Java does, where that differs from Rust.
 
 use base64::Engine as _;
 use base64::alphabet::URL_SAFE;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+use fancy_regex::{Expr, Regex, RegexBuilder};
 
 use crate::terms::Uuid;
 
@@ -12,6 +13,9 @@ const ZEROS: [u32; 37] = [
     0x0e50, 0x0ed0, 0x0f20, 0x1040, 0x1090, 0x17e0, 0x1810, 0x1946, 0x19d0, 0x1a80, 0x1a90, 0x1b50, 0x1bb0, 0x1c40,
     0x1c50, 0xa620, 0xa8d0, 0xa900, 0xa9d0, 0xa9f0, 0xaa50, 0xabf0, 0xff10,
 ];
+
+/// A match that needs more steps than this is given up.
+const MAX_BACKTRACKS: usize = 200_000;
 
 /// Parses `text` as `Long.parseLong` does: a sign, then decimal digits of any script, and nothing else.
 pub(crate) fn parse_i64(text: &str) -> Option<i64> {
@@ -98,6 +102,47 @@ pub(crate) fn parse_uuid(text: &str) -> Option<Uuid> {
     bytes.try_into().ok().map(Uuid)
 }
 
+/// Returns the expression that works like Java's `Matcher.matches`, or the reason why `pattern` is invalid.
+pub(crate) fn whole_match(pattern: &str) -> Result<Regex, String> {
+    let detail = |error: fancy_regex::Error| {
+        let text = error.to_string();
+        text.lines().last().unwrap_or_default().to_owned()
+    };
+    let pattern = unquote(pattern);
+    // Parse it without the wrapping group first, which could balance stray parentheses.
+    let tree = Expr::parse_tree(&pattern).map_err(detail)?;
+    if tree.expr.has_descendant_or_self(is_unknown_to_java) {
+        return Err("Java has no subroutine calls and no conditional groups".to_owned());
+    }
+    RegexBuilder::new(&format!("\\A(?:{pattern})\\z")).backtrack_limit(MAX_BACKTRACKS).build().map_err(detail)
+}
+
+/// Checks for a construct that Java rejects. Compiling one allocates a bit for every number up to the group that it names.
+fn is_unknown_to_java(expr: &Expr) -> bool {
+    matches!(
+        expr,
+        Expr::SubroutineCall(_)
+            | Expr::BackrefExistsCondition { .. }
+            | Expr::BackrefWithRelativeRecursionLevel { .. }
+            | Expr::Conditional { .. }
+            | Expr::AstNode(..)
+    )
+}
+
+/// Escapes the text between `\Q` and `\E`, which Java takes literally.
+pub(crate) fn unquote(pattern: &str) -> String {
+    let mut out = String::new();
+    let mut rest = pattern;
+    while let Some((before, quoted)) = rest.split_once("\\Q") {
+        out.push_str(before);
+        let (text, after) = quoted.split_once("\\E").unwrap_or((quoted, ""));
+        out.push_str(&fancy_regex::escape(text));
+        rest = after;
+    }
+    out.push_str(rest);
+    out
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -174,5 +219,14 @@ mod tests {
             let _ = parse_uuid(&text);
             prop_assert!(lines(&text).count() <= text.len());
         }
+    }
+
+    #[test]
+    fn a_huge_group_number_is_an_error_in_every_construct() {
+        for form in ["\\gN", "\\g<N>", "(?N)", "(?(N)a|b)", "(?(<N>))", "\\k<N>", "\\k<N+0>", "\\N"] {
+            let pattern = format!("(a){}", form.replace('N', "8888888888888888"));
+            assert!(whole_match(&pattern).is_err(), "{pattern}");
+        }
+        assert!(whole_match("(a)\\1|\\Q\\g8\\E").unwrap().is_match("\\g8").unwrap());
     }
 }

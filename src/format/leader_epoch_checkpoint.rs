@@ -6,7 +6,7 @@
 //! epoch start_offset\n     N times, both rising
 //! ```
 
-use crate::format::checkpoint::{self, CheckpointError, Line};
+use crate::format::checkpoint::{self, CheckpointError, CheckpointLine};
 use crate::terms::{LeaderEpoch, Offset};
 
 /// A leader epoch and its start offset.
@@ -41,7 +41,7 @@ pub fn encode(entries: &[EpochEntry]) -> Vec<u8> {
     checkpoint::encode(entries.iter().map(|entry| format!("{} {}", entry.epoch, entry.start_offset)))
 }
 
-fn parse_entry(line: &Line<'_>) -> Result<EpochEntry, CheckpointError> {
+fn parse_entry(line: &CheckpointLine<'_>) -> Result<EpochEntry, CheckpointError> {
     let [epoch, start_offset] = line.fields.as_slice() else {
         return Err(line.malformed());
     };

@@ -379,7 +379,7 @@ mod tests {
 
     use super::*;
     use crate::format::batch::frame;
-    use crate::format::compression::tests::compress;
+    use crate::format::compression::tests::compress_any_size;
     use crate::format::testing::hex;
 
     fn new(offset: i64, magic: i8) -> NewMessage<'static> {
@@ -394,8 +394,12 @@ mod tests {
     }
 
     fn wrap(offset: i64, magic: i8, codec: Compression, plain: &[u8]) -> Vec<u8> {
-        NewMessage { attributes: codec.id().cast_signed(), value: Some(&compress(codec, plain)), ..new(offset, magic) }
-            .encode()
+        NewMessage {
+            attributes: codec.id().cast_signed(),
+            value: Some(&compress_any_size(codec, plain)),
+            ..new(offset, magic)
+        }
+        .encode()
     }
 
     fn offsets(bytes: &[u8]) -> Vec<i64> {
@@ -474,7 +478,7 @@ mod tests {
     #[test]
     fn log_append_time_of_a_wrapper_overrides_inner_timestamps() {
         let plain = [new(0, 1).encode(), new(1, 1).encode()].concat();
-        let value = compress(Compression::Gzip, &plain);
+        let value = compress_any_size(Compression::Gzip, &plain);
         let wrapper = |attributes| NewMessage { attributes, value: Some(&value), ..new(1, 1) };
         let timestamps = |attributes| -> Vec<i64> {
             let messages = messages(&wrapper(attributes).encode(), 1 << 20).unwrap();

@@ -14,9 +14,9 @@
 //!
 //! A null value removes its key. Kafka's schemas ignore bytes after the last field, and so do these decoders.
 
-use crate::format::cursor::{Cursor, FormatError};
 #[cfg(feature = "testing")]
-use crate::format::plain::put_string;
+use crate::format::cursor::put_string;
+use crate::format::cursor::{Cursor, FormatError};
 use crate::terms::{Offset, Timestamp};
 
 /// The version of checkpoints and heartbeats that every release writes.
@@ -120,9 +120,9 @@ impl<'a> MirrorCheckpoint<'a> {
     }
 }
 
-/// A sign of life from a replication flow's worker (`Heartbeat`).
+/// A sign of life from a replication flow's worker (`MirrorHeartbeat`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Heartbeat<'a> {
+pub struct MirrorHeartbeat<'a> {
     /// The source of the flow whose worker wrote it.
     pub source: &'a str,
     pub target: &'a str,
@@ -130,7 +130,7 @@ pub struct Heartbeat<'a> {
     pub timestamp: Timestamp,
 }
 
-impl<'a> Heartbeat<'a> {
+impl<'a> MirrorHeartbeat<'a> {
     /// Decodes key and value; `None` for a null value.
     pub fn decode(key: &'a [u8], value: Option<&[u8]>) -> Result<Option<Self>, FormatError> {
         let mut cursor = Cursor::new(key);
@@ -201,11 +201,12 @@ mod tests {
 
     #[test]
     fn a_heartbeat_has_the_bytes_of_kafka() {
-        let heartbeat = Heartbeat { source: "secondary", target: "primary", timestamp: Timestamp(1_700_000_000_000) };
+        let heartbeat =
+            MirrorHeartbeat { source: "secondary", target: "primary", timestamp: Timestamp(1_700_000_000_000) };
         let key = hex("00097365636f6e6461727900077072696d617279");
         let value = hex("00000000018bcfe56800");
         assert_eq!(heartbeat.encode(), (key.clone(), value.clone()));
-        assert_eq!(Heartbeat::decode(&key, Some(&value)), Ok(Some(heartbeat)));
+        assert_eq!(MirrorHeartbeat::decode(&key, Some(&value)), Ok(Some(heartbeat)));
     }
 
     #[test]
@@ -215,6 +216,6 @@ mod tests {
         let value = hex("0001000000000000000600000000000000040000");
         assert_eq!(MirrorCheckpoint::decode(&key, Some(&value)), Err(unknown));
         let value = hex("00010000018bcfe56800");
-        assert_eq!(Heartbeat::decode(&key, Some(&value)), Err(unknown));
+        assert_eq!(MirrorHeartbeat::decode(&key, Some(&value)), Err(unknown));
     }
 }

@@ -12,7 +12,7 @@
 //! | file names | [`file_name`] |
 //! | KRaft | [`metadata_record`] |
 //! | groups, MirrorMaker 2 | [`group_record`], [`mirror_record`], [`connect_record`] |
-//! | primitives | [`cursor`], [`compact`], [`plain`], [`checksum`], [`compression`], [`checkpoint`], [`properties`], [`java`], [`zeros`] |
+//! | primitives | [`cursor`], [`checksum`], [`compression`], [`checkpoint`], [`properties`], [`java`], [`zeros`] |
 //! | input from people and other tools | [`argument`], [`quantity`], [`text`] |
 //! | krescue's own | [`archive`] |
 
@@ -23,7 +23,6 @@ pub(crate) mod bolt;
 pub(crate) mod checkpoint;
 pub(crate) mod checksum;
 pub(crate) mod clean_shutdown;
-pub(crate) mod compact;
 pub(crate) mod compression;
 pub(crate) mod config_table;
 pub(crate) mod connect_record;
@@ -33,7 +32,6 @@ pub(crate) mod file_name;
 pub(crate) mod group_record;
 pub(crate) mod harmless;
 pub(crate) mod java;
-pub(crate) mod java_pattern;
 pub(crate) mod leader_epoch_checkpoint;
 pub(crate) mod legacy_message;
 pub(crate) mod meta_properties;
@@ -43,7 +41,6 @@ pub(crate) mod offset_checkpoint;
 pub(crate) mod offset_index;
 pub(crate) mod other_file;
 pub(crate) mod partition_metadata;
-pub(crate) mod plain;
 pub(crate) mod producer_snapshot;
 pub(crate) mod properties;
 pub(crate) mod quantity;

@@ -10,7 +10,7 @@
 
 use foldhash::HashMap;
 
-use crate::format::checkpoint::{self, CheckpointError, Line};
+use crate::format::checkpoint::{self, CheckpointError, CheckpointLine};
 use crate::terms::{Offset, TopicPartition};
 
 /// The contents of an offset checkpoint file: a list of partitions with their offsets.
@@ -58,7 +58,7 @@ impl OffsetCheckpoint {
     }
 }
 
-fn parse_entry(line: &Line<'_>) -> Result<(TopicPartition, Offset), CheckpointError> {
+fn parse_entry(line: &CheckpointLine<'_>) -> Result<(TopicPartition, Offset), CheckpointError> {
     let [topic, partition, offset] = line.fields.as_slice() else {
         return Err(line.malformed());
     };

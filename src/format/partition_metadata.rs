@@ -14,7 +14,7 @@ use crate::terms::printable::excerpt;
 
 /// The id of a partition's topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct PartitionMetadata {
+pub struct PartitionMetadataFile {
     /// The file's version. Kafka accepts any value from 0.
     pub version: i32,
     pub topic_id: Uuid,
@@ -57,7 +57,7 @@ impl PartitionMetadataError {
     }
 }
 
-impl PartitionMetadata {
+impl PartitionMetadataFile {
     pub fn parse(bytes: &[u8]) -> Result<Self, PartitionMetadataError> {
         let text = std::str::from_utf8(bytes).map_err(|_| PartitionMetadataError::NotUtf8)?;
         let mut lines = java::lines(text);
@@ -118,8 +118,8 @@ mod tests {
 
     use super::*;
 
-    fn parse(text: &str) -> Result<PartitionMetadata, PartitionMetadataError> {
-        PartitionMetadata::parse(text.as_bytes())
+    fn parse(text: &str) -> Result<PartitionMetadataFile, PartitionMetadataError> {
+        PartitionMetadataFile::parse(text.as_bytes())
     }
 
     #[test]
@@ -150,20 +150,20 @@ mod tests {
         ] {
             assert_eq!(parse(text).unwrap_err().is_fatal(), fatal, "{text:?}");
         }
-        let zeros = PartitionMetadata::parse(&[0; 44]).unwrap_err();
+        let zeros = PartitionMetadataFile::parse(&[0; 44]).unwrap_err();
         assert!(!zeros.is_fatal());
     }
 
     proptest! {
         #[test]
         fn ids_round_trip(version in 0..=i32::MAX, id in proptest::array::uniform16(1_u8..)) {
-            let metadata = PartitionMetadata { version, topic_id: Uuid(id) };
-            prop_assert_eq!(PartitionMetadata::parse(&metadata.encode()), Ok(metadata));
+            let metadata = PartitionMetadataFile { version, topic_id: Uuid(id) };
+            prop_assert_eq!(PartitionMetadataFile::parse(&metadata.encode()), Ok(metadata));
         }
 
         #[test]
         fn any_bytes_are_parsed_without_a_panic(bytes: Vec<u8>, text in "[a:\\s0]*") {
-            let _ = PartitionMetadata::parse(&bytes);
+            let _ = PartitionMetadataFile::parse(&bytes);
             let _ = parse(&text);
         }
     }

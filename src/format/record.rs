@@ -387,7 +387,7 @@ mod tests {
         for codec in crate::format::compression::tests::CODECS {
             let mut header = header_of_case();
             header.attributes = header.attributes.with_compression(codec);
-            let packed = crate::format::compression::tests::compress(codec, &bytes[HEADER_LEN..]);
+            let packed = crate::format::compression::tests::compress_any_size(codec, &bytes[HEADER_LEN..]);
             let plain = plain_records(&header, &packed, 1 << 20).unwrap();
             assert_eq!(*plain, bytes[HEADER_LEN..], "{codec}");
             if codec != Compression::None {

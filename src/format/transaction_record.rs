@@ -14,7 +14,7 @@ use std::path::Path;
 
 use crate::format::cursor::{Cursor, FormatError};
 use crate::format::file_name::DirName;
-use crate::format::group_record::Reader;
+use crate::format::group_record::FlexibleReader;
 use crate::format::record::NewRecord;
 use crate::format::record_batch::{BatchHeader, encode_batch};
 use crate::terms::{ProducerId, Timestamp};
@@ -71,7 +71,7 @@ impl<'a> TransactionValue<'a> {
     pub(crate) fn decode(value: &'a [u8]) -> Option<Self> {
         let mut cursor = Cursor::new(value);
         let flexible = cursor.i16().ok().filter(|version| matches!(version, 0 | 1))? == 1;
-        let mut from = Reader { cursor, flexible };
+        let mut from = FlexibleReader { cursor, flexible };
         Some(Self {
             producer_id: from.cursor.i64().ok()?,
             producer_epoch: from.cursor.i16().ok()?,
@@ -85,7 +85,7 @@ impl<'a> TransactionValue<'a> {
     }
 }
 
-fn partitions<'a>(from: &mut Reader<'a>) -> Result<Vec<(&'a str, i32)>, FormatError> {
+fn partitions<'a>(from: &mut FlexibleReader<'a>) -> Result<Vec<(&'a str, i32)>, FormatError> {
     let mut partitions = Vec::new();
     for _ in 0..from.count()? {
         let topic = from.string()?.unwrap_or_default();

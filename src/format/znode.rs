@@ -2,11 +2,11 @@
 //!
 //! | Path below the chroot | Type |
 //! |---|---|
-//! | `/cluster/id` | [`ClusterId`] |
-//! | `/brokers/ids/N`, ephemeral | [`Registration`] |
-//! | `/brokers/topics/T` | [`Assignment`] |
-//! | `/brokers/topics/T/partitions/P/state` | [`PartitionState`] |
-//! | `/config/topics/T`, `/config/brokers/N`, `/config/brokers/<default>` | [`Config`] |
+//! | `/cluster/id` | [`ClusterIdZnode`] |
+//! | `/brokers/ids/N`, ephemeral | [`RegistrationZnode`] |
+//! | `/brokers/topics/T` | [`AssignmentZnode`] |
+//! | `/brokers/topics/T/partitions/P/state` | [`PartitionStateZnode`] |
+//! | `/config/topics/T`, `/config/brokers/N`, `/config/brokers/<default>` | [`ConfigZnode`] |
 
 use std::collections::BTreeMap;
 
@@ -16,13 +16,13 @@ use crate::terms::Uuid;
 
 /// The id of the cluster, which the first broker generates.
 #[derive(Debug, Deserialize)]
-pub(crate) struct ClusterId {
+pub(crate) struct ClusterIdZnode {
     pub(crate) id: String,
 }
 
 /// A broker that has a session.
 #[derive(Debug, Default, Deserialize)]
-pub(crate) struct Registration {
+pub(crate) struct RegistrationZnode {
     /// The advertised listeners, each as `NAME://HOST:PORT`.
     #[serde(default)]
     pub(crate) endpoints: Vec<String>,
@@ -33,7 +33,7 @@ pub(crate) struct Registration {
 
 /// The replicas of a topic.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Assignment {
+pub(crate) struct AssignmentZnode {
     /// The brokers of each partition. During a reassignment these are the old and the new ones.
     pub(crate) partitions: BTreeMap<i32, Vec<i32>>,
     /// Topics have no id while `inter.broker.protocol.version` is below 2.8.
@@ -42,7 +42,7 @@ pub(crate) struct Assignment {
 
 /// The leader and the ISR of a partition.
 #[derive(Debug, Deserialize)]
-pub(crate) struct PartitionState {
+pub(crate) struct PartitionStateZnode {
     /// The leader's id, or a negative number if there is no leader.
     pub(crate) leader: i32,
     pub(crate) leader_epoch: i32,
@@ -51,17 +51,17 @@ pub(crate) struct PartitionState {
 
 /// The overrides of a topic, or the dynamic settings of brokers.
 #[derive(Debug, Default, Deserialize)]
-pub(crate) struct Config {
+pub(crate) struct ConfigZnode {
     pub(crate) config: BTreeMap<String, String>,
 }
 
 /// The znodes of one topic.
 #[derive(Debug)]
-pub(crate) struct Topic {
-    pub(crate) assignment: Assignment,
-    pub(crate) config: Config,
+pub(crate) struct TopicZnodes {
+    pub(crate) assignment: AssignmentZnode,
+    pub(crate) config: ConfigZnode,
     /// A partition that never had a leader has no state.
-    pub(crate) states: BTreeMap<i32, PartitionState>,
+    pub(crate) states: BTreeMap<i32, PartitionStateZnode>,
 }
 
 /// The znodes of one cluster.
@@ -69,10 +69,10 @@ pub(crate) struct Topic {
 pub(crate) struct Znodes {
     /// `None` if no broker has ever used this ZooKeeper and chroot, or if their data is lost.
     pub(crate) cluster_id: Option<String>,
-    pub(crate) brokers: BTreeMap<i32, Registration>,
-    pub(crate) topics: BTreeMap<String, Topic>,
+    pub(crate) brokers: BTreeMap<i32, RegistrationZnode>,
+    pub(crate) topics: BTreeMap<String, TopicZnodes>,
     /// The dynamic settings by broker id. `None` stands for all brokers.
-    pub(crate) broker_configs: BTreeMap<Option<i32>, Config>,
+    pub(crate) broker_configs: BTreeMap<Option<i32>, ConfigZnode>,
     /// The path of each znode that is left out because it is protected or malformed, with the cause.
     pub(crate) unusable: Vec<(String, String)>,
 }

@@ -10,7 +10,7 @@ use crate::settings::{BrokerConfig, canonical_path};
 
 /// A broker's configuration and how it was found.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Candidate {
+pub(crate) struct BrokerCandidate {
     /// How the broker was found: `process 812`, `unit kafka.service`, `--config`, `--log-dirs`, or a default path.
     pub found_by: String,
     /// The broker's configuration. Its `log_dirs` are the ones to use, after any `--log-dirs`.
@@ -25,9 +25,9 @@ pub(crate) struct Candidate {
     pub jar: Option<(JarVersion, String)>,
 }
 
-impl Candidate {
+impl BrokerCandidate {
     /// Returns the node id from the configuration, or else from the `identity` of the log dirs.
-    pub(crate) fn node_id(&self, identity: &super::Identity) -> Option<i32> {
+    pub(crate) fn node_id(&self, identity: &super::BrokerIdentity) -> Option<i32> {
         self.broker.node_id.as_ref().map(|id| id.value).or(identity.node_id)
     }
 

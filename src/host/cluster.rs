@@ -1,31 +1,47 @@
-//! Queries the running cluster about the other replicas of this host's partitions, as evidence for offline plans.
+//! Collects evidence about the other replicas of this host's partitions, for offline plans.
+//!
+//! The running cluster shows where the leaders' logs start and how large they are. This host's replicas are compared
+//! with their leaders for the [proof of a copy](crate::plan::copy_proof). If the cluster does not answer, the replicas
+//! are known only from the metadata log or ZooKeeper.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout, timeout_at};
 
-use super::comparisons::{Comparisons, compare_with_leaders};
-use super::connection::{BlockingClient, Login, runtime};
-use super::leader_copies::leader_copies;
-use crate::client::{Address, Client, ClientError, ClusterMetadata, Connector, OffsetSpec, network};
-use crate::cluster::MetadataImage;
+use super::connection::{BlockingClient, LoginChoice, client_properties_beside, login_offer, runtime};
+use super::metadata::image_if_lost;
+use super::{BrokerCandidate, BrokerIdentity, ClusterAnswer, Host, Network};
+use crate::client::{Address, Client, ClientError, ClientFactory, ClusterMetadata, EpochRequest, OffsetSpec, network};
 use crate::context::{Context, OpError, clock};
 use crate::disk::Storage;
-use crate::host::{Candidate, Identity};
+use crate::engine::{ReplicaLookup, read_histories};
 use crate::log::{Finding, FindingCode, Severity};
+use crate::metadata::MetadataImage;
 use crate::plan::cleanup::{GroupCommits, LeaderCopy};
-use crate::plan::copy_proof::CopyProof;
-use crate::plan::{EvidenceSource, ReplicaEvidence};
+use crate::plan::copy_proof::{CopyProof, LeaderComparison, LeaderFacts, ReplicaHistory};
+use crate::plan::loss::Holders;
+use crate::plan::{EvidenceSource, LeaderAnswer, LeaderOffsets, ReplicaEvidence};
 use crate::settings::broker_login::Peers;
-use crate::terms::{Offset, Timestamp, TopicPartition};
+use crate::terms::broker_login::{LoginOffer, general_step};
+use crate::terms::{Offset, Order, Timestamp, TopicPartition, Uuid, shell};
 
 /// The timeout for the first answer of brokers that were found in the metadata log rather than named by the user.
 const PEER_TIMEOUT: Duration = Duration::from_secs(4);
 /// The timeout for the metadata after that answer. It leaves time to ask another broker if the first one has frozen.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The time for all requests that compare replicas with one leader. The leaders are asked at once.
+const COMPARISON_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time for all requests about the copies of one leader. The leaders are asked at once.
+const LEADER_COPY_TIMEOUT: Duration = Duration::from_secs(4);
+/// A search by time reads from the leader's disk, so only this many of its largest logs are searched.
+const MAX_SEARCHES: usize = 50;
 
 /// The cluster's partitions and the log end offsets of the other brokers, at one point in time.
 #[derive(Debug)]
@@ -34,7 +50,7 @@ pub(crate) struct ClusterEvidence {
     /// The addresses through which the cluster answered.
     bootstrap: Vec<Address>,
     /// The login with which it answered.
-    connector: Connector,
+    connector: ClientFactory,
     /// The log end offset that each other broker reported for its replica.
     ends: BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,
     /// What the leaders report about the partitions that this host's broker follows.
@@ -44,39 +60,6 @@ pub(crate) struct ClusterEvidence {
     /// The partitions whose commits were asked first, and the answer.
     pub(crate) commits: OnceLock<(BTreeSet<TopicPartition>, Option<GroupCommits>)>,
     at: Timestamp,
-}
-
-/// The local broker on whose behalf the cluster is queried.
-pub(crate) struct LocalBroker<'a> {
-    pub(crate) candidate: &'a Candidate,
-    /// The ids in its log dirs.
-    pub(crate) identity: &'a Identity,
-    pub(crate) node_id: Option<i32>,
-    pub(crate) disk: &'a dyn Storage,
-    pub(crate) log_dirs: &'a [PathBuf],
-    /// Whether the broker is stopped, or has taken a log dir offline.
-    pub(crate) is_down: bool,
-    /// The cluster metadata that it has, and a name for its source.
-    pub(crate) image: Option<&'a MetadataImage>,
-    pub(crate) image_source: &'static str,
-    /// Fetches the cluster metadata from the controllers, if the broker's own is lost.
-    pub(crate) from_controllers: &'a (dyn Fn() -> Option<MetadataImage> + Sync),
-}
-
-impl LocalBroker<'_> {
-    /// Returns the addresses of the other brokers, and where they are from.
-    fn way_in(&self, context: &Context, id: i32) -> (Vec<Address>, &'static str) {
-        let of = |image: Option<&MetadataImage>| {
-            image.map_or_else(Vec::new, |image| peers(context, self.candidate, image, id))
-        };
-        let login = Login::of(context, Some(self.candidate), Peers::Brokers).ok();
-        let listed = login.and_then(|login| Address::parse_list(login.bootstrap_servers()?).ok());
-        match (listed, of(self.image)) {
-            (Some(listed), known) => ([listed, known].concat(), "bootstrap.servers and the metadata"),
-            (None, known) if known.is_empty() => (of((self.from_controllers)().as_ref()), "the controllers"),
-            (None, known) => (known, self.image_source),
-        }
-    }
 }
 
 impl ClusterEvidence {
@@ -90,7 +73,7 @@ impl ClusterEvidence {
         let (peers, source) = match by.node_id {
             _ if is_named => (Vec::new(), ""),
             // An address in the metadata may belong to another cluster by now. Only an id can show that.
-            Some(id) if by.is_down && by.identity.cluster_id.is_some() => by.way_in(context, id),
+            Some(id) if by.is_down && by.identity.cluster_id.is_some() => by.peer_addresses(context, id),
             _ => return Ok(None),
         };
         if !is_named && (peers.is_empty() || network::refusal(&peers).is_some()) {
@@ -109,15 +92,15 @@ impl ClusterEvidence {
                 let metadata = live.run(live.client.metadata(None))?;
                 return Ok(live.run(query_log_ends(&live.client, metadata, by)));
             }
-            let connector = Login::of(context, Some(by.candidate), Peers::Brokers)?.connector(context)?;
+            let connector = LoginChoice::of(context, Some(by.candidate), Peers::Brokers)?.connector(context)?;
             let ours = Vec::from_iter(by.identity.cluster_id.clone());
             let client = |peer: &Address| connector.client(vec![peer.clone()]).restricted(ours.clone(), None);
             let clients = peers.iter().map(client).collect();
             let timed_out = |limit: Duration| OpError::failed(format!("no answer in {} s", limit.as_secs()));
             runtime()?.block_on(async {
-                let first = tokio::time::timeout(PEER_TIMEOUT, first_to_answer(clients)).await;
+                let first = timeout(PEER_TIMEOUT, first_to_answer(clients)).await;
                 let client = first.map_err(|_| timed_out(PEER_TIMEOUT))??;
-                let metadata = tokio::time::timeout(METADATA_TIMEOUT, client.metadata(None)).await;
+                let metadata = timeout(METADATA_TIMEOUT, client.metadata(None)).await;
                 let metadata = metadata.map_err(|_| timed_out(METADATA_TIMEOUT))??;
                 Ok(query_log_ends(&Arc::new(client), metadata, by).await)
             })
@@ -215,10 +198,175 @@ impl ClusterEvidence {
     }
 }
 
+/// The local broker on whose behalf the cluster is queried.
+pub(crate) struct LocalBroker<'a> {
+    pub(crate) candidate: &'a BrokerCandidate,
+    /// The ids in its log dirs.
+    pub(crate) identity: &'a BrokerIdentity,
+    pub(crate) node_id: Option<i32>,
+    pub(crate) disk: &'a dyn Storage,
+    pub(crate) log_dirs: &'a [PathBuf],
+    /// Whether the broker is stopped, or has taken a log dir offline.
+    pub(crate) is_down: bool,
+    /// The cluster metadata that it has, and a name for its source.
+    pub(crate) image: Option<&'a MetadataImage>,
+    pub(crate) image_source: &'static str,
+    /// Fetches the cluster metadata from the controllers, if the broker's own is lost.
+    pub(crate) from_controllers: &'a (dyn Fn() -> Option<MetadataImage> + Sync),
+}
+
+impl LocalBroker<'_> {
+    /// Returns the addresses of the other brokers, and where they are from.
+    fn peer_addresses(&self, context: &Context, id: i32) -> (Vec<Address>, &'static str) {
+        let of = |image: Option<&MetadataImage>| {
+            image.map_or_else(Vec::new, |image| peers(context, self.candidate, image, id))
+        };
+        let login = LoginChoice::of(context, Some(self.candidate), Peers::Brokers).ok();
+        let listed = login.and_then(|login| Address::parse_list(login.bootstrap_servers()?).ok());
+        match (listed, of(self.image)) {
+            (Some(listed), known) => ([listed, known].concat(), "bootstrap.servers and the metadata"),
+            (None, known) if known.is_empty() => (of((self.from_controllers)().as_ref()), "the controllers"),
+            (None, known) => (known, self.image_source),
+        }
+    }
+}
+
+impl Host {
+    /// Returns what the running cluster says about the other replicas. Without it, no copy of a record is proved.
+    ///
+    /// It is the answer of the `--bootstrap` servers. Without them, and while this broker is stopped or has an offline
+    /// log dir, it is that of the other brokers that the metadata log or ZooKeeper names.
+    pub(crate) fn cluster(&self) -> Option<&ClusterEvidence> {
+        self.cluster_answer().as_ref().ok()?.as_deref()
+    }
+
+    /// Returns why the running cluster has not answered.
+    pub(crate) fn cluster_error(&self) -> Option<&Finding> {
+        self.cluster_answer().as_ref().err().map(AsRef::as_ref)
+    }
+
+    pub(crate) fn has_cluster_answer(&self) -> bool {
+        self.cluster().is_some()
+    }
+
+    fn cluster_answer(&self) -> &ClusterAnswer {
+        self.answers.cluster.get_or_init(|| match self.access.network {
+            Network::Peers => self.query_cluster(),
+            Network::PeersIfStopped if self.presence.is_down() => self.query_cluster(),
+            _ => Ok(None),
+        })
+    }
+
+    fn query_cluster(&self) -> ClusterAnswer {
+        let topics = self.topics();
+        // The controllers are found through the startup facts, which must not wait for this answer.
+        let from_controllers =
+            || image_if_lost(&self.context, &self.with_access(self.access.limited_to(Network::ZooKeeper)));
+        let asked = LocalBroker {
+            candidate: &self.candidate,
+            disk: self.disk(),
+            identity: &self.identity,
+            node_id: self.node_id(),
+            log_dirs: &self.log_dirs,
+            is_down: self.presence.is_down() || self.offline_dirs().next().is_some(),
+            image: topics.image.as_deref(),
+            from_controllers: &from_controllers,
+            image_source: if topics.is_zookeeper { "ZooKeeper" } else { "this host's metadata log" },
+        };
+        // The caller may be a task of another runtime, whose thread must not block on this one.
+        let answer = std::thread::scope(|scope| scope.spawn(|| ClusterEvidence::query(&self.context, &asked)).join());
+        match answer.unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
+            Ok(cluster) => Ok(cluster.map(Arc::new)),
+            Err(finding) => Err(Box::new(self.with_client_settings(*finding))),
+        }
+    }
+
+    /// Returns what the broker's own login would add to this run.
+    pub(crate) fn login_offer(&self) -> LoginOffer {
+        login_offer(&self.context, &self.candidate)
+    }
+
+    /// Names the broker's login, and a file of client settings in the folder of its configuration, if neither was chosen.
+    fn with_client_settings(&self, mut finding: Finding) -> Finding {
+        if self.login_offer() != LoginOffer::Nothing {
+            finding.next = format!("{} {}", finding.next, general_step());
+        }
+        if self.context.command_config.is_some() {
+            return finding;
+        }
+        let config = self.candidate.broker.path.as_ref();
+        let Some(file) = config.and_then(|path| client_properties_beside(path, None)) else {
+            return finding;
+        };
+        let next =
+            format!("{} This file has a client's settings: --command-config {}", finding.next, shell::quote(file));
+        finding.next(next)
+    }
+
+    /// Returns a lookup of the other brokers that each partition is assigned to, and of the evidence about them.
+    pub(crate) fn holders(&self) -> impl Fn(&TopicPartition) -> Holders + Send + Sync + use<> {
+        let node_id = self.node_id();
+        let replicas = self.replicas();
+        let cluster = self.cluster_answer().as_ref().ok().cloned().flatten();
+        let image = self.topics().image.clone();
+        let is_damaged = self.topics().damage.is_some();
+        move |partition| {
+            let evidence = replicas(partition);
+            let others = || {
+                let current = cluster.as_ref().and_then(|cluster| cluster.metadata.partitions.get(partition));
+                let mut brokers = match (image.as_ref().and_then(|image| image.partition(partition)), current) {
+                    (Some(stored), _) => stored.replicas.to_vec(),
+                    (None, Some(current)) => current.replicas.clone(),
+                    (None, None) => return None,
+                };
+                if let Some(known) = &evidence {
+                    brokers.extend(known.isr.iter().chain(known.ends.iter().map(|(id, _)| id)));
+                }
+                // A damaged metadata log can lack the record that added a replica.
+                if is_damaged && let Some(current) = current {
+                    brokers.extend(&current.replicas);
+                }
+                let ours = node_id?;
+                brokers.retain(|id| *id != ours);
+                brokers.sort_unstable();
+                brokers.dedup();
+                let is_sole_in_doubt = brokers.is_empty() && is_damaged && current.is_none();
+                if is_sole_in_doubt { None } else { Some(brokers) }
+            };
+            Holders { others: others(), proof: cluster.as_ref().and_then(|cluster| cluster.proof(partition)), evidence }
+        }
+    }
+
+    /// Returns a lookup of each partition's replicas. It uses the running cluster's answer, or else the metadata
+    /// log or ZooKeeper.
+    pub(crate) fn replicas(&self) -> ReplicaLookup {
+        let cluster = self.cluster_answer().as_ref().ok().cloned().flatten();
+        let image = self.topics().image.clone();
+        let broker = self.node_id();
+        let source = if self.topics().is_zookeeper { EvidenceSource::ZooKeeper } else { EvidenceSource::Disk };
+        Arc::new(move |partition| {
+            let asked = cluster.as_ref();
+            if let Some(found) = asked.and_then(|cluster| cluster.replicas(broker, partition)) {
+                return Some(found);
+            }
+            let image = image.as_ref()?;
+            let of_partition = image.partition(partition)?;
+            Some(ReplicaEvidence {
+                broker,
+                isr: of_partition.isr.to_vec(),
+                leader: of_partition.leader,
+                as_of: image.timestamp,
+                source,
+                ends: Vec::new(),
+            })
+        })
+    }
+}
+
 /// Returns the listeners that the peers of `node` have in the metadata log for the login of this run.
-pub(crate) fn peers(context: &Context, node: &Candidate, image: &MetadataImage, node_id: i32) -> Vec<Address> {
+pub(crate) fn peers(context: &Context, node: &BrokerCandidate, image: &MetadataImage, node_id: i32) -> Vec<Address> {
     // An unreadable file is reported later, when the client is created.
-    let login = Login::of(context, Some(node), Peers::Brokers).unwrap_or(Login::Anonymous);
+    let login = LoginChoice::of(context, Some(node), Peers::Brokers).unwrap_or(LoginChoice::Anonymous);
     login.registered(image, |id| id != node_id)
 }
 
@@ -284,4 +432,190 @@ async fn query_log_ends(client: &Arc<Client>, metadata: ClusterMetadata, by: &Lo
         ends,
         at,
     }
+}
+
+/// How each of this host's replicas compares with its leader.
+pub(crate) type Comparisons = BTreeMap<TopicPartition, LeaderComparison>;
+
+/// A replica, and what is known about its partition before the leader is asked.
+struct Followed {
+    local: ReplicaHistory,
+    isr: Vec<i32>,
+    topic_id: Option<Uuid>,
+    leader_end: Offset,
+}
+
+/// Compares the replicas whose leader is among the brokers that have reported their log `ends`.
+///
+/// A partition is left out if its leader does not answer every request.
+async fn compare_with_leaders(
+    client: &Arc<Client>,
+    metadata: &ClusterMetadata,
+    ends: &BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,
+    by: &LocalBroker<'_>,
+) -> Comparisons {
+    if !by.is_down {
+        return Comparisons::new();
+    }
+    let Some(broker) = by.node_id else {
+        return Comparisons::new();
+    };
+    let history_of = read_histories(by.disk, by.log_dirs);
+    let mut by_leader: BTreeMap<i32, BTreeMap<_, _>> = BTreeMap::new();
+    for (partition, ends) in ends {
+        if let Some(known) = metadata.partitions.get(partition)
+            && let Some((leader, end)) = known.leader.and_then(|id| ends.get_key_value(&id))
+            && let Some(local) = history_of(partition)
+        {
+            let followed = Followed {
+                local,
+                isr: known.isr.clone(),
+                topic_id: metadata.topic_ids.get(&partition.topic).copied(),
+                leader_end: *end,
+            };
+            let led = by_leader.entry(*leader).or_default();
+            led.insert(partition.clone(), followed);
+        }
+    }
+    let mut asked = JoinSet::new();
+    for (leader, led) in by_leader {
+        let client = Arc::clone(client);
+        asked.spawn(async move {
+            timeout(COMPARISON_TIMEOUT, compare_with_leader(&client, broker, leader, led)).await.ok()?
+        });
+    }
+    let answers = asked.join_all().await.into_iter();
+    answers.flatten().flatten().collect()
+}
+
+/// Asks one leader. Each round covers all of its partitions.
+async fn compare_with_leader(
+    client: &Client,
+    broker: i32,
+    leader: i32,
+    led: BTreeMap<TopicPartition, Followed>,
+) -> Option<Comparisons> {
+    let partitions: Vec<_> = led.keys().cloned().collect();
+    let starts = client.offsets(leader, OffsetSpec::LocalLogStart, &partitions);
+    let starts = starts.await.ok()?;
+    let all = led.into_iter().filter_map(|(partition, led_partition)| {
+        let facts = LeaderFacts {
+            leader,
+            isr: &led_partition.isr,
+            topic_id: led_partition.topic_id,
+            log: LeaderOffsets { log_start: starts.get(&partition)?.ok()??, log_end: led_partition.leader_end },
+        };
+        Some((partition, LeaderComparison::new(broker, led_partition.local, facts)))
+    });
+    let mut all: Comparisons = all.collect();
+    loop {
+        let questions = all.iter().filter_map(|(partition, comparison)| {
+            Some(EpochRequest { epoch: comparison.question()?, partition: partition.clone() })
+        });
+        let questions: Vec<_> = questions.collect();
+        if questions.is_empty() {
+            return Some(all);
+        }
+        let answers = client.epoch_ends(leader, &questions).await;
+        let answers = answers.unwrap_or_default();
+        all.retain(|partition, comparison| {
+            let Some(Ok(answer)) = answers.get(partition) else {
+                return comparison.question().is_none();
+            };
+            let epoch = answer.epoch;
+            let end = answer.end;
+            comparison.answer(LeaderAnswer { epoch, end });
+            true
+        });
+    }
+}
+
+/// Returns the leader's copy of each partition whose leader is among the brokers that have reported their log `ends`.
+///
+/// A partition is left out if its leader does not answer every request.
+async fn leader_copies(
+    client: &Arc<Client>,
+    metadata: &ClusterMetadata,
+    ends: &BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,
+) -> BTreeMap<TopicPartition, LeaderCopy> {
+    let mut by_leader: BTreeMap<i32, BTreeMap<TopicPartition, Offset>> = BTreeMap::new();
+    for (partition, ends) in ends {
+        let leader = metadata.partitions.get(partition).and_then(|described| described.leader);
+        if let Some((leader, end)) = leader.and_then(|id| ends.get_key_value(&id)) {
+            let led = by_leader.entry(*leader).or_default();
+            led.insert(partition.clone(), *end);
+        }
+    }
+    let mut asked = JoinSet::new();
+    for (leader, ends) in by_leader {
+        let client = Arc::clone(client);
+        asked.spawn(async move {
+            let deadline = Instant::now() + LEADER_COPY_TIMEOUT;
+            let mut copies = timeout_at(deadline, ask_for_copies(&client, leader, ends)).await.ok()??;
+            // Without an answer, the sizes count as they are.
+            let _ = timeout_at(deadline, find_deleted(&client, leader, &mut copies)).await;
+            Some(copies)
+        });
+    }
+    let answers = asked.join_all().await.into_iter();
+    answers.flatten().flatten().collect()
+}
+
+async fn ask_for_copies(
+    client: &Client,
+    leader: i32,
+    ends: BTreeMap<TopicPartition, Offset>,
+) -> Option<Vec<(TopicPartition, LeaderCopy)>> {
+    let partitions: Vec<_> = ends.keys().cloned().collect();
+    let offsets = |spec| client.offsets(leader, spec, &partitions);
+    // The sizes come first, so that each one covers all records from the start on.
+    let sizes = log_sizes(client, leader, &partitions).await?;
+    let starts = offsets(OffsetSpec::LogStart).await.ok()?;
+    let local_starts = offsets(OffsetSpec::LocalLogStart).await.ok()?;
+
+    let copies = sizes.into_iter().filter_map(|(partition, bytes)| {
+        let copy = LeaderCopy {
+            leader,
+            log_start: starts.get(&partition)?.ok()??,
+            local_start: local_starts.get(&partition)?.ok()??,
+            log_end: *ends.get(&partition)?,
+            bytes,
+            counts_deleted: false,
+        };
+        Some((partition, copy))
+    });
+    Some(copies.collect())
+}
+
+/// Marks the copies whose size includes segments below their start.
+///
+/// Kafka raises the start first. It removes the segments a moment later, or after `DeleteRecords` at its next retention
+/// check. Until then, a search for the oldest record looks only in the first segment and finds nothing.
+async fn find_deleted(client: &Client, leader: i32, copies: &mut [(TopicPartition, LeaderCopy)]) -> Option<()> {
+    // A search below the local start would read remote storage.
+    let has_deleted =
+        |copy: &LeaderCopy| copy.log_start > Offset(0) && copy.log_start == copy.local_start && copy.bytes > 0;
+    let mut largest: Vec<_> = copies.iter_mut().filter(|candidate| has_deleted(&candidate.1)).collect();
+    largest.first()?;
+    largest.order_by_key(|candidate| Reverse(candidate.1.bytes));
+    largest.truncate(MAX_SEARCHES);
+    let partitions: Vec<_> = largest.iter().map(|candidate| candidate.0.clone()).collect();
+    let oldest = client.offsets(leader, OffsetSpec::Since(0), &partitions).await.ok()?;
+    let sizes = log_sizes(client, leader, &partitions).await?;
+    for (partition, copy) in largest {
+        let has_shrunk = sizes.get(partition).is_some_and(|size| *size < copy.bytes);
+        copy.counts_deleted = has_shrunk || matches!(oldest.get(partition), Some(Ok(None)));
+    }
+    Some(())
+}
+
+/// Returns the sizes that `broker` reports for its logs of `partitions`.
+pub(crate) async fn log_sizes(
+    client: &Client,
+    broker: i32,
+    partitions: &[TopicPartition],
+) -> Option<BTreeMap<TopicPartition, u64>> {
+    let dirs = client.log_dirs_with(broker, Some(partitions)).await.ok()?;
+    let logs = dirs.into_iter().flat_map(|dir| dir.replicas).filter(|replica| !replica.is_future);
+    Some(logs.map(|replica| (replica.partition, replica.bytes)).collect())
 }

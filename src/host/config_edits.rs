@@ -2,21 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use super::Candidate;
-use super::Host;
-use super::Presence;
 use super::connection::{live_client, runtime};
+use super::{BrokerCandidate, Host, HostBrokerState};
 use crate::client::{Client, ConfigEntry, ConfigOrigin, ConfigResource, Recipient};
 use crate::context::Context;
 use crate::format::config_table::{Key, Release, Type};
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::properties::Properties;
-use crate::observe::log_dirs_in_use;
-use crate::observe::process_usage::jvm_began_ms;
-use crate::observe::{is_broker, read_text};
+use crate::observe::process::jvm_began_ms;
+use crate::observe::{is_broker, log_dirs_in_use, read_text};
 
 /// The start time of a process is rounded down by less than this, in ms.
 const SLACK_MS: i64 = 2_000;
@@ -45,7 +41,7 @@ pub(crate) struct ConfigEdit {
 }
 
 /// Returns the log dirs that the running broker uses although its configuration no longer names them.
-pub(crate) fn dropped_log_dirs(candidate: &Candidate, presence: &Presence) -> Vec<PathBuf> {
+pub(crate) fn dropped_log_dirs(candidate: &BrokerCandidate, presence: &HostBrokerState) -> Vec<PathBuf> {
     let proc = Path::new("/proc");
     let broker = &candidate.broker;
     let Some(pid) = presence.pid().filter(|pid| candidate.has_configured_log_dirs() && is_broker(proc, *pid)) else {

@@ -1,12 +1,23 @@
-//! What opening a host has found: unusable log dirs, an untested release, and sources that could not be read.
+//! Reports what limits the check of a host: unusable log dirs, an untested release, sources that could not be read, and
+//! files that krescue's user may not read.
 
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 
-use super::Host;
+use super::topics::MetadataDamage;
+use super::{BrokerCandidate, Host};
+use crate::check::facts::Denials;
+use crate::context::DataOrigin;
 use crate::context::error::subfolder_advice;
+use crate::disk::{is_answering_dir, unless_hung};
+use crate::format::file_name::META_PROPERTIES;
 use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::preflight::{LogDirFacts, METADATA_LOG_DIR, Problem, SmallFile, SourceState, StartupFacts};
 use crate::settings::SettingsError;
-use crate::terms::{FileError, IoFailure};
+use crate::terms::{CommandLine, FileError, IoFailure, rights};
 
 impl Host {
     /// Returns the findings of opening the host, each with its log dir if it has one.
@@ -35,6 +46,105 @@ impl Host {
         let topics = self.topics().findings.iter().cloned().map(|finding| (None, finding));
         let silence = self.cluster_error().cloned().map(|finding| (None, finding));
         broken.chain(release).chain(topics).chain(silence).collect()
+    }
+
+    pub(crate) fn configuration_state(&self) -> SourceState {
+        if self.candidate.broker.path.is_some() {
+            return SourceState::Read;
+        }
+        SourceState::missing("The broker's configuration was not checked.", "Name server.properties with --config.")
+    }
+
+    /// Returns whether the whole metadata log could be read, even while the broker is running.
+    pub(crate) fn metadata_log_state(&self) -> SourceState {
+        let topics = self.current_topics();
+        let is_found = topics.node.is_some() || self.candidate.broker.process_roles.is_none();
+        if topics.is_zookeeper || is_found && topics.damage != Some(MetadataDamage::PartLost) {
+            return SourceState::Read;
+        }
+        // Kafka lets only its own user read a snapshot.
+        let next = if nix::unistd::geteuid().is_root() || self.user_denials().is_broker_user {
+            format!("Run {} to see which part.", CommandLine::metadata_check())
+        } else {
+            rights::access_advice().to_owned()
+        };
+        SourceState::missing("A part of the metadata log could not be read.", next)
+    }
+
+    /// Returns the log dirs on whose devices the kernel has reported I/O errors.
+    pub(crate) fn failing_dirs(&self) -> Vec<PathBuf> {
+        if self.context().whose == DataOrigin::Demo {
+            return Vec::new();
+        }
+        let metadata_dir = self.candidate.broker.metadata_log_dir.iter().map(|dir| &dir.value);
+        let dirs = self.log_dirs.iter().chain(metadata_dir.filter(|dir| is_answering_dir(dir)));
+        dirs.filter(|dir| self.disk_errors().of(dir).is_some()).cloned().collect()
+    }
+
+    /// Most hosts show the kernel log only to root, and a container does not have it.
+    pub(crate) fn kernel_log_state(&self) -> SourceState {
+        if self.context().whose == DataOrigin::Demo {
+            return SourceState::Read;
+        }
+        let Some(error) = &self.disk_errors().unread else {
+            return SourceState::Read;
+        };
+        match error.kind() {
+            ErrorKind::PermissionDenied | ErrorKind::NotFound => SourceState::OutOfReach,
+            _ => SourceState::missing(
+                format!("Disk errors were not checked, because krescue cannot read the kernel log: {error}."),
+                "Look for I/O errors in the output of dmesg.",
+            ),
+        }
+    }
+
+    /// Returns the log dirs in which this user may not read the dir itself, a partition dir or a small file.
+    pub(crate) fn unreadable_dirs(&self, facts: &StartupFacts) -> Vec<PathBuf> {
+        let is_denied = |dir| read_errors(dir).any(|error| error.failure == Some(IoFailure::DENIED));
+        let dirs = facts.dirs.iter();
+        let dirs = dirs.filter(|&dir| is_denied(dir) && !self.candidate.runs_as_broker_user());
+        dirs.map(|dir| dir.path.clone()).collect()
+    }
+
+    /// Returns whether krescue's own permissions can explain an error, without inspecting the partitions.
+    pub(crate) fn user_denials(&self) -> Denials {
+        Denials { is_broker_user: self.candidate.runs_as_broker_user(), ..Denials::default() }
+    }
+
+    /// Returns what krescue may not read of the places that `problems` are about.
+    pub(crate) fn denials(&self, problems: &[Problem]) -> Denials {
+        let mut denials = self.user_denials();
+        add_denials(
+            &mut denials,
+            problems.iter().filter_map(|problem| problem.dir.as_deref().zip(problem.partition.as_deref())),
+        );
+        if !denials.is_broker_user && problems.iter().any(|problem| problem.finding.code == FindingCode::StrayPartition)
+        {
+            let own = self.candidate.broker.metadata_log_dir.iter().map(|dir| &dir.value);
+            denials.metadata_log =
+                own.chain(&self.log_dirs).find_map(|dir| listing_denied(&dir.join(METADATA_LOG_DIR)));
+        }
+        denials
+    }
+}
+
+impl BrokerCandidate {
+    /// Returns whether krescue runs as the owner of the broker's `meta.properties`. Kafka then meets the same errors.
+    fn runs_as_broker_user(&self) -> bool {
+        let user = nix::unistd::geteuid().as_raw();
+        let mut dirs = self.broker.log_dirs.value.iter();
+        dirs.any(|dir| {
+            unless_hung(dir, |dir| fs::metadata(dir.join(META_PROPERTIES)).ok().map(|file| file.uid()))
+                == Some(Some(user))
+        })
+    }
+
+    /// Returns the log dirs that krescue may not list although the broker may be using them.
+    pub(crate) fn denied_log_dirs(&self) -> impl Iterator<Item = &PathBuf> {
+        self.broker.log_dirs.value.iter().filter(|dir| {
+            fs::read_dir(dir).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied)
+                && !self.runs_as_broker_user()
+        })
     }
 }
 
@@ -74,4 +184,28 @@ pub(crate) fn subfolder_finding(error: &SettingsError) -> Option<(PathBuf, Findi
 /// Checks whether any finding is more than a harmless note.
 pub(crate) fn has_problems<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> bool {
     findings.into_iter().any(|finding| finding.severity > Severity::Routine)
+}
+
+/// Adds to `denials` the dirs that krescue may not list, among the `partitions` that have findings.
+pub(crate) fn add_denials<'a>(denials: &mut Denials, partitions: impl Iterator<Item = (&'a Path, &'a str)>) {
+    if denials.is_broker_user {
+        return;
+    }
+    let paths: BTreeSet<_> = partitions.map(|(dir, name)| dir.join(name)).collect();
+    denials.partitions.extend(paths.into_iter().filter_map(|path| Some((path.clone(), listing_denied(&path)?))));
+}
+
+fn read_errors(dir: &LogDirFacts) -> impl Iterator<Item = &FileError> {
+    let checkpoints = dir.checkpoints.iter().map(|checkpoint| &checkpoint.file);
+    let files = checkpoints.chain([&dir.meta]).filter_map(SmallFile::error);
+    let partitions = dir.partitions.iter().filter_map(|log| log.unreadable.as_ref());
+    dir.state.error().into_iter().chain(files).chain(partitions)
+}
+
+fn listing_denied(dir: &Path) -> Option<String> {
+    let error = crate::disk::check_container_links(dir)
+        .and_then(|()| fs::read_dir(dir))
+        .err()
+        .filter(|error| error.kind() == ErrorKind::PermissionDenied)?;
+    Some(format!("cannot list {}: {error}", dir.display()))
 }

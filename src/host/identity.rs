@@ -10,14 +10,14 @@ use crate::terms::limits;
 
 /// A broker's identity according to its log dirs. A value is `None` if it is missing or the log dirs disagree.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Identity {
+pub(crate) struct BrokerIdentity {
     /// `node.id`, or `broker.id` of a ZooKeeper broker.
     pub node_id: Option<i32>,
     /// The `cluster.id` in the log dirs' `meta.properties`.
     pub cluster_id: Option<String>,
 }
 
-impl Identity {
+impl BrokerIdentity {
     /// Reads the identity of `log_dirs`. A missing or unreadable `meta.properties` is skipped here, and reported by the
     /// scan.
     pub(crate) fn read(log_dirs: &[PathBuf]) -> Self {
@@ -63,9 +63,9 @@ mod tests {
                 dir
             })
             .collect();
-        assert_eq!(Identity::read(&dirs[..2]).node_id, Some(1));
-        let all = Identity::read(&dirs);
+        assert_eq!(BrokerIdentity::read(&dirs[..2]).node_id, Some(1));
+        let all = BrokerIdentity::read(&dirs);
         assert_eq!((all.node_id, all.cluster_id.as_deref()), (None, Some("X")));
-        assert_eq!(Identity::read(&[tmp.path().to_owned()]), Identity::default());
+        assert_eq!(BrokerIdentity::read(&[tmp.path().to_owned()]), BrokerIdentity::default());
     }
 }

@@ -1,15 +1,36 @@
-//! What the log dirs of a broker prove: which of them may be changed, and that a partition is in none.
+//! Checks what the log dirs of a broker prove: which of them answer, which may be changed, and that a partition is in
+//! none.
+//!
+//! A log dir whose disk hangs is excluded before anything else touches it.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use super::broken_dir;
-use super::{Candidate, Host};
+use super::{BrokerCandidate, Host, broken_dir};
 use crate::context::{ErrorCode, OpError};
-use crate::disk::{CHECK_LOG_DIRS, LogDirListing, RealStorage, is_log_dir, not_a_log_dir_text};
+use crate::disk::{CHECK_LOG_DIRS, LogDirListing, RealStorage, is_log_dir, not_a_log_dir_text, watch_log_dirs};
 use crate::engine::is_failed_dir;
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::Problem;
+use crate::settings::{CheckedLogDirs, SettingsError, Sourced, check_log_dirs};
 use crate::terms::{CommandLine, TopicPartition};
+
+/// Checks the log dirs. One whose disk does not answer is broken, like one that cannot be read.
+pub(crate) fn check_answering(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs, SettingsError> {
+    let hung = watch_log_dirs(&log_dirs.value);
+    let mut answering = log_dirs.clone();
+    answering.value.retain(|dir| hung.iter().all(|hung_dir| hung_dir.path != *dir));
+    let mut checked = if answering.value.is_empty() && !hung.is_empty() {
+        CheckedLogDirs { usable: Vec::new(), broken: Vec::new() }
+    } else {
+        check_log_dirs(&answering)?
+    };
+    checked.broken.extend(hung.into_iter().map(|error| SettingsError::LogDirUnreadable {
+        path: error.path,
+        origin: log_dirs.source.clone(),
+        source: error.source,
+    }));
+    Ok(checked)
+}
 
 impl Host {
     /// Checks whether `dir` was read, and has none of the files that prove a log dir.
@@ -66,7 +87,7 @@ impl Host {
     }
 }
 
-impl Candidate {
+impl BrokerCandidate {
     /// Works like [`Host::not_found`]. Only if every log dir can be listed is `what` known to be in none.
     pub(crate) fn not_found(&self, what: &str) -> OpError {
         let mut error = OpError::usage(format!("no log dir contains {what}")).code(ErrorCode::PartitionNotFound);

@@ -1,80 +1,80 @@
 //! Finds and opens a broker. A [`Host`] reads each fact on first use, within its [`HostAccess`], and remembers it.
+//!
+//! The check, the trial plans, the panes and the forms share what a host has read.
 
 mod access;
+pub(crate) mod broker_state;
 pub(crate) mod candidate;
 pub(crate) mod cluster;
-mod comparisons;
 pub(crate) mod config_edits;
 pub(crate) mod connection;
-mod crash_witness;
 pub(crate) mod disk_errors;
 pub(crate) mod encoding;
-mod findings;
-pub(crate) mod hung_dirs;
+pub(crate) mod findings;
 pub(crate) mod identity;
-mod last_release;
 pub(crate) mod last_run;
 pub(crate) mod launch;
-pub(crate) mod leader_copies;
-pub(crate) mod lists;
-mod log_dirs;
+pub(crate) mod log_dirs;
 pub(crate) mod metadata;
 pub(crate) mod names;
-pub(crate) mod old_listeners;
-pub(crate) mod partition_paths;
-pub(crate) mod permissions;
 mod plans;
 pub(crate) mod pod;
 pub(crate) mod ports;
-pub(crate) mod presence;
-mod reads;
-mod replicas;
 pub(crate) mod search;
-mod sources;
 pub(crate) mod startup;
 mod stop;
-pub(crate) mod topic_file;
 pub(crate) mod topics;
 pub(crate) mod version;
 pub(crate) mod zookeeper;
 
+use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+
+use self::cluster::ClusterEvidence;
+use self::config_edits::ConfigEdits;
+use self::disk_errors::DiskErrors;
+use self::launch::{Launch, Launches};
+use self::log_dirs::check_answering;
+use self::ports::derive_listeners;
+use self::version::LastRelease;
+use crate::context::{Context, OpError};
+use crate::disk::{CachedStorage, NamedBy};
+use crate::engine::{CommitReach, FactsRequest, GroupsLookup, ScanCache, ScanLedger, ScanStore, read_commits};
+use crate::log::Finding;
+use crate::mirror::{GROUPS_TOPIC, Thinning};
+use crate::plan::cleanup::GroupCommits;
+use crate::plan::preflight::{ControllerFacts, PortFacts, StartupFacts, StartupUser};
+use crate::plan::version_source::guessed;
+use crate::plan::volumes::Pressure;
+use crate::settings::{SettingsError, check_state_dir};
+use crate::terms::Offset;
 
 pub(crate) use self::access::{Batches, HostAccess, Network, WhileRunning};
-pub(crate) use self::candidate::Candidate;
+pub(crate) use self::broker_state::{HostBrokerState, broker_state_of};
+pub(crate) use self::candidate::BrokerCandidate;
 pub(crate) use self::findings::{broken_dir, has_problems, subfolder_finding};
-use self::hung_dirs::check_answering;
-pub(crate) use self::identity::Identity;
-use self::last_release::LastRelease;
-use self::launch::{Launch, Launches};
-use self::old_listeners::derive_listeners;
+pub(crate) use self::identity::BrokerIdentity;
 pub(crate) use self::plans::overflow_dir;
-pub(crate) use self::presence::{Presence, presence_of};
-use self::reads::{Answers, DiskReads};
 pub(crate) use self::search::{SearchResult, choose_node, chosen_node, cluster_entry, find_candidates, only_candidate};
 pub(crate) use self::topics::{TopicSettings, cluster_topic_settings, topic_settings};
 pub(crate) use self::version::{VersionBasis, VersionChoice, choose_version};
-use crate::context::{Context, OpError};
-use crate::disk::NamedBy;
-use crate::engine::ScanLedger;
-use crate::plan::version_source::guessed;
-use crate::settings::{SettingsError, check_state_dir};
 
 /// A broker of this host, as it was when each fact was first read. A clone shares everything that is read.
 #[derive(Debug, Clone)]
 pub(crate) struct Host {
     /// The broker's configuration, and how it was found.
-    pub(crate) candidate: Candidate,
+    pub(crate) candidate: BrokerCandidate,
     /// The node id and cluster id in the log dirs.
-    pub(crate) identity: Identity,
+    pub(crate) identity: BrokerIdentity,
     /// The log dirs that can be read.
     pub(crate) log_dirs: Vec<PathBuf>,
-    /// The log dirs that must not be locked or in use during a change. See [`Candidate::guarded`].
+    /// The log dirs that must not be locked or in use during a change. See [`BrokerCandidate::guarded`].
     pub(crate) guarded: Vec<PathBuf>,
     /// One error for each log dir that cannot be used.
     pub(crate) broken: Arc<Vec<SettingsError>>,
-    pub(crate) presence: Presence,
+    pub(crate) presence: HostBrokerState,
     /// Whether the broker is only taken to be stopped, for the preview of the steps after a stop. No job may follow.
     pub(crate) assumes_stop: bool,
     /// The Kafka version whose startup is predicted.
@@ -89,7 +89,7 @@ pub(crate) struct Host {
     /// The topic settings that were read when the host was opened.
     first_topics: Arc<TopicSettings>,
     reads: Arc<DiskReads>,
-    answers: Arc<Answers>,
+    answers: Arc<HostAnswers>,
     /// What became of the saved scans in the plans that may be applied.
     pub(crate) plan_ledger: Arc<ScanLedger>,
 }
@@ -109,7 +109,7 @@ impl Host {
     /// # Errors
     ///
     /// No log dir can be used, and those of [`Self::open_in_any_state`].
-    pub(crate) fn open(context: &Context, candidate: Candidate, access: HostAccess) -> Result<Self, OpError> {
+    pub(crate) fn open(context: &Context, candidate: BrokerCandidate, access: HostAccess) -> Result<Self, OpError> {
         let mut host = Self::open_in_any_state(context, candidate, access)?;
         match Arc::get_mut(&mut host.broken).filter(|broken| !broken.is_empty()) {
             Some(broken) if host.log_dirs.is_empty() => Err(broken.swap_remove(0).into()),
@@ -124,7 +124,7 @@ impl Host {
     /// The log dirs conflict with each other or with the state dir, or the `--topic-config` file is invalid.
     pub(crate) fn open_in_any_state(
         context: &Context,
-        mut candidate: Candidate,
+        mut candidate: BrokerCandidate,
         access: HostAccess,
     ) -> Result<Self, OpError> {
         let mut checked = check_answering(&candidate.broker.log_dirs)?;
@@ -141,13 +141,13 @@ impl Host {
             candidate.jar.clone_from(&launch.jar);
         }
         let guarded = candidate.guarded(&checked.usable);
-        let presence = presence_of(&candidate, &guarded);
+        let presence = broker_state_of(&candidate, &guarded);
         // The metadata log has the Kafka version, so it cannot wait for its first use.
         let may_read = presence.is_down() || access.metadata == WhileRunning::Read;
         let topics = Arc::new(topic_settings(&context.settings, &candidate, &checked.usable, may_read)?);
 
         let mut version = choose_version(&context.settings, &candidate, topics.metadata_version);
-        let identity = Identity::read(&checked.usable);
+        let identity = BrokerIdentity::read(&checked.usable);
         let level =
             topics.image.as_ref().zip(candidate.node_id(&identity)).and_then(|(image, id)| image.highest_level_of(id));
         let last_release =
@@ -207,7 +207,7 @@ impl Host {
     /// Returns this host as if its broker had been stopped for good.
     pub(crate) fn as_stopped(&self) -> Self {
         let host = if self.presence.is_down() { self.clone() } else { self.refreshed().with_access(self.access) };
-        Self { presence: Presence::Down, assumes_stop: true, ..host }
+        Self { presence: HostBrokerState::Down, assumes_stop: true, ..host }
     }
 
     /// Returns this host for code that waits for a change. Each listing and each small file is read from the disk.
@@ -251,4 +251,167 @@ impl Host {
     pub(crate) fn offline_dirs(&self) -> impl Iterator<Item = &PathBuf> {
         self.log_dirs.iter().filter(|dir| self.presence.is_offline(dir))
     }
+
+    /// Returns the storage through which the log dirs are read.
+    pub(crate) fn disk(&self) -> &CachedStorage {
+        &self.reads.disk
+    }
+
+    /// Returns the topic settings, with the cluster metadata if the access allows reading it.
+    pub(crate) fn topics(&self) -> &TopicSettings {
+        let may_read = if self.first_topics.is_zookeeper {
+            self.access.network >= Network::ZooKeeper
+        } else {
+            self.access.metadata == WhileRunning::Read && !self.presence.is_down()
+        };
+        if may_read { self.all_topics() } else { &self.first_topics }
+    }
+
+    /// Returns the topic settings with the metadata log, even while the broker is running. ZooKeeper is asked only if
+    /// the access allows it.
+    pub(crate) fn current_topics(&self) -> &TopicSettings {
+        if self.first_topics.is_zookeeper { self.topics() } else { self.all_topics() }
+    }
+
+    /// Returns the topic settings with the cluster metadata, for a caller that cannot do without it.
+    pub(crate) fn all_topics(&self) -> &TopicSettings {
+        let first = &self.first_topics;
+        if first.is_substitute || first.zookeeper.is_some() || first.inspected.is_some() && self.presence.is_down() {
+            return first;
+        }
+        self.reads.topics.get_or_init(|| {
+            // Only the `--topic-config` file can fail, and the settings that were read from it before stay in use.
+            let read = cluster_topic_settings(&self.context.settings, &self.candidate, &self.log_dirs);
+            read.map_or_else(|_| Arc::clone(first), Arc::new)
+        })
+    }
+
+    /// Returns this host with the topic settings that `find` gives in place of its own. The first answer is remembered.
+    pub(crate) fn with_substitute(&self, find: impl FnOnce() -> Option<TopicSettings>) -> Option<Self> {
+        let topics = self.reads.substitute.get_or_init(find);
+        Some(self.with_topics(topics.clone()?))
+    }
+
+    pub(crate) fn disk_errors(&self) -> &DiskErrors {
+        self.reads.disk_errors.get_or_init(DiskErrors::read)
+    }
+
+    /// Compares `server.properties` with the running broker.
+    pub(crate) fn config_edits(&self) -> ConfigEdits {
+        let find = || config_edits::find(&self.context, self).unwrap_or(ConfigEdits::Unchanged);
+        self.reads.config_edits.get_or_init(find).clone()
+    }
+
+    /// Returns the state of the volumes, which `read` finds on the first call.
+    pub(crate) fn remembered_pressures(&self, read: impl FnOnce() -> Vec<Pressure>) -> Vec<Pressure> {
+        self.answers.pressures.get_or_init(read).clone()
+    }
+
+    /// Checks whether intact metadata shows no other broker.
+    pub(crate) fn is_only_broker(&self) -> bool {
+        let topics = self.topics();
+        topics.damage.is_none()
+            && topics.image.as_ref().is_some_and(|image| image.brokers().all(|(id, _)| Some(id) == self.node_id()))
+    }
+
+    /// Returns a function that reads the commits of the consumer groups on its first call. Without `reach`, no batch may
+    /// be read.
+    pub(crate) fn commit_reader(&self, context: &Context, reach: Option<CommitReach>) -> GroupsLookup {
+        let reach = if self.skips_batches() { None } else { reach };
+        let image = self.topics().image.as_ref();
+        let topic = image.and_then(|image| image.topic(GROUPS_TOPIC));
+        let partitions = match topic {
+            Some(topic) => i32::try_from(topic.partitions.numbered().len()).ok(),
+            None => self.is_only_broker().then_some(0),
+        };
+        let disk = self.disk().clone();
+        let log_dirs = self.log_dirs.clone();
+        let host = context.host.clone();
+        let now = context.now;
+        let reads = Arc::clone(&self.reads);
+        Arc::new(move || {
+            let Some(reach) = reach else {
+                return GroupCommits {
+                    partitions,
+                    unread: vec!["batches are not read while the broker is running".to_owned()],
+                    ..GroupCommits::default()
+                };
+            };
+            let request = FactsRequest {
+                log_dirs: &log_dirs,
+                host: &host,
+                now,
+                thinning: Thinning::default(),
+                counter: &AtomicU64::new(0),
+            };
+            let tail = reach.tail_bytes(&disk, &log_dirs);
+            let known = match (tail, reads.all_commits.get()) {
+                (Some(_), None) if reach == CommitReach::Newest => {
+                    return read_commits(&disk, request, partitions, tail);
+                }
+                (Some(_), None) => &reads.recent_commits,
+                _ => &reads.all_commits,
+            };
+            known.get_or_init(|| read_commits(&disk, request, partitions, tail)).clone()
+        })
+    }
+}
+
+/// What was read from the files of a host.
+#[derive(Debug, Default)]
+struct DiskReads {
+    disk: CachedStorage,
+    /// This is `None` for a host that remembers no file.
+    scans: Option<Arc<ScanCache>>,
+    ignores_saved_scans: AtomicBool,
+    /// Whether the broker's last run ended with a disk error.
+    had_disk_error: OnceLock<bool>,
+    logged_truncations: OnceLock<HashMap<String, Vec<Offset>>>,
+    checked_with: Mutex<Option<Arc<ScanStore>>>,
+    /// The newest startup facts that were read with batches. Another access takes their log dirs.
+    startup: Mutex<Weak<StartupFacts>>,
+    /// What the controllers answered to a connection.
+    controllers: OnceLock<Vec<ControllerFacts>>,
+    broker_user: OnceLock<Option<StartupUser>>,
+    topics: OnceLock<Arc<TopicSettings>>,
+    substitute: OnceLock<Option<TopicSettings>>,
+    all_commits: OnceLock<GroupCommits>,
+    recent_commits: OnceLock<GroupCommits>,
+    disk_errors: OnceLock<DiskErrors>,
+    config_edits: OnceLock<ConfigEdits>,
+}
+
+impl DiskReads {
+    fn remembering() -> Self {
+        Self { disk: CachedStorage::remembering(), scans: Some(Arc::default()), ..Self::default() }
+    }
+
+    /// Works like [`Self::remembering`], and keeps `topics` if they include the metadata log.
+    fn starting_with(topics: &Arc<TopicSettings>) -> Self {
+        let known = topics.inspected.as_ref().map(|_| Arc::clone(topics));
+        Self { topics: known.map_or_default(OnceLock::from), ..Self::remembering() }
+    }
+}
+
+/// The answer of the other brokers. It is `Ok(None)` if none may be asked, or none is known.
+type ClusterAnswer = Result<Option<Arc<ClusterEvidence>>, Box<Finding>>;
+
+/// The facts that depend on a host's access.
+#[derive(Debug, Default)]
+struct HostAnswers {
+    cluster: OnceLock<ClusterAnswer>,
+    listeners: OnceLock<Vec<PortFacts>>,
+    pressures: OnceLock<Vec<Pressure>>,
+    /// These facts list every file, so they are kept only while they are in use.
+    startup: Mutex<Weak<StartupFacts>>,
+}
+
+impl HostAnswers {
+    fn of_cluster(&self) -> Self {
+        Self { cluster: self.cluster.clone(), ..Self::default() }
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

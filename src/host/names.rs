@@ -1,21 +1,29 @@
-//! Finds the partitions and the log dirs of this host that an operator means by a short name.
+//! Finds the partitions and the log dirs of this host that an operator means by a short name, a path or `@HASH`.
+//!
+//! A printed command names a long list of partitions as `@HASH`. The name is a hash of the partitions, so it stands for
+//! exactly these or for none, whoever can write the state dir.
 
 use std::collections::BTreeSet;
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use super::candidate::real_path;
-use super::hung_dirs::check_answering;
-use super::lists;
+use super::log_dirs::check_answering;
 use super::{find_candidates, only_candidate};
-use crate::context::{Context, OpError};
-use crate::disk::{RealStorage, Storage as _, Volume};
+use crate::context::{Context, ErrorCode, OpError};
+use crate::disk::{RealStorage, Storage as _, Volume, files};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::DirName;
-use crate::terms::{TopicPartition, shell};
+use crate::plan::cleanup::RowName;
+use crate::present::partition_text::MAX_NAMES;
+use crate::terms::{CommandLine, TopicPartition, limits, shell};
 
 /// The selection of this process's command line if it has a whole topic, and the arguments that repeat it.
 static BY_TOPIC: OnceLock<(Vec<TopicPartition>, Vec<String>)> = OnceLock::new();
+
+/// The hashes of the lists that this process has found in the state dir.
+static SAVED_LISTS: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
 
 /// Returns the few arguments that stand for `partitions` in a printed command, if they were selected by topic.
 pub(crate) fn topic_arguments(partitions: &[TopicPartition]) -> Option<Vec<String>> {
@@ -38,9 +46,9 @@ pub(crate) fn select_on_host(
     let mut arguments: Vec<_> = selected.iter().map(argument).collect();
     let mut has_topic = false;
     for name in names {
-        if let Some(hash) = lists::parse_name(name) {
+        if let Some(hash) = parse_name(name) {
             arguments.push(name.clone());
-            selected.extend(lists::load(context, hash)?);
+            selected.extend(load(context, hash)?);
             continue;
         }
         let topic = name.trim_end_matches(':');
@@ -102,4 +110,108 @@ pub(crate) fn log_dir_mounted_at(context: &Context, path: &Path) -> Option<PathB
         return None;
     }
     dirs.into_iter().find(|dir| Volume::of(dir).is_ok_and(|other| other.identity() == volume))
+}
+
+/// Refuses a path outside the broker's log dirs.
+///
+/// Commands find a partition by its name. Without this check, the path of a backup would select the broker's own data.
+pub(crate) fn check_partition_paths(context: &Context, paths: &[PathBuf]) -> Result<(), OpError> {
+    // The command reports a broker that is not found, if it needs one.
+    let Ok(candidate) = find_candidates(context).and_then(only_candidate) else {
+        return Ok(());
+    };
+    let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+    let mut log_dirs: Vec<PathBuf> = candidate.broker.log_dirs.value;
+    log_dirs.extend(candidate.broker.metadata_log_dir.map(|dir| dir.value));
+    let log_dirs: Vec<PathBuf> = log_dirs.iter().map(|dir| real(dir)).collect();
+    for path in paths {
+        let Some(parent) = path.parent().filter(|parent| !parent.as_os_str().is_empty()) else {
+            continue;
+        };
+        let error = |cause: &str| OpError::usage(format!("{} {cause}", path.display())).code(ErrorCode::LogDirInvalid);
+        if !log_dirs.contains(&real(parent)) {
+            let parent = shell::quote(parent);
+            return Err(error("is not in a log dir of this broker")
+                .hint(format!("To work on that copy, add --log-dirs {parent}"))
+                .hint("To work on the broker's own partition, give its name without a path."));
+        }
+        if matches!(path.try_exists(), Ok(false)) {
+            return Err(error("does not exist")
+                .hint("Give the partition's name without a path, and krescue finds its log dir."));
+        }
+    }
+    Ok(())
+}
+
+/// The partitions that `@HASH` stands for.
+type PartitionList = BTreeSet<TopicPartition>;
+
+/// Returns the hash in the name of a list, or `None` for any other word.
+pub(crate) fn parse_name(word: &str) -> Option<u64> {
+    let digits = word.strip_prefix('@').filter(|digits| digits.len() == 16)?;
+    u64::from_str_radix(digits, 16).ok()
+}
+
+/// Returns the name of `list` if it is saved.
+pub(crate) fn name_of(list: &PartitionList) -> Option<String> {
+    let hash = hash_of(list);
+    let saved = SAVED_LISTS.lock().unwrap_or_else(PoisonError::into_inner);
+    saved.contains(&hash).then(|| format!("@{hash:016x}"))
+}
+
+/// Saves `list` if it is long. If that fails, commands name each partition.
+pub(crate) fn save(context: &Context, list: &PartitionList) {
+    let hash = hash_of(list);
+    if list.len() > MAX_NAMES
+        && load(context, hash).is_err()
+        && let Some(file) = list_file(context, hash)
+    {
+        let _ = file.parent().map(|dir| files::create_dir_all(dir, 0o700));
+        let _ = files::replace(&file, text_of(list).as_bytes(), 0o600);
+        // Only a list that can be read back gets a name.
+        let _ = load(context, hash);
+    }
+}
+
+/// Reads the list that has this hash.
+pub(crate) fn load(context: &Context, hash: u64) -> Result<PartitionList, OpError> {
+    let read = || -> Option<PartitionList> {
+        let mut text = String::new();
+        let file = files::open(&list_file(context, hash)?).ok()?;
+        file.take(limits::PARTITION_LIST.bytes()).read_to_string(&mut text).ok()?;
+        text.lines().map(|line| parse_partition(line).ok()).collect()
+    };
+    // To a command, no partitions means all.
+    let list = read().filter(|list| !list.is_empty() && hash_of(list) == hash);
+    let list = list.ok_or_else(|| {
+        OpError::usage(format!("the state dir has no list of partitions named @{hash:016x}"))
+            .code(ErrorCode::PartitionNotFound)
+            .hint(format!("Run {} again as this user, and use the command that it prints.", CommandLine::preflight()))
+    })?;
+    SAVED_LISTS.lock().unwrap_or_else(PoisonError::into_inner).insert(hash);
+    Ok(list)
+}
+
+/// Returns the partitions that `rows` move, or none if there is any other row.
+pub(crate) fn moved_by(rows: &[RowName]) -> PartitionList {
+    let moved = rows.iter().map(|row| match row {
+        RowName::Move(name) => parse_partition(name).ok(),
+        _ => None,
+    });
+    moved.collect::<Option<PartitionList>>().unwrap_or_default()
+}
+
+fn text_of(list: &PartitionList) -> String {
+    list.iter().fold(String::new(), |text, partition| text + &partition.to_string() + "\n")
+}
+
+fn hash_of(list: &PartitionList) -> u64 {
+    let digest = ring::digest::digest(&ring::digest::SHA256, text_of(list).as_bytes());
+    digest.as_ref().first_chunk().copied().map_or(0, u64::from_be_bytes)
+}
+
+/// The file is named by the first byte of the hash, so new lists replace old ones and need no cleanup.
+fn list_file(context: &Context, hash: u64) -> Option<PathBuf> {
+    let state_dir = &context.settings.state_dir.as_ref()?.value;
+    Some(state_dir.join(format!("partitions-{:02x}.txt", hash >> 56)))
 }

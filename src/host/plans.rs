@@ -1,27 +1,30 @@
 //! Starts the plans and scans of a host, and finds its jobs.
+//!
+//! A plan may skip batches after a process crash. The host answers what the proof of such a crash asks about its disks
+//! and about the running leaders.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
 
-use super::Host;
+use super::disk_errors::has_disk_errors;
 use super::last_run::{server_logs, stopped_with_disk_error};
-use super::reads::lock;
+use super::{Host, lock};
 use crate::context::Context;
-use crate::demo::story;
+use crate::demo::slow_scan;
 use crate::disk::FileVersion;
 use crate::engine::{
-    AcknowledgedCut, EngineError, JobSummary, PlanHandle, PlanSources, PlanSpec, PlanUse, Reading, SavedFolders,
-    ScanLedger, ScanStore, StoredScan, interrupted_clock, list_jobs, start_plan_from,
+    AcknowledgedCut, CrashWitness, EngineError, JobSummary, PlanHandle, PlanSources, PlanSpec, PlanUse, Reading,
+    SavedFolders, ScanLedger, ScanStore, StoredScan, interrupted_clock, list_jobs, start_plan_from,
 };
 use crate::format::file_name::{FileKind, segment_file_name};
-use crate::host::disk_errors::has_disk_errors;
 use crate::observe::server_log::logged_truncations;
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::StartupFacts;
 use crate::plan::saved_scan::{SavedScanUse, UnusedReason};
 use crate::settings::check_state_dir;
-use crate::terms::{KafkaVersion, Timestamp};
+use crate::terms::{KafkaVersion, Timestamp, TopicPartition};
 
 const DAY_MS: i64 = 86_400_000;
 /// The first release with `producer.id.expiration.ms`.
@@ -155,7 +158,7 @@ impl Host {
         let mut sources = self.plan_sources(PlanUse::Report);
         sources.stored = self.scan_store(context, &spec).map(Arc::new);
         sources.crash_witness = self.crash_witness();
-        sources.bytes_per_second = story::take_scan_rate();
+        sources.bytes_per_second = slow_scan::take_scan_rate();
         lock(&self.reads.checked_with).clone_from(&sources.stored);
         start_plan_from(spec, sources)
     }
@@ -181,10 +184,60 @@ impl Host {
         let is_ours = |dir: &PathBuf| self.log_dirs.contains(dir);
         jobs.into_iter().flatten().rev().filter(move |job| job.spec.also_locked.iter().any(is_ours))
     }
+
+    /// Returns what lets a plan skip batches after a process crash; `None` if the operator has asked for a full read.
+    pub(crate) fn crash_witness(&self) -> Option<Arc<dyn CrashWitness>> {
+        if self.reads.ignores_saved_scans.load(Ordering::Relaxed) {
+            return None;
+        }
+        Some(Arc::new(HostWitness { host: self.clone(), without_producers: OnceLock::new() }))
+    }
 }
 
 /// Returns the state dir if it is writable. The engine spills file contents there that do not fit in memory.
 pub(crate) fn overflow_dir(context: &Context) -> Option<PathBuf> {
     let dir = &context.settings.state_dir.as_ref()?.value;
     crate::settings::is_writable(dir).then(|| dir.clone())
+}
+
+/// Answers the questions of the proof of a process crash from this host's facts.
+#[derive(Debug)]
+struct HostWitness {
+    host: Host,
+    without_producers: OnceLock<BTreeSet<TopicPartition>>,
+}
+
+impl CrashWitness for HostWitness {
+    fn has_disk_errors(&self, log_dir: &Path) -> bool {
+        let host = &self.host;
+        host.disk_errors().of(log_dir).is_some()
+            || *host.reads.had_disk_error.get_or_init(|| stopped_with_disk_error(host))
+    }
+
+    fn leader_knows_no_producer(&self, partition: &TopicPartition) -> bool {
+        self.without_producers
+            .get_or_init(|| partitions_without_producers(&self.host).unwrap_or_default())
+            .contains(partition)
+    }
+}
+
+/// Asks each leader once about all partitions that this broker follows.
+fn partitions_without_producers(host: &Host) -> Option<BTreeSet<TopicPartition>> {
+    let cluster = host.cluster()?;
+    let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
+    for partition in cluster.metadata.partitions.keys() {
+        if let Some(proof) = cluster.proof(partition) {
+            by_leader.entry(proof.leader).or_default().push(partition.clone());
+        }
+    }
+    cluster.ask_again(async |client| {
+        let mut found = BTreeSet::new();
+        for (leader, partitions) in &by_leader {
+            let answers = client.producers(*leader, partitions).await.unwrap_or_default();
+            found.extend(
+                answers.into_iter().filter(|(_, producers)| producers.is_empty()).map(|(partition, _)| partition),
+            );
+        }
+        found
+    })
 }

@@ -1,5 +1,8 @@
 //! Checks the ports that a broker will bind, and the controllers that it will connect to.
+//!
+//! Kafka 2 builds its listener from `host.name` and `port` if `listeners` is not set. Later releases ignore these keys.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
@@ -8,14 +11,18 @@ use std::time::{Duration, Instant};
 
 use super::Host;
 use crate::client::{Address, network};
-use crate::cluster::VotersSource;
 use crate::format::metadata_record::Voter;
+use crate::metadata::VotersSource;
 use crate::observe::listening_here;
 use crate::plan::preflight::{ControllerFacts, PortFacts};
 use crate::settings::BrokerConfig;
+use crate::terms::KafkaVersion;
 
 /// The connection timeout for one address of a controller. All controllers together get twice as long.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+
+const STATIC_VOTERS: &str = "controller.quorum.voters";
+const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 
 /// How ports and controllers are checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,6 +69,12 @@ struct Listener<'a> {
     /// `HOST:PORT`.
     address: &'a str,
     is_controller: bool,
+}
+
+impl Listener<'_> {
+    fn port(&self) -> Option<u16> {
+        self.address.rsplit_once(':')?.1.parse().ok()
+    }
 }
 
 /// Returns the listeners that the broker will open, or none if its configuration is unknown.
@@ -119,12 +132,6 @@ pub(crate) fn serving_ports(node: &BrokerConfig) -> Vec<u16> {
     client_ports(node)
 }
 
-impl Listener<'_> {
-    fn port(&self) -> Option<u16> {
-        self.address.rsplit_once(':')?.1.parse().ok()
-    }
-}
-
 /// Returns host and port of an address; names are not resolved.
 fn parse(address: &str) -> Option<(IpAddr, u16)> {
     let (host, port) = address.rsplit_once(':')?;
@@ -143,9 +150,9 @@ fn bind_error(address: &str) -> Option<String> {
 }
 
 /// Returns what a failed bind means for the broker. Its service may have the right to a low port that this user lacks.
-fn obstacle(error: &io::Error, look: impl FnOnce() -> Option<String>) -> Option<String> {
+fn obstacle(error: &io::Error, find_conflict: impl FnOnce() -> Option<String>) -> Option<String> {
     match error.kind() {
-        io::ErrorKind::PermissionDenied => look(),
+        io::ErrorKind::PermissionDenied => find_conflict(),
         _ => Some(error.to_string()),
     }
 }
@@ -160,9 +167,6 @@ fn conflict(address: &str, taken: &[(IpAddr, u16)]) -> Option<String> {
     });
     other.map(|(of, at)| format!("another process listens on {}", SocketAddr::new(*of, *at)))
 }
-
-const STATIC_VOTERS: &str = "controller.quorum.voters";
-const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 
 /// Returns the controllers that the setting `key` lists, each with its id if the entry has one.
 fn listed_controllers(broker: &BrokerConfig, key: &str) -> Vec<(Option<i32>, String)> {
@@ -246,15 +250,15 @@ fn reach(broker: &BrokerConfig, key: &'static str, all: &[(Option<i32>, String)]
         let left = until.saturating_duration_since(Instant::now());
         let answer = answer.recv_timeout(left).unwrap_or_else(|_| {
             let seconds = (CONNECT_TIMEOUT * 2).as_secs();
-            Answer::Refused(format!("no answer within {seconds} s"))
+            ControllerAnswer::Refused(format!("no answer within {seconds} s"))
         });
         ControllerFacts {
             address: address.to_owned(),
             key,
-            is_self: answer == Answer::ThisNode,
+            is_self: answer == ControllerAnswer::ThisNode,
             refused: match answer {
-                Answer::Refused(cause) => Some(cause),
-                Answer::ThisNode | Answer::Accepted => None,
+                ControllerAnswer::Refused(cause) => Some(cause),
+                ControllerAnswer::ThisNode | ControllerAnswer::Accepted => None,
             },
         }
     });
@@ -262,23 +266,23 @@ fn reach(broker: &BrokerConfig, key: &'static str, all: &[(Option<i32>, String)]
 }
 
 #[derive(PartialEq, Eq)]
-enum Answer {
+enum ControllerAnswer {
     ThisNode,
     Accepted,
     Refused(String),
 }
 
 /// Connects in a thread, because resolving a name can take long. `is_self` is known if the address has a node id.
-fn ask(address: String, is_self: Option<bool>, own: OwnController) -> Receiver<Answer> {
+fn ask(address: String, is_self: Option<bool>, own: OwnController) -> Receiver<ControllerAnswer> {
     let (sender, receiver) = sync_channel(1);
     std::thread::spawn(move || {
         let answer = if is_self.unwrap_or_else(|| own.has(&address)) {
-            Answer::ThisNode
+            ControllerAnswer::ThisNode
         } else {
             let address = Address::parse(&address).map_err(io::Error::other);
             match address.and_then(|address| network::connect_blocking(&address.host, address.port, CONNECT_TIMEOUT)) {
-                Ok(_) => Answer::Accepted,
-                Err(error) => Answer::Refused(error.to_string()),
+                Ok(_) => ControllerAnswer::Accepted,
+                Err(error) => ControllerAnswer::Refused(error.to_string()),
             }
         };
         // The receiver may have timed out.
@@ -327,6 +331,24 @@ impl OwnController {
                 None => resolve(bound).contains(socket),
             })
         })
+    }
+}
+
+/// Adds the `listeners` and `advertised.listeners` that Kafka `version` derives from older keys of `properties`.
+pub(crate) fn derive_listeners(properties: &mut BTreeMap<String, String>, version: KafkaVersion) {
+    if version.major >= 3 {
+        return;
+    }
+    for (key, prefix) in [("listeners", ""), ("advertised.listeners", "advertised.")] {
+        let own = |name: &str| properties.get(&format!("{prefix}{name}"));
+        if properties.contains_key(key) || own("host.name").or(own("port")).is_none() {
+            continue;
+        }
+        let value = |name: &str| own(name).or(properties.get(name)).map(|text| text.trim());
+        let host = value("host.name").unwrap_or_default();
+        let port = value("port").unwrap_or("9092");
+        let listener = format!("PLAINTEXT://{host}:{port}");
+        properties.insert(key.to_owned(), listener);
     }
 }
 

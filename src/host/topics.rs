@@ -1,33 +1,39 @@
-//! Collects the topic settings that recovery depends on. The sources are, in this order: the `--topic-config` file, the
-//! broker's copy of the metadata log or else ZooKeeper, and the broker's defaults.
+//! Collects the topic settings that recovery depends on, and reports the lines of a `--topic-config` file that have no
+//! effect.
+//!
+//! The sources are, in this order: the `--topic-config` file, the broker's copy of the metadata log or else ZooKeeper,
+//! and the broker's defaults.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::identity::read_meta;
-use super::topic_file::{absent_topics, check_lines};
 use super::zookeeper::ZooKeeperReading;
-use super::{Candidate, Identity};
-use crate::cluster::{FoldFinding, FoldedDir, MetadataImage, NodeMetadata, VotersSource, features};
-use crate::context::OpError;
-use crate::disk::Snapshot;
+use super::{BrokerCandidate, BrokerIdentity, find_candidates, only_candidate};
+use crate::context::{Context, OpError};
+use crate::disk::{CachedStorage, LogDirListing, RealStorage};
 use crate::engine::{InspectedDir, TieredTopics, TopicConfigs, inspect_metadata_dir, read_node_files};
-use crate::format::file_name::PartitionFile;
+use crate::format::file_name::{DirName, PartitionFile};
 use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::format::metadata_record::Voter;
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::LogConfig;
-use crate::present::text::date_time;
-use crate::settings::topic_config::TopicConfigFile;
+use crate::metadata::{
+    ConfigKey, ConfigLevels, ConfigPhase, FoldFinding, FoldedDir, LogConfig, MetadataImage, NodeMetadata,
+    ReportedConfig, VotersSource, features,
+};
+use crate::plan::RecoveryConfig;
+use crate::plan::preflight::METADATA_LOG_DIR;
+use crate::present::text::{date_time, plural, topic_list};
+use crate::settings::topic_config::{TopicConfigFile, TopicEntry};
 use crate::settings::{Overrides, Settings, apply_overrides};
+use crate::terms::CommandLine;
 
 /// How many unusable metadata records are reported one by one.
 const MAX_FINDINGS: usize = 5;
 const OTHER_SOURCES: &str = "Name a running broker with --bootstrap HOST:PORT. Or save the output of kafka-configs.sh --describe \
      or kafka-topics.sh --describe, and pass it with --topic-config FILE.";
-const METADATA_DIR: &str = "__cluster_metadata-0";
 
 /// The kind of damage in a metadata log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,8 +62,8 @@ impl MetadataDamage {
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct TopicSettings {
     /// The settings by topic. Other topics use `default`.
-    by_topic: BTreeMap<String, LogConfig>,
-    default: LogConfig,
+    by_topic: BTreeMap<String, RecoveryConfig>,
+    default: RecoveryConfig,
     /// The overrides in the `--topic-config` file, by topic.
     pub named: BTreeMap<String, Overrides>,
     /// The same file with its line numbers.
@@ -181,7 +187,7 @@ impl TopicSettings {
 /// The `--topic-config` file is invalid.
 pub(crate) fn topic_settings(
     settings: &Settings,
-    candidate: &Candidate,
+    candidate: &BrokerCandidate,
     log_dirs: &[PathBuf],
     may_read: bool,
 ) -> Result<TopicSettings, OpError> {
@@ -192,7 +198,7 @@ pub(crate) fn topic_settings(
 /// Collects the topic settings with the cluster metadata: from the metadata log, or from ZooKeeper in that mode.
 pub(crate) fn cluster_topic_settings(
     settings: &Settings,
-    candidate: &Candidate,
+    candidate: &BrokerCandidate,
     log_dirs: &[PathBuf],
 ) -> Result<TopicSettings, OpError> {
     collect(settings, candidate, log_dirs, Reach::ZooKeeper)
@@ -208,7 +214,7 @@ enum Reach {
 
 fn collect(
     settings: &Settings,
-    candidate: &Candidate,
+    candidate: &BrokerCandidate,
     log_dirs: &[PathBuf],
     reach: Reach,
 ) -> Result<TopicSettings, OpError> {
@@ -217,7 +223,7 @@ fn collect(
     let dir = metadata_dir(candidate, log_dirs);
     topics.is_zookeeper = dir.is_none() && is_zookeeper(candidate, log_dirs);
     // The first snapshot is also the bootstrap metadata.
-    let disk = Snapshot::remembering();
+    let disk = CachedStorage::remembering();
     let folded = if may_read && let Some(dir) = &dir { read_image(&disk, dir, &mut topics) } else { None };
     topics.node = dir.as_ref().map(|dir| node_metadata(&disk, candidate, dir, log_dirs, folded.as_ref()));
     topics.voters = folded.as_ref().and_then(|folded| folded.voters.clone()).unwrap_or_default();
@@ -233,7 +239,7 @@ fn collect(
         topics.add_image(Arc::new(image));
     }
     if topics.is_zookeeper && reach == Reach::ZooKeeper {
-        let cluster_id = Identity::read(log_dirs).cluster_id;
+        let cluster_id = BrokerIdentity::read(log_dirs).cluster_id;
         if let Some(reading) = ZooKeeperReading::of(&candidate.broker, cluster_id.as_deref()) {
             topics.add_zookeeper(reading);
         }
@@ -280,7 +286,7 @@ fn zookeeper_mode(reading: Option<&ZooKeeperReading>) -> Finding {
 }
 
 /// Checks whether log dirs without a metadata log belong to a broker in ZooKeeper mode.
-fn is_zookeeper(candidate: &Candidate, log_dirs: &[PathBuf]) -> bool {
+fn is_zookeeper(candidate: &BrokerCandidate, log_dirs: &[PathBuf]) -> bool {
     let named = candidate.broker.properties.get("zookeeper.connect");
     let has_role = candidate.broker.properties.contains_key("process.roles");
     let is_of_zookeeper = |dir: &PathBuf| read_meta(dir).is_some_and(|meta| meta.version == MetaPropertiesVersion::V0);
@@ -289,8 +295,8 @@ fn is_zookeeper(candidate: &Candidate, log_dirs: &[PathBuf]) -> bool {
 
 /// Combines the metadata log in `dir`, the files next to it and the configuration.
 fn node_metadata(
-    disk: &Snapshot,
-    candidate: &Candidate,
+    disk: &CachedStorage,
+    candidate: &BrokerCandidate,
     dir: &Path,
     log_dirs: &[PathBuf],
     folded: Option<&FoldedDir>,
@@ -319,7 +325,7 @@ fn node_metadata(
     }
 }
 
-impl Candidate {
+impl BrokerCandidate {
     /// Returns the directory of the node's metadata log, if its disk answers.
     pub(crate) fn metadata_log(&self) -> Option<PathBuf> {
         metadata_dir(self, &self.broker.log_dirs.value)
@@ -327,16 +333,16 @@ impl Candidate {
 }
 
 /// Returns the metadata log in the metadata log dir, else in any log dir.
-fn metadata_dir(candidate: &Candidate, log_dirs: &[PathBuf]) -> Option<PathBuf> {
+fn metadata_dir(candidate: &BrokerCandidate, log_dirs: &[PathBuf]) -> Option<PathBuf> {
     let own = match &candidate.broker.metadata_log_dir {
         Some(dir) if candidate.has_configured_log_dirs() => Some(&dir.value),
         _ => None,
     };
-    own.into_iter().chain(log_dirs).map(|dir| dir.join(METADATA_DIR)).find(|dir| crate::disk::is_answering_dir(dir))
+    own.into_iter().chain(log_dirs).map(|dir| dir.join(METADATA_LOG_DIR)).find(|dir| crate::disk::is_answering_dir(dir))
 }
 
 /// Replays the metadata log, and adds its problems to `topics`.
-fn read_image(disk: &Snapshot, dir: &Path, topics: &mut TopicSettings) -> Option<FoldedDir> {
+fn read_image(disk: &CachedStorage, dir: &Path, topics: &mut TopicSettings) -> Option<FoldedDir> {
     let (inspected, folded) = inspect_metadata_dir(disk, dir);
     topics.inspected = Some(inspected);
     let findings = &mut topics.findings;
@@ -370,4 +376,178 @@ fn read_image(disk: &Snapshot, dir: &Path, topics: &mut TopicSettings) -> Option
             None
         }
     }
+}
+
+/// The settings in effect according to a running broker, by topic and then by key.
+pub(crate) type ReportedSettings = BTreeMap<String, BTreeMap<String, ReportedConfig>>;
+
+/// Returns the problems of the `--topic-config` file, for a command whose report has no place for them.
+pub(crate) fn topic_config_problems(context: &Context) -> Vec<Finding> {
+    let Some(path) = &context.settings.topic_config else {
+        return Vec::new();
+    };
+    let file = match TopicConfigFile::read(&path.value) {
+        Ok(file) => file,
+        Err(error) => {
+            let finding = unused_finding(Severity::Warning, error.to_string());
+            return vec![finding.next("Correct the file, or leave --topic-config out.")];
+        }
+    };
+    let candidate = find_candidates(context).and_then(only_candidate);
+    let log_dirs = candidate.map(|candidate| candidate.broker.log_dirs.value);
+    [absent_topics(&file, &log_dirs.unwrap_or_default()), check_lines(&file)].concat()
+}
+
+/// Returns a finding for every line of `file` that has no effect on any host.
+fn check_lines(file: &TopicConfigFile) -> Vec<Finding> {
+    let path = file.path.display();
+    if file.topics.is_empty() {
+        let text = format!("--topic-config {path} contains no topic settings");
+        return vec![
+            unused_finding(Severity::Warning, text)
+                .next("Save them with: kafka-configs.sh --bootstrap-server HOST:PORT --describe --entity-type topics"),
+        ];
+    }
+    let mut findings = Vec::new();
+    for (topic, entry) in &file.topics {
+        findings.extend(bad_settings(file, topic, entry));
+    }
+    findings.extend(file.replaced.iter().map(|replaced| {
+        let key = replaced.key.escape_debug();
+        let by = replaced.by_line;
+        let place = line_place(file, replaced.line);
+        let text = format!("{place}: {key} is not used, because line {by} sets it again");
+        unused_finding(Severity::Warning, text).next("Remove one of the two values.")
+    }));
+    if let Some(first) = file.broker_default_lines.first() {
+        let count = plural(file.broker_default_lines.len() as u64, "line", "lines");
+        let text = format!(
+            "--topic-config {path}: skipped {count} with defaults of the broker that answered (the first is line {first}). \
+             This broker's defaults come from its own server.properties"
+        );
+        findings.push(unused_finding(Severity::Routine, text));
+    }
+    if let Some(first) = file.other_lines.first() {
+        let count = plural(file.other_lines.len() as u64, "line", "lines");
+        let text = format!("--topic-config {path}: skipped {count} without topic settings (the first is line {first})");
+        findings.push(unused_finding(Severity::Routine, text));
+    }
+    findings
+}
+
+/// Returns a finding for every value of `file` that the running cluster contradicts. The cluster's value is used.
+pub(crate) fn overruled(file: &TopicConfigFile, live: &ReportedSettings) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for (topic, entry) in &file.topics {
+        for (key, set) in &entry.values {
+            let in_effect = live.get(topic).and_then(|values| values.get(key));
+            if let Some(in_effect) = in_effect.filter(|live| live.value != set.value) {
+                let text = format!(
+                    "{}: {key} of {topic} is not used, because the value in effect is {} ({})",
+                    line_place(file, set.line),
+                    in_effect.value.escape_debug(),
+                    in_effect.source
+                );
+                findings.push(unused_finding(Severity::Warning, text).next("Update or remove the line."));
+            }
+        }
+    }
+    findings
+}
+
+/// Checks whether an entry has a key that topics do not have. Such a key may be a misspelled retention setting.
+pub(crate) fn has_unknown_key(entry: &TopicEntry) -> bool {
+    let mut keys = entry.values.keys();
+    keys.any(|key| ConfigKey::why_not_a_topic_key(key).is_some())
+}
+
+/// Returns the topics that have a directory in `log_dirs`.
+pub(crate) fn topics_on_disk(log_dirs: &[PathBuf]) -> BTreeSet<String> {
+    let mut topics = BTreeSet::new();
+    for dir in log_dirs {
+        // The commands report a log dir that cannot be listed.
+        let Ok(listing) = LogDirListing::read(&RealStorage, dir) else {
+            continue;
+        };
+        topics.extend(listing.sub_dirs().filter_map(|dir| match dir.parsed {
+            DirName::Normal(partition)
+            | DirName::Future(partition)
+            | DirName::Delete(partition)
+            | DirName::Stray(partition) => Some(partition.topic),
+            _ => None,
+        }));
+    }
+    topics
+}
+
+/// Returns the findings about the topics of `file` that have no directory in `log_dirs`.
+fn absent_topics(file: &TopicConfigFile, log_dirs: &[PathBuf]) -> Vec<Finding> {
+    let on_disk = topics_on_disk(log_dirs);
+    let mut findings = Vec::new();
+    let mut on_other_brokers = Vec::new();
+    for (topic, entry) in &file.topics {
+        if on_disk.contains(topic) {
+            continue;
+        }
+        if entry.from_kafka_tool {
+            on_other_brokers.push(topic.as_str());
+            continue;
+        }
+        let place = line_place(file, entry.line);
+        let text = format!("{place} is not used: no log dir holds a topic named {topic}");
+        let next = match topic.rsplit_once('-') {
+            Some((name, number)) if on_disk.contains(name) && number.parse::<u32>().is_ok() => {
+                format!("Settings apply to topics, not partitions: write {name}.")
+            }
+            _ => format!("Check the spelling. {} lists the topics.", CommandLine::segments()),
+        };
+        findings.push(unused_finding(Severity::Warning, text).next(next));
+    }
+    if !on_other_brokers.is_empty() {
+        // Kafka's tools list the whole cluster, so this is normal unless no topic matches at all.
+        let severity = if on_other_brokers.len() == file.topics.len() { Severity::Warning } else { Severity::Routine };
+        let text = format!(
+            "--topic-config {}: the settings of {} are not used, because no log dir holds them",
+            file.path.display(),
+            topic_list(on_other_brokers)
+        );
+        findings.push(unused_finding(severity, text));
+    }
+    findings
+}
+
+/// Returns a finding for each unknown key and each invalid value of an entry.
+fn bad_settings(file: &TopicConfigFile, topic: &str, entry: &TopicEntry) -> Vec<Finding> {
+    let invalid_value = |key: &str, value: &str| {
+        let named = BTreeMap::from([(key.to_owned(), value.to_owned())]);
+        let levels = ConfigLevels {
+            told: None,
+            image: None,
+            broker_id: None,
+            named: Some(&named),
+            server_properties: &BTreeMap::new(),
+            moment: ConfigPhase::Running,
+        };
+        let error = LogConfig::resolve(topic, &levels).err();
+        error.map(|_| format!("Kafka does not accept {value:?} for {key}"))
+    };
+    let values = entry.values.iter();
+    values
+        .filter_map(|(key, set)| {
+            let cause = ConfigKey::why_not_a_topic_key(key);
+            let cause = cause.or_else(|| invalid_value(key, &set.value))?;
+            let text = format!("{}: topic {topic}: {cause}", line_place(file, set.line));
+            let finding = Finding::new(FindingCode::TopicConfigUnknown, Severity::Warning, text);
+            Some(finding.next("Correct or remove the setting."))
+        })
+        .collect()
+}
+
+/// Names a line of the file. The flag comes first, so that a relative path is never capitalized as the start of a sentence.
+fn line_place(file: &TopicConfigFile, line: usize) -> String {
+    format!("--topic-config {} line {line}", file.path.display())
+}
+
+fn unused_finding(severity: Severity, text: String) -> Finding {
+    Finding::new(FindingCode::TopicConfigUnused, severity, text)
 }

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use crate::client::network;
 use crate::client::zookeeper::{Ensemble, ZooKeeperError};
-use crate::cluster::MetadataImage;
 use crate::context::clock;
+use crate::metadata::MetadataImage;
 use crate::settings::BrokerConfig;
 
 /// How long an answer is used again, so that the steps of one command read ZooKeeper once.
@@ -44,7 +44,7 @@ pub(crate) struct ZooKeeperCluster {
     pub(crate) unusable: Vec<(String, String)>,
 }
 
-type Answer = Result<Arc<ZooKeeperCluster>, ZooKeeperError>;
+type ZooKeeperAnswer = Result<Arc<ZooKeeperCluster>, ZooKeeperError>;
 
 impl ZooKeeperReading {
     /// Reads the ZooKeeper of `broker`, whose log dirs have `cluster_id`. Returns `None` if it names none.
@@ -106,8 +106,8 @@ fn ensemble(broker: &BrokerConfig, connect: &str) -> Result<Ensemble, String> {
     Ensemble::parse(connect).map_err(|cause| format!("zookeeper.connect is invalid: {cause}"))
 }
 
-fn read(ensemble: &Ensemble) -> Answer {
-    static LAST: Mutex<Option<(Ensemble, Instant, Answer)>> = Mutex::new(None);
+fn read(ensemble: &Ensemble) -> ZooKeeperAnswer {
+    static LAST: Mutex<Option<(Ensemble, Instant, ZooKeeperAnswer)>> = Mutex::new(None);
     // Other threads wait for this answer instead of asking too.
     let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some((asked, at, answer)) = last.as_ref()

@@ -14,7 +14,7 @@ use crate::terms::Offset;
 
 /// The log on the leader's own disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct LeaderLog {
+pub(crate) struct LeaderOnDisk {
     pub(crate) start: Offset,
     pub(crate) end: Offset,
     pub(crate) bytes: u64,
@@ -22,7 +22,7 @@ pub(crate) struct LeaderLog {
 
 /// A segment of the follower, or all of its log if the segments are unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct LogPart {
+pub(crate) struct FollowerPart {
     pub(crate) start: Offset,
     pub(crate) bytes: u64,
 }
@@ -43,7 +43,7 @@ pub(crate) struct BytesToFetch {
 }
 
 /// Returns what a follower has to fetch, whose log consists of `parts` in the order of their offsets.
-pub(crate) fn bytes_to_fetch(parts: &[LogPart], end: FollowerEnd, leader: LeaderLog) -> BytesToFetch {
+pub(crate) fn bytes_to_fetch(parts: &[FollowerPart], end: FollowerEnd, leader: LeaderOnDisk) -> BytesToFetch {
     let (FollowerEnd::Exact(own_end) | FollowerEnd::AtLeast(own_end)) = end;
     let is_empty = matches!(end, FollowerEnd::AtLeast(_)) && parts.iter().all(|part| part.bytes == 0);
     if leader.start >= leader.end || own_end >= leader.end && !is_empty {
@@ -62,7 +62,7 @@ pub(crate) fn bytes_to_fetch(parts: &[LogPart], end: FollowerEnd, leader: Leader
 }
 
 /// Returns the size of the parts that have records from `leader_start` on.
-fn shared_bytes(parts: &[LogPart], end: Offset, leader_start: Offset) -> u64 {
+fn shared_bytes(parts: &[FollowerPart], end: Offset, leader_start: Offset) -> u64 {
     let last_end = parts.last().map(|part| end.max(part.start.plus(1)));
     let ends = parts.iter().skip(1).map(|part| part.start).chain(last_end);
     parts.iter().zip(ends).filter(|(_, end)| *end > leader_start).map(|(part, _)| part.bytes).sum()
@@ -70,7 +70,7 @@ fn shared_bytes(parts: &[LogPart], end: Offset, leader_start: Offset) -> u64 {
 
 /// Returns the leader's bytes from the follower's start on. A record has the leader's average size or the follower's,
 /// whichever is larger.
-fn bytes_from_own_start(parts: &[LogPart], leader: LeaderLog) -> u64 {
+fn bytes_from_own_start(parts: &[FollowerPart], leader: LeaderOnDisk) -> u64 {
     let (Some(first), Some((active, closed))) = (parts.first(), parts.split_last()) else {
         return leader.bytes;
     };
@@ -82,7 +82,7 @@ fn bytes_from_own_start(parts: &[LogPart], leader: LeaderLog) -> u64 {
     leader.bytes_from(first.start).max(by_own_size).min(leader.bytes)
 }
 
-impl LeaderLog {
+impl LeaderOnDisk {
     fn bytes_from(self, offset: Offset) -> u64 {
         scaled(self.bytes, count(offset.max(self.start), self.end), count(self.start, self.end))
     }
@@ -103,13 +103,13 @@ mod tests {
     use super::*;
 
     /// Returns a leader whose records have 10 bytes.
-    fn leader(start: i64, end: i64) -> LeaderLog {
-        LeaderLog { start: Offset(start), end: Offset(end), bytes: (end - start).unsigned_abs() * 10 }
+    fn leader(start: i64, end: i64) -> LeaderOnDisk {
+        LeaderOnDisk { start: Offset(start), end: Offset(end), bytes: (end - start).unsigned_abs() * 10 }
     }
 
     #[test]
     fn a_follower_fetches_what_the_leader_has_beyond_their_shared_segments() {
-        let segments = [0, 100, 200].map(|base| LogPart { start: Offset(base), bytes: 1000 });
+        let segments = [0, 100, 200].map(|base| FollowerPart { start: Offset(base), bytes: 1000 });
         let fetched =
             |parts, start, end| bytes_to_fetch(parts, FollowerEnd::AtLeast(Offset(300)), leader(start, end)).bytes;
         assert_eq!(fetched(&segments, 0, 300), 0);
@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     fn records_that_the_leader_has_deleted_are_not_fetched() {
-        let log = [LogPart { start: Offset(0), bytes: 3000 }];
+        let log = [FollowerPart { start: Offset(0), bytes: 3000 }];
         let fetched = |start| bytes_to_fetch(&log, FollowerEnd::Exact(Offset(300)), leader(start, 1000));
         assert_eq!(fetched(0), BytesToFetch { bytes: 7000, is_exact: true });
         assert_eq!(fetched(200), BytesToFetch { bytes: 7000, is_exact: false });

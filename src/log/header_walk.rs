@@ -1,14 +1,20 @@
 //! Walks over a segment's batch headers, without checksums, as Kafka does outside recovery.
+//!
+//! A [`NextOffsetWalk`] finds the segment's next offset, a [`TimeWalk`] finds its largest timestamp and its end, and
+//! [`OpenTransactions`] follows the open transactions of its partition.
 
-use super::offset_search::{Lookup, OffsetFinder, OffsetSearch, Step};
+use std::collections::BTreeMap;
+
+use super::offset_search::{OffsetFinder, OffsetLookup, OffsetSearch, SearchStep};
 use super::parser::{Feed, SegmentParser};
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
+use crate::format::legacy_message::LegacyHeader;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
-use crate::terms::{Offset, Position};
+use crate::terms::{Offset, Position, ProducerId, Timestamp};
 
 /// The result of a [`NextOffsetWalk`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Walked {
+pub struct WalkedEnd {
     /// The offset after the last batch; `None` if there is no batch or the target offset was not found.
     pub next_offset: Option<Offset>,
     /// Where the last batch ends.
@@ -145,23 +151,23 @@ pub struct NextOffsetWalk {
     finder: OffsetFinder,
     until: WalkUntil,
     found: bool,
-    walked: Walked,
+    walked: WalkedEnd,
 }
 
 impl NextOffsetWalk {
     /// Returns a walk over a file of `len` bytes.
-    pub fn new(lookup: Lookup, len: u64, search: OffsetSearch, until: WalkUntil) -> Self {
+    pub fn new(lookup: OffsetLookup, len: u64, search: OffsetSearch, until: WalkUntil) -> Self {
         Self {
             cursor: WalkCursor::new(lookup.position.0, len),
             finder: OffsetFinder::new(search, lookup.offset),
             until,
             found: false,
-            walked: Walked { next_offset: None, end: lookup.position, fatal: None },
+            walked: WalkedEnd { next_offset: None, end: lookup.position, fatal: None },
         }
     }
 
     /// Returns the result. Call this once `feed` has returned [`Feed::Done`].
-    pub fn finish(mut self) -> Walked {
+    pub fn finish(mut self) -> WalkedEnd {
         if !self.found && self.finder.at_end().is_none() {
             self.walked.next_offset = None;
         }
@@ -179,10 +185,10 @@ impl HeaderWalk for NextOffsetWalk {
         let position = self.cursor.position;
         if !self.found {
             match self.finder.on_batch(position, frame, last, rest) {
-                Step::Found(_) => self.found = true,
-                Step::Next => {}
-                Step::Want(needed) => return Err(Parsed::Want(needed)),
-                Step::Fatal(cause) => return Err(Parsed::Fatal(cause)),
+                SearchStep::Found(_) => self.found = true,
+                SearchStep::Next => {}
+                SearchStep::Want(needed) => return Err(Parsed::Want(needed)),
+                SearchStep::Fatal(cause) => return Err(Parsed::Fatal(cause)),
             }
         }
         self.walked.next_offset = Some(last.plus(1));
@@ -206,5 +212,201 @@ impl SegmentParser for NextOffsetWalk {
 
     fn feed(&mut self, window: &[u8]) -> Feed {
         feed_headers(self, window)
+    }
+}
+
+/// The result of a [`TimeWalk`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct HeaderTimes {
+    /// The timestamp of the first batch; `None` if there is no batch.
+    pub first_timestamp: Option<Timestamp>,
+    /// The largest timestamp; negative if no batch has one.
+    pub largest_timestamp: Timestamp,
+    /// The offset after the last batch; `None` if there is none.
+    pub next_offset: Option<Offset>,
+    /// Where the last batch ends.
+    pub end: Position,
+}
+
+/// A parser that reads batch headers from a start position to the end of the file, or only the first one.
+#[derive(Debug)]
+pub(crate) struct TimeWalk {
+    cursor: WalkCursor,
+    /// The maximum number of batches still to visit.
+    batches_left: u64,
+    times: HeaderTimes,
+}
+
+impl TimeWalk {
+    /// Returns a walk over the batches from `start` on, in a file of `len` bytes.
+    pub(crate) fn new(start: Position, len: u64) -> Self {
+        Self {
+            cursor: WalkCursor::new(start.0, len),
+            batches_left: u64::MAX,
+            times: HeaderTimes {
+                first_timestamp: None,
+                largest_timestamp: Timestamp::NONE,
+                next_offset: None,
+                end: start,
+            },
+        }
+    }
+
+    /// Returns a walk that stops after the first batch.
+    pub(crate) fn first_batch(len: u64) -> Self {
+        Self { batches_left: 1, ..Self::new(Position(0), len) }
+    }
+
+    /// Returns the result. Call this once `feed` has returned [`Feed::Done`].
+    pub(crate) fn finish(self) -> HeaderTimes {
+        self.times
+    }
+}
+
+impl HeaderWalk for TimeWalk {
+    fn cursor(&mut self) -> &mut WalkCursor {
+        &mut self.cursor
+    }
+
+    fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
+        let timestamp = match header {
+            Some(header) => header.max_timestamp,
+            None => LegacyHeader::decode(rest).map_or(Timestamp::NONE, |header| header.timestamp),
+        };
+        let times = &mut self.times;
+        times.first_timestamp.get_or_insert(timestamp);
+        times.largest_timestamp = times.largest_timestamp.max(timestamp);
+        times.next_offset = Some(last_offset(frame, header).plus(1));
+        times.end = Position(self.cursor.position + frame.size);
+        self.batches_left -= 1;
+        Ok(())
+    }
+
+    fn is_done(&self) -> bool {
+        self.batches_left == 0
+    }
+
+    /// Ignores the error, because the bytes after the last batch have no timestamp.
+    fn on_fatal(&mut self, _cause: String) {}
+}
+
+impl SegmentParser for TimeWalk {
+    fn position(&self) -> Position {
+        Position(self.cursor.position)
+    }
+
+    fn feed(&mut self, window: &[u8]) -> Feed {
+        feed_headers(self, window)
+    }
+}
+
+/// The transactions that are open at one offset of a log.
+#[derive(Debug)]
+pub(crate) struct OpenTransactions {
+    /// The batches before this offset are already accounted for.
+    pub(crate) since: Offset,
+    /// The first offset and the latest timestamp of each.
+    pub(crate) by_producer: BTreeMap<ProducerId, (Offset, Timestamp)>,
+    /// Whether later transactions are added. If not, a walk ends as soon as the known ones have ended.
+    pub(crate) adds_new: bool,
+}
+
+impl OpenTransactions {
+    /// Checks whether later batches cannot change the result.
+    pub(crate) fn is_settled(&self) -> bool {
+        !self.adds_new && self.by_producer.is_empty()
+    }
+
+    /// Returns a parser that updates these transactions from the batches between two positions of a segment.
+    pub(crate) fn walk(&mut self, start: u64, end: u64) -> impl SegmentParser {
+        TransactionWalk { cursor: WalkCursor::new(start, end), open: self }
+    }
+}
+
+struct TransactionWalk<'a> {
+    cursor: WalkCursor,
+    open: &'a mut OpenTransactions,
+}
+
+impl HeaderWalk for TransactionWalk<'_> {
+    fn cursor(&mut self) -> &mut WalkCursor {
+        &mut self.cursor
+    }
+
+    fn on_batch(&mut self, _: &Frame, header: Option<&BatchHeader>, _: &[u8]) -> Result<(), Parsed> {
+        let open = &mut *self.open;
+        let Some(header) = header.filter(|header| header.attributes.is_transactional()) else {
+            return Ok(());
+        };
+        if header.base_offset < open.since {
+            return Ok(());
+        }
+        if header.attributes.is_control() {
+            open.by_producer.remove(&header.producer_id);
+        } else if let Some((_, latest)) = open.by_producer.get_mut(&header.producer_id) {
+            *latest = header.max_timestamp;
+        } else if open.adds_new {
+            let started = (header.base_offset, header.max_timestamp);
+            open.by_producer.insert(header.producer_id, started);
+        }
+        Ok(())
+    }
+
+    fn is_done(&self) -> bool {
+        self.open.is_settled()
+    }
+
+    /// Ignores the error, because the bytes after the last batch end no transaction.
+    fn on_fatal(&mut self, _cause: String) {}
+}
+
+impl SegmentParser for TransactionWalk<'_> {
+    fn position(&self) -> Position {
+        Position(self.cursor.position)
+    }
+
+    fn feed(&mut self, window: &[u8]) -> Feed {
+        feed_headers(self, window)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format::record_batch::tests::case_batch;
+
+    fn walk(mut walk: TimeWalk, bytes: &[u8], window: usize) -> HeaderTimes {
+        let mut needed = window;
+        loop {
+            let at = usize::try_from(walk.position().0).unwrap();
+            let end = bytes.len().min(at + needed.max(window));
+            match walk.feed(bytes.get(at..end).unwrap_or_default()) {
+                Feed::Done => return walk.finish(),
+                Feed::More { needed: more } => needed = more,
+            }
+        }
+    }
+
+    #[test]
+    fn the_largest_timestamp_and_the_end_are_found_whatever_the_window() {
+        let mut bytes = [case_batch(0, 5000), case_batch(10, 9000), case_batch(20, 100)].concat();
+        bytes.extend([0; 40]);
+        for window in [1, 17, 61, 1151, 9999] {
+            let times = walk(TimeWalk::new(Position(0), bytes.len() as u64), &bytes, window);
+            assert_eq!(times.next_offset, Some(Offset(30)), "{window}");
+            assert_eq!(times.end, Position(3 * 1151));
+            assert_eq!(times.largest_timestamp, Timestamp(9009));
+            assert_eq!(times.first_timestamp, Some(Timestamp(5009)));
+        }
+        let first = walk(TimeWalk::first_batch(bytes.len() as u64), &bytes, 61);
+        assert_eq!(first.next_offset, Some(Offset(10)));
+    }
+
+    #[test]
+    fn an_empty_segment_has_no_timestamp_and_no_end() {
+        let times = walk(TimeWalk::new(Position(0), 0), &[], 61);
+        assert_eq!(times.first_timestamp, None);
+        assert_eq!(times.next_offset, None);
+        assert_eq!(times.largest_timestamp, Timestamp::NONE);
     }
 }

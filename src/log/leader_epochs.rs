@@ -1,6 +1,6 @@
 //! The leader-epoch cache of one log (`LeaderEpochFileCache`).
 
-use super::producer_event::EpochStart;
+use super::producer_events::EpochStart;
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::terms::{LeaderEpoch, Offset};
 

@@ -9,56 +9,42 @@ mod damage;
 mod finding;
 pub(crate) mod header_walk;
 mod index_builder;
-mod index_check;
-pub(crate) mod index_search;
 mod java_map;
-mod java_tree;
 mod leader_epochs;
 mod offset_gap;
-mod offset_order;
-mod offset_search;
+pub(crate) mod offset_search;
 pub(crate) mod parser;
-pub(crate) mod producer_event;
-mod producer_events;
+pub(crate) mod producer_events;
 pub(crate) mod producer_replay;
 mod producer_state;
-mod scan_invariants;
 mod scan_state;
 pub(crate) mod segment_scan;
 pub(crate) mod segment_scanner;
 mod shortcut;
 pub(crate) mod split_walk;
-mod tail_search;
-mod time_walk;
-mod transaction_summary;
-mod transaction_walk;
 mod usage;
 pub(crate) mod walk;
-mod whole_batches;
 
 pub(crate) use cut_search::{CutFound, CutSearch};
 pub(crate) use damage::{DamageCause, DamageSigns, DamagedPlace, Surroundings};
-pub(crate) use header_walk::{NextOffsetWalk, WalkUntil, Walked};
+pub(crate) use header_walk::{HeaderTimes, NextOffsetWalk, OpenTransactions, TimeWalk, WalkUntil, WalkedEnd};
 pub(crate) use index_builder::IndexBuilder;
-pub(crate) use index_search::{OffsetIndexSearch, TimeIndexSearch, txn_index_cut};
 pub(crate) use leader_epochs::LeaderEpochs;
 pub(crate) use offset_gap::{GapSearch, OffsetGap, gap_suspects};
-pub(crate) use offset_search::{Lookup, OffsetSearch};
+pub(crate) use offset_search::{OffsetIndexSearch, OffsetLookup, OffsetSearch, TimeIndexSearch, txn_index_cut};
 pub(crate) use parser::{Feed, SegmentLimits, SegmentParser};
-pub(crate) use producer_event::{EpochStart, ProducerEvent};
-pub(crate) use producer_replay::{ProducerReplay, Replayed};
+pub(crate) use producer_events::{EpochStart, ProducerEvent};
+pub(crate) use producer_replay::{ProducerReplay, ReplayedEvents};
 pub(crate) use producer_state::ProducerState;
 pub(crate) use scan_state::SavedMark;
 pub(crate) use segment_scan::{RebuiltIndex, ScanStop, Searched, SegmentScan, TailReport};
 pub(crate) use segment_scanner::SegmentScanner;
 pub(crate) use shortcut::{CrashedSegment, FullReadReason, Shortcut, SkippedPrefix};
-pub(crate) use split_walk::{Piece, Split, SplitIndexing, SplitWalk};
-pub(crate) use time_walk::{HeaderTimes, TimeWalk};
-pub(crate) use transaction_walk::OpenTransactions;
+pub(crate) use split_walk::{SegmentSplit, SplitIndexing, SplitPiece, SplitWalk};
 pub(crate) use usage::{Usage, UsageByKind, UsageKind};
 pub(crate) use walk::{
-    BatchWalk, Corrected, Correction, DamagedRange, Defect, Doubt, Found, SegmentContext, SegmentSource, Witnesses,
-    correct, header_at, may_correct, shows_compaction, valid_at,
+    BatchWalk, Corrected, Correction, DamagedRange, Defect, RangeDoubt, SegmentContext, SegmentPart, SegmentSource,
+    Witnesses, correct, header_at, may_correct, shows_compaction, valid_at,
 };
 
 pub use damage::Damage;

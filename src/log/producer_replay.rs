@@ -1,10 +1,9 @@
 //! Rereads a segment's producer events without verifying checksums (`UnifiedLog.rebuildProducerState`).
 
 use super::header_walk::{Parsed, last_offset, parse_at};
-use super::offset_search::{Lookup, OffsetFinder, OffsetSearch, Step};
+use super::offset_search::{OffsetFinder, OffsetLookup, OffsetSearch, SearchStep};
 use super::parser::{Feed, SegmentParser};
-use super::producer_event::ProducerEvent;
-use super::producer_events::ProducerEvents;
+use super::producer_events::{ProducerEvent, ProducerEvents};
 use crate::format::batch::Frame;
 use crate::format::control_record::ControlError;
 use crate::format::record_batch::BatchHeader;
@@ -12,7 +11,7 @@ use crate::terms::{Position, limits};
 
 /// The result of a [`ProducerReplay`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Replayed {
+pub struct ReplayedEvents {
     /// The events in batch order.
     pub events: Vec<ProducerEvent>,
     /// The error that Kafka would fail with during this replay, including the position.
@@ -20,7 +19,7 @@ pub struct Replayed {
 }
 
 #[derive(Debug)]
-enum Phase {
+enum ReplayPhase {
     /// Searching for the end of the range, which Kafka does first.
     End(OffsetFinder),
     /// Searching for the start of the range.
@@ -33,8 +32,8 @@ enum Phase {
 /// A parser that collects the producer events of a range of batches.
 #[derive(Debug)]
 pub struct ProducerReplay {
-    phase: Phase,
-    from: Lookup,
+    phase: ReplayPhase,
+    from: OffsetLookup,
     search: OffsetSearch,
     position: u64,
     len: u64,
@@ -48,10 +47,10 @@ pub struct ProducerReplay {
 impl ProducerReplay {
     /// Creates a replay over the first `len` bytes of a file. It starts at the batch that contains `from` and stops
     /// before the batch that contains `to`.
-    pub fn new(from: Lookup, to: Option<Lookup>, len: u64, search: OffsetSearch) -> Self {
+    pub fn new(from: OffsetLookup, to: Option<OffsetLookup>, len: u64, search: OffsetSearch) -> Self {
         let (phase, position) = match to {
-            Some(to) => (Phase::End(OffsetFinder::new(search, to.offset)), to.position.0),
-            None => (Phase::Begin(OffsetFinder::new(search, from.offset)), from.position.0),
+            Some(to) => (ReplayPhase::End(OffsetFinder::new(search, to.offset)), to.position.0),
+            None => (ReplayPhase::Begin(OffsetFinder::new(search, from.offset)), from.position.0),
         };
         Self {
             phase,
@@ -67,38 +66,38 @@ impl ProducerReplay {
     }
 
     /// Returns the events; call it once `feed` returned [`Feed::Done`].
-    pub fn finish(self) -> Replayed {
-        Replayed { events: self.events.finish().unwrap_or_default().0, fatal: self.fatal }
+    pub fn finish(self) -> ReplayedEvents {
+        ReplayedEvents { events: self.events.finish().unwrap_or_default().0, fatal: self.fatal }
     }
 
     /// Processes one batch. An error requests more bytes, or gives the error that Kafka would fail with.
     fn on_batch(&mut self, frame: &Frame, header: Option<&BatchHeader>, rest: &[u8]) -> Result<(), Parsed> {
-        let (Phase::End(finder) | Phase::Begin(finder)) = &mut self.phase else {
+        let (ReplayPhase::End(finder) | ReplayPhase::Begin(finder)) = &mut self.phase else {
             self.gather(frame, header, rest)?;
             self.position += frame.size;
             return Ok(());
         };
         let last = last_offset(frame, header);
         match finder.on_batch(self.position, frame, last, rest) {
-            Step::Found(position) => self.found(Some(position)),
-            Step::Next => {
+            SearchStep::Found(position) => self.found(Some(position)),
+            SearchStep::Next => {
                 self.position += frame.size;
                 Ok(())
             }
-            Step::Want(needed) => Err(Parsed::Want(needed)),
-            Step::Fatal(cause) => Err(Parsed::Fatal(cause)),
+            SearchStep::Want(needed) => Err(Parsed::Want(needed)),
+            SearchStep::Fatal(cause) => Err(Parsed::Fatal(cause)),
         }
     }
 
     /// Finishes the current search and moves to the next phase.
     fn found(&mut self, position: Option<u64>) -> Result<(), Parsed> {
         match self.phase {
-            Phase::End(_) => {
+            ReplayPhase::End(_) => {
                 self.end = position.unwrap_or(self.len);
-                self.phase = Phase::Begin(OffsetFinder::new(self.search, self.from.offset));
+                self.phase = ReplayPhase::Begin(OffsetFinder::new(self.search, self.from.offset));
                 self.position = self.from.position.0;
             }
-            Phase::Begin(_) => {
+            ReplayPhase::Begin(_) => {
                 // If no batch contains the offset, the range is empty.
                 let begin = position.unwrap_or(self.end);
                 if begin > self.end {
@@ -108,11 +107,11 @@ impl ProducerReplay {
                         self.from.offset, self.end
                     )));
                 }
-                self.phase = Phase::Events;
+                self.phase = ReplayPhase::Events;
                 self.position = begin;
                 self.len = self.end;
             }
-            Phase::Events | Phase::Done => self.phase = Phase::Done,
+            ReplayPhase::Events | ReplayPhase::Done => self.phase = ReplayPhase::Done,
         }
         Ok(())
     }
@@ -154,7 +153,7 @@ impl SegmentParser for ProducerReplay {
         if window.len() < self.wanted {
             return Feed::Done;
         }
-        while !matches!(self.phase, Phase::Done) {
+        while !matches!(self.phase, ReplayPhase::Done) {
             // A finished search may have moved the position outside of this window.
             let rest = self.position.checked_sub(start).and_then(|at| window.get(usize::try_from(at).ok()?..));
             let Some(rest) = rest else {
@@ -170,8 +169,8 @@ impl SegmentParser for ProducerReplay {
             }
             if matches!(here, Parsed::End) {
                 let last = match &self.phase {
-                    Phase::End(finder) | Phase::Begin(finder) => finder.at_end(),
-                    Phase::Events | Phase::Done => None,
+                    ReplayPhase::End(finder) | ReplayPhase::Begin(finder) => finder.at_end(),
+                    ReplayPhase::Events | ReplayPhase::Done => None,
                 };
                 match self.found(last) {
                     Ok(()) => continue,
@@ -186,7 +185,7 @@ impl SegmentParser for ProducerReplay {
                 Parsed::Fatal(cause) => self.fatal = Some(cause),
                 Parsed::Batch { .. } | Parsed::End => {}
             }
-            self.phase = Phase::Done;
+            self.phase = ReplayPhase::Done;
         }
         Feed::Done
     }

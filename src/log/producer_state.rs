@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::java_map::{Insertion, JavaMap};
-use super::producer_event::{DataRun, Marker, ProducerEvent};
-use super::transaction_summary::ScannedAbort;
+use super::producer_events::{DataRun, ProducerEvent, ScannedAbort, TransactionMarker};
 use crate::format::producer_snapshot::SnapshotEntry;
 use crate::format::txn_index::AbortedTxn;
 use crate::terms::{Offset, ProducerEpoch, ProducerId, Timestamp};
@@ -283,7 +282,7 @@ fn append_data(entry: &mut ProducerEntry, run: &DataRun, started: &mut Vec<Offse
     }
 }
 
-fn append_marker(entry: &mut ProducerEntry, marker: &Marker) -> Option<CompletedTxn> {
+fn append_marker(entry: &mut ProducerEntry, marker: &TransactionMarker) -> Option<CompletedTxn> {
     let completed = entry.txn_first_offset.map(|first_offset| CompletedTxn {
         producer_id: marker.producer_id,
         first_offset,
@@ -315,7 +314,7 @@ mod tests {
     }
 
     fn marker(id: i64, offset: i64, aborts: bool) -> ProducerEvent {
-        ProducerEvent::Marker(Marker {
+        ProducerEvent::Marker(TransactionMarker {
             producer_id: ProducerId(id),
             producer_epoch: ProducerEpoch(0),
             offset: Offset(offset),

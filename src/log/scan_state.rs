@@ -1,19 +1,22 @@
 //! Saves the state of a [`SegmentScanner`] between two batches, so that another process can continue from there.
 //!
 //! A state is a series of increments, and each has only the index entries, epochs and aborts that are new, and the
-//! summary of the new producer events. All numbers are varints.
-//! Only valid batches are described: whatever ended a scan is read again.
+//! summary of the new producer events. All numbers are varints. Only valid batches are described: whatever ended a scan
+//! is read again.
+//!
+//! A restored scanner must be in a state that undamaged batches can lead to. A record's checksum does not prove its
+//! values, and a wrong offset would make the next valid batch look like damage.
 
-use super::offset_order::{Jump, Misplaced, OffsetOrder};
+use super::damage::{Misplaced, OffsetJump, OffsetOrder};
 use super::parser::SegmentLimits;
-use super::producer_event::{DataRun, EpochStart, Marker, ProducerEvent};
-use super::producer_events::{ABORTS_PER_EVENT, MAX_EVENTS};
+use super::producer_events::{
+    ABORTS_PER_EVENT, DataRun, EpochStart, MAX_EVENTS, ProducerEvent, ScannedAbort, TransactionMarker,
+};
 use super::segment_scan::ScanStop;
 use super::segment_scanner::SegmentScanner;
-use super::transaction_summary::ScannedAbort;
 use crate::format::cursor::{Cursor, put_varlong};
-use crate::format::offset_index;
-use crate::format::time_index;
+use crate::format::record_batch::BatchHeader;
+use crate::format::{offset_index, time_index};
 use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 const OFFSET_WORDS: usize = offset_index::ENTRY_LEN / 4;
@@ -43,7 +46,7 @@ macro_rules! whole_fields {
             }
 
             fn read_whole(&mut self, from: &mut Cursor<'_>) -> Option<()> {
-                $(self.$($name).+ = Field::read(from)?;)+
+                $(self.$($name).+ = IncrementField::read(from)?;)+
                 Some(())
             }
         }
@@ -126,9 +129,9 @@ impl SegmentScanner {
             self.producers.overflowed |= had_overflowed;
             read_entries::<OFFSET_WORDS>(from, &mut self.index.offset_entries)?;
             read_entries::<TIME_WORDS>(from, &mut self.index.time_entries)?;
-            self.epochs.append(&mut Field::read(from)?);
-            self.signs.before_epochs.append(&mut Field::read(from)?);
-            let events = Field::read(from)?;
+            self.epochs.append(&mut IncrementField::read(from)?);
+            self.signs.before_epochs.append(&mut IncrementField::read(from)?);
+            let events = IncrementField::read(from)?;
             usize::read(from).filter(|marker| *marker == END_OF_EVENTS)?;
             self.producers.restore(events, &read_aborts(from)?)?;
         }
@@ -156,6 +159,107 @@ impl SegmentScanner {
     pub(crate) fn has_rejected_whole_batch(&self, file_len: u64) -> bool {
         let ends_file = self.signs.rejected.is_some_and(|header| self.position + header.size() == file_len);
         ends_file || self.resumable_position().is_none()
+    }
+
+    /// Checks that the fields agree with each other and show no damage, which only the batches can prove.
+    fn is_consistent(&self) -> bool {
+        self.position <= self.len
+            && self.has_consistent_offsets()
+            && self.has_consistent_gaps()
+            && self.has_consistent_offset_index()
+            && self.has_consistent_time_index()
+            && self.has_consistent_epochs()
+            && self.has_consistent_producers()
+    }
+
+    /// Checks whether the batch with `header` can be the last that was scanned.
+    pub(crate) fn ends_with(&self, header: &BatchHeader) -> bool {
+        self.next_offset == header.last_offset().plus(1)
+            && self.producer_end == Some(self.next_offset)
+            && self.highest_epoch == header.partition_leader_epoch
+            && self.index.largest_timestamp >= header.max_timestamp
+    }
+
+    fn has_scanned(&self, offset: Offset) -> bool {
+        (self.base_offset..self.next_offset).contains(&offset)
+    }
+
+    fn has_consistent_offsets(&self) -> bool {
+        let span = self.next_offset.0.saturating_sub(self.base_offset.0);
+        let counts = [self.batches, self.records, self.wrappers, self.signs.order.gaps];
+        u32::try_from(span).is_ok_and(|span| counts.iter().all(|count| *count <= span.into()))
+            && self.next_offset == self.largest_next_offset
+            && (self.batches == 0) == (self.position == 0)
+    }
+
+    fn has_consistent_gaps(&self) -> bool {
+        let order = &self.signs.order;
+        order.misplaced.is_empty()
+            && order.last_jump.is_some() == (order.gaps > 0)
+            && order.last_jump.is_none_or(|jump| {
+                let place = jump.position.saturating_add(jump.size).cmp(&self.position);
+                jump.is_gap()
+                    && jump.span > 0
+                    && self.has_scanned(jump.expected)
+                    && place.is_le()
+                    && place == jump.stored_end().cmp(&self.next_offset)
+            })
+    }
+
+    fn has_consistent_offset_index(&self) -> bool {
+        let index = &self.index;
+        let mut entries = offset_index::decode(&index.offset_entries).map(|entry| {
+            let position = u64::try_from(entry.position).unwrap_or(u64::MAX);
+            (position, self.base_offset.plus(entry.relative_offset.into()))
+        });
+        let last = entries.clone().next_back();
+        index.last_offset == last.map(|entry| entry.1)
+            && index.last_indexed_position == last.map_or(0, |entry| entry.0)
+            && entries.clone().is_sorted_by(|a, b| a.0 < b.0 && a.1 < b.1)
+            && entries.all(|entry| entry.0 < self.position && self.has_scanned(entry.1))
+    }
+
+    fn has_consistent_time_index(&self) -> bool {
+        let index = &self.index;
+        let entries = time_index::decode(&index.time_entries)
+            .map(|entry| (entry.timestamp, self.base_offset.plus(entry.relative_offset.into())));
+        let last = entries.clone().next_back();
+        let mut all = entries.chain(index.largest().filter(|largest| Some(*largest) != last));
+        index.last_time == last
+            && index.largest() >= last
+            && all.clone().is_sorted_by(|a, b| a.0 < b.0 && a.1 < b.1)
+            && all.all(|entry| self.has_scanned(entry.1))
+    }
+
+    fn has_consistent_epochs(&self) -> bool {
+        let epochs = &self.epochs;
+        let before = &self.signs.before_epochs;
+        !self.signs.has_odd_header
+            && self.highest_epoch == epochs.last().map_or(LeaderEpoch(-1), |entry| entry.epoch)
+            && epochs.is_sorted_by(|a, b| a.epoch < b.epoch && a.start_offset < b.start_offset)
+            && epochs.len() == before.len()
+            && epochs.iter().zip(before).all(|(entry, before)| {
+                entry.epoch.0 >= 0
+                    && self.has_scanned(entry.start_offset)
+                    && (self.base_offset..=entry.start_offset).contains(before)
+                    && (*before == entry.start_offset || self.signs.order.gaps > 0)
+            })
+    }
+
+    fn has_consistent_producers(&self) -> bool {
+        let end = self.producer_end.unwrap_or(self.base_offset);
+        let mut spans = self.producers.events.iter().filter_map(|event| match event {
+            ProducerEvent::Data(run) => Some((run.first_base_offset, run.last_offset)),
+            ProducerEvent::Marker(marker) => Some((marker.offset, marker.offset)),
+            ProducerEvent::Emptied(_) => None,
+        });
+        let aborts = &self.producers.transactions.aborts;
+        let mut named = aborts.iter().flat_map(|abort| [Some(abort.offset), abort.first, abort.oldest_other]).flatten();
+        (self.base_offset..=self.next_offset).contains(&end)
+            && aborts.is_sorted_by(|a, b| a.offset < b.offset)
+            && named.all(|offset| self.has_scanned(offset))
+            && spans.clone().is_sorted_by(|a, b| a.0 < b.0)
+            && spans.all(|(first, last)| self.has_scanned(first) && (first..end).contains(&last))
     }
 }
 
@@ -217,14 +321,14 @@ fn read_aborts(from: &mut Cursor<'_>) -> Option<Vec<ScannedAbort>> {
 }
 
 /// A value in an increment.
-trait Field: Sized {
+trait IncrementField: Sized {
     fn put(&self, out: &mut Vec<u8>);
     fn read(from: &mut Cursor<'_>) -> Option<Self>;
 }
 
 macro_rules! numbers {
     ($($number:ty: $widen:expr),+) => {$(
-        impl Field for $number {
+        impl IncrementField for $number {
             fn put(&self, out: &mut Vec<u8>) {
                 put_varlong(out, $widen(*self));
             }
@@ -245,13 +349,13 @@ numbers! { i16: i64::from, i32: i64::from, i64: std::convert::identity, u64: sig
 
 macro_rules! structs {
     ($($name:ident { $($field:tt),+ })+) => {$(
-        impl Field for $name {
+        impl IncrementField for $name {
             fn put(&self, out: &mut Vec<u8>) {
                 $(self.$field.put(out);)+
             }
 
             fn read(from: &mut Cursor<'_>) -> Option<Self> {
-                Some(Self { $($field: Field::read(from)?),+ })
+                Some(Self { $($field: IncrementField::read(from)?),+ })
             }
         }
     )+};
@@ -264,16 +368,16 @@ structs! {
     ProducerId { 0 }
     ProducerEpoch { 0 }
     EpochStart { epoch, start_offset }
-    Jump { position, size, expected, stored, span }
+    OffsetJump { position, size, expected, stored, span }
     Misplaced { jump, next }
     OffsetOrder { misplaced, last_jump, gaps }
-    Marker { producer_id, producer_epoch, offset, aborts, coordinator_epoch, timestamp }
+    TransactionMarker { producer_id, producer_epoch, offset, aborts, coordinator_epoch, timestamp }
     DataRun {
         producer_id, producer_epoch, first_base_offset, transactional, last_sequence, last_offset, offset_delta, timestamp
     }
 }
 
-impl Field for bool {
+impl IncrementField for bool {
     fn put(&self, out: &mut Vec<u8>) {
         out.push(u8::from(*self));
     }
@@ -283,7 +387,7 @@ impl Field for bool {
     }
 }
 
-impl<A: Field, B: Field> Field for (A, B) {
+impl<A: IncrementField, B: IncrementField> IncrementField for (A, B) {
     fn put(&self, out: &mut Vec<u8>) {
         self.0.put(out);
         self.1.put(out);
@@ -294,7 +398,7 @@ impl<A: Field, B: Field> Field for (A, B) {
     }
 }
 
-impl<T: Field> Field for Option<T> {
+impl<T: IncrementField> IncrementField for Option<T> {
     fn put(&self, out: &mut Vec<u8>) {
         put_from(self.as_slice(), 0, out);
     }
@@ -304,7 +408,7 @@ impl<T: Field> Field for Option<T> {
     }
 }
 
-impl<T: Field> Field for Vec<T> {
+impl<T: IncrementField> IncrementField for Vec<T> {
     fn put(&self, out: &mut Vec<u8>) {
         put_from(self, 0, out);
     }
@@ -316,7 +420,7 @@ impl<T: Field> Field for Vec<T> {
 }
 
 /// Encodes the items from `start` on as a list.
-fn put_from<T: Field>(items: &[T], start: usize, out: &mut Vec<u8>) {
+fn put_from<T: IncrementField>(items: &[T], start: usize, out: &mut Vec<u8>) {
     let items = items.get(start..).unwrap_or_default();
     items.len().put(out);
     for item in items {
@@ -324,7 +428,7 @@ fn put_from<T: Field>(items: &[T], start: usize, out: &mut Vec<u8>) {
     }
 }
 
-impl Field for ProducerEvent {
+impl IncrementField for ProducerEvent {
     fn put(&self, out: &mut Vec<u8>) {
         match *self {
             Self::Data(run) => (0_i16, run).put(out),
@@ -335,9 +439,9 @@ impl Field for ProducerEvent {
 
     fn read(from: &mut Cursor<'_>) -> Option<Self> {
         match i16::read(from)? {
-            0 => Field::read(from).map(Self::Data),
-            1 => Field::read(from).map(Self::Marker),
-            2 => Field::read(from).map(Self::Emptied),
+            0 => IncrementField::read(from).map(Self::Data),
+            1 => IncrementField::read(from).map(Self::Marker),
+            2 => IncrementField::read(from).map(Self::Emptied),
             _ => None,
         }
     }

@@ -1,7 +1,7 @@
 //! The result of a full scan of one segment.
 
-use super::index_check::IndexFault;
-use super::producer_event::{EpochStart, ProducerEvent};
+use super::index_builder::IndexFault;
+use super::producer_events::{EpochStart, ProducerEvent};
 use crate::terms::{Offset, Position, Timestamp};
 
 /// The reason why a scan stopped. The checks run in Kafka's order (`LogSegment.recover`).

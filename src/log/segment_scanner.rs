@@ -1,28 +1,44 @@
 //! Scans a whole segment to determine what `LogSegment.recover` would keep, truncate and write.
+//!
+//! The fast path splits off complete batches of magic 2 with a single check of each header. After the point where Kafka
+//! would truncate the segment, a [`TailSearch`] looks for more valid batches.
 
-use super::damage::DamageSigns;
+use super::damage::{BadRange, DamageSigns, OffsetJump};
 use super::index_builder::{IndexBuilder, IndexError};
-use super::offset_order::Jump;
 use super::parser::{Feed, SegmentLimits, SegmentParser};
-use super::producer_event::EpochStart;
-use super::producer_events::{MAX_EVENTS, ProducerEvents};
-use super::segment_scan::{RebuiltIndex, ScanStop, SegmentScan};
-use super::tail_search::TailSearch;
-use super::whole_batches::{CHECKED_FROM, OpenBatch, STREAM_ABOVE, covered, split_several, split_whole};
-use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
-use crate::format::checksum::{crc32, crc32c, crc32c_append, crc32c_each};
+use super::producer_events::{EpochStart, MAX_EVENTS, ProducerEvents};
+use super::segment_scan::{RebuiltIndex, ScanStop, Searched, SegmentScan, TailReport};
+use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, LOG_OVERHEAD, frame};
+use crate::format::checksum::{LANES, crc32, crc32c, crc32c_append, crc32c_each, side_by_side_up_to};
 use crate::format::compression::Compression;
 use crate::format::control_record::ControlError;
 use crate::format::legacy_message::LegacyHeader;
 use crate::format::offset_index::OffsetEntry;
-use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
+use crate::format::record_batch::CHECKED_FROM;
+use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC, crc_matches};
+use crate::format::zeros::are_zeros;
 use crate::terms::{LeaderEpoch, Offset, Position, Timestamp, limits};
 
 /// The largest segment length that index entries can address.
 const MAX_SEGMENT_LEN: u64 = i32::MAX as u64;
 
+/// Larger batches are checksummed in pieces, to stay in the CPU cache and never allocate a corrupt length.
+const STREAM_ABOVE: u64 = 256 << 10;
+
+const MAGIC_AT: usize = 16;
+/// How many bad ranges of one segment are kept.
+const MAX_BAD_RANGES: usize = 64;
+
+/// A batch that is too large to be split off, while its checksum is computed.
 #[derive(Debug)]
-enum Phase {
+struct OpenBatch {
+    header: BatchHeader,
+    crc: u32,
+    left: u64,
+}
+
+#[derive(Debug)]
+enum ScannerPhase {
     Batches,
     Open(OpenBatch),
     Tail(TailSearch),
@@ -38,7 +54,7 @@ pub struct SegmentScanner {
     /// The start of the next batch. Everything before it is valid.
     pub(super) position: u64,
     wanted: u64,
-    phase: Phase,
+    phase: ScannerPhase,
     /// Whether the batch phase has ended. This is cheaper to check in the inner loop than `phase`.
     ended: bool,
     pub(super) index: IndexBuilder,
@@ -52,7 +68,7 @@ pub struct SegmentScanner {
     pub(super) epochs: Vec<EpochStart>,
     pub(super) highest_epoch: LeaderEpoch,
     pub(super) wrappers: u64,
-    tail: Option<super::TailReport>,
+    tail: Option<TailReport>,
     pub(super) signs: DamageSigns,
 }
 
@@ -65,7 +81,7 @@ impl SegmentScanner {
             file_len: len,
             position: 0,
             wanted: 0,
-            phase: Phase::Batches,
+            phase: ScannerPhase::Batches,
             ended: false,
             index: IndexBuilder::new(base_offset, limits),
             producers: ProducerEvents::new(MAX_EVENTS),
@@ -98,7 +114,7 @@ impl SegmentScanner {
     /// Returns the search of the bytes after the last valid batch, while it runs.
     pub(crate) fn tail_search(&mut self) -> Option<&mut TailSearch> {
         match &mut self.phase {
-            Phase::Tail(tail) => Some(tail),
+            ScannerPhase::Tail(tail) => Some(tail),
             _ => None,
         }
     }
@@ -186,7 +202,7 @@ impl SegmentScanner {
             } else if let Err(feed) = self.on_frame(&frame, rest) {
                 return feed;
             }
-            if !matches!(self.phase, Phase::Batches) {
+            if !matches!(self.phase, ScannerPhase::Batches) {
                 return None;
             }
             // Every arm above that stays in this phase consumed the whole batch.
@@ -224,7 +240,7 @@ impl SegmentScanner {
         };
         let is_control = header.producer_id.is_some() && header.attributes.is_control();
         if frame.size > STREAM_ABOVE && !is_control {
-            self.phase = Phase::Open(OpenBatch { header, crc: 0, left: frame.size });
+            self.phase = ScannerPhase::Open(OpenBatch { header, crc: 0, left: frame.size });
             return Err(None);
         }
         let batch = self.whole(rest, frame.size, limits::WHOLE_BATCH.bytes())?;
@@ -316,7 +332,13 @@ impl SegmentScanner {
     /// Notes a batch that does not begin where the previous one ended. Kafka accepts it, so the scan continues.
     #[cold]
     fn on_jump(&mut self, stored: Offset, span: i64, size: u64) {
-        self.signs.order.on_jump(Jump { position: self.position, size, expected: self.next_offset, stored, span });
+        self.signs.order.on_jump(OffsetJump {
+            position: self.position,
+            size,
+            expected: self.next_offset,
+            stored,
+            span,
+        });
     }
 
     /// Checks a batch's last offset and indexes it. Returns `false` if the scan ends here.
@@ -365,10 +387,10 @@ impl SegmentScanner {
             // `position` stays at the start of the batch until it is known to be valid.
             let needed = open.left.min(STREAM_ABOVE);
             self.wanted = needed;
-            self.phase = Phase::Open(open);
+            self.phase = ScannerPhase::Open(open);
             return Some(Feed::More { needed: usize::try_from(needed).unwrap_or(usize::MAX) });
         }
-        self.phase = Phase::Batches;
+        self.phase = ScannerPhase::Batches;
         self.on_batch(&open.header, open.crc, size, &[]);
         None
     }
@@ -386,9 +408,9 @@ impl SegmentScanner {
         self.stop = stop;
         self.ended = true;
         self.phase = if searches {
-            Phase::Tail(TailSearch::new(self.base_offset, Position(self.position), self.len))
+            ScannerPhase::Tail(TailSearch::new(self.base_offset, Position(self.position), self.len))
         } else {
-            Phase::Done
+            ScannerPhase::Done
         };
     }
 }
@@ -396,55 +418,265 @@ impl SegmentScanner {
 impl SegmentParser for SegmentScanner {
     fn position(&self) -> Position {
         match &self.phase {
-            Phase::Open(open) => Position(self.position + open.header.size() - open.left),
-            Phase::Tail(tail) => tail.position(),
-            Phase::Batches | Phase::Done => Position(self.position),
+            ScannerPhase::Open(open) => Position(self.position + open.header.size() - open.left),
+            ScannerPhase::Tail(tail) => tail.position(),
+            ScannerPhase::Batches | ScannerPhase::Done => Position(self.position),
         }
     }
 
     fn feed(&mut self, window: &[u8]) -> Feed {
-        if self.len > MAX_SEGMENT_LEN && matches!(self.phase, Phase::Batches) && self.position == 0 {
+        if self.len > MAX_SEGMENT_LEN && matches!(self.phase, ScannerPhase::Batches) && self.position == 0 {
             let cause = format!("the file has {} bytes, above the segment limit of 2147483647", self.len);
             self.stop = ScanStop::Fatal { cause };
-            self.phase = Phase::Done;
+            self.phase = ScannerPhase::Done;
             return Feed::Done;
         }
-        if let Phase::Tail(tail) = &mut self.phase {
+        if let ScannerPhase::Tail(tail) = &mut self.phase {
             let feed = tail.feed(window);
             if feed == Feed::Done {
                 self.tail = Some(tail.report());
                 self.signs.ranges = tail.bad_ranges();
-                self.phase = Phase::Done;
+                self.phase = ScannerPhase::Done;
             }
             return feed;
         }
         if (window.len() as u64) < self.wanted {
             // The file has shrunk since it was listed.
             self.len = self.position().0 + window.len() as u64;
-            if matches!(self.phase, Phase::Open(_)) {
+            if matches!(self.phase, ScannerPhase::Open(_)) {
                 self.end(ScanStop::Torn);
             }
         }
         self.wanted = 0;
         let mut at = 0;
         loop {
-            let feed = match std::mem::replace(&mut self.phase, Phase::Batches) {
-                Phase::Batches => self.feed_batches(window, &mut at),
-                Phase::Open(open) => self.feed_open(open, window, &mut at),
-                Phase::Tail(tail) => {
+            let feed = match std::mem::replace(&mut self.phase, ScannerPhase::Batches) {
+                ScannerPhase::Batches => self.feed_batches(window, &mut at),
+                ScannerPhase::Open(open) => self.feed_open(open, window, &mut at),
+                ScannerPhase::Tail(tail) => {
                     // The tail search starts at a different position than the rest of this window.
                     let needed = tail.first_need();
-                    self.phase = Phase::Tail(tail);
+                    self.phase = ScannerPhase::Tail(tail);
                     Some(Feed::More { needed })
                 }
-                Phase::Done => {
-                    self.phase = Phase::Done;
+                ScannerPhase::Done => {
+                    self.phase = ScannerPhase::Done;
                     Some(Feed::Done)
                 }
             };
             if let Some(feed) = feed {
                 return feed;
             }
+        }
+    }
+}
+
+/// Splits off several short batches that are completely in the window. `remaining` is the distance to the end of the
+/// file.
+#[inline]
+fn split_several(window: &[u8], mut remaining: u64) -> Option<[&[u8]; LANES]> {
+    let mut batches = [&[] as &[u8]; LANES];
+    let mut rest = window;
+    let limit = side_by_side_up_to() as u64;
+    for batch in &mut batches {
+        *batch = split_whole(rest, remaining, limit)?;
+        remaining -= batch.len() as u64;
+        rest = rest.get(batch.len()..)?;
+    }
+    Some(batches)
+}
+
+/// Splits off a batch of magic 2 with at most `limit` bytes, if it is completely in the window.
+#[inline]
+fn split_whole(window: &[u8], remaining: u64, limit: u64) -> Option<&[u8]> {
+    let start: &[u8; HEADER_UP_TO_MAGIC] = window.first_chunk()?;
+    let [_, _, _, _, _, _, _, _, length @ .., _, _, _, _, magic] = start;
+    let length: &[u8; 4] = length;
+    let size = u64::try_from(i32::from_be_bytes(*length)).ok()? + LOG_OVERHEAD as u64;
+    let fits = magic.cast_signed() >= 2 && size >= HEADER_LEN as u64 && size <= limit && size <= remaining;
+    if fits { window.get(..usize::try_from(size).ok()?) } else { None }
+}
+
+/// Returns the part of a batch that its checksum covers.
+#[inline]
+fn covered(batch: &[u8]) -> &[u8] {
+    batch.get(CHECKED_FROM..).unwrap_or_default()
+}
+
+/// Searches a tail byte by byte, and from batch to batch once it has found a valid one.
+#[derive(Debug)]
+pub(crate) struct TailSearch {
+    base_offset: Offset,
+    start: u64,
+    position: u64,
+    len: u64,
+    wanted: usize,
+    /// The remaining number of bytes that may be checksummed for false candidates.
+    budget: u64,
+    report: TailReport,
+    /// The position after the latest valid batch, or `start`.
+    valid_end: u64,
+    /// The offset after the latest valid batch.
+    next_offset: Option<Offset>,
+    ranges: Vec<BadRange>,
+}
+
+enum CandidateBatch {
+    None,
+    TooLarge,
+    Batch { size: u64, header: BatchHeader },
+}
+
+impl TailSearch {
+    pub(crate) fn new(base_offset: Offset, start: Position, len: u64) -> Self {
+        let bytes = len.saturating_sub(start.0);
+        Self {
+            base_offset,
+            start: start.0,
+            position: start.0,
+            len,
+            wanted: 0,
+            valid_end: start.0,
+            next_offset: None,
+            ranges: Vec::new(),
+            budget: bytes.saturating_mul(2).saturating_add(64 << 20),
+            report: TailReport { bytes, all_zero: true, ..TailReport::default() },
+        }
+    }
+
+    pub(crate) fn first_need(&self) -> usize {
+        usize::try_from(self.len.saturating_sub(self.position).min(HEADER_LEN as u64)).unwrap_or(HEADER_LEN)
+    }
+
+    /// Skips bytes that are known to be zeros up to `end`, and returns their number. The last ones may start a header.
+    pub(crate) fn skip_zeros(&mut self, end: u64) -> u64 {
+        let skipped = end.saturating_sub(self.position + HEADER_LEN as u64);
+        self.position += skipped;
+        skipped
+    }
+
+    pub(crate) fn report(&self) -> TailReport {
+        self.report.clone()
+    }
+
+    /// Returns the byte ranges without a valid batch, in order.
+    fn bad_ranges(&self) -> Vec<BadRange> {
+        let last = (self.valid_end < self.len).then(|| self.range_until(self.len, None));
+        self.ranges.iter().copied().chain(last).collect()
+    }
+
+    fn range_until(&self, end: u64, before: Option<Offset>) -> BadRange {
+        BadRange { position: self.valid_end, len: end - self.valid_end, after: self.next_offset, before }
+    }
+
+    /// Checks whether `bytes` could start a batch. The batch at `start` was already rejected and is no candidate.
+    fn candidate(&self, bytes: &[u8]) -> CandidateBatch {
+        if self.position == self.start {
+            return CandidateBatch::None;
+        }
+        let Some(header) = BatchHeader::decode(bytes) else {
+            return CandidateBatch::None;
+        };
+        let size = header.size();
+        let relative = header.base_offset.0.wrapping_sub(self.base_offset.0);
+        let plausible = size >= HEADER_LEN as u64
+            && size <= self.len - self.position
+            && (0..=i64::from(i32::MAX)).contains(&relative)
+            && header.last_offset_delta >= 0
+            && (0..=i64::from(header.last_offset_delta) + 1).contains(&i64::from(header.records_count))
+            && (0..=0x7f).contains(&header.attributes.0)
+            && header.partition_leader_epoch.0 >= -1;
+        match plausible {
+            false => CandidateBatch::None,
+            true if size > limits::BATCH_AFTER_DAMAGE.bytes() => CandidateBatch::TooLarge,
+            true => CandidateBatch::Batch { size, header },
+        }
+    }
+
+    /// Returns how many bytes can be skipped before the next position with a matching magic byte.
+    fn before_candidate(bytes: &[u8]) -> usize {
+        let end = bytes.len() + 1 - HEADER_LEN;
+        bytes
+            .get(MAGIC_AT..MAGIC_AT + end)
+            .and_then(|magics| memchr::memchr(MAGIC.cast_unsigned(), magics))
+            .unwrap_or(end)
+    }
+
+    fn pass<'a>(&mut self, bytes: &'a [u8], count: usize) -> &'a [u8] {
+        let (passed, rest) = bytes.split_at_checked(count).unwrap_or((bytes, &[]));
+        self.report.all_zero &= are_zeros(passed);
+        self.position += passed.len() as u64;
+        rest
+    }
+
+    fn want(&mut self, needed: u64) -> Feed {
+        self.wanted = usize::try_from(needed).unwrap_or(usize::MAX);
+        Feed::More { needed: self.wanted }
+    }
+
+    fn on_valid_batch(&mut self, header: &BatchHeader, size: u64) {
+        if self.report.resync.is_none() {
+            self.report.resync = Some((Position(self.position), header.base_offset));
+        }
+        if self.position > self.valid_end && self.ranges.len() < MAX_BAD_RANGES {
+            let range = self.range_until(self.position, Some(header.base_offset));
+            self.ranges.push(range);
+        }
+        self.valid_end = self.position + size;
+        self.next_offset = Some(header.next_offset());
+        self.report.good_batches += 1;
+        self.report.good_bytes += size;
+        self.report.good_records += u64::try_from(header.records_count).unwrap_or(0);
+        self.position += size;
+    }
+}
+
+impl SegmentParser for TailSearch {
+    fn position(&self) -> Position {
+        Position(self.position)
+    }
+
+    fn feed(&mut self, window: &[u8]) -> Feed {
+        let shrank = window.len() < self.wanted;
+        let mut rest = window;
+        loop {
+            let left = self.len.saturating_sub(self.position);
+            if shrank || left < HEADER_LEN as u64 {
+                if !shrank && (rest.len() as u64) < left {
+                    return self.want(left);
+                }
+                self.report.all_zero &= are_zeros(rest);
+                return Feed::Done;
+            }
+            if rest.len() < HEADER_LEN {
+                return self.want(HEADER_LEN as u64);
+            }
+            let skip = Self::before_candidate(rest);
+            if skip > 0 {
+                rest = self.pass(rest, skip);
+                continue;
+            }
+            match self.candidate(rest) {
+                CandidateBatch::Batch { size, header } => {
+                    let Some(batch) = usize::try_from(size).ok().and_then(|size| rest.get(..size)) else {
+                        return self.want(size);
+                    };
+                    if crc_matches(batch) {
+                        self.on_valid_batch(&header, size);
+                        self.report.all_zero = false;
+                        rest = rest.get(batch.len()..).unwrap_or_default();
+                        continue;
+                    }
+                    if self.budget < size {
+                        self.report.searched = Searched::GaveUp;
+                        return Feed::Done;
+                    }
+                    self.budget -= size;
+                }
+                CandidateBatch::TooLarge => self.report.searched = Searched::GaveUp,
+                CandidateBatch::None => {}
+            }
+            rest = self.pass(rest, 1);
         }
     }
 }

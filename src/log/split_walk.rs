@@ -2,7 +2,7 @@
 
 use super::header_walk::{HeaderWalk, Parsed, WalkCursor, feed_headers, last_offset};
 use super::index_builder::{IndexBuilder, IndexError};
-use super::offset_search::{Step, base_of};
+use super::offset_search::{SearchStep, base_of};
 use super::parser::{Feed, SegmentLimits, SegmentParser};
 use crate::format::batch::Frame;
 use crate::format::legacy_message::LegacyHeader;
@@ -31,7 +31,7 @@ impl SplitIndexing {
 
 /// One of the segments that a split makes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Piece {
+pub struct SplitPiece {
     /// Its base offset: that of its first batch.
     pub base_offset: Offset,
     /// Where it begins in the file that is split.
@@ -45,9 +45,9 @@ pub struct Piece {
 
 /// The result of a [`SplitWalk`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Split {
+pub struct SegmentSplit {
     /// The pieces, in the order of the file.
-    pub pieces: Vec<Piece>,
+    pub pieces: Vec<SplitPiece>,
     /// The error that Kafka would fail with during the split, including the position.
     pub fatal: Option<String>,
 }
@@ -71,7 +71,7 @@ pub struct SplitWalk {
     /// The size of Kafka's buffer: it grows with the largest batch that it had to hold.
     buffer: u64,
     open: Option<OpenPiece>,
-    split: Split,
+    split: SegmentSplit,
 }
 
 impl SplitWalk {
@@ -83,12 +83,12 @@ impl SplitWalk {
             indexing,
             buffer: CHUNK,
             open: None,
-            split: Split { pieces: Vec::new(), fatal: None },
+            split: SegmentSplit { pieces: Vec::new(), fatal: None },
         }
     }
 
     /// Returns the pieces; call it once `feed` returned [`Feed::Done`].
-    pub fn finish(self) -> Split {
+    pub fn finish(self) -> SegmentSplit {
         self.split
     }
 
@@ -101,7 +101,7 @@ impl SplitWalk {
             open.index_chunk().map_err(|error| full(&error, end))?;
         }
         let (offset_index, time_index) = open.index.finish().map_err(|error| full(&error, end))?;
-        self.split.pieces.push(Piece {
+        self.split.pieces.push(SplitPiece {
             base_offset: open.base_offset,
             start: open.start,
             len: end - open.start,
@@ -151,9 +151,9 @@ impl HeaderWalk for SplitWalk {
             // Kafka allocates a new buffer for each piece.
             self.buffer = CHUNK;
             let base_offset = base_of(frame, position, rest).map_err(|step| match step {
-                Step::Want(needed) => Parsed::Want(needed),
-                Step::Fatal(cause) => Parsed::Fatal(cause),
-                Step::Found(_) | Step::Next => Parsed::End,
+                SearchStep::Want(needed) => Parsed::Want(needed),
+                SearchStep::Fatal(cause) => Parsed::Fatal(cause),
+                SearchStep::Found(_) | SearchStep::Next => Parsed::End,
             })?;
             let open = OpenPiece {
                 base_offset,

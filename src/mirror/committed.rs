@@ -1,18 +1,23 @@
-//! Reads a partition's batches as a `read_committed` consumer sees them.
+//! Reads a partition's batches as a `read_committed` consumer sees them: without the records of aborted and open
+//! transactions.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::content::InternalRecord;
-use super::transactions::Transactions;
 use crate::format::batch::Frame;
 use crate::format::control_record::{ControlType, decode_end_txn_marker};
 use crate::format::legacy_message;
-use crate::format::record::{Records, plain_records};
+use crate::format::record::{Record, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, crc_matches};
 use crate::format::txn_index::AbortedTxn;
 use crate::terms::{Offset, ProducerId, Timestamp, limits};
 
+/// The limit in bytes on buffered records of open transactions. A transaction of offset commits has a few hundred.
+const MAX_WAITING_BYTES: usize = 64 << 20;
+
 /// Extracts the committed records from a partition's batches, which must be pushed in offset order.
 pub(crate) struct CommittedRecords {
-    transactions: Transactions,
+    transactions: TransactionFilter,
     log_end_offset: Option<Offset>,
     newest_timestamp: Option<Timestamp>,
 }
@@ -21,15 +26,15 @@ impl CommittedRecords {
     /// Creates a reader for files on disk. `aborted` comes from the transaction indexes, and the offsets before
     /// `first_dirty` are compacted.
     pub(crate) fn on_disk(aborted: Vec<AbortedTxn>, first_dirty: Offset) -> Self {
-        Self::of(Transactions::new(aborted, first_dirty))
+        Self::of(TransactionFilter::new(aborted, first_dirty))
     }
 
     /// Creates a reader for fetch responses, which end at the last stable offset.
     pub(crate) fn of_broker() -> Self {
-        Self::of(Transactions::for_fetch())
+        Self::of(TransactionFilter::for_fetch())
     }
 
-    fn of(transactions: Transactions) -> Self {
+    fn of(transactions: TransactionFilter) -> Self {
         Self { transactions, log_end_offset: None, newest_timestamp: None }
     }
 
@@ -55,7 +60,7 @@ impl CommittedRecords {
 
     /// Returns the number of records of open transactions that were dropped because the buffer was full.
     pub(crate) fn dropped(&self) -> u64 {
-        self.transactions.dropped()
+        self.transactions.dropped
     }
 
     /// Consumes one batch, and calls `on_record` for each committed record that has a key.
@@ -132,5 +137,109 @@ impl CommittedRecords {
             }
         }
         Ok(())
+    }
+}
+
+/// A buffered record of an open transaction.
+struct WaitingRecord {
+    offset: Offset,
+    timestamp: Timestamp,
+    key: Vec<u8>,
+    value: Option<Vec<u8>>,
+}
+
+/// The transaction state of a partition that is read in offset order.
+struct TransactionFilter {
+    /// The aborted transactions in the transaction indexes.
+    aborted: Vec<AbortedTxn>,
+    /// The first offsets of the aborted transactions that a broker reported. Each ends at its marker.
+    aborting: BTreeMap<ProducerId, BTreeSet<Offset>>,
+    /// The offsets before this are compacted. Their remaining records were committed, and their markers may be gone.
+    first_dirty: Offset,
+    waiting: BTreeMap<ProducerId, Vec<WaitingRecord>>,
+    waiting_bytes: usize,
+    /// The number of records dropped because the buffer was full.
+    dropped: u64,
+}
+
+impl TransactionFilter {
+    /// Creates the state for files on disk. The offsets before `first_dirty` are compacted.
+    fn new(mut aborted: Vec<AbortedTxn>, first_dirty: Offset) -> Self {
+        aborted.sort_unstable_by_key(|txn| (txn.producer_id, txn.last_offset));
+        Self { aborted, aborting: BTreeMap::new(), first_dirty, waiting: BTreeMap::new(), waiting_bytes: 0, dropped: 0 }
+    }
+
+    /// Creates the state for fetch responses. They end at the last stable offset, so every record not reported as
+    /// aborted is committed.
+    fn for_fetch() -> Self {
+        Self::new(vec![], Offset(i64::MAX))
+    }
+
+    /// Registers a transaction that the broker reports as aborted, before its records arrive.
+    fn mark_aborted(&mut self, producer: ProducerId, first_offset: Offset) {
+        self.aborting.entry(producer).or_default().insert(first_offset);
+    }
+
+    /// Handles a transactional record. Returns whether it is already known to be committed.
+    fn on_record(&mut self, producer: ProducerId, record: &Record<'_>) -> bool {
+        if self.is_aborted(producer, record.offset) {
+            return false;
+        }
+        if record.offset < self.first_dirty {
+            return true;
+        }
+        let key = record.key.unwrap_or_default().to_vec();
+        let value = record.value.map(<[u8]>::to_vec);
+        self.waiting_bytes += key.len() + value.as_ref().map_or(0, Vec::len) + 64;
+        if self.waiting_bytes > MAX_WAITING_BYTES {
+            self.dropped += 1;
+            return false;
+        }
+        self.waiting.entry(producer).or_default().push(WaitingRecord {
+            offset: record.offset,
+            timestamp: record.timestamp,
+            key,
+            value,
+        });
+        false
+    }
+
+    /// Ends a transaction. Its buffered records are emitted after a commit, and also after an indexed abort: they are
+    /// then outside the aborted range.
+    fn on_marker(
+        &mut self,
+        producer: ProducerId,
+        marker: Offset,
+        commit: bool,
+        on_record: &mut dyn FnMut(&InternalRecord<'_>),
+    ) {
+        if let Some(first_offsets) = self.aborting.get_mut(&producer) {
+            *first_offsets = first_offsets.split_off(&marker);
+        }
+        let waiting = self.waiting.remove(&producer).unwrap_or_default();
+        let described =
+            || self.aborted.binary_search_by_key(&(producer, marker), |txn| (txn.producer_id, txn.last_offset)).is_ok();
+        let counts = commit || described();
+        for record in waiting {
+            let bytes = record.key.len() + record.value.as_ref().map_or(0, Vec::len) + 64;
+            self.waiting_bytes = self.waiting_bytes.saturating_sub(bytes);
+            if counts {
+                on_record(&InternalRecord {
+                    offset: record.offset,
+                    timestamp: record.timestamp,
+                    key: &record.key,
+                    value: record.value.as_deref(),
+                });
+            }
+        }
+    }
+
+    fn is_aborted(&self, producer: ProducerId, offset: Offset) -> bool {
+        let aborting = self.aborting.get(&producer).and_then(BTreeSet::first);
+        if aborting.is_some_and(|first| *first <= offset) {
+            return true;
+        }
+        let from = self.aborted.partition_point(|txn| (txn.producer_id, txn.last_offset) < (producer, offset));
+        self.aborted.get(from).is_some_and(|txn| txn.producer_id == producer && txn.first_offset <= offset)
     }
 }

@@ -7,14 +7,13 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::connect_file::trace::last_cause;
-use super::secrets::masked;
-use super::syncs::SyncsFacts;
+use super::connect_file::last_cause;
+use super::properties::masked;
+use super::syncs::{SyncsFacts, Thinning};
 use crate::format::FormatError;
 use crate::format::connect_record::{ConnectStatus, SourcePosition, connect_status, connector_config};
 use crate::format::group_record::{ClassicGroupValue, GroupRecordKey, OffsetCommitValue};
-use crate::format::mirror_record::{Heartbeat, MirrorCheckpoint, OffsetSync};
-use crate::mirror::Thinning;
+use crate::format::mirror_record::{MirrorCheckpoint, MirrorHeartbeat, OffsetSync};
 use crate::terms::{LeaderEpoch, Offset, Timestamp};
 
 /// A record of an internal topic.
@@ -76,7 +75,7 @@ impl InternalTopic {
 
 /// The folded records of one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Content {
+pub struct InternalTopicContent {
     /// The values by key.
     pub folded: Folded,
     pub records: u64,
@@ -146,6 +145,18 @@ pub struct PositionFact {
     pub timestamp: Timestamp,
 }
 
+/// The source offsets of one flow, from each partition of the target's offsets topics.
+#[derive(Debug, Default)]
+pub(super) struct Positions<'a>(pub(super) Vec<&'a ByPartition<PositionFact>>);
+
+impl<'a> Positions<'a> {
+    /// Returns the newest position of a source partition.
+    pub(super) fn get(&self, topic: &str, partition: i32) -> Option<&'a PositionFact> {
+        let found = self.0.iter().copied().filter_map(|topics| topics.get(topic)?.get(&partition));
+        found.max_by_key(|fact| fact.timestamp)
+    }
+}
+
 /// The state of a connector or task.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusFact {
@@ -179,6 +190,14 @@ pub struct GroupFacts {
     pub commits: ByPartition<CommitFact>,
 }
 
+impl GroupFacts {
+    /// Returns whether the group has members. Kafka then rejects offset changes from outside the group.
+    pub fn is_active(&self) -> bool {
+        let idle = |state: &str| matches!(state, "Empty" | "Dead" | "");
+        !self.members.is_empty() || self.state.as_deref().is_some_and(|state| !idle(state))
+    }
+}
+
 /// A group's committed offset for one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CommitFact {
@@ -194,15 +213,7 @@ pub struct CommitFact {
     pub record_offset: Offset,
 }
 
-impl GroupFacts {
-    /// Returns whether the group has members. Kafka then rejects offset changes from outside the group.
-    pub fn is_active(&self) -> bool {
-        let idle = |state: &str| matches!(state, "Empty" | "Dead" | "");
-        !self.members.is_empty() || self.state.as_deref().is_some_and(|state| !idle(state))
-    }
-}
-
-impl Content {
+impl InternalTopicContent {
     /// Creates the content of an empty partition.
     pub fn new(topic: InternalTopic, thinning: Thinning) -> Self {
         Self {
@@ -312,7 +323,7 @@ fn push_checkpoint(checkpoints: &mut ByGroup<CheckpointFact>, record: &InternalR
 }
 
 fn push_heartbeat(heartbeats: &mut Vec<HeartbeatFact>, record: &InternalRecord<'_>) -> Result<(), FormatError> {
-    let Some(beat) = Heartbeat::decode(record.key, record.value)? else {
+    let Some(beat) = MirrorHeartbeat::decode(record.key, record.value)? else {
         return Ok(());
     };
     let known = heartbeats.iter_mut().find(|fact| fact.source == beat.source && fact.target == beat.target);
@@ -457,7 +468,7 @@ mod tests {
     use super::*;
     use crate::format::testing::hex;
 
-    fn push(content: &mut Content, offset: i64, key: &[u8], value: Option<&[u8]>) {
+    fn push(content: &mut InternalTopicContent, offset: i64, key: &[u8], value: Option<&[u8]>) {
         content.push(&InternalRecord { offset: Offset(offset), timestamp: Timestamp(offset), key, value });
     }
 
@@ -488,7 +499,7 @@ mod tests {
 
     #[test]
     fn the_later_commit_record_wins_in_any_order() {
-        let mut content = Content::new(InternalTopic::Groups, Thinning::Cursor);
+        let mut content = InternalTopicContent::new(InternalTopic::Groups, Thinning::Cursor);
         let key = hex("0001000167000174" /* g, t */);
         let key = [key, vec![0, 0, 0, 0]].concat();
         push(&mut content, 7, &key, Some(&commit(70)));
@@ -506,7 +517,7 @@ mod tests {
 
     #[test]
     fn the_last_cause_of_a_trace_is_reported() {
-        let mut content = Content::new(InternalTopic::Statuses, Thinning::Cursor);
+        let mut content = InternalTopicContent::new(InternalTopic::Statuses, Thinning::Cursor);
         let running = br#"{"state":"RUNNING","trace":null,"worker_id":"w","version":"4.3.1"}"#;
         let failed = br#"{"state":"FAILED","trace":"A: x\n\tat y\nCaused by: B: z\nCaused by: C: too large\n\tat q","worker_id":"w","version":null}"#;
         push(&mut content, 0, b"status-task-c-0", Some(running));
@@ -518,7 +529,7 @@ mod tests {
 
     #[test]
     fn secrets_are_hidden() {
-        let mut content = Content::new(InternalTopic::Configs, Thinning::Cursor);
+        let mut content = InternalTopicContent::new(InternalTopic::Configs, Thinning::Cursor);
         let value = br#"{"properties":{"source.cluster.sasl.jaas.config":"x","topics":"t"}}"#;
         push(&mut content, 0, b"connector-c", Some(value));
         let Folded::Configs(configs) = &content.folded else { panic!() };

@@ -1,14 +1,16 @@
-//! Evidence from the batches of a remote partition: who wrote them, and whether the source has the same records.
+//! Lists what to read about a flow's copying once the flows are known, and holds the evidence that comes back.
+//!
+//! The source shows the first uncopied records. The batches of a remote partition show who wrote them, and whether the
+//! source has the same records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::facts::{ClusterFacts, Facts};
+use super::facts::{MirrorClusterFacts, MirrorFacts};
 use super::flow::{Flow, FlowState};
 use super::lag::{PartitionLag, flow_status};
-use super::sync_store::SyncPair;
-use super::syncs::{PartitionSyncs, SyncEventKind};
+use super::syncs::{PartitionSyncs, SyncEventKind, SyncPair};
 use super::translate::partition_syncs;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
@@ -80,7 +82,7 @@ pub(crate) struct CopyInspectionRequest {
 }
 
 /// Returns the remote partitions of all active flows, with the ranges to inspect.
-pub(crate) fn copy_inspection_requests(facts: &Facts, flows: &[Flow]) -> Vec<CopyInspectionRequest> {
+pub(crate) fn copy_inspection_requests(facts: &MirrorFacts, flows: &[Flow]) -> Vec<CopyInspectionRequest> {
     let mut requests = vec![];
     for flow in flows.iter().filter(|flow| flow.state == FlowState::Active) {
         for lag in flow_status(facts, flow).partitions {
@@ -102,7 +104,12 @@ pub(crate) fn copy_inspection_requests(facts: &Facts, flows: &[Flow]) -> Vec<Cop
 }
 
 /// Returns the range of a remote partition whose originals are still on the source.
-fn comparable(facts: &Facts, flow: &Flow, lag: &PartitionLag, syncs: &PartitionSyncs) -> Option<(Offset, Offset)> {
+fn comparable(
+    facts: &MirrorFacts,
+    flow: &Flow,
+    lag: &PartitionLag,
+    syncs: &PartitionSyncs,
+) -> Option<(Offset, Offset)> {
     let (start, end) = lag.source?;
     let source = facts.clusters.get(&flow.name.source)?;
     let target = facts.clusters.get(&flow.name.target)?;
@@ -113,7 +120,7 @@ fn comparable(facts: &Facts, flow: &Flow, lag: &PartitionLag, syncs: &PartitionS
             SyncEventKind::UpstreamRewind => event.after.upstream < start || event.after.upstream.0 == 0,
             _ => false,
         });
-    let keeps = |cluster: &ClusterFacts, topic: &str, key: &str, word: &str| {
+    let keeps = |cluster: &MirrorClusterFacts, topic: &str, key: &str, word: &str| {
         let value = cluster.topic_setting(topic, key);
         value.is_none_or(|value| !value.contains(word))
     };
@@ -124,4 +131,40 @@ fn comparable(facts: &Facts, flow: &Flow, lag: &PartitionLag, syncs: &PartitionS
         && flow.value("transforms").is_none_or(str::is_empty);
     let first = syncs.history.iter().find(|pair| pair.upstream >= start)?;
     (same && !lost).then_some((first.downstream, syncs.last.downstream))
+}
+
+/// The details to read from one cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct DetailRequest {
+    /// Partitions with records that are not copied, and the first offset of those.
+    pub uncopied: BTreeMap<TopicPartition, Offset>,
+    /// The remote partitions, which only MirrorMaker 2 should write to.
+    pub copies: Vec<TopicPartition>,
+}
+
+/// Returns the details to read from each cluster, by alias.
+pub fn detail_requests(facts: &MirrorFacts, flows: &[Flow]) -> BTreeMap<String, DetailRequest> {
+    let mut requests: BTreeMap<String, DetailRequest> = BTreeMap::new();
+    for flow in flows.iter().filter(|flow| flow.state == FlowState::Active) {
+        // Every cluster gets a request, so that its ACLs are read.
+        for alias in [&flow.name.source, &flow.name.target] {
+            requests.entry(alias.clone()).or_default();
+        }
+        for lag in flow_status(facts, flow).partitions {
+            let (start, end) = lag.source.unwrap_or((Offset::ZERO, Offset::ZERO));
+            let first = lag.copied.map_or(start, |copied| copied.plus(1).max(start));
+            if first < end {
+                let request = requests.entry(flow.name.source.clone()).or_default();
+                let partition = TopicPartition::new(lag.topic.clone(), lag.partition);
+                // Of two flows, the one with the larger lag wins.
+                let known = request.uncopied.entry(partition).or_insert(first);
+                *known = (*known).min(first);
+            }
+            if let (Some(remote), Some(_)) = (lag.remote_topic, lag.target) {
+                let request = requests.entry(flow.name.target.clone()).or_default();
+                request.copies.push(TopicPartition::new(remote, lag.partition));
+            }
+        }
+    }
+    requests
 }

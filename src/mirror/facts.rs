@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::content::{ByPartition, CheckpointFact, Content, Folded, GroupFacts, HeartbeatFact, StatusFact};
+use super::content::{
+    ByPartition, CheckpointFact, Folded, GroupFacts, HeartbeatFact, InternalTopicContent, Positions, StatusFact,
+};
 use super::copy_inspection::{CopyFact, TransactionalIds};
-use super::positions::Positions;
 use super::properties::MirrorProperties;
 use super::syncs::SyncsFacts;
 use crate::terms::{LeaderEpoch, Offset, ProducerId, Timestamp};
@@ -16,11 +17,11 @@ pub(crate) const FACTS_SCHEMA: u32 = 1;
 
 /// The facts about all clusters.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Facts {
+pub struct MirrorFacts {
     /// MirrorMaker 2's properties file, if one was given.
     pub properties: Option<MirrorProperties>,
     /// The clusters by alias.
-    pub clusters: BTreeMap<String, ClusterFacts>,
+    pub clusters: BTreeMap<String, MirrorClusterFacts>,
     /// The clusters that did not answer, each with its address and the error.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unreached: BTreeMap<String, String>,
@@ -28,14 +29,14 @@ pub struct Facts {
 
 /// The facts about one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct ClusterFacts {
+pub struct MirrorClusterFacts {
     pub cluster_id: Option<String>,
     /// The places that the facts were read from.
     pub sources: Vec<FactSource>,
     /// The cluster's metadata. If read from disk, it may be out of date.
-    pub metadata: Option<ClusterMetadata>,
+    pub metadata: Option<MirrorClusterMetadata>,
     /// The partitions that were read, by topic and partition.
-    pub logs: ByPartition<LogFacts>,
+    pub logs: ByPartition<MirrorLogFacts>,
     /// The facts that only a running cluster reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<LiveFacts>,
@@ -152,7 +153,7 @@ pub struct FactFinding {
 
 /// The brokers and topics of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct ClusterMetadata {
+pub struct MirrorClusterMetadata {
     /// The time of the last record in it.
     pub timestamp: Option<Timestamp>,
     /// The brokers by id, with their rack.
@@ -182,7 +183,7 @@ pub struct TopicMetadata {
 
 /// One replica of a partition: its offsets, and its content if it belongs to an internal topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LogFacts {
+pub struct MirrorLogFacts {
     pub host: String,
     /// The partition dir; empty if the facts are from a running cluster.
     pub dir: String,
@@ -194,17 +195,17 @@ pub struct LogFacts {
     /// The largest timestamp of the last batch, or of the whole partition on a running cluster; `None` if it is empty.
     pub newest_timestamp: Option<Timestamp>,
     /// The folded records, for an internal topic.
-    pub content: Option<Content>,
+    pub content: Option<InternalTopicContent>,
 }
 
-impl LogFacts {
+impl MirrorLogFacts {
     /// Returns the key by which the more up-to-date of two replicas is chosen.
     fn rank(&self) -> (Option<LeaderEpoch>, Offset) {
         (self.leader_epoch, self.log_end_offset)
     }
 }
 
-impl Facts {
+impl MirrorFacts {
     /// Merges the facts of another host. Of two replicas, the one with the higher leader epoch and log end offset wins.
     pub(crate) fn merge(&mut self, other: Self) {
         if self.properties.is_none() {
@@ -217,13 +218,13 @@ impl Facts {
     }
 }
 
-impl Facts {
-    pub(crate) fn merge_cluster(&mut self, alias: &str, facts: ClusterFacts) {
+impl MirrorFacts {
+    pub(crate) fn merge_cluster(&mut self, alias: &str, facts: MirrorClusterFacts) {
         self.clusters.entry(alias.to_owned()).or_default().merge(facts);
     }
 }
 
-impl ClusterFacts {
+impl MirrorClusterFacts {
     fn merge(&mut self, other: Self) {
         self.cluster_id = self.cluster_id.take().or(other.cluster_id);
         self.sources.extend(other.sources);
@@ -237,7 +238,7 @@ impl ClusterFacts {
         self.transactional_ids = self.transactional_ids.take().or(other.transactional_ids);
         self.live_groups = self.live_groups.take().or(other.live_groups);
         self.live = self.live.take().or(other.live);
-        let time = |metadata: &Option<ClusterMetadata>| metadata.as_ref().and_then(|metadata| metadata.timestamp);
+        let time = |metadata: &Option<MirrorClusterMetadata>| metadata.as_ref().and_then(|metadata| metadata.timestamp);
         if time(&other.metadata) > time(&self.metadata) || self.metadata.is_none() {
             self.metadata = other.metadata;
         }
@@ -249,7 +250,7 @@ impl ClusterFacts {
     }
 
     /// Adds a replica, unless the known one is at least as up to date.
-    pub fn put(&mut self, topic: &str, partition: i32, log: LogFacts) {
+    pub fn put(&mut self, topic: &str, partition: i32, log: MirrorLogFacts) {
         let logs = self.logs.entry(topic.to_owned()).or_default();
         match logs.get(&partition) {
             Some(known) if known.rank() >= log.rank() => {}
@@ -259,7 +260,7 @@ impl ClusterFacts {
         }
     }
 
-    pub fn log(&self, topic: &str, partition: i32) -> Option<&LogFacts> {
+    pub fn log(&self, topic: &str, partition: i32) -> Option<&MirrorLogFacts> {
         self.logs.get(topic)?.get(&partition)
     }
 
@@ -307,11 +308,11 @@ impl ClusterFacts {
         own.map(String::as_str)
     }
 
-    pub(crate) fn content(&self, topic: &str, partition: i32) -> Option<&Content> {
+    pub(crate) fn content(&self, topic: &str, partition: i32) -> Option<&InternalTopicContent> {
         self.log(topic, partition)?.content.as_ref()
     }
 
-    fn contents<'a>(&'a self, topic: &str) -> impl Iterator<Item = &'a Content> + use<'a> {
+    fn contents<'a>(&'a self, topic: &str) -> impl Iterator<Item = &'a InternalTopicContent> + use<'a> {
         self.logs.get(topic).into_iter().flat_map(BTreeMap::values).filter_map(|log| log.content.as_ref())
     }
 
@@ -403,7 +404,7 @@ impl ClusterFacts {
         configured.or_else(|| beats.map(|beat| beat.target.clone()))
     }
 
-    fn all_contents(&self) -> impl Iterator<Item = &Content> {
+    fn all_contents(&self) -> impl Iterator<Item = &InternalTopicContent> {
         let logs = self.logs.values().flat_map(BTreeMap::values);
         logs.filter_map(|log| log.content.as_ref())
     }
@@ -448,8 +449,8 @@ pub struct MissingPartition {
 mod tests {
     use super::*;
 
-    fn log(host: &str, epoch: i32, end: i64) -> LogFacts {
-        LogFacts {
+    fn log(host: &str, epoch: i32, end: i64) -> MirrorLogFacts {
+        MirrorLogFacts {
             host: host.to_owned(),
             dir: format!("/data/{host}"),
             leader_epoch: Some(LeaderEpoch(epoch)),
@@ -462,10 +463,10 @@ mod tests {
 
     #[test]
     fn the_more_up_to_date_replica_wins() {
-        let with = |log: LogFacts| {
-            let mut cluster = ClusterFacts::default();
+        let with = |log: MirrorLogFacts| {
+            let mut cluster = MirrorClusterFacts::default();
             cluster.put("t", 0, log);
-            Facts { clusters: BTreeMap::from([("a".to_owned(), cluster)]), ..Facts::default() }
+            MirrorFacts { clusters: BTreeMap::from([("a".to_owned(), cluster)]), ..MirrorFacts::default() }
         };
         for (first, second, winner) in [
             (log("one", 3, 10), log("two", 3, 11), "two"),
@@ -480,11 +481,11 @@ mod tests {
 
     #[test]
     fn an_unread_partition_is_reported_with_its_brokers() {
-        let mut cluster = ClusterFacts::default();
+        let mut cluster = MirrorClusterFacts::default();
         let replicas = BTreeMap::from([(0, vec![1]), (1, vec![2, 3])]);
         let topic = TopicMetadata { replicas, ..TopicMetadata::default() };
         let topics = BTreeMap::from([(GROUPS_TOPIC.to_owned(), topic.clone()), ("orders".to_owned(), topic)]);
-        cluster.metadata = Some(ClusterMetadata { topics, ..ClusterMetadata::default() });
+        cluster.metadata = Some(MirrorClusterMetadata { topics, ..MirrorClusterMetadata::default() });
         cluster.put(GROUPS_TOPIC, 0, log("one", 1, 1));
         let missing = cluster.missing();
         assert_eq!(missing.len(), 1);

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::connectors::Connector;
 use super::content::GroupFacts;
-use super::facts::{ClusterFacts, Facts, LogFacts};
+use super::deployment::MirrorConnector;
+use super::facts::{MirrorClusterFacts, MirrorFacts, MirrorLogFacts};
 use super::filter::FilterResult;
 use super::flow::Flow;
 use super::syncs::PartitionSyncs;
@@ -109,11 +109,11 @@ impl FailoverPosition {
 /// partition.
 ///
 /// Groups with checkpoints are included, so there are results even if the source's disks are lost.
-pub fn failover_positions(facts: &Facts, flow: &Flow) -> Vec<FailoverPosition> {
+pub fn failover_positions(facts: &MirrorFacts, flow: &Flow) -> Vec<FailoverPosition> {
     let source = facts.clusters.get(&flow.name.source);
     let target = facts.clusters.get(&flow.name.target);
     let mut places: BTreeSet<(String, String, i32)> = BTreeSet::new();
-    for (name, group) in source.and_then(ClusterFacts::groups).unwrap_or_default() {
+    for (name, group) in source.and_then(MirrorClusterFacts::groups).unwrap_or_default() {
         if !is_consumer_group(group) || flow.filter_group(name).known() == Some(false) {
             continue;
         }
@@ -125,7 +125,7 @@ pub fn failover_positions(facts: &Facts, flow: &Flow) -> Vec<FailoverPosition> {
         }
     }
     // The checkpoint connector names topics by its own replication policy, which may differ from the source connector's.
-    let checkpointer = Connector::Checkpoint.view(facts, flow);
+    let checkpointer = MirrorConnector::Checkpoint.view(facts, flow);
     let checkpointer = checkpointer.filter(|view| view.checkpoints_topic() == flow.checkpoints_topic());
     let checkpointer = checkpointer.as_ref().unwrap_or(flow);
     let checkpoints = target.and_then(|target| target.checkpoints(&flow.checkpoints_topic()));
@@ -140,8 +140,10 @@ pub fn failover_positions(facts: &Facts, flow: &Flow) -> Vec<FailoverPosition> {
             places.extend(here.map(|partition| (name.clone(), topic.to_owned(), *partition)));
         }
     }
-    let groups =
-        ClusterGroups { source: source.and_then(ClusterFacts::groups), target: target.and_then(ClusterFacts::groups) };
+    let groups = ClusterGroups {
+        source: source.and_then(MirrorClusterFacts::groups),
+        target: target.and_then(MirrorClusterFacts::groups),
+    };
     places
         .into_iter()
         .filter_map(|(group, topic, partition)| position(facts, flow, checkpointer, &groups, &group, &topic, partition))
@@ -151,7 +153,7 @@ pub fn failover_positions(facts: &Facts, flow: &Flow) -> Vec<FailoverPosition> {
 
 /// Removes the offset from a position whose partition does not exist on the target. Kafka rejects a whole reset that
 /// names such a partition.
-fn require_partition(target: Option<&ClusterFacts>, mut failover: FailoverPosition) -> FailoverPosition {
+fn require_partition(target: Option<&MirrorClusterFacts>, mut failover: FailoverPosition) -> FailoverPosition {
     if target.and_then(|target| target.has_partition(&failover.remote_topic, failover.partition)) == Some(false) {
         (failover.position, failover.source, failover.read_again) = (None, None, None);
         failover.notes.push(PositionNote::NotOnTarget);
@@ -166,7 +168,7 @@ struct ClusterGroups<'a> {
 }
 
 fn position(
-    facts: &Facts,
+    facts: &MirrorFacts,
     flow: &Flow,
     checkpointer: &Flow,
     groups: &ClusterGroups<'_>,
@@ -271,7 +273,7 @@ fn by_all_syncs(syncs: Option<&PartitionSyncs>, commit: Option<Offset>) -> Optio
 }
 
 /// Clamps `at` to the offsets of `log`, and adds a note if that changes it.
-fn within(log: Option<&LogFacts>, at: Offset, notes: &mut Vec<PositionNote>) -> Offset {
+fn within(log: Option<&MirrorLogFacts>, at: Offset, notes: &mut Vec<PositionNote>) -> Offset {
     match log {
         Some(log) if at > log.log_end_offset => {
             notes.push(PositionNote::BeyondEnd);

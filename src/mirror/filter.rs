@@ -6,7 +6,7 @@
 use std::fmt;
 use std::sync::OnceLock;
 
-use crate::format::java_pattern::{unquote, whole_match};
+use crate::format::java::{unquote, whole_match};
 
 /// Why a list of patterns cannot be applied.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

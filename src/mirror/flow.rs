@@ -69,7 +69,7 @@ impl fmt::Display for FlowState {
 /// The origin of a flow's configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum ConfigOrigin {
+pub enum FlowConfigOrigin {
     /// A properties file.
     File(String),
     /// Connect's config topic on the target, which holds the configuration in effect.
@@ -99,7 +99,7 @@ pub struct Flow {
     /// Whether it runs.
     pub state: FlowState,
     /// Where the configuration is from.
-    pub origin: ConfigOrigin,
+    pub origin: FlowConfigOrigin,
     /// The Kafka release whose defaults and rules apply.
     pub version: KafkaVersion,
     /// The connectors' settings.
@@ -166,7 +166,7 @@ impl Flow {
     pub fn new(
         name: FlowName,
         state: FlowState,
-        origin: ConfigOrigin,
+        origin: FlowConfigOrigin,
         config: BTreeMap<String, ConfigValue>,
         version: KafkaVersion,
     ) -> Self {
@@ -332,7 +332,7 @@ pub fn flows_of_file(file: &MirrorProperties, version: KafkaVersion) -> Vec<Flow
         .map(|(source, target)| {
             let name = FlowName::new(source, target);
             let config = file.connector_config(source, target);
-            let origin = ConfigOrigin::File(file.file.clone());
+            let origin = FlowConfigOrigin::File(file.file.clone());
             let mut flow = Flow::new(name, FlowState::Off, origin, config, version);
             flow.state = state(file, &flow);
             flow

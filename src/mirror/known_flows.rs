@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::connectors::{Connector, effective_config};
-use super::facts::{ClusterFacts, Facts};
-use super::flow::{ConfigOrigin, Flow, FlowName, FlowState, flows_of_file};
+use super::deployment::{MirrorConnector, effective_config};
+use super::facts::{MirrorClusterFacts, MirrorFacts};
+use super::flow::{Flow, FlowConfigOrigin, FlowName, FlowState, flows_of_file};
 use crate::terms::{KafkaVersion, Order};
 
 /// The release that is assumed without evidence: the newest whose MirrorMaker 2 was compared with krescue.
@@ -45,7 +45,10 @@ impl std::fmt::Display for VersionSource {
 }
 
 /// Returns the release of the MirrorMaker 2 that writes to a target.
-pub(crate) fn version_of(target: Option<&ClusterFacts>, given: Option<KafkaVersion>) -> (KafkaVersion, VersionSource) {
+pub(crate) fn version_of(
+    target: Option<&MirrorClusterFacts>,
+    given: Option<KafkaVersion>,
+) -> (KafkaVersion, VersionSource) {
     if let Some(given) = given {
         return (given, VersionSource::Given);
     }
@@ -64,7 +67,7 @@ pub(crate) fn version_of(target: Option<&ClusterFacts>, given: Option<KafkaVersi
 
 /// Returns the flows. With a properties file, these are all pairs of its clusters. Otherwise they are the flows whose
 /// connectors, syncs or checkpoints were found.
-pub fn known_flows(facts: &Facts, given: Option<KafkaVersion>) -> Vec<Flow> {
+pub fn known_flows(facts: &MirrorFacts, given: Option<KafkaVersion>) -> Vec<Flow> {
     if let Some(file) = &facts.properties {
         let aliases = file.aliases();
         let mut flows = vec![];
@@ -87,7 +90,7 @@ pub fn known_flows(facts: &Facts, given: Option<KafkaVersion>) -> Vec<Flow> {
         for name in seen_flows(alias, cluster) {
             flows.entry(name.clone()).or_insert_with(|| {
                 let (version, _) = version_of(facts.clusters.get(&name.target), given);
-                let origin = ConfigOrigin::Defaults;
+                let origin = FlowConfigOrigin::Defaults;
                 Flow::new(name, FlowState::Active, origin, BTreeMap::new(), version)
             });
         }
@@ -96,10 +99,10 @@ pub fn known_flows(facts: &Facts, given: Option<KafkaVersion>) -> Vec<Flow> {
 }
 
 /// Returns the flows whose connector configurations are stored on `target`.
-pub(crate) fn flows_of_connectors(target: &ClusterFacts, version: KafkaVersion) -> Vec<Flow> {
+pub(crate) fn flows_of_connectors(target: &MirrorClusterFacts, version: KafkaVersion) -> Vec<Flow> {
     let mut flows: Vec<Flow> = vec![];
     for (topic, _, config) in &target.connectors() {
-        if !Connector::Source.is_class_of(config) {
+        if !MirrorConnector::Source.is_class_of(config) {
             continue;
         }
         let ends = ["source.cluster.alias", "target.cluster.alias"].map(|key| config.get(key));
@@ -108,7 +111,7 @@ pub(crate) fn flows_of_connectors(target: &ClusterFacts, version: KafkaVersion) 
         };
         let name = FlowName::new(source_alias, target_alias);
         let merged = effective_config(target, &name, config);
-        let origin = ConfigOrigin::Connectors { topic: (*topic).to_owned() };
+        let origin = FlowConfigOrigin::Connectors { topic: (*topic).to_owned() };
         let mut flow = Flow::new(name, FlowState::Active, origin, merged, version);
         flow.state = match flow.bool("enabled", true) {
             Some(true) => FlowState::Active,
@@ -121,7 +124,7 @@ pub(crate) fn flows_of_connectors(target: &ClusterFacts, version: KafkaVersion) 
 }
 
 /// Returns the flows that the names of a cluster's topics imply.
-fn seen_flows(alias: &str, cluster: &ClusterFacts) -> BTreeSet<FlowName> {
+fn seen_flows(alias: &str, cluster: &MirrorClusterFacts) -> BTreeSet<FlowName> {
     let mut flows = BTreeSet::new();
     for topic in cluster.topics() {
         let Some((other, kind)) = own_topic(topic) else {

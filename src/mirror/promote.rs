@@ -1,22 +1,26 @@
-//! The checklist for promoting a flow's target to the active cluster, and for failing back.
+//! The checklist for promoting a flow's target to the active cluster, and for failing back to the source.
+//!
+//! It also finds what the two clusters do not share: the principals that can write only on the source, and the topics
+//! that only the target has.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::content::InternalTopic;
 use super::deployment::Deployment;
-use super::facts::{ClusterFacts, Facts};
-use super::failback::{failback_step, target_only_step};
+use super::facts::{AclFact, Acls, MirrorClusterFacts, MirrorFacts};
 use super::failover::{FailoverPosition, PositionNote, failover_positions};
-use super::flow::Flow;
-use super::lag::flow_status;
+use super::filter::FilterResult;
+use super::flow::{Flow, FlowConfigOrigin, FlowName, FlowState};
+use super::known_flows::known_flows;
+use super::lag::{FlowStatus, flow_status};
 use super::policy::PolicyClass;
-use super::write_access::{WriteAccess, rights_on_target, write_rights};
 use crate::format::quantity::{counted, duration_text, short_list};
 use crate::terms::{Timestamp, shell};
 
 /// How long a group without members keeps its commits unless `offsets.retention.minutes` says otherwise: 7 days.
 const RETENTION_MS: i64 = 7 * 24 * 3_600_000;
 /// The number of groups that are listed. The rest are counted.
-pub(super) const SHOWN_GROUPS: usize = 8;
+const SHOWN_GROUPS: usize = 8;
 /// The number of ACL commands that are listed.
 const SHOWN_RIGHTS: usize = 24;
 
@@ -37,22 +41,22 @@ pub struct PromoteStep {
 }
 
 /// Returns the steps of a promotion in their order. `set_offsets` are the lines of the step that sets the groups' offsets.
-pub fn checklist(facts: &Facts, flow: &Flow, now: Timestamp, set_offsets: Vec<String>) -> Vec<PromoteStep> {
+pub fn checklist(facts: &MirrorFacts, flow: &Flow, now: Timestamp, set_offsets: Vec<String>) -> Vec<PromoteStep> {
     let positions = failover_positions(facts, flow);
     vec![
-        stop(facts, flow),
-        losses(facts, flow),
-        set_groups(&positions, set_offsets),
-        subscribe(flow, &positions),
-        rights(facts, flow),
-        expiry(facts, flow, &positions, now),
-        write(flow),
+        stop_step(facts, flow),
+        losses_step(facts, flow),
+        set_groups_step(&positions, set_offsets),
+        subscribe_step(flow, &positions),
+        write_access_step(facts, flow),
+        expiry_step(facts, flow, &positions, now),
+        start_producers_step(flow),
         target_only_step(facts, flow),
         failback_step(facts, flow, &positions),
     ]
 }
 
-fn stop(facts: &Facts, flow: &Flow) -> PromoteStep {
+fn stop_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
     let status = flow_status(facts, flow);
     let workers = match status.workers {
         None => "unknown whether a worker is running: the target's groups".to_owned() + " were not read",
@@ -78,7 +82,7 @@ fn stop(facts: &Facts, flow: &Flow) -> PromoteStep {
     }
 }
 
-fn losses(facts: &Facts, flow: &Flow) -> PromoteStep {
+fn losses_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
     let status = flow_status(facts, flow);
     let (behind, unknown) = status.behind();
     let known = status.partitions.len() - unknown;
@@ -111,7 +115,7 @@ fn losses(facts: &Facts, flow: &Flow) -> PromoteStep {
     }
 }
 
-fn set_groups(positions: &[FailoverPosition], set_offsets: Vec<String>) -> PromoteStep {
+fn set_groups_step(positions: &[FailoverPosition], set_offsets: Vec<String>) -> PromoteStep {
     let groups: BTreeSet<&str> = positions.iter().map(|failover| failover.group.as_str()).collect();
     let without: BTreeSet<&str> = positions
         .iter()
@@ -138,7 +142,7 @@ fn set_groups(positions: &[FailoverPosition], set_offsets: Vec<String>) -> Promo
     }
 }
 
-fn subscribe(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
+fn subscribe_step(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
     let mut read: BTreeMap<(&str, &str), BTreeSet<&str>> = BTreeMap::new();
     for position in positions {
         if position.notes.contains(&PositionNote::NotOnTarget) {
@@ -146,7 +150,7 @@ fn subscribe(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
         }
         read.entry((&position.topic, &position.remote_topic)).or_default().insert(&position.group);
     }
-    let renamed = !matches!(flow.policy.class, PolicyClass::Identity { .. });
+    let renamed = !keeps_names(flow);
     PromoteStep {
         title: "start the consumers",
         why: if renamed {
@@ -164,7 +168,7 @@ fn subscribe(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
     }
 }
 
-fn rights(facts: &Facts, flow: &Flow) -> PromoteStep {
+fn write_access_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
     let source = &flow.name.source;
     let target = &flow.name.target;
     let add = |who: &str, topic: &str| {
@@ -222,9 +226,9 @@ fn rights(facts: &Facts, flow: &Flow) -> PromoteStep {
     }
 }
 
-fn expiry(facts: &Facts, flow: &Flow, positions: &[FailoverPosition], now: Timestamp) -> PromoteStep {
+fn expiry_step(facts: &MirrorFacts, flow: &Flow, positions: &[FailoverPosition], now: Timestamp) -> PromoteStep {
     let target = facts.clusters.get(&flow.name.target);
-    let groups = target.and_then(ClusterFacts::groups);
+    let groups = target.and_then(MirrorClusterFacts::groups);
     let configured_ms = target.and_then(|cluster| cluster.live.as_ref()).and_then(|live| live.offsets_retention_ms);
     let keeps = configured_ms.unwrap_or(RETENTION_MS);
     let names: BTreeSet<&str> = positions.iter().map(|position| position.group.as_str()).collect();
@@ -289,8 +293,8 @@ fn expiry(facts: &Facts, flow: &Flow, positions: &[FailoverPosition], now: Times
     }
 }
 
-fn write(flow: &Flow) -> PromoteStep {
-    let renamed = !matches!(flow.policy.class, PolicyClass::Identity { .. });
+fn start_producers_step(flow: &Flow) -> PromoteStep {
+    let renamed = !keeps_names(flow);
     PromoteStep {
         title: "start the producers",
         why: if renamed {
@@ -310,7 +314,361 @@ fn write(flow: &Flow) -> PromoteStep {
 }
 
 /// Lists the first names and counts the rest.
-pub(super) fn list(names: &BTreeSet<&str>) -> String {
+fn list(names: &BTreeSet<&str>) -> String {
     const SHOWN: usize = 12;
     short_list(names, SHOWN)
+}
+
+/// The comparison of write access on the source and the target.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum WriteAccess {
+    /// The target has no authorizer.
+    Unrestricted,
+    /// The ACLs of the cluster with this alias are unknown.
+    Unknown(String),
+    /// The source has no authorizer, so its writers are unknown.
+    SourceUnrestricted,
+    /// The principals that can write on the source but not on the target, by topic.
+    Missing(BTreeMap<String, BTreeSet<String>>),
+}
+
+/// Compares write access for the topics that a flow copies. After a failover, producers use the source's topic names on
+/// the target.
+fn write_rights(facts: &MirrorFacts, flow: &Flow) -> WriteAccess {
+    let rules = |alias: &str| {
+        let live = facts.clusters.get(alias)?.live.as_ref()?;
+        live.acls.as_ref()
+    };
+    let source = &flow.name.source;
+    let target = &flow.name.target;
+    let there = match rules(target) {
+        Some(Acls::NoAuthorizer) => return WriteAccess::Unrestricted,
+        None => return WriteAccess::Unknown(target.clone()),
+        Some(Acls::Rules(rules)) => rules,
+    };
+    let here = match rules(source) {
+        Some(Acls::NoAuthorizer) => return WriteAccess::SourceUnrestricted,
+        None => return WriteAccess::Unknown(source.clone()),
+        Some(Acls::Rules(rules)) => rules,
+    };
+    let topics = facts.clusters.get(source).map_or_default(MirrorClusterFacts::topics);
+    let mut missing: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for topic in topics {
+        if flow.topic(topic).is_copied() != Some(true) || flow.policy.is_heartbeats(topic) {
+            continue;
+        }
+        let may = writers(there, topic);
+        let lacks: BTreeSet<String> = writers(here, topic).difference(&may).map(|who| (*who).to_owned()).collect();
+        if !lacks.is_empty() && !may.contains("User:*") {
+            missing.insert(topic.to_owned(), lacks);
+        }
+    }
+    WriteAccess::Missing(missing)
+}
+
+/// Describes who can write to the remote topics and to their original names. It uses only the target's ACLs, because
+/// the source's are unavailable after a disaster.
+fn rights_on_target(facts: &MirrorFacts, flow: &Flow) -> Vec<String> {
+    let alias = &flow.name.target;
+    let live = facts.clusters.get(alias).and_then(|cluster| cluster.live.as_ref());
+    let Some(Acls::Rules(rules)) = live.and_then(|live| live.acls.as_ref()) else {
+        return vec![];
+    };
+    let lags = flow_status(facts, flow).partitions;
+    let topics: BTreeSet<&str> = lags
+        .iter()
+        .filter(|lag| !flow.policy.is_heartbeats(&lag.topic))
+        .flat_map(|lag| lag.remote_topic.iter().chain([&lag.topic]))
+        .map(String::as_str)
+        .collect();
+    let mut by_writers: BTreeMap<BTreeSet<&str>, BTreeSet<&str>> = BTreeMap::new();
+    for topic in topics {
+        by_writers.entry(writers(rules, topic)).or_default().insert(topic);
+    }
+    by_writers
+        .iter()
+        .map(|(who, topics)| {
+            let topics = list(topics);
+            if who.is_empty() {
+                format!("on {alias}, no ACL grants WRITE on {topics}")
+            } else {
+                format!("on {alias}, only {} can WRITE to {topics}", list(who))
+            }
+        })
+        .collect()
+}
+
+/// Returns who may write to a topic.
+fn writers<'a>(rules: &'a [AclFact], topic: &str) -> BTreeSet<&'a str> {
+    let who = |allows: bool| -> BTreeSet<&str> {
+        let rules = rules.iter().filter(|rule| rule.allows == allows);
+        rules.filter(|rule| rule.applies_to(topic) && rule.covers_write()).map(|rule| rule.principal.as_str()).collect()
+    };
+    let denied = who(false);
+    let mut allowed = who(true);
+    allowed.retain(|who| !denied.contains(who) && !denied.contains("User:*"));
+    allowed
+}
+
+/// Returns the step that names the target's own topics.
+fn target_only_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
+    let own = own_topics(facts, flow);
+    let source = &flow.name.source;
+    let target = &flow.name.target;
+    let mut notes = vec![if !facts.clusters.contains_key(target) {
+        format!(
+            "not checked, because {target} was not read: pass --cluster {target}=HOST:PORT",
+            target = shell::quote_display(&target)
+        )
+    } else if own.is_empty() {
+        format!("none found among the topics that were read from {target}")
+    } else {
+        own.join(", ")
+    }];
+    if keeps_names(flow) && !own.is_empty() && !facts.clusters.contains_key(source) {
+        notes.push(format!(
+            "remote topics keep their names, so some of these may be copies: pass the log dirs of \
+             {source}"
+        ));
+    }
+    PromoteStep {
+        title: "check topics that only the target has",
+        why: "topics created on the target reach the source only through the reverse flow".to_owned(),
+        facts: notes,
+        lines: vec![],
+    }
+}
+
+fn keeps_names(flow: &Flow) -> bool {
+    matches!(flow.policy.class, PolicyClass::Identity { .. })
+}
+
+/// Returns the target's topics that are neither internal nor copies of this flow.
+fn own_topics<'a>(facts: &'a MirrorFacts, flow: &Flow) -> Vec<&'a str> {
+    let Some(target) = facts.clusters.get(&flow.name.target) else {
+        return vec![];
+    };
+    let alias = flow.name.source.as_str();
+    let positions = target.positions_of(alias);
+    let is_copy = |topic: &str| {
+        if !keeps_names(flow) {
+            return flow.policy.source(topic) == Some(alias);
+        }
+        let source = facts.clusters.get(alias);
+        let is_there = source.is_some_and(|cluster| !cluster.partitions(topic).is_empty());
+        let mut partitions = target.partitions(topic).into_iter();
+        (is_there && flow.topic(topic).is_copied() != Some(false))
+            || partitions.any(|partition| positions.get(topic, partition).is_some())
+    };
+    let mut topics = target.topics();
+    topics.retain(|topic| !topic.starts_with("__") && InternalTopic::of(topic).is_none() && !is_copy(topic));
+    topics
+}
+
+/// Returns the step that sets up the reverse flow.
+fn failback_step(facts: &MirrorFacts, flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
+    let FlowName { source, target } = &flow.name;
+    let name = FlowName::new(target, source);
+    let flows = known_flows(facts, Some(flow.version));
+    // A flow that is known only from topic names has no settings to rely on.
+    let reverse = flows.iter().find(|other| other.name == name && other.origin != FlowConfigOrigin::Defaults);
+    let runs = reverse.is_some_and(|reverse| reverse.state == FlowState::Active);
+    let mut notes = vec![match reverse {
+        Some(_) if runs => format!("{name} is already ACTIVE"),
+        Some(reverse) => format!("{name} is not set up: it is {}", reverse.state),
+        None => format!(
+            "the settings of {name} are unknown (pass --mm2 FILE): keep any topics that it \
+             already lists"
+        ),
+    }];
+
+    // Producers write to the original names of the copied topics, and to the target's own topics.
+    let status = flow_status(facts, flow);
+    let copied = status.partitions.iter().map(|lag| lag.topic.as_str());
+    let mut written: BTreeSet<&str> = copied.chain(own_topics(facts, flow)).collect();
+    let is_alias = |alias: &str| alias == source || flows.iter().any(|flow| flow.name.source == alias);
+    written.retain(|topic| {
+        let is_remote = !keeps_names(flow) && flow.policy.source(topic).is_some_and(is_alias);
+        !is_remote && !flow.policy.is_heartbeats(topic)
+    });
+    let mut excluded = written.clone();
+    excluded.retain(|topic| {
+        reverse.is_some_and(|reverse| matches!(reverse.filter_topic(topic), FilterResult::Excluded { .. }))
+    });
+    if !excluded.is_empty() {
+        notes.push(format!("its topics.exclude excludes {}", list(&excluded)));
+    }
+    notes.extend(failback_notes(flow, &status, positions));
+
+    let deployment = Deployment::of(flow);
+    let set = |key: &'static str, value: &str| {
+        if deployment.is_connect() {
+            format!("\"{}\": \"{value}\"", deployment.filter(key))
+        } else {
+            format!("{name}.{key} = {value}")
+        }
+    };
+    let mut lines = vec![];
+    match (deployment.is_connect(), runs) {
+        (false, false) => lines.push(set("enabled", "true")),
+        (true, false) => notes.push(format!(
+            "add a source and a checkpoint connector for {name} to a Connect cluster of {source}, with the settings below"
+        )),
+        (_, true) => {}
+    }
+    let filtered = reverse.filter(|reverse| runs || reverse.value("topics").is_some());
+    lines.extend(topics_value(filtered, &written).map(|topics| set("topics", &topics)));
+    if flow.state == FlowState::Active && !deployment.is_connect() {
+        lines.push(format!("{}.enabled = false", flow.name));
+    }
+    if reverse.and_then(|reverse| reverse.bool("sync.group.offsets.enabled", false)) != Some(true) {
+        lines.push(set("sync.group.offsets.enabled", "true"));
+    }
+    PromoteStep {
+        title: "fail back once the source is up again",
+        why: format!("records written on {target} in the meantime must reach {source}"),
+        facts: notes,
+        lines,
+    }
+}
+
+/// Returns a `topics` value for a properties file: the list of `reverse` plus `written`. Returns `None` if nothing
+/// needs adding.
+fn topics_value(reverse: Option<&Flow>, written: &BTreeSet<&str>) -> Option<String> {
+    let lacks = |topic: &str| {
+        reverse.is_none_or(|reverse| {
+            matches!(reverse.topics.takes(topic), FilterResult::NotIncluded | FilterResult::Unknown)
+        })
+    };
+    let added = written.iter().filter(|topic| lacks(topic));
+    let mut items: Vec<String> = added.map(|topic| topic.replace('.', "[.]")).collect();
+    if items.is_empty() {
+        return None;
+    }
+    let kept = reverse.map(|reverse| reverse.value("topics").unwrap_or(".*"));
+    if let Some(kept) = kept.filter(|topics| !topics.is_empty()) {
+        items.insert(0, kept.replace('\\', "\\\\"));
+    }
+    Some(items.join(", "))
+}
+
+/// Describes what groups must read on the source after failing back.
+fn failback_notes(flow: &Flow, status: &FlowStatus, positions: &[FailoverPosition]) -> Vec<String> {
+    let FlowName { source, target } = &flow.name;
+    let (behind, unknown) = status.behind();
+    let mut notes = vec![];
+    if behind > 0 {
+        notes.push(format!(
+            "{} only on {source}: groups find them there after what they have read here",
+            counted(behind, "record")
+        ));
+    }
+    if unknown > 0 {
+        notes
+            .push(format!("unknown for {} what is only on {source}: pass its log dirs", counted(unknown, "partition")));
+    }
+    if keeps_names(flow) {
+        notes.push(format!(
+            "topic names are kept, so the copies return too, after their originals on {source}; \
+             group sync moves groups there past the records that were never copied"
+        ));
+        return notes;
+    }
+    notes.push(format!(
+        "records written here return as {target}{}TOPIC: groups on {source} must subscribe to \
+         both names",
+        flow.policy.separator
+    ));
+    notes.push(format!(
+        "progress on remote topics is not synced back: on {source}, groups resume at their old \
+         offsets"
+    ));
+    let lags = status.partitions.iter();
+    let copied: BTreeMap<_, _> = lags.filter_map(|lag| Some(((&lag.topic, lag.partition), lag.copied?))).collect();
+    let mut again: BTreeMap<&str, Option<i64>> = BTreeMap::new();
+    for position in positions {
+        let ends = copied.get(&(&position.topic, position.partition)).zip(position.upstream);
+        let more = ends.map(|(last, commit)| last.plus(1).0.saturating_sub(commit.0).max(0));
+        let sum = again.entry(&position.group).or_insert(Some(0));
+        *sum = sum.zip(more).map(|(sum, more)| sum.saturating_add(more));
+    }
+    let mut known: Vec<(i64, &str)> =
+        again.iter().filter_map(|(group, count)| Some(((*count)?, *group))).filter(|(count, _)| *count > 0).collect();
+    known.sort_unstable_by_key(|(count, group)| (std::cmp::Reverse(*count), *group));
+    for (count, group) in known.iter().take(SHOWN_GROUPS) {
+        notes.push(format!("group {group} replays {} on {source} if it has read all copies", counted(count, "offset")));
+    }
+    if known.len() > SHOWN_GROUPS {
+        notes.push(format!("and {} more groups, each with fewer", known.len() - SHOWN_GROUPS));
+    }
+    let unsure = again.values().filter(|count| count.is_none()).count();
+    if unsure > 0 {
+        notes.push(format!("unknown for {} how much is replayed", counted(unsure, "group")));
+    }
+    notes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mirror::facts::{LiveFacts, MirrorClusterMetadata, TopicMetadata};
+    use crate::terms::KafkaVersion;
+
+    fn rule(principal: &str, topic: &str, operation: &str, allows: bool) -> AclFact {
+        AclFact {
+            topic: topic.trim_end_matches('^').to_owned(),
+            prefixed: topic.ends_with('^'),
+            principal: format!("User:{principal}"),
+            operation: operation.to_owned(),
+            allows,
+        }
+    }
+
+    fn rights(source: Option<Acls>, target: Option<Acls>) -> WriteAccess {
+        let mut facts = MirrorFacts::default();
+        for (alias, acls) in [("a", source), ("b", target)] {
+            let topics = ["orders", "clicks", "__x"].map(|topic| (topic.to_owned(), TopicMetadata::default()));
+            let cluster = MirrorClusterFacts {
+                metadata: Some(MirrorClusterMetadata {
+                    topics: BTreeMap::from(topics),
+                    ..MirrorClusterMetadata::default()
+                }),
+                live: Some(LiveFacts { acls, ..LiveFacts::default() }),
+                ..MirrorClusterFacts::default()
+            };
+            facts.clusters.insert(alias.to_owned(), cluster);
+        }
+        let flow = Flow::new(
+            FlowName::new("a", "b"),
+            FlowState::Active,
+            FlowConfigOrigin::Defaults,
+            BTreeMap::new(),
+            KafkaVersion::new(4, 3, 1),
+        );
+        write_rights(&facts, &flow)
+    }
+
+    #[test]
+    fn writers_missing_on_the_target_are_listed_by_topic() {
+        let source = Acls::Rules(vec![
+            rule("alice", "orders", "WRITE", true),
+            rule("bob", "ord^", "ALL", true),
+            rule("carl", "*", "WRITE", true),
+            rule("carl", "clicks", "WRITE", false),
+            rule("dora", "orders", "READ", true),
+        ]);
+        let target = Acls::Rules(vec![
+            rule("alice", "orders", "WRITE", true),
+            rule("bob", "orders", "WRITE", true),
+            rule("bob", "orders", "ALL", false),
+        ]);
+        let names = |names: &[&str]| names.iter().map(|name| format!("User:{name}")).collect();
+        let missing = BTreeMap::from([("orders".to_owned(), names(&["bob", "carl"]))]);
+        assert_eq!(rights(Some(source.clone()), Some(target)), WriteAccess::Missing(missing));
+        assert_eq!(rights(Some(source.clone()), Some(Acls::NoAuthorizer)), WriteAccess::Unrestricted);
+        assert_eq!(rights(Some(source), None), WriteAccess::Unknown("b".to_owned()));
+        let none = Some(Acls::Rules(vec![]));
+        assert_eq!(rights(None, none.clone()), WriteAccess::Unknown("a".to_owned()));
+        assert_eq!(rights(Some(Acls::NoAuthorizer), none), WriteAccess::SourceUnrestricted);
+    }
 }

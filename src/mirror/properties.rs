@@ -1,15 +1,19 @@
-//! Resolves `mm2.properties` into the configuration of each flow (`MirrorMakerConfig`).
+//! Resolves `mm2.properties` into the configuration of each flow (`MirrorMakerConfig`) and of each cluster's admin
+//! client.
 //!
 //! Flow `S->T` gets, from lowest to highest precedence: the top-level keys that the connectors define; `S.*` and `T.*`
 //! as `source.cluster.*` and `target.cluster.*`; and `S->T.*`. Other top-level keys do not reach it.
+//!
+//! [`MirrorProperties`] masks the settings that may be secrets, so that they are never shown, stored or exported.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::deployment::FAILURE_KEY;
 use super::filter::split_list;
-use super::secrets::masked;
-use crate::format::properties::Properties;
+use crate::format::harmless::{HIDDEN, may_hold_secret, shown_setting};
+use crate::format::properties::{Properties, Property};
 use crate::terms::Order;
 
 /// The top-level keys that reach every flow: those of MirrorMaker 2's connectors, and Connect's generic connector keys.
@@ -81,6 +85,32 @@ const TOP_LEVEL: &[&str] = &[
 const TOP_LEVEL_PREFIXES: &[&str] = &["config.providers", "replication.policy", "ssl.", "sasl."];
 /// The prefixes of cluster-level keys that address one kind of client.
 const CLIENTS: &[&str] = &["producer", "consumer", "admin"];
+
+/// The prefixes of the top-level keys that MirrorMaker 2 passes to its clients.
+const CLIENT_KEY_PREFIXES: [&str; 4] = ["bootstrap.servers", "security.protocol", "ssl.", "sasl."];
+
+/// The settings that the model reads besides those of a flow. It needs their values as written, also invalid ones.
+const MODEL_KEYS: [&str; 19] = [
+    "bootstrap.servers",
+    "cluster.alias",
+    "clusters",
+    "compression.type",
+    "connectors",
+    "dedicated.mode.enable.internal.rest",
+    "exactly.once.source.support",
+    "group.id",
+    "internal.topic.separator.enabled",
+    "isolation.level",
+    "max.request.size",
+    "offset.flush.interval.ms",
+    "replication.policy.class",
+    "replication.policy.separator",
+    FAILURE_KEY,
+    "storage.replication.factor",
+    "storage.topic",
+    "topic.blacklist",
+    "use.defaults.from",
+];
 
 /// A setting's value, with its line if it comes from a file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -231,6 +261,70 @@ pub(crate) fn flow_keys() -> impl Iterator<Item = &'static str> {
     TOP_LEVEL.iter().copied()
 }
 
+/// Returns the effective settings of the admin client of cluster `alias`.
+///
+/// From lowest to highest precedence: a flow's `source.cluster.` (`target.cluster.`) and `admin.` keys, the top level,
+/// the cluster's own keys, the cluster's `admin.` keys, and a flow's `source.admin.` (`target.admin.`) keys. The top
+/// level and the cluster override a flow's plain keys because MirrorMaker 2 copies them to `admin.` first.
+pub(crate) fn client_properties(mm2: &Properties, alias: &str) -> Properties {
+    let aliases = mm2.entries.iter().rfind(|entry| entry.key == "clusters");
+    let aliases = aliases.map_or_else(Vec::new, |entry| split_list(&entry.value));
+    let others = aliases.iter().filter(|other| *other != alias);
+    let flows: Vec<(String, &str)> = others
+        .flat_map(|other| [(format!("{alias}->{other}."), "source."), (format!("{other}->{alias}."), "target.")])
+        .collect();
+    let mut known: BTreeMap<&str, &Property> = BTreeMap::new();
+    let mut take = |prefix: &str, only_common: bool| {
+        for entry in &mm2.entries {
+            let Some(key) = entry.key.strip_prefix(prefix) else {
+                continue;
+            };
+            if !only_common || CLIENT_KEY_PREFIXES.iter().any(|common| key.starts_with(common)) {
+                known.insert(key, entry);
+            }
+        }
+    };
+    for (flow, role) in &flows {
+        take(&format!("{flow}{role}cluster."), true);
+        take(&format!("{flow}admin."), false);
+    }
+    take("", true);
+    take(&format!("{alias}."), true);
+    take(&format!("{alias}.admin."), false);
+    for (flow, role) in &flows {
+        take(&format!("{flow}{role}admin."), false);
+    }
+    let entries = known.into_iter().map(|(key, entry)| Property { key: key.to_owned(), ..entry.clone() });
+    Properties { entries: entries.collect() }
+}
+
+/// Returns the property as it may be shown: a setting that the model reads, or one that `dump` would show.
+pub(super) fn masked((key, value): (String, String)) -> (String, String) {
+    // A space in `A -> B.enabled = true` ends the key, and the real setting is in the value.
+    if value.trim_start().starts_with("->") {
+        let value = match value.split_once('=') {
+            Some((name, rest)) => format!("{name}={}", shown_value(name.trim_end(), rest)),
+            None => format!("-> {HIDDEN}"),
+        };
+        return (key, value);
+    }
+    // A line of a PEM key that has lost its backslash is read as a key.
+    if !key.contains('.') && !key.bytes().all(|byte| byte.is_ascii_lowercase()) {
+        return (HIDDEN.to_owned(), HIDDEN.to_owned());
+    }
+    let value = shown_value(&key, &value).to_owned();
+    (key, value)
+}
+
+fn shown_value<'a>(key: &'a str, value: &'a str) -> &'a str {
+    let mut prefixes = flow_keys().chain(MODEL_KEYS).filter_map(|known| key.strip_suffix(known));
+    if prefixes.any(|prefix| prefix.is_empty() || prefix.ends_with('.') && !may_hold_secret(prefix)) {
+        value
+    } else {
+        shown_setting(key, value).1
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -282,5 +376,43 @@ mod tests {
         assert_eq!(get("b.topics"), "t\\d+");
         let lost = |key: &str| file.get(key).unwrap().lost_backslash;
         assert!(lost("a.topics") && lost("c.topics") && !lost("b.topics"));
+    }
+
+    fn client_value(text: &str, key: &str) -> Option<String> {
+        let mm2 = Properties::parse(format!("clusters = a, b, c\n{text}").as_bytes()).unwrap();
+        let all = client_properties(&mm2, "a").entries;
+        let found = all.iter().find(|entry| entry.key == key)?;
+        Some(found.value.clone())
+    }
+
+    #[test]
+    fn the_nearest_key_wins_as_in_mirror_makers_classes() {
+        let key = "sasl.mechanism";
+        let mut text = String::new();
+        // Each prefix overrides the ones above it, wherever it is in the file.
+        for (number, prefix) in
+            ["a->b.source.cluster.", "a->b.admin.", "", "a.", "a.admin.", "a->b.source.admin."].iter().enumerate()
+        {
+            text = format!("{prefix}{key} = V{number}\n{text}");
+            assert_eq!(client_value(&text, key).unwrap(), format!("V{number}"), "{text}");
+        }
+    }
+
+    #[test]
+    fn keys_of_other_clusters_and_non_client_keys_are_ignored() {
+        for line in [
+            "b.sasl.mechanism = x",
+            "b->c.source.admin.sasl.mechanism = x",
+            "b->a.source.admin.sasl.mechanism = x",
+            "admin.sasl.mechanism = x",
+            "a.producer.sasl.mechanism = x",
+        ] {
+            assert_eq!(client_value(line, "sasl.mechanism"), None, "{line}");
+        }
+        let target = "b->a.target.admin.sasl.mechanism = x";
+        assert_eq!(client_value(target, "sasl.mechanism").unwrap(), "x");
+        assert_eq!(client_value("topics = t\na.topics = t", "topics"), None);
+        let twice = "ssl.truststore.location = x\nssl.truststore.location = y";
+        assert_eq!(client_value(twice, "ssl.truststore.location").unwrap(), "y");
     }
 }

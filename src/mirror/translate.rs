@@ -4,11 +4,10 @@
 //! as at its startup, and then its rule for writing checkpoints is applied.
 
 use super::content::{CheckpointFact, GroupFacts};
-use super::facts::{ClusterFacts, Facts};
+use super::facts::{MirrorClusterFacts, MirrorFacts};
 use super::filter::FilterResult;
 use super::flow::{Flow, FlowState};
-use super::sync_store::{SyncPair, Translated};
-use super::syncs::PartitionSyncs;
+use super::syncs::{PartitionSyncs, SyncPair, Translated};
 use crate::terms::{KafkaVersion, Offset, Timestamp};
 
 /// One commit and its translation.
@@ -70,7 +69,7 @@ pub enum CannotTranslate {
 
 /// Translates the commits of a flow's source that its filters let pass, in the order of group, topic, partition; an
 /// inactive flow has none.
-pub fn translations(facts: &Facts, flow: &Flow) -> Result<Vec<Translation>, CannotTranslate> {
+pub fn translations(facts: &MirrorFacts, flow: &Flow) -> Result<Vec<Translation>, CannotTranslate> {
     if flow.state != FlowState::Active {
         return Ok(vec![]);
     }
@@ -96,7 +95,7 @@ pub fn translations(facts: &Facts, flow: &Flow) -> Result<Vec<Translation>, Cann
     Ok(all)
 }
 
-fn cluster<'a>(facts: &'a Facts, alias: &str) -> Result<&'a ClusterFacts, CannotTranslate> {
+fn cluster<'a>(facts: &'a MirrorFacts, alias: &str) -> Result<&'a MirrorClusterFacts, CannotTranslate> {
     let known = facts.clusters.get(alias);
     known.ok_or_else(|| CannotTranslate::NoCluster(alias.to_owned()))
 }
@@ -119,7 +118,7 @@ fn passes(taken: &FilterResult, key: &str, name: &str, flow: &Flow) -> Result<bo
 
 /// Translates one commit of `(group, topic, partition)`.
 pub fn translate(
-    facts: &Facts,
+    facts: &MirrorFacts,
     flow: &Flow,
     (group, topic, partition): (&str, &str, i32),
     commit: Offset,
@@ -186,7 +185,7 @@ fn next_checkpoint(
 /// Returns the syncs of a partition of the flow's source; `None` where the topic of syncs is not known.
 #[expect(clippy::option_option, reason = "the topic or only the partition can lack syncs")]
 pub(crate) fn partition_syncs<'a>(
-    facts: &'a Facts,
+    facts: &'a MirrorFacts,
     flow: &Flow,
     topic: &str,
     partition: i32,
@@ -198,7 +197,7 @@ pub(crate) fn partition_syncs<'a>(
 
 /// Returns the checkpoint of a group for a partition of the target.
 pub(crate) fn known_checkpoint<'a>(
-    facts: &'a Facts,
+    facts: &'a MirrorFacts,
     flow: &Flow,
     (group, remote_topic, partition): (&str, &str, i32),
 ) -> Option<&'a CheckpointFact> {
@@ -222,13 +221,13 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::mirror::{ConfigOrigin, FlowName};
+    use crate::mirror::{FlowConfigOrigin, FlowName};
 
     fn flow(version: KafkaVersion) -> Flow {
         Flow::new(
             FlowName::new("primary", "secondary"),
             FlowState::Active,
-            ConfigOrigin::Defaults,
+            FlowConfigOrigin::Defaults,
             BTreeMap::new(),
             version,
         )

@@ -1,8 +1,7 @@
 //! Entry points for fuzzers into the private parsers of this layer. None of them opens a file or a connection.
 
-use super::Script;
-use super::metrics::{jolokia, prometheus};
-use super::unit::words::{environment_file, split_words};
+use super::unit::syntax::{environment_file, split_words};
+use super::{Script, metrics};
 use crate::client::http::Response;
 
 /// Reads a shell script, and returns how many different commands in it start a broker.
@@ -20,6 +19,6 @@ pub fn unit_words(text: &str) -> Vec<String> {
 pub fn metrics(bytes: &[u8]) -> bool {
     let response = Response::parse(bytes, true).ok().flatten().filter(|response| response.status == 200);
     let body = response.map_or_else(|| bytes.to_vec(), |response| response.body);
-    prometheus::parse(&String::from_utf8_lossy(&body));
-    jolokia::parse(&body).is_ok()
+    metrics::parse_prometheus(&String::from_utf8_lossy(&body));
+    metrics::parse_jolokia(&body).is_ok()
 }

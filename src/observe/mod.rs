@@ -3,7 +3,6 @@
 //!
 //! This layer reports facts and makes no decisions.
 
-pub(crate) mod boot;
 pub(crate) mod cluster;
 pub(crate) mod container_engine;
 #[cfg(feature = "testing")]
@@ -16,40 +15,40 @@ mod kernel_records;
 mod metrics;
 pub(crate) mod mirror;
 mod notice;
-mod process;
-pub(crate) mod process_usage;
+pub(crate) mod process;
 mod protected;
 mod script;
 pub(crate) mod server_log;
 mod start_command;
+pub(crate) mod startup;
 pub(crate) mod supervisor;
-mod time_span;
 mod unit;
-mod unit_hold;
-mod unit_setting;
 
-pub(crate) use boot::{
-    Attempt, BootProgress, BootReport, BootSource, BootSources, BootWatch, CatchUp, DirReport, EventSource, FirstPass,
-    History, InferenceSources, InferredBoot, LoadedDir, LogBytes, Origin, PollInterval, ProcessIdentity, SETTLE,
-    SegmentBytes, TimeEstimate, WorkReport, is_listening, listening_here, log_file_of, reads_per_byte, server_log_of,
-};
 pub(crate) use heap::{Heap, heap_of};
 pub(crate) use host::{NamedMount, max_map_count, mount_error, named_mounts, open_files_of};
-pub use jar::version_of_jar_name;
 pub(crate) use jar::{JarVersion, version_of_class_path, version_of_jar_dir};
 pub(crate) use kernel_log::DeviceErrors;
-pub use kernel_log::read_kernel_io_errors;
-pub use metrics::MetricsAgent;
 pub(crate) use metrics::{MetricsPoll, agents_of_process};
 pub(crate) use process::{BrokerProcess, ProcessConfig, find_brokers, is_broker, log_dirs_in_use, open_under};
 pub(crate) use protected::{is_protected, protected_program};
 pub(crate) use script::Script;
 pub(crate) use script::supervisord::SupervisedProgram;
 pub(crate) use start_command::{StartCommand, jar_dirs_in};
-pub(crate) use supervisor::unit_history::{TimedPhase, UnitHistory, UnitTimeout};
-pub(crate) use supervisor::unit_state::{DependencyFault, UnitState, is_start_limit_hit};
+pub(crate) use startup::{
+    CatchUp, DirReport, EventSource, FirstPass, InferenceSources, InferredStartup, LoadedDir, LogBytes, LogOrigin,
+    PollInterval, ProcessIdentity, ProgressSource, RecoveryProgress, SETTLE, SegmentToRecover, StartupAttempt,
+    StartupHistory, StartupReport, StartupSources, StartupWatch, TimeEstimate, WorkReport, is_listening,
+    listening_here, log_file_of, reads_per_byte, server_log_of,
+};
+pub(crate) use supervisor::systemd::{
+    DependencyFault, TimedPhase, UnitHistory, UnitState, UnitTimeout, is_start_limit_hit,
+};
 pub(crate) use supervisor::{KernelKill, spare_memory};
-pub use time_span::seconds_of;
+pub(crate) use unit::files::unit_setting;
+pub(crate) use unit::hold::UnitCommands;
 pub(crate) use unit::{ContainerName, ContainerUnit, USUAL_CONFIGS, find_units, read_text, unit_starts};
-pub(crate) use unit_hold::UnitCommands;
-pub(crate) use unit_setting::unit_setting;
+
+pub use jar::version_of_jar_name;
+pub use kernel_log::read_kernel_io_errors;
+pub use metrics::MetricsAgent;
+pub use unit::syntax::seconds_of;

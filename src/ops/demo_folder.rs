@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 
 use crate::client::network;
 use crate::client::recorded::{self, RecordedCluster};
-use crate::demo::{ANSWERS, MARKER, Marker, VERSION_KEY};
+use crate::demo::{ANSWERS, DemoMarker, MARKER, VERSION_KEY};
 use crate::disk::{confine_changes, first_contact};
 use crate::ops::{Context, DataOrigin, OpError, clock};
-use crate::settings::{Source, Sourced};
+use crate::settings::{SettingSource, Sourced};
 
 /// The reason that every attempt to connect reports.
 const REASON: &str = "a demo never opens a network connection";
@@ -27,7 +27,7 @@ pub(crate) fn disable_network() {
 /// Disables the network for this process if one of `paths` is inside the folder of a demo, and simulates its volumes.
 pub(crate) fn disable_network_inside(paths: impl IntoIterator<Item: AsRef<Path>>) {
     for folder in paths.into_iter().filter_map(|path| folder_of(path.as_ref())) {
-        crate::demo::volumes::simulate(&folder);
+        crate::demo::marker::simulate(&folder);
         let marker = folder.join(MARKER);
         network::disable(&format!("{REASON} ({} marks one)", marker.display()));
     }
@@ -53,13 +53,13 @@ impl Context {
             self.host = host;
         }
         if let Some(version) = marker.kafka_version {
-            let source = Source::File { path: MARKER.into(), key: VERSION_KEY.to_owned(), line: 2 };
+            let source = SettingSource::File { path: MARKER.into(), key: VERSION_KEY.to_owned(), line: 2 };
             self.settings.kafka_version.get_or_insert(Sourced::new(version, source));
         }
         if !self.now_given {
             self.now = clock::now();
         }
-        super::simulation::shared::attach(self, &folder);
+        super::simulation::attach(self, &folder);
         Ok(())
     }
 }
@@ -67,7 +67,7 @@ impl Context {
 /// Switches this process to the clock and the recorded cluster of a demo, if all `broker_paths` are inside its folder.
 ///
 /// One path outside is enough to keep the wall clock: a real broker is never judged by the time or the cluster of a demo.
-fn enter<'a>(broker_paths: impl IntoIterator<Item = &'a PathBuf>) -> Result<Option<(PathBuf, Marker)>, OpError> {
+fn enter<'a>(broker_paths: impl IntoIterator<Item = &'a PathBuf>) -> Result<Option<(PathBuf, DemoMarker)>, OpError> {
     let mut folders = broker_paths.into_iter().map(|path| folder_of(path));
     let Some(Some(folder)) = folders.next() else {
         return Ok(None);
@@ -75,7 +75,7 @@ fn enter<'a>(broker_paths: impl IntoIterator<Item = &'a PathBuf>) -> Result<Opti
     if folders.any(|other| other.as_ref() != Some(&folder)) {
         return Ok(None);
     }
-    let Some((marker, offset_ms)) = Marker::read(&folder) else {
+    let Some((marker, offset_ms)) = DemoMarker::read(&folder) else {
         return Ok(None);
     };
     clock::shift(offset_ms.unwrap_or(0));

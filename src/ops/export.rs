@@ -5,16 +5,15 @@ use std::path::{Path, PathBuf};
 
 use super::offline::backups;
 use super::{Context, ErrorCode, OpError};
-use crate::disk::{DeletedSegment, DiskError, EntryKind, HeldSegments, LOCK_FILE, RealStorage, Storage as _};
+use crate::disk::{DeletedSegment, DiskEntryKind, DiskError, HeldSegments, LOCK_FILE, RealStorage, Storage as _};
 use crate::engine::{ExportCheckpoints, ExportSource};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::{DirName, PARTITION_METADATA};
-use crate::host::hung_dirs::check_answering;
-use crate::host::{Candidate, find_candidates, only_candidate, presence_of, topic_settings};
+use crate::host::log_dirs::check_answering;
+use crate::host::{BrokerCandidate, broker_state_of, find_candidates, only_candidate, topic_settings};
 use crate::present::text::{plural, rate};
-use crate::settings::{BrokerConfig, Source, Sourced};
-use crate::terms::TopicPartition;
-use crate::terms::{CommandLine, Placeholder, rights};
+use crate::settings::{BrokerConfig, SettingSource, Sourced};
+use crate::terms::{CommandLine, Placeholder, TopicPartition, rights};
 
 /// Where to look for the partitions.
 #[derive(Debug, Clone, Copy)]
@@ -85,7 +84,7 @@ impl ExportSelection {
                 let left_out = checked.broken.iter().map(|error| format!("A log dir is left out: {error}."));
                 selection.warnings.extend(left_out);
                 selection.may_lack_partitions = !checked.broken.is_empty();
-                if let Some(pid) = presence_of(broker, &checked.usable).pid() {
+                if let Some(pid) = broker_state_of(broker, &checked.usable).pid() {
                     selection.open = DeletedSegment::open_in(pid, &checked.usable);
                 }
                 usable.clone_from(&checked.usable);
@@ -132,7 +131,7 @@ impl ExportSelection {
             });
             for (file, stat) in entries {
                 // Symbolic links are followed, and may form a loop.
-                if stat.is_ok_and(|stat| stat.kind != EntryKind::Dir || !seen.insert((stat.device, stat.inode))) {
+                if stat.is_ok_and(|stat| stat.kind != DiskEntryKind::Dir || !seen.insert((stat.device, stat.inode))) {
                     continue;
                 }
                 let name = DirName::parse(&file);
@@ -234,7 +233,7 @@ impl ExportSelection {
     }
 
     /// Lets the sources of a compacted topic have gaps. An export also works without the topic's settings.
-    fn mark_compacted(&mut self, context: &Context, broker: &Candidate, log_dirs: &[PathBuf]) {
+    fn mark_compacted(&mut self, context: &Context, broker: &BrokerCandidate, log_dirs: &[PathBuf]) {
         let Ok(topics) = topic_settings(&context.settings, broker, log_dirs, true) else {
             return;
         };
@@ -245,15 +244,15 @@ impl ExportSelection {
     }
 
     /// Limits the rate if the operator asks for it, or if a broker may be using the files.
-    fn limit_rate(&mut self, context: &Context, candidate: Option<Candidate>, folders: BTreeSet<PathBuf>) {
+    fn limit_rate(&mut self, context: &Context, candidate: Option<BrokerCandidate>, folders: BTreeSet<PathBuf>) {
         let limit = &context.settings.live_read_rate;
-        if matches!(limit.source, Source::Flag { .. }) {
+        if matches!(limit.source, SettingSource::Flag { .. }) {
             self.rate = Some(limit.value);
             return;
         }
         let log_dirs: Vec<PathBuf> = folders.into_iter().filter(|dir| dir.join(LOCK_FILE).exists()).collect();
         let candidate = candidate.unwrap_or_else(|| owner_of(&log_dirs));
-        if !log_dirs.is_empty() && !presence_of(&candidate, &log_dirs).is_down() {
+        if !log_dirs.is_empty() && !broker_state_of(&candidate, &log_dirs).is_down() {
             self.rate = Some(limit.value);
             self.warnings.push(format!(
                 "The broker may be running, so krescue reads at most {}. Change that with --rate.",
@@ -264,8 +263,8 @@ impl ExportSelection {
 }
 
 /// Returns a broker of which only its `log_dirs` are known.
-fn owner_of(log_dirs: &[PathBuf]) -> Candidate {
-    Candidate::new("", BrokerConfig::of_log_dirs(Sourced::new(log_dirs.to_vec(), Source::Default)))
+fn owner_of(log_dirs: &[PathBuf]) -> BrokerCandidate {
+    BrokerCandidate::new("", BrokerConfig::of_log_dirs(Sourced::new(log_dirs.to_vec(), SettingSource::Default)))
 }
 
 fn unreadable(error: DiskError) -> OpError {

@@ -9,21 +9,21 @@ use crate::ops::Context;
 use crate::ops::offline::check_version_before_planning;
 use crate::plan::PlanKind;
 use crate::plan::{LogDirPlan, RecoveryPlan, StopState};
-use crate::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence, Supervisor};
+use crate::present::facts::{BrokerFacts, BrokerRunState, LogDirOverview, PartitionOverview, SupervisorOverview};
 use crate::present::metadata;
-use crate::settings::Source;
+use crate::settings::SettingSource;
 use crate::terms::Timestamp;
 
 /// Reads the names, sizes and checkpoints of the log dirs, but no batch.
-pub(crate) fn list_log_dirs(context: &Context, host: &Host) -> Result<Vec<LogDirFacts>, EngineError> {
+pub(crate) fn list_log_dirs(context: &Context, host: &Host) -> Result<Vec<LogDirOverview>, EngineError> {
     let made = host.start_plan(host.structure_spec(context))?.join()?;
     Ok(listed_facts(&made.plan, host))
 }
 
 /// Returns the facts of each log dir, from a plan that read no batch. Unreadable log dirs are included, so that they
 /// are not mistaken for empty ones.
-pub(crate) fn listed_facts(plan: &RecoveryPlan, host: &Host) -> Vec<LogDirFacts> {
-    let mut facts: Vec<LogDirFacts> = plan.log_dirs.iter().map(dir_facts).collect();
+pub(crate) fn listed_facts(plan: &RecoveryPlan, host: &Host) -> Vec<LogDirOverview> {
+    let mut facts: Vec<LogDirOverview> = plan.log_dirs.iter().map(dir_facts).collect();
     add_broken(&mut facts, host);
     let denials = host.user_denials();
     for dir in &mut facts {
@@ -41,7 +41,7 @@ pub(crate) fn listed_facts(plan: &RecoveryPlan, host: &Host) -> Vec<LogDirFacts>
     facts
 }
 
-fn dir_facts(dir: &LogDirPlan) -> LogDirFacts {
+fn dir_facts(dir: &LogDirPlan) -> LogDirOverview {
     let fatal = dir.findings.iter().any(|finding| finding.severity == Severity::Fatal);
     // A log dir that could not be listed has no partitions, and how the broker stopped is unknown.
     let stop = (!fatal || !dir.partitions.is_empty()).then_some(dir.stop);
@@ -50,7 +50,7 @@ fn dir_facts(dir: &LogDirPlan) -> LogDirFacts {
         Some(StopState::Unclean) => "no .kafka_cleanshutdown",
         None => "",
     };
-    LogDirFacts {
+    LogDirOverview {
         path: dir.path.clone(),
         stop,
         why: why.to_owned(),
@@ -58,7 +58,7 @@ fn dir_facts(dir: &LogDirPlan) -> LogDirFacts {
         partitions: dir
             .partitions
             .iter()
-            .map(|log| PartitionFacts {
+            .map(|log| PartitionOverview {
                 dir_name: log.dir_name.clone(),
                 segments: log.segments.len() as u64,
                 bytes: log.segments.iter().map(|segment| segment.bytes).sum(),
@@ -69,12 +69,12 @@ fn dir_facts(dir: &LogDirPlan) -> LogDirFacts {
     }
 }
 
-fn add_broken(facts: &mut Vec<LogDirFacts>, host: &Host) {
+fn add_broken(facts: &mut Vec<LogDirOverview>, host: &Host) {
     for (dir, finding) in host.findings() {
         let Some(path) = dir else { continue };
         match facts.iter_mut().find(|facts| facts.path == path) {
             Some(known) => known.findings.push(finding),
-            None => facts.push(LogDirFacts {
+            None => facts.push(LogDirOverview {
                 path,
                 stop: None,
                 why: String::new(),
@@ -94,7 +94,7 @@ pub(crate) fn broker_facts_with_job(
 ) -> BrokerFacts {
     let mut facts = broker_facts(context, host, at);
     if job.is_some_and(|job| job.state == JobState::Running) {
-        facts.presence = Presence::Down;
+        facts.presence = BrokerRunState::Down;
     }
     facts
 }
@@ -117,7 +117,7 @@ pub(crate) fn broker_facts(context: &Context, host: &Host, at: Timestamp) -> Bro
         presence: host.presence.summary(),
         supervisor: host.candidate.unit.clone().map(|name| {
             let UnitCommands { hold, release } = UnitCommands::of(&name);
-            Supervisor { name, hold, release }
+            SupervisorOverview { name, hold, release }
         }),
         flags: flags(context, host),
         metadata: metadata_lines(host),
@@ -154,7 +154,7 @@ fn flags(context: &Context, host: &Host) -> Vec<String> {
         flags.extend(["--kafka-version".to_owned(), host.version.version.to_string()]);
     }
     if let Some(dir) = &context.settings.state_dir
-        && let Source::Flag { .. } = dir.source
+        && let SettingSource::Flag { .. } = dir.source
     {
         flags.extend(["--state-dir".to_owned(), dir.value.display().to_string()]);
     }

@@ -10,12 +10,12 @@ pub(crate) mod cluster;
 pub(crate) mod deleted;
 pub(crate) mod demo_folder;
 pub(crate) mod diagnosis;
-pub(crate) mod diagnostics;
 pub(crate) mod export;
 #[cfg(feature = "testing")]
 pub(crate) mod fuzzing;
 pub(crate) mod leaders;
 pub(crate) mod listing;
+pub(crate) mod log_levels;
 pub(crate) mod metadata;
 pub(crate) mod mirror;
 pub(crate) mod next_step;
@@ -37,4 +37,5 @@ pub(crate) mod verify;
 pub(crate) mod volumes;
 
 pub(crate) use crate::context::{Context, DataOrigin, OpError, clock};
+
 pub use crate::context::{ErrorCode, Exit};

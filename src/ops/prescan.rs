@@ -9,14 +9,13 @@ use std::time::{Duration, Instant};
 
 use super::offline::location_options;
 use super::startup::probe::starting_process;
-use super::verify::skipped::{check_segments, unchecked_segments};
+use super::verify::{check_segments, unchecked_segments};
 use super::{Context, ErrorCode, OpError, clock};
 use crate::disk::{ReadRateLimiter, RealStorage, VolumeSync, release_free_memory, sleep_unless_stopped};
-use crate::engine::{IndexCheck, PassDir, PassFailure, PlanSpec, Prescanner, Reading, TopicConfigs, start_plan};
+use crate::engine::{PassDir, PassFailure, PlanSpec, Prescanner, Reading, TopicConfigs, TxnIndexCheck, start_plan};
 use crate::format::argument::parse_partition;
-use crate::host::HostAccess;
 use crate::host::disk_errors::has_disk_errors;
-use crate::host::{Candidate, Host, cluster_topic_settings, find_candidates, presence_of};
+use crate::host::{BrokerCandidate, Host, HostAccess, broker_state_of, cluster_topic_settings, find_candidates};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::Problem;
 use crate::present::prescan::{PassProblem, PassReport};
@@ -29,14 +28,14 @@ const INDEX_CHECK_RATIO: u64 = 4;
 
 /// What the service remembers of its broker, also while that is stopped.
 struct FollowedBroker {
-    candidate: Candidate,
+    candidate: BrokerCandidate,
     configs: TopicConfigs,
     /// The topics that were on disk when `configs` was read.
     topics: BTreeSet<String>,
 }
 
 impl FollowedBroker {
-    fn new(context: &Context, candidate: Candidate) -> Result<Self, OpError> {
+    fn new(context: &Context, candidate: BrokerCandidate) -> Result<Self, OpError> {
         let host = Host::open(context, candidate, HostAccess::FILES)?;
         Ok(Self { configs: host.topics().lookup(), candidate: host.candidate, topics: BTreeSet::new() })
     }
@@ -52,7 +51,7 @@ impl FollowedBroker {
             let dirs = &candidate.broker.log_dirs.value;
             let is_same = dirs.iter().any(|dir| known.log_dirs.value.contains(dir))
                 || (known.path.is_some() && candidate.broker.path == known.path);
-            is_same && presence_of(candidate, dirs).is_running()
+            is_same && broker_state_of(candidate, dirs).is_running()
         })?;
         if candidate.broker.log_dirs.value == self.log_dirs() {
             self.candidate = candidate;
@@ -82,13 +81,13 @@ impl FollowedBroker {
     }
 
     /// Checks about `bytes` of the flushed segments whose transaction indexes no earlier check has reached.
-    fn check_txn_indexes(&self, state_dir: &Path, bytes: u64, rate_limit: &ReadRateLimiter) -> Option<IndexCheck> {
+    fn check_txn_indexes(&self, state_dir: &Path, bytes: u64, rate_limit: &ReadRateLimiter) -> Option<TxnIndexCheck> {
         // A recovery needs the disk, and changes the indexes.
-        if !presence_of(&self.candidate, self.log_dirs()).is_running() {
+        if !broker_state_of(&self.candidate, self.log_dirs()).is_running() {
             return None;
         }
         let listing = list_segments(self.log_dirs())?;
-        Some(IndexCheck::continued(&RealStorage, &listing, state_dir, bytes, rate_limit))
+        Some(TxnIndexCheck::continued(&RealStorage, &listing, state_dir, bytes, rate_limit))
     }
 
     /// Checks about `bytes` of what a recovery has skipped, once the broker serves. Returns the damaged partitions.
@@ -106,7 +105,7 @@ impl FollowedBroker {
             return None;
         }
         let mut candidate = self.candidate.clone();
-        candidate.pid = presence_of(&candidate, self.log_dirs()).pid();
+        candidate.pid = broker_state_of(&candidate, self.log_dirs()).pid();
         let host = Host::open(context, candidate, HostAccess::ALL_FILES).ok()?.live();
         if !host.presence.is_running() || starting_process(&host).is_ok() {
             return None;
@@ -130,7 +129,7 @@ pub(super) fn list_segments(log_dirs: &[PathBuf]) -> Option<RecoveryPlan> {
 /// Makes a pass at once and then in each `interval`, until `stop` is set. No failure of a pass ends it.
 pub(crate) fn run_prescan(
     context: &Context,
-    candidate: Candidate,
+    candidate: BrokerCandidate,
     interval: Duration,
     stop: &Arc<AtomicBool>,
     on_pass: &mut dyn FnMut(PassReport),
@@ -144,7 +143,7 @@ pub(crate) fn run_prescan(
         .map_err(|error| unusable_state(state_dir, &error))?;
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     let index_bytes = rate.saturating_mul(interval.as_secs()) / INDEX_CHECK_RATIO;
-    let mut indexes: Option<IndexCheck> = None;
+    let mut indexes: Option<TxnIndexCheck> = None;
     let mut damaged: Vec<PathBuf> = Vec::new();
     for number in 1_u64.. {
         let started = Instant::now();

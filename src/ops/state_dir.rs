@@ -11,7 +11,7 @@ use crate::disk::{PrivateDir, VolumeSpace, files};
 use crate::engine::{AUDIT_FILE, release_scan_space};
 use crate::host::SearchResult;
 use crate::host::pod::Pod;
-use crate::settings::{Source, Sourced, is_tmpfs, is_writable, own_variable};
+use crate::settings::{SettingSource, Sourced, is_tmpfs, is_writable, own_variable};
 use crate::terms::CommandLine;
 
 /// The free bytes that a plan and its journal need at least.
@@ -66,15 +66,15 @@ pub(crate) fn with_spare_dir(context: &Context) -> Option<(Context, String)> {
     let mut context = context.clone();
     let text = kept_text(&spare);
     // Printed commands repeat only the settings of flags.
-    context.settings.state_dir = Some(Sourced::new(spare, Source::Flag { name: "--state-dir" }));
+    context.settings.state_dir = Some(Sourced::new(spare, SettingSource::Flag { name: "--state-dir" }));
     Some((context, text))
 }
 
 /// Checks whether neither the operator nor the host's policy has named the state dir.
 fn is_default(context: &Context) -> bool {
     context.settings.state_dir.as_ref().is_none_or(|dir| match &dir.source {
-        Source::Env { name } => !name.starts_with("KRESCUE_"),
-        source => matches!(source, Source::Default | Source::Detected { .. }),
+        SettingSource::Env { name } => !name.starts_with("KRESCUE_"),
+        source => matches!(source, SettingSource::Default | SettingSource::Detected { .. }),
     })
 }
 
@@ -138,5 +138,8 @@ pub(crate) fn default_in_pod(context: &Context) -> Option<Sourced<PathBuf>> {
             _ => temporary,
         }
     };
-    Some(Sourced::new(CHOSEN.get_or_init(choose).clone(), Source::Detected { how: "the pod's volumes".to_owned() }))
+    Some(Sourced::new(
+        CHOSEN.get_or_init(choose).clone(),
+        SettingSource::Detected { how: "the pod's volumes".to_owned() },
+    ))
 }

@@ -29,14 +29,14 @@ impl SpaceLimit {
 
 /// The bytes that one limit leaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Headroom {
+pub(crate) struct BackupHeadroom {
     pub(crate) limit: SpaceLimit,
     pub(crate) bytes: u64,
     /// Whether the limit and its usage were read. Otherwise `bytes` is only an upper bound.
     pub(crate) is_measured: bool,
 }
 
-impl Headroom {
+impl BackupHeadroom {
     pub(crate) fn unknown(limit: SpaceLimit) -> Self {
         Self { limit, bytes: u64::MAX, is_measured: false }
     }
@@ -46,7 +46,7 @@ impl Headroom {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct BackupFit {
     pub(crate) needed: u64,
-    pub(crate) room: Headroom,
+    pub(crate) room: BackupHeadroom,
 }
 
 /// What an applied plan leaves for the way back.

@@ -6,7 +6,7 @@
 //! The comparison needs no batch, and not the end of the local log, so it holds for a damaged replica too. Offsets
 //! that the leader has deleted from the start of its log count as shared, because every follower deletes them as well.
 
-use super::{FollowerLog, LeaderAnswer, LeaderLog, TruncationForecast, TruncationSearch};
+use super::{FollowerLog, LeaderAnswer, LeaderOffsets, TruncationForecast, TruncationSearch};
 use crate::log::LeaderEpochs;
 use crate::terms::{LeaderEpoch, Offset, Uuid};
 
@@ -26,13 +26,13 @@ pub(crate) struct LeaderFacts<'a> {
     pub(crate) isr: &'a [i32],
     /// `None` on a release without topic ids.
     pub(crate) topic_id: Option<Uuid>,
-    pub(crate) log: LeaderLog,
+    pub(crate) log: LeaderOffsets,
 }
 
 /// The comparison of a replica with its leader. The caller asks the leader each [question](Self::question).
 #[derive(Debug, Clone)]
 pub(crate) struct LeaderComparison {
-    pub(crate) leader_log: LeaderLog,
+    pub(crate) leader_log: LeaderOffsets,
     leader: i32,
     /// Whether the topic ids match, and the replica cannot lead before it has caught up.
     will_refetch: bool,

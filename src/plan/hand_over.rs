@@ -1,11 +1,20 @@
-//! What a recovery leaves for Kafka to read, and whose clean shutdown marker a log dir has.
+//! Decides what a plan leaves for Kafka's next startup: an empty last segment, and the clean shutdown marker.
+//!
+//! The marker also decides whether the controller trusts a broker's replicas. A broker that registers with the epoch of
+//! its last run stays an eligible leader replica, which the controller elects without comparing logs. Kafka sends that
+//! epoch only if the clean shutdown marker of every log dir has it. So an apply empties the marker of a log dir before
+//! it shortens a replica there, and an undo restores the epoch last. An empty marker still spares the log dir a
+//! recovery.
+//!
+//! That rule follows from a plan's verdicts, so it holds for stored plans too.
 
 use std::collections::BTreeMap;
 
+use super::loss::ACCEPTED_LOSSES;
 use super::preflight::LogDirFacts;
-use super::{Content, LogDirPlan, PartitionPlan, Quarantine, Step, StepAction, StopState, Verdict};
+use super::{LogDirPlan, OnLoss, PartitionPlan, Quarantine, Step, StepAction, StepContent, StopState, Verdict};
 use crate::format::file_name::{
-    CLEAN_SHUTDOWN_MARKER, FileKind, LOG_START_CHECKPOINT, PartitionFile, segment_file_name,
+    CLEAN_SHUTDOWN_MARKER, DirName, FileKind, LOG_START_CHECKPOINT, PartitionFile, segment_file_name,
 };
 use crate::terms::{KafkaVersion, Offset};
 
@@ -27,7 +36,7 @@ impl PartitionPlan {
                     len.and_then(|len| files.insert(to, len))
                 }
                 StepAction::SetLen { to: len, .. }
-                | StepAction::Write { content: Content { len, .. }, .. }
+                | StepAction::Write { content: StepContent { len, .. }, .. }
                 | StepAction::CopyPart { len, .. }
                 | StepAction::Allocate { len, .. } => files.insert(file, *len),
                 _ => None,
@@ -56,7 +65,7 @@ impl PartitionPlan {
         let mut after_sync = !self.steps.is_empty();
         self.steps.extend(names.map(|file| Step {
             file,
-            action: StepAction::Write { content: Content::new(Vec::new()), replaces: None },
+            action: StepAction::Write { content: StepContent::new(Vec::new()), replaces: None },
             quarantine: Quarantine::Regenerable,
             after_sync: std::mem::take(&mut after_sync),
             reason: "Kafka scans only this empty segment".to_owned(),
@@ -66,7 +75,7 @@ impl PartitionPlan {
         }
     }
 
-    /// Takes back [`Self::roll`], which depends on the other partitions of the log dir.
+    /// Undoes [`Self::roll`], which depends on the other partitions of the log dir.
     pub(crate) fn unroll(&mut self) {
         let (Some(end), Some((earlier, last))) = (self.log_end_offset, self.steps.split_last_chunk::<3>()) else {
             return;
@@ -78,6 +87,32 @@ impl PartitionPlan {
             if self.steps.is_empty() {
                 self.verdict = Verdict::Nothing;
             }
+        }
+    }
+
+    /// Checks whether the replica may lack records afterwards that the other replicas are meant to keep.
+    ///
+    /// Deleting the oldest segments does not count: such a replica rejoins the ISR without fetching them again.
+    fn shortens_replica(&self) -> bool {
+        let cuts = |step: &Step| step.removed_bytes() > 0 && PartitionFile::parse(&step.file).is_log();
+        let is_short = || self.log_end_offset.is_some() && self.log_end_offset < self.high_watermark;
+        let shortens = match &self.verdict {
+            Verdict::Truncate(_) => true,
+            Verdict::Ask(ask) => ask.accepted && ask.decided != OnLoss::Leave,
+            Verdict::Salvage(salvage) => !salvage.lost_offsets().is_empty() || is_short(),
+            Verdict::Recover => self.steps.iter().any(cuts),
+            Verdict::Delete(_) => self.drops_replica(),
+            Verdict::Nothing
+            | Verdict::Mend
+            | Verdict::TakeBack
+            | Verdict::Move(_)
+            | Verdict::Refused { .. }
+            | Verdict::Unreadable { .. }
+            | Verdict::Skipped { .. } => false,
+        };
+        shortens && {
+            let name = DirName::parse(&self.dir_name);
+            matches!(name, DirName::Normal(_)) && !name.is_cluster_metadata()
         }
     }
 }
@@ -99,6 +134,23 @@ impl LogDirPlan {
                 let stamp = self.stamps.iter().find(|stamp| stamp.name == name)?;
                 Some((stamp.len, stamp.mtime_ns))
             })
+    }
+
+    /// Checks whether the plan shortens a replica of this log dir, or allows the start with a short one.
+    pub(crate) fn shortens_replica(&self) -> bool {
+        self.mends.iter().any(|repair| repair.name() == ACCEPTED_LOSSES)
+            || self.partitions.iter().any(PartitionPlan::shortens_replica)
+    }
+
+    /// Checks whether the log dir had a clean shutdown marker that may hold a broker epoch.
+    fn has_broker_epoch(&self) -> bool {
+        (self.stamps.iter()).any(|stamp| stamp.name == CLEAN_SHUTDOWN_MARKER && stamp.len > 0)
+    }
+
+    /// Checks whether the apply empties the clean shutdown marker before its first step.
+    pub(crate) fn empties_marker(&self) -> bool {
+        let is_removed_first = self.removes_marker && self.lowered.is_some();
+        self.has_broker_epoch() && !is_removed_first && self.shortens_replica()
     }
 }
 

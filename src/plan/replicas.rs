@@ -1,10 +1,17 @@
-//! Evidence about a partition's other replicas, and the safety checks that depend on it.
+//! Evidence about a partition's other replicas, and the safety checks and advice that depend on it.
+//!
+//! The text of a finding holds for a sole replica. The advice that needs another replica is added here.
 
 use serde::{Deserialize, Serialize};
 
+use crate::format::file_name::PartitionFile;
 use crate::format::quantity::duration_text;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::terms::{Offset, Timestamp};
+use crate::terms::{CommandLine, Offset, Timestamp};
+
+/// The reason to refuse a change to a replica without [`ReplicaEvidence`].
+pub(super) const UNKNOWN_ISR: &str = "this may be the last copy: the ISR is unknown, because neither a metadata log nor \
+     ZooKeeper was read (name a running broker with --bootstrap HOST:PORT, or server.properties with --config FILE)";
 
 /// The source of the evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -19,10 +26,6 @@ pub enum EvidenceSource {
     #[serde(rename = "zookeeper")]
     ZooKeeper,
 }
-
-/// The reason to refuse a change to a replica without [`ReplicaEvidence`].
-pub(super) const UNKNOWN_ISR: &str = "this may be the last copy: the ISR is unknown, because neither a metadata log nor \
-     ZooKeeper was read (name a running broker with --bootstrap HOST:PORT, or server.properties with --config FILE)";
 
 /// What is known about a partition's leader and ISR.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -130,6 +133,51 @@ impl ReplicaEvidence {
                  before it catches up, the other replicas are truncated too."
             ),
         )
+    }
+}
+
+/// Returns how another replica helps with a finding, as a clause.
+fn replica_advice(finding: &Finding) -> Option<String> {
+    use FindingCode as Code;
+    // The repair options of a recovery say whether the leader can replace damaged records.
+    if finding.severity == Severity::Routine || finding.damage.is_some() || finding.is_cut() {
+        return None;
+    }
+    let file = finding.file.as_deref().map(PartitionFile::parse);
+    let is_segment = file.is_some_and(|file| file.is_log());
+    Some(match finding.code {
+        Code::Refused if finding.severity == Severity::Fatal => {
+            format!("{} shows whether Kafka can refetch it from the leader", CommandLine::recover())
+        }
+        Code::SegmentMissing | Code::SegmentEmptied | Code::SegmentDropped => {
+            "compare this replica with the other replicas before this broker becomes leader".to_owned()
+        }
+        Code::SegmentTooLarge | Code::NotAFile if is_segment => {
+            "you can copy the partition directory from another replica while that broker is stopped".to_owned()
+        }
+        Code::DuplicatePartition => "compare both copies with the other replicas".to_owned(),
+        Code::OffsetsGoBack | Code::OffsetOverflow | Code::LeaderEpochsChanged | Code::IndexCorrupt
+            if is_segment && !finding.next.is_empty() =>
+        {
+            "compare this replica with the other replicas, and refetch it if it differs".to_owned()
+        }
+        _ => return None,
+    })
+}
+
+impl Finding {
+    /// Adds the advice that needs another replica, unless the partition has none.
+    ///
+    /// `others` returns the other brokers that hold the partition, or `None` if they are unknown.
+    pub(crate) fn advise_other_replicas(&mut self, others: impl FnOnce() -> Option<Vec<i32>>) {
+        let Some(help) = replica_advice(self) else { return };
+        let condition = match others().as_deref() {
+            Some([]) => return,
+            Some(_) => "The partition is replicated, so",
+            None => "If the partition is replicated,",
+        };
+        let next = format!("{} {condition} {help}.", self.next);
+        next.trim_start().clone_into(&mut self.next);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::cleanup::Deletion;
+use super::cleanup::DeletionTotals;
 use super::relocation::Relocation;
 use super::salvage::Salvage;
 use super::{OnLoss, ReplicaEvidence, Truncation};
@@ -105,7 +105,7 @@ pub enum Verdict {
     /// The steps truncate the log.
     Truncate(Truncation),
     /// The steps delete stale files, the whole directory, or the oldest segments.
-    Delete(Deletion),
+    Delete(DeletionTotals),
     /// The steps move the log to another log dir.
     Move(Relocation),
     /// The steps repair damaged ranges. In a recovery, the steps of Kafka's recovery follow.

@@ -81,7 +81,7 @@ pub(crate) fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Findin
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::{LogConfig, SegmentSummary, Verdict};
+    use crate::plan::{RecoveryConfig, SegmentSummary, Verdict};
     use crate::terms::Offset;
 
     fn log(segments: &[(i64, i64)], compact: bool) -> PartitionPlan {
@@ -93,7 +93,7 @@ mod tests {
         });
         PartitionPlan {
             segments: segments.collect(),
-            config: LogConfig { compact, ..LogConfig::default() },
+            config: RecoveryConfig { compact, ..RecoveryConfig::default() },
             ..PartitionPlan::of("t-0".to_owned(), None, Verdict::Nothing)
         }
     }

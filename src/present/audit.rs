@@ -7,7 +7,7 @@ use jiff::tz::TimeZone;
 use crate::engine::{AuditAction, AuditEntry, AuditStep, AuditWho, JobOutcome};
 use crate::plan::HandOver;
 use crate::plan::salvage::runs_text;
-use crate::present::command_line::{hand_over_word, short_hash};
+use crate::present::command_line::{hand_over_value, short_hash};
 use crate::present::text::{self, with_period};
 use crate::terms::{Offset, Timestamp};
 
@@ -77,7 +77,7 @@ pub(crate) fn action_text(act: &AuditAction, verbose: bool) -> String {
                 HandOver::Verify => format!("Updated the recovery points of {dir}"),
                 HandOver::Clean => format!("Marked {dir} as shut down cleanly"),
             };
-            if verbose { format!("{what} (--hand-over {})", hand_over_word(*hand_over)) } else { what }
+            if verbose { format!("{what} (--hand-over {})", hand_over_value(*hand_over)) } else { what }
         }
         AuditAction::End { outcome } => match outcome {
             JobOutcome::Done => "The job finished".to_owned(),

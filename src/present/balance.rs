@@ -45,7 +45,7 @@ impl BalanceReport {
 }
 
 /// Says how fast the moves of a running broker are made.
-pub(crate) fn pace_notes(planned: &ReplicaMoves) -> Vec<String> {
+pub(crate) fn rate_limit_notes(planned: &ReplicaMoves) -> Vec<String> {
     let turns = format!(
         "Kafka pauses retention and compaction for a moving partition, so krescue moves at most {} at a time.",
         planned.at_once()

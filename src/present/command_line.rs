@@ -8,7 +8,7 @@ use crate::terms::command_line::grammar::{Cleanup, Truncate};
 use crate::terms::{CommandLine, TopicPartition};
 
 /// Returns the value of `--hand-over`.
-pub(crate) fn hand_over_word(hand_over: HandOver) -> &'static str {
+pub(crate) fn hand_over_value(hand_over: HandOver) -> &'static str {
     match hand_over {
         HandOver::None => "none",
         HandOver::Verify => "verify",

@@ -6,7 +6,7 @@ use crate::plan::preflight::METADATA_LOG_DIR;
 
 use super::admin;
 use super::command_line::short_hash;
-use crate::plan::loss::{Cause, Copies, Count, LossAccount, RecordState};
+use crate::plan::loss::{Count, LossAccount, LossCause, OtherCopies, RecordState};
 use crate::present::text;
 
 /// The totals of a plan.
@@ -186,7 +186,7 @@ pub(crate) struct Confirmation {
 
 impl Confirmation {
     pub(super) fn of(plan: &RecoveryPlan, loss: &LossAccount, host: &str) -> Self {
-        let deleted = loss.of_cause(Cause::Plan);
+        let deleted = loss.of_cause(LossCause::Plan);
         let deleted = deleted.filter(|entry| entry.state != RecordState::Expired);
         let mut names: Vec<_> = deleted.clone().map(|entry| entry.partition.as_str()).collect();
         names.dedup();
@@ -209,7 +209,8 @@ impl Confirmation {
         };
         let long = Self::new(text, Phrase::of(plan, host));
         let loses_nothing = loss.entries.iter().all(|entry| {
-            entry.other_copies == Copies::Proved || !matches!(entry.cause, Cause::Plan | Cause::AlreadyLost)
+            entry.other_copies == OtherCopies::Proved
+                || !matches!(entry.cause, LossCause::Plan | LossCause::AlreadyLost)
         });
         let count = Count::total(deleted).number();
         match (plan.act, plan.class(), names.as_slice(), count) {
@@ -299,7 +300,7 @@ fn changed_partitions(plan: &RecoveryPlan) -> Vec<&str> {
 }
 
 /// Returns the risk of a class as a short label.
-pub(crate) fn class_word(class: Option<Class>) -> &'static str {
+pub(crate) fn class_label(class: Option<Class>) -> &'static str {
     match class {
         None | Some(Class::A) => "No data loss",
         Some(Class::B) => "Same as Kafka would delete",

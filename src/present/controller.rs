@@ -74,7 +74,7 @@ fn controllers(ids: &[i32]) -> String {
 
 /// Returns what the metadata shows to be wrong with the brokers and the partitions. It is no fault of the controller.
 pub(crate) fn cluster_trouble(log: &MetadataLogSample) -> Option<String> {
-    let refused = log.refusals.worst().map(super::health::state_text);
+    let refused = log.refusals.worst().map(super::broker_verdict::state_text);
     let sentences: Vec<String> = fenced_text(log).into_iter().chain(refused).collect();
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }

@@ -13,7 +13,7 @@ pub(crate) const SAVE_KEY: char = 'Z';
 
 /// What the quarantine has of some deleted segments.
 #[derive(Debug)]
-pub(crate) enum Copies {
+pub(crate) enum QuarantinedCopies {
     None,
     /// The broker has written to a segment since it was saved in this folder.
     Outdated(PathBuf),
@@ -27,7 +27,7 @@ pub(crate) struct RemovedSegments {
     pub(crate) partitions: Vec<String>,
     pub(crate) count: u64,
     pub(crate) bytes: u64,
-    pub(crate) copies: Copies,
+    pub(crate) copies: QuarantinedCopies,
     /// Whether some partition has no other in-sync replica, so that only a further save keeps its producers' writes.
     pub(crate) needs_current_copy: bool,
     /// The command that saves them.
@@ -40,13 +40,13 @@ impl RemovedSegments {
         let size = bytes(self.bytes);
         let what = format!("removed {count} ({size}) of {}", names(&self.partitions));
         let (but, first, step) = match &self.copies {
-            Copies::None => ("Only the broker's open files keep them here.", "", "Save them"),
-            Copies::Outdated(_) if self.needs_current_copy => (
+            QuarantinedCopies::None => ("Only the broker's open files keep them here.", "", "Save them"),
+            QuarantinedCopies::Outdated(_) if self.needs_current_copy => (
                 "The broker has written to them since the save.",
                 "stop their producers, then ",
                 "Stop their producers, then save them again",
             ),
-            Copies::Outdated(dir) | Copies::Current(dir) => {
+            QuarantinedCopies::Outdated(dir) | QuarantinedCopies::Current(dir) => {
                 let step = format!(
                     "Stop the broker, and run {}. If no other replica has the records, first copy them back from {}",
                     CommandLine::preflight(),

@@ -50,7 +50,7 @@ impl fmt::Display for Value {
 
 /// Writes `text`, in quotes and with escapes unless it is one word without control characters.
 pub(crate) fn write_text(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
-    let is_safe = |it: char| !it.is_whitespace() && !it.is_control() && it != '"';
+    let is_safe = |letter: char| !letter.is_whitespace() && !letter.is_control() && letter != '"';
     if !text.is_empty() && text != "-" && text.chars().all(is_safe) {
         f.write_str(text)
     } else {
@@ -135,12 +135,12 @@ impl From<BrokerIds> for Value {
 
 /// A row: its kind, then names and values in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Row {
+pub(crate) struct DumpRow {
     kind: &'static str,
     fields: Vec<(&'static str, Value)>,
 }
 
-impl Row {
+impl DumpRow {
     pub(crate) fn new(kind: &'static str) -> Self {
         Self { kind, fields: vec![] }
     }
@@ -177,7 +177,7 @@ impl Row {
     }
 }
 
-impl Serialize for Row {
+impl Serialize for DumpRow {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(self.fields.len() + 1))?;
         self.serialize_entries(&mut map)?;
@@ -185,7 +185,7 @@ impl Serialize for Row {
     }
 }
 
-impl fmt::Display for Row {
+impl fmt::Display for DumpRow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.kind)?;
         for (name, value) in &self.fields {
@@ -201,7 +201,7 @@ mod tests {
 
     #[test]
     fn text_and_json_have_the_same_fields_in_the_same_order() {
-        let row = Row::new("batch")
+        let row = DumpRow::new("batch")
             .with("position", 0_u64)
             .with("max_timestamp", Timestamp(1_700_000_000_000))
             .with("base_timestamp", Timestamp::NONE)

@@ -22,7 +22,7 @@ pub struct BrokerChoice {
 /// Whether the broker is running. This is the serializable summary of the state that the `ops` layer determines.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Presence {
+pub enum BrokerRunState {
     /// The state could not be determined.
     Unknown { why: String },
     /// No process uses the log dirs.
@@ -36,7 +36,7 @@ pub enum Presence {
 
 /// The supervisor that would start the broker, and how to keep it from doing so.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Supervisor {
+pub struct SupervisorOverview {
     pub name: String,
     /// The command that prevents the unit from starting.
     pub hold: String,
@@ -61,9 +61,9 @@ pub struct BrokerFacts {
     /// The path of `server.properties`.
     pub config: Option<PathBuf>,
     /// Whether the broker is running.
-    pub presence: Presence,
+    pub presence: BrokerRunState,
     /// The supervisor that would start the broker, if one was found.
-    pub supervisor: Option<Supervisor>,
+    pub supervisor: Option<SupervisorOverview>,
     /// The flags that select this broker on a command line.
     pub flags: Vec<String>,
     /// Sentences about the cluster metadata on disk.
@@ -84,7 +84,7 @@ impl BrokerFacts {
 
 /// What names, sizes and checkpoints show about one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct PartitionFacts {
+pub struct PartitionOverview {
     pub dir_name: String,
     /// The number of `.log` files.
     pub segments: u64,
@@ -98,7 +98,7 @@ pub struct PartitionFacts {
 
 /// What names, sizes and checkpoints show about one log dir.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LogDirFacts {
+pub struct LogDirOverview {
     /// The log dir as the operator named it.
     pub path: PathBuf,
     /// How the broker stopped. `None` if the log dir could not be read.
@@ -107,7 +107,7 @@ pub struct LogDirFacts {
     pub why: String,
     /// The findings about the log dir itself.
     pub findings: Vec<Finding>,
-    pub partitions: Vec<PartitionFacts>,
+    pub partitions: Vec<PartitionOverview>,
 }
 
 /// An applied plan and its backup.

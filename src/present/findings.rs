@@ -1,20 +1,31 @@
-//! Arranges findings for people: worst first, repeats grouped, harmless notes hidden.
+//! Arranges findings for people: a summary, then the worst first, with repeats grouped and harmless notes hidden.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::path::PathBuf;
 
+use super::facts::BrokerRunState;
+use super::partition_text::fitting_names;
+use super::status::segment_bytes;
 use super::text::{bytes, count, finding_sentence, plural};
-use crate::check::verdict::{Impact, subject};
+use crate::check::verdict::{StartupImpact, subject};
+use crate::format::file_name::DirName;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::Problem;
-use crate::terms::Order;
+use crate::plan::{PartitionPlan, RecoveryPlan};
+use crate::terms::{Order, TopicPartition};
 
 /// How many places a brief entry names.
 const MAX_PLACES: usize = 5;
 
-const IMPACTS: [Impact; 6] =
-    [Impact::Fatal, Impact::DataLoss, Impact::Damage, Impact::Warning, Impact::Unchecked, Impact::Note];
+const IMPACTS: [StartupImpact; 6] = [
+    StartupImpact::Fatal,
+    StartupImpact::DataLoss,
+    StartupImpact::Damage,
+    StartupImpact::Warning,
+    StartupImpact::Unchecked,
+    StartupImpact::Note,
+];
 
 /// The event whose consequences the findings describe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,24 +36,24 @@ pub(crate) enum Occasion {
 }
 
 impl Occasion {
-    fn title(self, impact: Impact) -> &'static str {
+    fn title(self, impact: StartupImpact) -> &'static str {
         match (impact, self) {
-            (Impact::Fatal, Self::Shutdown) => "Unclean shutdown",
-            (Impact::Fatal, _) => "Startup failures",
-            (Impact::DataLoss, Self::Startup) => "Data loss",
-            (Impact::DataLoss, Self::Shutdown) => "Data that would be unavailable or lost",
-            (Impact::DataLoss, Self::FailedDisk) => "Data at risk",
-            (Impact::Damage, _) => "Damage that startup does not repair",
-            (Impact::Warning, _) => "Warnings",
-            (Impact::Unchecked, _) => "Not checked",
-            (Impact::Note, _) => "Notes",
+            (StartupImpact::Fatal, Self::Shutdown) => "Unclean shutdown",
+            (StartupImpact::Fatal, _) => "Startup failures",
+            (StartupImpact::DataLoss, Self::Startup) => "Data loss",
+            (StartupImpact::DataLoss, Self::Shutdown) => "Data that would be unavailable or lost",
+            (StartupImpact::DataLoss, Self::FailedDisk) => "Data at risk",
+            (StartupImpact::Damage, _) => "Damage that startup does not repair",
+            (StartupImpact::Warning, _) => "Warnings",
+            (StartupImpact::Unchecked, _) => "Not checked",
+            (StartupImpact::Note, _) => "Notes",
         }
     }
 }
 
 /// How much is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Layout {
+pub(crate) enum FindingLayout {
     /// Harmless notes are only counted.
     Brief,
     /// Nothing is hidden.
@@ -51,18 +62,18 @@ pub(crate) enum Layout {
 
 /// The findings that have one impact.
 #[derive(Debug)]
-pub(crate) struct Section {
-    pub(crate) impact: Impact,
+pub(crate) struct FindingSection {
+    pub(crate) impact: StartupImpact,
     /// The heading, with the number of findings.
     pub(crate) title: String,
-    pub(crate) rows: Vec<Row>,
+    pub(crate) rows: Vec<FindingRow>,
     /// A sentence that counts the findings which have no row.
     pub(crate) hidden: Option<String>,
 }
 
 /// The text of one finding, or of several that read the same. It contains no control characters.
 #[derive(Debug)]
-pub(crate) struct Row {
+pub(crate) struct FindingRow {
     /// The partition or log dir, or the number of files.
     pub(crate) subject: String,
     pub(crate) text: String,
@@ -72,7 +83,7 @@ pub(crate) struct Row {
 }
 
 /// One finding, or several that read the same.
-struct Entry<'a> {
+struct FindingGroup<'a> {
     first: &'a Problem,
     /// The same finding in other files or partitions.
     repeats: Vec<&'a Problem>,
@@ -80,81 +91,7 @@ struct Entry<'a> {
     dropped: Vec<&'a Problem>,
 }
 
-/// Returns one section for each impact that occurs, worst first.
-pub(crate) fn sections(problems: &[Problem], occasion: Occasion, layout: Layout) -> Vec<Section> {
-    let of_impact = |impact| {
-        let matching = problems.iter().filter(|problem| Impact::of(problem) == impact);
-        let matching: Vec<&Problem> = matching.collect();
-        (!matching.is_empty()).then(|| section(&matching, impact, occasion, layout))
-    };
-    IMPACTS.into_iter().filter_map(of_impact).collect()
-}
-
-fn section(problems: &[&Problem], impact: Impact, occasion: Occasion, layout: Layout) -> Section {
-    let mut entries = group(problems);
-    if impact == Impact::DataLoss {
-        entries.order_by_key(|entry| Reverse(entry.lost_bytes()));
-    }
-    let total = entries.iter().map(Entry::findings).sum();
-    let is_hidden = layout == Layout::Brief && impact == Impact::Note;
-    let hidden = is_hidden.then(|| plural(total, "harmless note is", "harmless notes are"));
-    let rows = if is_hidden { Vec::new() } else { entries.iter().map(|entry| entry.row(layout)).collect() };
-    Section {
-        impact,
-        title: format!("{} ({})", occasion.title(impact), count(total)),
-        rows,
-        hidden: hidden.map(|what| format!("{what} hidden. Show all with --verbose.")),
-    }
-}
-
-/// Returns the answer of `scan` and `verify`: in how many partitions problems were found.
-pub(crate) fn summary(with_problems: u64, partitions: u64, total_bytes: u64) -> String {
-    let all = plural(partitions, "partition", "partitions");
-    let size = bytes(total_bytes);
-    match with_problems {
-        0 => format!("No problems found in {all} ({size})."),
-        some => format!("Found problems in {} of {all} ({size}).", count(some)),
-    }
-}
-
-/// Checks whether Kafka would delete the problem's segment. The code also marks a segment that is already missing, which
-/// is a loss of no bytes.
-fn is_dropped(problem: &Problem) -> bool {
-    let finding = &problem.finding;
-    let is_missing = finding.severity == Severity::Loss && finding.lost_bytes == 0;
-    finding.code == FindingCode::SegmentDropped && !is_missing
-}
-
-/// Merges findings that read the same, and attaches deleted segments to the finding before them in their partition.
-fn group<'a>(problems: &[&'a Problem]) -> Vec<Entry<'a>> {
-    let mut entries: Vec<Entry<'a>> = Vec::new();
-    let mut by_text: HashMap<_, usize> = HashMap::new();
-    for &problem in problems {
-        let finding = &problem.finding;
-        if is_dropped(problem)
-            && let Some(cause) = entries.last_mut()
-            && (&cause.first.dir, &cause.first.partition) == (&problem.dir, &problem.partition)
-        {
-            cause.dropped.push(problem);
-            continue;
-        }
-        // A finding with a position in its file is never merged: the operator needs that position.
-        let is_located = finding.position.is_some() || problem.line.is_some();
-        let index = if is_located || is_dropped(problem) {
-            entries.len()
-        } else {
-            let key = (finding.code, &finding.text, &finding.next);
-            *by_text.entry(key).or_insert(entries.len())
-        };
-        match entries.get_mut(index) {
-            Some(entry) => entry.repeats.push(problem),
-            None => entries.push(Entry { first: problem, repeats: Vec::new(), dropped: Vec::new() }),
-        }
-    }
-    entries
-}
-
-impl Entry<'_> {
+impl FindingGroup<'_> {
     fn findings(&self) -> u64 {
         1 + self.repeats.len() as u64
     }
@@ -186,7 +123,7 @@ impl Entry<'_> {
         format!("{} {noun}", count(total))
     }
 
-    fn row(&self, layout: Layout) -> Row {
+    fn row(&self, layout: FindingLayout) -> FindingRow {
         let finding = &self.first.finding;
         let mut lines = Vec::new();
         if !self.dropped.is_empty() {
@@ -200,7 +137,7 @@ impl Entry<'_> {
         if !finding.next.is_empty() {
             lines.push(format!("Next: {}", finding.next));
         }
-        Row {
+        FindingRow {
             subject: self.subject(),
             text: printable(&finding_sentence(&finding.text)),
             code: finding.code.name(),
@@ -213,11 +150,11 @@ impl Entry<'_> {
         format!("Kafka would also delete {segments}.")
     }
 
-    fn places_line(&self, layout: Layout) -> Option<String> {
+    fn places_line(&self, layout: FindingLayout) -> Option<String> {
         let mut places = self.places();
         let more = match layout {
-            Layout::Brief => places.len() - super::loss::fitting_names(&places, MAX_PLACES),
-            Layout::Verbose => 0,
+            FindingLayout::Brief => places.len() - fitting_names(&places, MAX_PLACES),
+            FindingLayout::Verbose => 0,
         };
         places.truncate(places.len() - more);
         let more = match more {
@@ -226,6 +163,127 @@ impl Entry<'_> {
         };
         (!places.is_empty()).then(|| format!("In: {}{more}", places.join(", ")))
     }
+}
+
+/// Returns one section for each impact that occurs, worst first.
+pub(crate) fn sections(problems: &[Problem], occasion: Occasion, layout: FindingLayout) -> Vec<FindingSection> {
+    let of_impact = |impact| {
+        let matching = problems.iter().filter(|problem| StartupImpact::of(problem) == impact);
+        let matching: Vec<&Problem> = matching.collect();
+        (!matching.is_empty()).then(|| section(&matching, impact, occasion, layout))
+    };
+    IMPACTS.into_iter().filter_map(of_impact).collect()
+}
+
+fn section(problems: &[&Problem], impact: StartupImpact, occasion: Occasion, layout: FindingLayout) -> FindingSection {
+    let mut entries = group(problems);
+    if impact == StartupImpact::DataLoss {
+        entries.order_by_key(|entry| Reverse(entry.lost_bytes()));
+    }
+    let total = entries.iter().map(FindingGroup::findings).sum();
+    let is_hidden = layout == FindingLayout::Brief && impact == StartupImpact::Note;
+    let hidden = is_hidden.then(|| plural(total, "harmless note is", "harmless notes are"));
+    let rows = if is_hidden { Vec::new() } else { entries.iter().map(|entry| entry.row(layout)).collect() };
+    FindingSection {
+        impact,
+        title: format!("{} ({})", occasion.title(impact), count(total)),
+        rows,
+        hidden: hidden.map(|what| format!("{what} hidden. Show all with --verbose.")),
+    }
+}
+
+/// Returns the answer of `scan` and `verify`: in how many partitions problems were found.
+pub(crate) fn summary(with_problems: u64, partitions: u64, total_bytes: u64) -> String {
+    let all = plural(partitions, "partition", "partitions");
+    let size = bytes(total_bytes);
+    match with_problems {
+        0 => format!("No problems found in {all} ({size})."),
+        some => format!("Found problems in {} of {all} ({size}).", count(some)),
+    }
+}
+
+/// Says in how many of the `selected` partitions the scan found problems. An empty selection means all partitions except
+/// the metadata log, which a scan does not read.
+pub(crate) fn scan_summary(
+    plan: &RecoveryPlan,
+    selected: &[TopicPartition],
+    has_problem: impl Fn(&PartitionPlan) -> bool,
+    problems: &[Problem],
+    skipped_batches: bool,
+) -> String {
+    let mut partitions = 0;
+    let mut with_problems = 0;
+    let mut total_bytes = 0;
+    for log in plan.partitions() {
+        let name = log.topic_partition.as_ref();
+        let is_selected = selected.is_empty() || name.is_some_and(|name| selected.contains(name));
+        if is_selected && !DirName::parse(&log.dir_name).is_cluster_metadata() {
+            partitions += 1;
+            with_problems += u64::from(has_problem(log));
+            total_bytes += segment_bytes(log);
+        }
+    }
+    let text = if skipped_batches && with_problems == 0 {
+        format!("Listed {} ({}).", plural(partitions, "partition", "partitions"), bytes(total_bytes))
+    } else {
+        summary(with_problems, partitions, total_bytes)
+    };
+    let is_elsewhere =
+        |problem: &&Problem| problem.partition.is_none() && StartupImpact::of(problem) <= StartupImpact::Warning;
+    match problems.iter().filter(is_elsewhere).count() as u64 {
+        0 => text,
+        others => format!("Found {} with the log dirs or the settings. {text}", plural(others, "problem", "problems")),
+    }
+}
+
+/// Says what limits the result: batches that were not read, or a broker that may be writing.
+pub(crate) fn unread_text(presence: &BrokerRunState, skipped_batches: bool) -> Option<String> {
+    let state = match presence {
+        BrokerRunState::Down => None,
+        BrokerRunState::Running { .. } => Some("The broker is running.".to_owned()),
+        BrokerRunState::Unknown { why } => Some(format!("The broker may be running: {why}.")),
+    };
+    let unread = skipped_batches
+        .then(|| "Only names, sizes and checkpoints were read, so damaged batches were not looked for.".to_owned());
+    let parts: Vec<String> = state.into_iter().chain(unread).collect();
+    (!parts.is_empty()).then(|| parts.join(" "))
+}
+
+/// Checks whether Kafka would delete the problem's segment. The code also marks a segment that is already missing, which
+/// is a loss of no bytes.
+fn is_dropped(problem: &Problem) -> bool {
+    let finding = &problem.finding;
+    let is_missing = finding.severity == Severity::Loss && finding.lost_bytes == 0;
+    finding.code == FindingCode::SegmentDropped && !is_missing
+}
+
+/// Merges findings that read the same, and attaches deleted segments to the finding before them in their partition.
+fn group<'a>(problems: &[&'a Problem]) -> Vec<FindingGroup<'a>> {
+    let mut entries: Vec<FindingGroup<'a>> = Vec::new();
+    let mut by_text: HashMap<_, usize> = HashMap::new();
+    for &problem in problems {
+        let finding = &problem.finding;
+        if is_dropped(problem)
+            && let Some(cause) = entries.last_mut()
+            && (&cause.first.dir, &cause.first.partition) == (&problem.dir, &problem.partition)
+        {
+            cause.dropped.push(problem);
+            continue;
+        }
+        // A finding with a position in its file is never merged: the operator needs that position.
+        let is_located = finding.position.is_some() || problem.line.is_some();
+        let index = if is_located || is_dropped(problem) {
+            entries.len()
+        } else {
+            let key = (finding.code, &finding.text, &finding.next);
+            *by_text.entry(key).or_insert(entries.len())
+        };
+        match entries.get_mut(index) {
+            Some(entry) => entry.repeats.push(problem),
+            None => entries.push(FindingGroup { first: problem, repeats: Vec::new(), dropped: Vec::new() }),
+        }
+    }
+    entries
 }
 
 fn file_of(problem: &Problem) -> Option<&str> {
@@ -281,9 +339,9 @@ mod tests {
         problem.partition("t-0").loses(lost_bytes)
     }
 
-    fn rows(second: Problem) -> Vec<Row> {
+    fn rows(second: Problem) -> Vec<FindingRow> {
         let problems = [loss(FindingCode::CrcMismatch, 10), second];
-        sections(&problems, Occasion::Startup, Layout::Brief).remove(0).rows
+        sections(&problems, Occasion::Startup, FindingLayout::Brief).remove(0).rows
     }
 
     #[test]

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::confirm::Phrase;
-use super::loss::names_text;
+use super::partition_text::names_text;
 use super::plan_line::{PlanLine, Tone, line};
 use super::replicas::ids;
 use super::text::{offset, plural, sentence};
-use crate::plan::election::RankedReplica;
-use crate::plan::loss::{Cause, Count, GroupEffect, LossAccount};
+use crate::plan::follower::RankedReplica;
+use crate::plan::loss::{Count, GroupEffect, LossAccount, LossCause};
 use crate::plan::{Class, ClusterAction, ClusterPlan, ClusterRequest, Election, Reassignment};
 use crate::terms::command_line::Subcommand;
 use crate::terms::{CommandLine, GlobalOptions, Offset, Placeholder, TopicPartition, shell};
@@ -41,7 +41,7 @@ pub(crate) fn names(partitions: &[String]) -> String {
 
 /// Describes the oldest records that the other replicas delete once this broker leads.
 pub(crate) fn spreading_statements(loss: &LossAccount) -> [String; 2] {
-    let entries = loss.of_cause(Cause::OtherBrokers);
+    let entries = loss.of_cause(LossCause::OtherBrokers);
     let partitions: Vec<_> = entries.clone().map(|entry| entry.partition.as_str()).collect();
     [
         format!("the oldest segments of {} are missing", names_text(&partitions)),

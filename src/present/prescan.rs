@@ -1,11 +1,19 @@
-//! The report of one pass of `prescan`, whose field names scripts rely on, and the text on the reads that were spared.
+//! What the recovery after a crash would read and how long it would take, and the reads that `prescan` spares it.
+//!
+//! Scripts rely on the field names of the report of a pass.
+
+use std::path::PathBuf;
 
 use serde::Serialize;
 
-use super::text::{bytes, plural};
+use super::text::{self, bytes, plural};
 use crate::format::quantity::counted;
 use crate::log::FullReadReason;
 use crate::plan::saved_scan::{SavedScanUse, UnusedReason};
+use crate::terms::{CommandLine, Timestamp};
+
+/// After ten default intervals without a pass, `prescan` has probably stopped.
+const STALE_SECONDS: u64 = 600;
 
 /// What one pass has done.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -22,14 +30,6 @@ pub(crate) struct PassReport {
     pub(crate) problems: Vec<PassProblem>,
 }
 
-/// A log dir that a pass has left out, wholly or in part.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct PassProblem {
-    pub(crate) dir: String,
-    pub(crate) reason: &'static str,
-    pub(crate) text: String,
-}
-
 impl PassReport {
     /// Returns the report as one line, without its problems.
     pub(crate) fn text(&self) -> String {
@@ -42,6 +42,14 @@ impl PassReport {
             self.unscanned_bytes.map_or_else(|| "unknown".to_owned(), bytes),
         )
     }
+}
+
+/// A log dir that a pass has left out, wholly or in part.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct PassProblem {
+    pub(crate) dir: String,
+    pub(crate) reason: &'static str,
+    pub(crate) text: String,
 }
 
 /// Says how much was read, if the proof of a process crash has spared anything.
@@ -104,4 +112,53 @@ pub(crate) fn unused_text(used: &SavedScanUse) -> Option<String> {
         format!("Read all {} of {segments}, because {}.", bytes(reads.bytes), full_read_cause(reads.reason))
     });
     sentences.chain(full_reads).reduce(|all, next| all + " " + &next)
+}
+
+/// The bytes that a recovery reads, and its estimated time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct RecoveryCost {
+    pub(crate) bytes: u64,
+    pub(crate) seconds: u64,
+}
+
+impl RecoveryCost {
+    pub(crate) fn text(self) -> String {
+        format!("{}, {}", bytes(self.bytes), text::duration(self.seconds))
+    }
+}
+
+/// What a saved scan leaves to do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct SavedScanCost {
+    pub(crate) rest: RecoveryCost,
+    pub(crate) last_pass: Timestamp,
+}
+
+impl SavedScanCost {
+    pub(crate) fn age_seconds(self, now: Timestamp) -> u64 {
+        u64::try_from(now.0.saturating_sub(self.last_pass.0) / 1000).unwrap_or(0)
+    }
+}
+
+/// The cost of a crash for one log dir.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct CrashCost {
+    pub(crate) dir: PathBuf,
+    pub(crate) kafka_alone: RecoveryCost,
+    /// `None` if the log dir has no saved scan that this user's recovery would use.
+    pub(crate) saved: Option<SavedScanCost>,
+}
+
+impl CrashCost {
+    pub(crate) fn unscanned_bytes(&self) -> u64 {
+        self.saved.map_or(self.kafka_alone, |scan| scan.rest).bytes
+    }
+}
+
+/// Says how to shorten the recovery, unless `prescan` is running.
+pub(crate) fn faster_recovery_hint(costs: &[CrashCost], now: Timestamp) -> Option<String> {
+    let mut scans = costs.iter().filter_map(|cost| cost.saved);
+    scans
+        .all(|scan| scan.age_seconds(now) > STALE_SECONDS)
+        .then(|| format!("To recover sooner, run {} or lower segment.bytes.", CommandLine::prescan()))
 }

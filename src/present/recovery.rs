@@ -2,7 +2,7 @@
 
 use crate::format::file_name::LOCK;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::{HandOver, LossReason, Quarantine, Repair, Step, StepAction};
+use crate::plan::{DirRepair, HandOver, LossReason, Quarantine, Step, StepAction};
 use crate::present::text;
 use crate::present::text::capitalized;
 use crate::terms::Offset;
@@ -180,20 +180,20 @@ pub(crate) fn owner(what: &str, to: &crate::plan::FileOwner) -> String {
 }
 
 /// Describes a repair of a log dir in the imperative.
-pub(crate) fn mend(mend: &Repair) -> String {
+pub(crate) fn repair(mend: &DirRepair) -> String {
     let name = mend.name();
     match mend {
-        Repair::Write { text, replaces, .. } => {
+        DirRepair::Write { text, replaces, .. } => {
             let verb = if replaces.is_some() { "rewrite" } else { "write" };
             format!("{verb} {name} ({})", text::bytes(text.len() as u64))
         }
-        Repair::SetOwner { to, .. } => {
+        DirRepair::SetOwner { to, .. } => {
             let what = if name == "." { "the log dir" } else { name };
             owner(what, to)
         }
-        Repair::RemoveDir { .. } => format!("delete the empty directory {name}"),
-        Repair::CreateDir { .. } => format!("create the directory {name}"),
-        Repair::RenameDir { to, .. } => format!("rename the directory {name} to {to}"),
+        DirRepair::RemoveDir { .. } => format!("delete the empty directory {name}"),
+        DirRepair::CreateDir { .. } => format!("create the directory {name}"),
+        DirRepair::RenameDir { to, .. } => format!("rename the directory {name} to {to}"),
     }
 }
 

@@ -1,8 +1,8 @@
 //! Words the causes that keep replicas out of sync or make a partition refuse writes.
 
+use crate::check::health::controller::QuorumFacts;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
-use crate::check::health::progress::OutOfSyncReplica;
-use crate::check::health::quorum::QuorumFacts;
+use crate::check::health::facts::OutOfSyncReplica;
 use crate::format::quantity::short_list;
 use crate::observe::server_log::{ConnectFailure, FailedFetches};
 use crate::present::text::{capitalized, duration, plural, rate, sentence, with_period};

@@ -3,8 +3,8 @@
 //! The command line prints [`PlanReview::rows`]. A dialog has less space, so it opens with [`PlanReview::brief`] and
 //! keeps [`PlanReview::details`] behind a key.
 
-use super::confirm::{Confirmation, class_word};
-use super::facts::Supervisor;
+use super::confirm::{Confirmation, class_label};
+use super::facts::SupervisorOverview;
 use super::plan_line::{PlanLine, Tone, line};
 use super::{account, admin, offline};
 use crate::plan::loss::LossAccount;
@@ -61,7 +61,7 @@ pub(crate) struct BriefReview {
 pub(crate) struct ReviewContext<'a> {
     pub(crate) host: &'a str,
     pub(crate) node_id: Option<i32>,
-    pub(crate) supervisor: Option<&'a Supervisor>,
+    pub(crate) supervisor: Option<&'a SupervisorOverview>,
     /// The title of the plan that this one undoes.
     pub(crate) undone_title: Option<&'a str>,
     /// Whether a cleanup deletes by other limits than the topics have.
@@ -95,7 +95,7 @@ impl<'a> PlanReview<'a> {
     pub(crate) fn note_deleted_topic(&mut self) {
         if self.risk.tone == Tone::Good {
             self.ends_deleted_topic = true;
-            self.risk.label = class_word(Some(Class::B));
+            self.risk.label = class_label(Some(Class::B));
             self.risk.tone = Tone::Warn;
             self.risk.explanation = Some("The records of a deleted topic are not saved yet.");
         }
@@ -141,7 +141,7 @@ impl<'a> PlanReview<'a> {
         let risk = self.risk.clone();
         match self.plan {
             ReviewedPlan::Offline(plan) => {
-                let mut brief = offline::brief::review(plan, self.loss, risk, self.backup, context);
+                let mut brief = offline::review::brief(plan, self.loss, risk, self.backup, context);
                 brief.effect.extend(self.copy_line());
                 brief
             }
@@ -151,7 +151,7 @@ impl<'a> PlanReview<'a> {
 
     pub(crate) fn details(&self, context: &ReviewContext<'_>) -> Vec<PlanLine> {
         match self.plan {
-            ReviewedPlan::Offline(plan) => offline::details::lines(plan, self.hash, self.loss, self.backup, context),
+            ReviewedPlan::Offline(plan) => offline::review::details(plan, self.hash, self.loss, self.backup, context),
             ReviewedPlan::Admin(plan) => admin::review::details(plan),
         }
     }

@@ -6,17 +6,17 @@ use std::path::Path;
 
 use serde::Serialize;
 
-use super::account::{claim, count_text};
+use super::account::{self, count_text};
 use super::confirm::Phrase;
 use super::offline::review::ONLY_COPY;
 use super::plan_line::{PlanLine, Tone, line};
-use super::pressure::rough_duration;
-use super::retention::limit_text::time_limit_text;
+use super::retention::settings::time_limit_text;
 use super::text::{bytes, capitalized, duration, plural, rate};
-use crate::check::outline::{Hint, Outline, OutlineStep, Task, topic_of};
+use super::volumes::rough_duration;
+use crate::check::outline::{Hint, Outline, OutlineStep, OutlineTask, topic_of};
 use crate::check::step::{ClusterStep, NextStep, SpaceStep, StepKind};
 use crate::format::quantity::short_list;
-use crate::plan::loss::{Cause, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
+use crate::plan::loss::{Count, GroupEffect, LossAccount, LossCause, LossEntry, RecordState, Unchecked};
 use crate::plan::volumes::Heading;
 use crate::plan::{Class, PendingLimit};
 use crate::present::next_step::consumers_text;
@@ -33,17 +33,17 @@ pub(crate) fn manual_title(step: &NextStep) -> String {
     if let Some(ClusterStep::StartWithoutConsumers { consumers, .. }) = step.on_cluster() {
         return format!("Start the broker, without {}", consumers_text(consumers));
     }
-    match (Task::of_manual(step), &step.kind, step.on_volume()) {
+    match (OutlineTask::of_manual(step), &step.kind, step.on_volume()) {
         (_, StepKind::EndCrashLoop(_), _) => "Stop the restart loop".to_owned(),
-        (Task::Stop, ..) => "Stop the broker".to_owned(),
-        (Task::Start, ..) => "Start the broker".to_owned(),
-        (Task::Check, ..) => "Check the batches, and recover if needed".to_owned(),
+        (OutlineTask::Stop, ..) => "Stop the broker".to_owned(),
+        (OutlineTask::Start, ..) => "Start the broker".to_owned(),
+        (OutlineTask::Check, ..) => "Check the batches, and recover if needed".to_owned(),
         (_, StepKind::FollowStartup, _) => "Wait for the startup".to_owned(),
-        (Task::Wait, StepKind::SeeReplicas(_), _) => "Wait until the replicas are in sync".to_owned(),
+        (OutlineTask::Wait, StepKind::SeeReplicas(_), _) => "Wait until the replicas are in sync".to_owned(),
         (_, _, Some(SpaceStep::AwaitFreeing { bytes: pending @ 1.., .. })) => {
             format!("Wait until Kafka has freed {}", bytes(*pending))
         }
-        (Task::Wait, ..) => "Wait for Kafka".to_owned(),
+        (OutlineTask::Wait, ..) => "Wait for Kafka".to_owned(),
         _ => {
             // The details have the rest of the text, and any command.
             let text = step.text().unwrap_or_default();
@@ -110,12 +110,12 @@ pub(crate) fn risk(outline: &Outline) -> (&'static str, Tone) {
         return (label, tone);
     }
     let tone = match worst.class() {
-        Class::A if outline.has(Task::Check) => return ("Loss not known yet", Tone::Warn),
+        Class::A if outline.has(OutlineTask::Check) => return ("Loss not known yet", Tone::Warn),
         Class::A => Tone::Good,
         Class::B => Tone::Warn,
         Class::C => Tone::Danger,
     };
-    (claim::label(&worst), tone)
+    (account::claim_label(&worst), tone)
 }
 
 /// Returns what the route loses, how long it takes, and where the volumes end up.
@@ -136,7 +136,7 @@ pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
         let is_bad = |(_, heading): &(_, Heading)| matches!(heading, Heading::Fills { .. });
         let tone = if outline.ends.iter().any(is_bad) { Tone::Danger } else { Tone::Plain };
         let all: Vec<String> = outline.ends.iter().map(|(dir, heading)| heading_text(dir, *heading)).collect();
-        let needs_quota = tone == Tone::Danger && outline.has(Task::Quota);
+        let needs_quota = tone == Tone::Danger && outline.has(OutlineTask::Quota);
         let condition = if needs_quota { " if the flood continues without the quota. Stop its producers" } else { "" };
         lines.push(line("Ends", tone, format!("{}{condition}.", enumeration(&all))));
     }
@@ -146,7 +146,7 @@ pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
 /// Returns the loss that a confirmation covers. It has no half-written batch, because Kafka never acknowledged those.
 fn stored_loss(outline: &Outline) -> LossAccount {
     let mut counted = outline.clone();
-    for limit in counted.steps.iter_mut().filter(|step| step.task == Task::Limit) {
+    for limit in counted.steps.iter_mut().filter(|step| step.task == OutlineTask::Limit) {
         limit.cost.loss.entries.retain(|entry| entry.count.number().is_some());
     }
     let mut loss = counted.loss();
@@ -156,7 +156,7 @@ fn stored_loss(outline: &Outline) -> LossAccount {
 
 fn loss_line(outline: &Outline) -> Option<PlanLine> {
     let mut loss = stored_loss(outline);
-    let gone: Vec<LossEntry> = loss.entries.extract_if(.., |entry| entry.cause == Cause::AlreadyLost).collect();
+    let gone: Vec<LossEntry> = loss.entries.extract_if(.., |entry| entry.cause == LossCause::AlreadyLost).collect();
     let mut sentences = Vec::new();
     let mut by_topic = Vec::from_iter(by_topic(&loss));
     by_topic.order_by_cached_key(|(_, entries)| {
@@ -192,7 +192,7 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
         _ if sentences.is_empty() => Tone::Plain,
         _ => Tone::Warn,
     };
-    if outline.has(Task::Check) {
+    if outline.has(OutlineTask::Check) {
         sentences.push("The batches are not checked yet.".to_owned());
     } else if loss.unchecked.contains(&Unchecked::LostWrites) {
         sentences.push("Writes that did not reach the disk may be missing.".to_owned());
@@ -267,10 +267,10 @@ fn time_text(outline: &Outline) -> Option<String> {
     let about = |seconds: u64| {
         if seconds < 60 { "about a minute".to_owned() } else { format!("about {}", rough_duration(seconds)) }
     };
-    let limits = outline.steps.iter().filter(|step| step.task == Task::Limit);
+    let limits = outline.steps.iter().filter(|step| step.task == OutlineTask::Limit);
     let freeing = limits.map(|step| step.seconds).max().filter(|seconds| *seconds > 0);
     let freeing = freeing.map(|seconds| format!("Kafka acts on a new limit within {}.", duration(seconds)));
-    let has_outside = outline.has(Task::Outside);
+    let has_outside = outline.has(OutlineTask::Outside);
     let start = outline.seconds_until_start().map(|seconds| {
         let own = if has_outside { ", apart from your own steps" } else { "" };
         format!("{} until the broker serves{own}.", capitalized(&about(seconds)))
@@ -323,8 +323,8 @@ pub(crate) fn phrase(outline: &Outline) -> Phrase {
     }
     let mut loss = stored_loss(outline);
     // What the run deletes matters more than what is gone in any case.
-    if loss.entries.iter().any(|entry| entry.cause == Cause::Plan) {
-        loss.entries.retain(|entry| entry.cause == Cause::Plan);
+    if loss.entries.iter().any(|entry| entry.cause == LossCause::Plan) {
+        loss.entries.retain(|entry| entry.cause == LossCause::Plan);
     }
     let topics = by_topic(&loss);
     let counted = outline.steps.iter().filter(|step| step.uncounted().next().is_none());
@@ -359,7 +359,7 @@ pub(crate) struct RouteFields {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 struct StepFields {
-    task: Task,
+    task: OutlineTask,
     code: Option<String>,
     title: String,
     effect: String,
@@ -425,9 +425,9 @@ mod tests {
     #[test]
     fn a_route_that_has_yet_to_check_the_batches_promises_nothing() {
         let label = |task| {
-            let steps = vec![OutlineStep::new(Task::Stop, String::new()), OutlineStep::new(task, String::new())];
+            let steps = vec![OutlineStep::new(OutlineTask::Stop, String::new()), OutlineStep::new(task, String::new())];
             risk(&Outline { steps, ..Outline::default() }).0
         };
-        assert_eq!([Task::Start, Task::Check].map(label), ["No data loss", "Loss not known yet"]);
+        assert_eq!([OutlineTask::Start, OutlineTask::Check].map(label), ["No data loss", "Loss not known yet"]);
     }
 }

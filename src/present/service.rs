@@ -3,9 +3,8 @@
 use std::fmt;
 
 use super::confirm::Phrase;
-use crate::check::label::Label;
 use crate::check::report::StartRisk;
-use crate::check::verdict::StartVerdict;
+use crate::check::verdict::{Label, StartVerdict};
 use crate::plan::preflight::StopVerdict;
 use crate::terms::shell;
 

@@ -1,18 +1,23 @@
-//! The volumes of this host and of the other brokers.
+//! The volumes of this host and of the other brokers: what fills them, and how long they last.
 
 use serde::{Deserialize, Serialize};
 
+use super::text::{bytes, percent, rate};
 use crate::log::UsageKind;
-use crate::observe::cluster::{BrokerVolume, DirState};
-pub(crate) use crate::plan::volumes::NEARLY_FULL;
-use crate::plan::volumes::{GrowthSource, Pressure, VolumeReport, VolumeRow};
+use crate::observe::cluster::{BrokerDirState, BrokerVolume};
+use crate::plan::volumes::{
+    GrowthSource, Pressure, Share, UsageCause, VolumeForecast, VolumeOutlook, VolumeReport, VolumeRow,
+};
 use crate::present::cleanup::summary::usage_text;
-use crate::present::pressure::outlook_text;
 use crate::present::text;
 use crate::terms::Timestamp;
 
+pub(crate) use crate::plan::volumes::NEARLY_FULL;
+
 /// From this usage on, in percent, a volume is drawn as a warning.
 pub(crate) const FILLING_UP: u64 = 80;
+
+pub(crate) const UNKNOWN: &str = "unknown";
 
 /// The result of a walk over the log dirs, which may still be under way.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -39,27 +44,25 @@ pub(crate) fn cells(volume: &BrokerVolume) -> [String; 8] {
     [
         volume.broker.to_string(),
         volume.dir.clone(),
-        state_word(volume).to_owned(),
+        state_label(volume).to_owned(),
         known(volume.total),
         known(volume.free),
         used.map_or_else(|| UNKNOWN.to_owned(), |used| format!("{used}%")),
         known(volume.kafka),
         match (volume.state, volume.moving_here) {
-            (DirState::Offline, _) => UNKNOWN.to_owned(),
+            (BrokerDirState::Offline, _) => UNKNOWN.to_owned(),
             (_, 0) => volume.replicas.to_string(),
             (_, moving) => format!("{}, {moving} incoming", volume.replicas),
         },
     ]
 }
 
-pub(crate) fn state_word(volume: &BrokerVolume) -> &'static str {
+pub(crate) fn state_label(volume: &BrokerVolume) -> &'static str {
     match volume.state {
-        DirState::Online => "online",
-        DirState::Offline => "offline",
+        BrokerDirState::Online => "online",
+        BrokerDirState::Offline => "offline",
     }
 }
-
-pub(crate) const UNKNOWN: &str = "unknown";
 
 /// Returns a size, or `unknown`.
 pub(crate) fn known(bytes: Option<u64>) -> String {
@@ -102,7 +105,7 @@ pub(crate) fn growth(row: &VolumeRow, pressure: Option<&Pressure>, is_stopped: b
     let rates = rates.map(|(growth, window)| match growth {
         Some(growth) => {
             let sign = if growth.bytes_per_s < 0 { "-" } else { "" };
-            let rate = text::rate(growth.bytes_per_s.unsigned_abs());
+            let rate = rate(growth.bytes_per_s.unsigned_abs());
             format!("{sign}{rate} over the last {window}")
         }
         None => format!("unknown over the last {window}"),
@@ -124,7 +127,7 @@ pub(crate) fn details(row: &VolumeRow) -> Vec<String> {
     });
     let next = row.takes_next.then(|| "Kafka will place the next new replica here.".to_owned());
     let sparse = (row.sparse_indexes() > 0).then(|| {
-        let size = text::bytes(row.sparse_indexes());
+        let size = bytes(row.sparse_indexes());
         format!("Preallocated indexes look {size} larger than their disk usage.")
     });
     [balance, next, sparse].into_iter().flatten().collect()
@@ -169,4 +172,154 @@ pub(crate) fn cluster_headline(dirs: &[BrokerVolume], unanswered: usize, full_at
 
 pub(crate) fn is_nearly_full(dir: &BrokerVolume) -> bool {
     dir.used_percent >= Some(NEARLY_FULL)
+}
+
+/// Formats a projected time no more exactly than it is known: `5 h`.
+pub(crate) fn rough_duration(seconds: u64) -> String {
+    let nearest = |unit: u64| seconds.saturating_add(unit / 2) / unit;
+    match seconds {
+        0..10 => "under 10 s".to_owned(),
+        10..60 => format!("{} s", seconds / 10 * 10),
+        60..1_200 => format!("{} min", seconds / 60),
+        1_200..6_000 => format!("{} min", nearest(300) * 5),
+        6_000..151_200 => format!("{} h", nearest(3_600)),
+        151_200..2_592_000 => format!("{} d", nearest(86_400)),
+        _ => format!("{} d", nearest(864_000) * 10),
+    }
+}
+
+/// Returns where a volume is heading: `levels off at 78% in 2 d`, or `full in 5 h`.
+pub(crate) fn outlook_text(forecast: &VolumeForecast) -> String {
+    let reaches = |verb, bytes, seconds| format!("{verb} {}% in {}", forecast.percent(bytes), rough_duration(seconds));
+    match forecast.outlook {
+        VolumeOutlook::Full { seconds } => format!("full in {}", rough_duration(seconds)),
+        VolumeOutlook::LevelsOff { bytes, seconds } => reaches("levels off at", bytes, seconds),
+        VolumeOutlook::Grows { bytes, seconds } if forecast.percent(bytes) == forecast.percent(forecast.used) => {
+            format!("still at {}% in {}", forecast.percent(bytes), rough_duration(seconds))
+        }
+        VolumeOutlook::Grows { bytes, seconds } => reaches("grows to", bytes, seconds),
+        VolumeOutlook::Steady { bytes } => format!("stays at {}%", forecast.percent(bytes)),
+    }
+}
+
+/// Returns the name of an outlook in JSON, which is a contract.
+pub(crate) fn outlook_name(outlook: VolumeOutlook) -> &'static str {
+    match outlook {
+        VolumeOutlook::Full { .. } => "full",
+        VolumeOutlook::LevelsOff { .. } => "levels_off",
+        VolumeOutlook::Grows { .. } => "grows",
+        VolumeOutlook::Steady { .. } => "steady",
+    }
+}
+
+/// Returns the state of a volume that is being written, and its cause. `name` begins the first sentence.
+fn filling_text(name: &str, pressure: &Pressure) -> String {
+    with_cause(&filling_state(name, pressure), pressure)
+}
+
+/// Returns the first sentence of [`filling_text`].
+pub(crate) fn filling_state(name: &str, pressure: &Pressure) -> String {
+    match pressure.time_left().filter(|seconds| *seconds > 0 && pressure.is_served) {
+        Some(left) => format!("{name} will be full in {} at the current rate.", rough_duration(left)),
+        None => level_text(name, pressure),
+    }
+}
+
+/// Returns how full a volume is that Kafka does not write, and what filled it.
+pub(crate) fn filled_text(pressure: &Pressure) -> String {
+    with_cause(&level_text(&volume_name(pressure), pressure), pressure)
+}
+
+/// Returns the answer of `volumes` about the worst volume, unless all have room and keep it.
+pub(crate) fn worst_text(rows: &[&VolumeRow], volumes: &[Pressure]) -> Option<String> {
+    if let Some(dir) = rows.iter().find(|row| row.is_exhausted()).map(|row| &row.facts.dir) {
+        let state = format!("The volume of {} is full.", dir.display());
+        return Some(with_cause(&state, volumes.iter().find(|volume| volume.holds(dir))?));
+    }
+    let is_notable = |volume: &&Pressure| {
+        volume.is_nearly_full() || volume.is_served && volume.is_tight() || volume.excess_limits.is_some()
+    };
+    let worst = volumes.iter().filter(is_notable).min_by_key(|volume| volume.rank())?;
+    Some(filling_text(&volume_name(worst), worst))
+}
+
+fn volume_name(pressure: &Pressure) -> String {
+    let dir = pressure.dirs.first().map(|dir| dir.display().to_string());
+    format!("The volume of {}", dir.unwrap_or_default())
+}
+
+fn level_text(name: &str, pressure: &Pressure) -> String {
+    format!("{name} is {}% full.", pressure.space.used_percent())
+}
+
+/// Appends [`cause_text`] to a sentence.
+fn with_cause(sentence: &str, pressure: &Pressure) -> String {
+    format!("{sentence} {}", cause_text(pressure)).trim_end().to_owned()
+}
+
+/// Returns what takes most of the space and what grows, in sentences. It is empty if neither is known.
+pub(crate) fn cause_text(pressure: &Pressure) -> String {
+    let fastest = pressure.fastest();
+    let used = pressure.space.used();
+    let is_notable = |share: &&Share| fastest.is_none_or(|fast| fast.bytes > 0 && share.bytes > 2 * fast.bytes);
+    let part = |share: &Share| percent(share.bytes.min(used), used).unwrap_or(0);
+    let largest = pressure.largest().filter(is_notable).map(|share| {
+        let (subject, s) = subject(&share.cause);
+        format!("{subject} hold{s} {}% of the data.", part(share))
+    });
+    let fastest = fastest.map(|share| {
+        let (subject, s) = subject(&share.cause);
+        let rate = rate(share.bytes_per_s);
+        if let count @ 2.. = pressure.growing_topics() {
+            format!("No single topic is the cause: {count} topics are growing.")
+        } else if share.cause.is_copy() {
+            let end = if pressure.incoming > pressure.space.free { " and will not fit" } else { "" };
+            format!("{subject} need{s} {} more{end}.", bytes(pressure.incoming))
+        } else if largest.is_some() || share.bytes == 0 {
+            format!("{subject} grow{s} by {rate}.")
+        } else {
+            format!("{subject} grow{s} by {rate} and hold{s} {}% of the data.", part(share))
+        }
+    });
+    let copy = pressure.is_filled_by_copy().then(|| "The log cleaner's next copy will not fit.".to_owned());
+    let sentences: Vec<String> = [largest, fastest, copy, limits_text(pressure)].into_iter().flatten().collect();
+    sentences.join(" ")
+}
+
+/// Says that retention cannot keep the volume from filling, if that is so.
+fn limits_text(pressure: &Pressure) -> Option<String> {
+    Some(format!(
+        "The retention.bytes limits add up to {}, more than the volume's {}.",
+        bytes(pressure.excess_limits?),
+        bytes(pressure.space.total)
+    ))
+}
+
+/// Returns the subject of a sentence, and the ending of its verb.
+fn subject(cause: &UsageCause) -> (String, &'static str) {
+    match cause {
+        UsageCause::Topic(topic) => (format!("Topic {topic}"), "s"),
+        UsageCause::DeadCleaner(topic) => (format!("The log cleaner no longer compacts topic {topic}, which"), "s"),
+        UsageCause::CatchUp => ("Replicas that are catching up".to_owned(), ""),
+        UsageCause::Move => ("A move between log dirs".to_owned(), "s"),
+        UsageCause::StaleFiles => ("Kafka's stale files".to_owned(), ""),
+        UsageCause::HeldFiles => ("Deleted files that the broker keeps open".to_owned(), ""),
+        UsageCause::File(path) => (format!("Outside of Kafka's files, {}", path.display()), "s"),
+        UsageCause::Unexplained => ("Unexplained usage".to_owned(), "s"),
+        UsageCause::OtherFiles => ("Files that are not Kafka's".to_owned(), ""),
+    }
+}
+
+/// Returns the name of a cause in JSON, which is a contract, and its topic.
+pub(crate) fn cause_fields(cause: &UsageCause) -> (&'static str, Option<String>) {
+    match cause {
+        UsageCause::Topic(topic) => ("topic", Some(topic.clone())),
+        UsageCause::DeadCleaner(topic) => ("dead_cleaner", Some(topic.clone())),
+        UsageCause::CatchUp => ("catch_up", None),
+        UsageCause::Move => ("move", None),
+        UsageCause::StaleFiles => ("stale_files", None),
+        UsageCause::HeldFiles => ("held_files", None),
+        UsageCause::OtherFiles | UsageCause::File(_) => ("other_files", None),
+        UsageCause::Unexplained => ("unexplained", None),
+    }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::Repair;
+use super::RouteRepair;
 use crate::check::report::HostReport;
 use crate::check::step::{CleanupObstacle, NextStep};
 use crate::plan::PendingLimit;
@@ -14,26 +14,26 @@ use crate::plan::volumes::{BrokerSpace, SizeLimits, TopicChoices};
 /// Everything that is known about a broker.
 #[derive(Debug, Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct Facts<'a> {
+pub(crate) struct RouteFacts<'a> {
     pub(crate) report: &'a HostReport,
     /// Whether the batches were read. Without that, no repair of a partition can be compared with another.
     pub(crate) is_scanned: bool,
     /// Whether the budgets include what the repairs lack.
     pub(crate) has_repair_needs: bool,
-    pub(crate) space: Space<'a>,
+    pub(crate) space: SpaceOptions<'a>,
 }
 
 /// What is known about the volumes, and about the ways to free them. A `None` has not been read yet.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Space<'a> {
-    pub(crate) broker: &'a Broker,
+pub(crate) struct SpaceOptions<'a> {
+    pub(crate) broker: &'a BrokerControl,
     /// The worst volume comes first.
     pub(crate) budgets: &'a [VolumeBudget],
     pub(crate) cleanups: Option<&'a Cleanups<'a>>,
     /// The remedies of the served volumes that are at risk.
     pub(crate) lists: Option<&'a [RemedyList]>,
     pub(crate) cluster: Option<&'a ClusterState>,
-    pub(crate) attempts: &'a Attempts,
+    pub(crate) attempts: &'a RouteAttempts,
     pub(crate) choices: &'a RouteChoices,
 }
 
@@ -59,21 +59,21 @@ impl RouteChoices {
     }
 }
 
-impl<'a> Space<'a> {
+impl<'a> SpaceOptions<'a> {
     pub(super) fn budget_of(&self, dir: &Path) -> Option<&'a VolumeBudget> {
         self.budgets.iter().find(|budget| budget.holds(dir))
     }
 
     /// Returns what the operator must do before krescue can read the ways to free space.
     pub(super) fn failed_listing(&self) -> Option<&'a NextStep> {
-        if let Outcome::Blocked(step) = self.attempts.get(&Attempt::Listing)? { Some(step) } else { None }
+        if let AttemptOutcome::Blocked(step) = self.attempts.get(&RouteAttempt::Listing)? { Some(step) } else { None }
     }
 }
 
 /// The broker's process and its service.
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct Broker {
+pub(crate) struct BrokerControl {
     pub(crate) is_running: bool,
     pub(crate) is_in_container: bool,
     /// Whether it is one of several voters, and another one does not answer.
@@ -131,7 +131,7 @@ pub(crate) struct ClusterState {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Unread {
     /// The space that these repairs lack.
-    RepairNeeds(Vec<Repair>),
+    RepairNeeds(Vec<RouteRepair>),
     Cleanups(Vec<VolumeGoal>),
     /// The remedies of the served volumes with these log dirs.
     Lists(Vec<PathBuf>),
@@ -143,8 +143,8 @@ pub(crate) enum Unread {
 
 /// Something that the driver has tried to plan or to read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Attempt {
-    Repair(Repair),
+pub(crate) enum RouteAttempt {
+    Repair(RouteRepair),
     /// Reading what can be freed.
     Listing,
     /// One cleanup for several volumes.
@@ -163,7 +163,7 @@ pub(crate) enum Attempt {
 
 /// Why an attempt gave no plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub(crate) enum AttemptOutcome {
     /// The plan would do nothing, or cannot be made. The route continues without it.
     Unavailable,
     /// The plan lacks space. The budget of its volume has the amount.
@@ -174,4 +174,4 @@ pub(crate) enum Outcome {
     FreesTooLittle(CleanupObstacle),
 }
 
-pub(crate) type Attempts = BTreeMap<Attempt, Outcome>;
+pub(crate) type RouteAttempts = BTreeMap<RouteAttempt, AttemptOutcome>;

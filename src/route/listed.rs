@@ -1,7 +1,7 @@
 //! The choice among remedies that the operator has asked to see.
 
-use super::relief::{QUESTION_DIVISOR, Relief};
-use super::{Attempts, Broker, ClusterChange, ClusterState, RouteChoices, Space, Step};
+use super::relief::{QUESTION_DIVISOR, ReliefSteps};
+use super::{BrokerControl, ClusterChange, ClusterState, RouteAttempts, RouteChoices, RouteStep, SpaceOptions};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::balance::is_uneven;
 use crate::plan::budget::VolumeBudget;
@@ -18,14 +18,15 @@ pub(crate) fn best_for_volume(
     if !super::is_at_risk(&list.pressure) {
         return None;
     }
-    let broker = &Broker::default();
-    let attempts = &Attempts::new();
+    let broker = &BrokerControl::default();
+    let attempts = &RouteAttempts::new();
     let choices = &RouteChoices::default();
     let cluster = ClusterState { brokers, ..ClusterState::default() };
-    let space = Space { broker, budgets, cleanups: None, lists: None, cluster: Some(&cluster), attempts, choices };
-    let steps = Relief::while_served(space, std::slice::from_ref(list), Horizon::Lasting);
+    let space =
+        SpaceOptions { broker, budgets, cleanups: None, lists: None, cluster: Some(&cluster), attempts, choices };
+    let steps = ReliefSteps::while_served(space, std::slice::from_ref(list), Horizon::Lasting);
     match steps.into_iter().next()? {
-        Step::Relieve(change) => Some(change.remedy),
+        RouteStep::Relieve(change) => Some(change.remedy),
         _ => None,
     }
 }
@@ -63,10 +64,10 @@ pub(crate) fn best_for_amount(list: &RemedyList, choices: &Choices) -> Option<us
 }
 
 /// Returns the step after a list: its best row, or a wait for Kafka.
-pub(crate) fn after_list(list: &RemedyList) -> Step {
+pub(crate) fn after_list(list: &RemedyList) -> RouteStep {
     let dir = list.dir.clone();
     if let Some(remedy) = list.best_way() {
-        return Step::Relieve(ClusterChange { dir, remedy: remedy.clone() });
+        return RouteStep::Relieve(ClusterChange { dir, remedy: remedy.clone() });
     }
     if list.pending > 0 {
         return SpaceStep::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }.into();

@@ -8,10 +8,10 @@ use std::ops::ControlFlow;
 
 use super::relief::{self, full_at};
 use super::step::{Stage, copy_seconds, need};
-use super::{Attempt, Space, Step, Unread};
+use super::{RouteAttempt, RouteStep, SpaceOptions, Unread};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::budget::{SHORT_SECONDS, VolumeBudget};
-use crate::plan::volumes::{Cause, Horizon, Pressure, QUOTA_EFFECT_SECONDS, RESCUE_SECONDS, float, rounded_bytes};
+use crate::plan::volumes::{Horizon, Pressure, QUOTA_EFFECT_SECONDS, RESCUE_SECONDS, UsageCause, float, rounded_bytes};
 
 /// Below this many bytes per second, a request of Kafka's default size may be delayed until it times out.
 const MIN_QUOTA: u64 = 64 << 10;
@@ -33,8 +33,8 @@ struct Shortfall<'a> {
 
 impl Shortfall<'_> {
     /// Returns a quota that slows the topic more than the `current` one, unless the other topics need more than that.
-    fn quota(&self, space: Space<'_>, current: Option<u64>) -> Option<Step> {
-        if !is_flood(self.budget, self.topic) || space.attempts.contains_key(&Attempt::Quota) {
+    fn quota(&self, space: SpaceOptions<'_>, current: Option<u64>) -> Option<RouteStep> {
+        if !is_flood(self.budget, self.topic) || space.attempts.contains_key(&RouteAttempt::Quota) {
             return None;
         }
         let projections =
@@ -51,16 +51,16 @@ impl Shortfall<'_> {
         let wanted = if has_second_try { rounded_bytes(self.allowed / granted / FLOOD_FACTOR) } else { 0 };
         let bytes_per_s = wanted.max(lowest);
         let is_slower = bytes_per_s < written.min(current.map_or(u64::MAX, |quota| quota - quota / 4));
-        is_slower.then_some(Step::SlowProducers { bytes_per_s, lowest })
+        is_slower.then_some(RouteStep::SlowProducers { bytes_per_s, lowest })
     }
 
-    fn pause(&self) -> Step {
+    fn pause(&self) -> RouteStep {
         let dir = self.budget.dirs.first().cloned().unwrap_or_default();
         SpaceStep::PauseProducers { topic: self.topic.to_owned(), dir }.into()
     }
 
     /// Works like [`Self::quota`] once the cluster has said what is written to its other brokers.
-    fn measured_quota(&self, space: Space<'_>) -> Stage<Option<Step>> {
+    fn measured_quota(&self, space: SpaceOptions<'_>) -> Stage<Option<RouteStep>> {
         let cluster = need(space.cluster, || Unread::Cluster)?;
         if !cluster.answers || self.quota(space, cluster.quota).is_none() {
             return ControlFlow::Continue(None);
@@ -76,7 +76,7 @@ fn is_flood(budget: &VolumeBudget, topic: &str) -> bool {
 }
 
 /// Returns the shortfall of a flooded volume that gains `gain` bytes before the start.
-fn at_start<'a>(space: Space<'_>, budget: &'a VolumeBudget, gain: u64) -> Option<Shortfall<'a>> {
+fn at_start<'a>(space: SpaceOptions<'_>, budget: &'a VolumeBudget, gain: u64) -> Option<Shortfall<'a>> {
     let topic = budget.growing_topic()?;
     // The metadata log of a stopped broker may lack the topic's newest settings.
     let reported = space.cluster.and_then(|cluster| cluster.limits.get(topic));
@@ -86,7 +86,7 @@ fn at_start<'a>(space: Space<'_>, budget: &'a VolumeBudget, gain: u64) -> Option
 }
 
 /// Returns the quota that the running cluster should get before this broker starts, if one is needed and possible.
-pub(super) fn before_start(space: Space<'_>, budget: &VolumeBudget, gain: u64) -> Stage<Option<Step>> {
+pub(super) fn before_start(space: SpaceOptions<'_>, budget: &VolumeBudget, gain: u64) -> Stage<Option<RouteStep>> {
     match at_start(space, budget, gain) {
         // The writes under an earlier quota are judged once the broker runs.
         Some(late) if space.cluster.is_none_or(|cluster| cluster.quota.is_none()) => late.measured_quota(space),
@@ -95,14 +95,14 @@ pub(super) fn before_start(space: Space<'_>, budget: &VolumeBudget, gain: u64) -
 }
 
 /// Returns the quota that a flooded volume may need after the start, or else the stop of the producers that it needs.
-pub(super) fn after_start(space: Space<'_>, budget: &VolumeBudget, gain: u64) -> Option<Step> {
+pub(super) fn after_start(space: SpaceOptions<'_>, budget: &VolumeBudget, gain: u64) -> Option<RouteStep> {
     // Clients that have waited write faster at first.
     let quota = at_start(space, budget, gain / 2)?.quota(space, None);
     quota.or_else(|| Some(at_start(space, budget, gain)?.pause()))
 }
 
 /// Returns the `last` step of a stopped broker, after a stop of the producers if they would fill a volume at once.
-pub(super) fn stop_before(space: Space<'_>, last: NextStep) -> NextStep {
+pub(super) fn stop_before(space: SpaceOptions<'_>, last: NextStep) -> NextStep {
     let is_slowed = space.cluster.is_some_and(|cluster| cluster.quota.is_some());
     match space.budgets.iter().find(|budget| budget.is_short(0)) {
         Some(budget) if !is_slowed => {
@@ -113,12 +113,12 @@ pub(super) fn stop_before(space: Space<'_>, last: NextStep) -> NextStep {
 }
 
 /// Adds to the `steps` of a running broker what keeps its volumes from filling until the `remedies` have acted.
-pub(super) fn bridge(space: Space<'_>, remedies: &[Step], steps: &mut Vec<Step>) -> Stage {
+pub(super) fn bridge(space: SpaceOptions<'_>, remedies: &[RouteStep], steps: &mut Vec<RouteStep>) -> Stage {
     let Some(late) = space.budgets.iter().find_map(|budget| while_served(space, budget, remedies)) else {
         return ControlFlow::Continue(());
     };
     let dir = late.budget.dirs.first().cloned().unwrap_or_default();
-    let first_wait = steps.iter().position(Step::is_wait).unwrap_or(steps.len());
+    let first_wait = steps.iter().position(RouteStep::is_wait).unwrap_or(steps.len());
     let quota_age = late.budget.pressure.as_ref().and_then(|pressure| pressure.quota_age);
     let unmeasured_s = quota_age.map_or(0, |age| QUOTA_EFFECT_SECONDS.saturating_sub(age));
     if unmeasured_s > 0 && late.budget.free > late.budget.bytes_per_second.saturating_mul(unmeasured_s) {
@@ -132,10 +132,14 @@ pub(super) fn bridge(space: Space<'_>, remedies: &[Step], steps: &mut Vec<Step>)
     ControlFlow::Continue(())
 }
 
-fn while_served<'a>(space: Space<'a>, budget: &'a VolumeBudget, remedies: &[Step]) -> Option<Shortfall<'a>> {
+fn while_served<'a>(
+    space: SpaceOptions<'a>,
+    budget: &'a VolumeBudget,
+    remedies: &[RouteStep],
+) -> Option<Shortfall<'a>> {
     let pressure = budget.pressure.as_ref().filter(|pressure| pressure.is_served)?;
     // Deleted segments that wait for their removal can be the largest cause, but they do not grow.
-    let fastest = pressure.fastest().filter(|share| share.cause != Cause::StaleFiles);
+    let fastest = pressure.fastest().filter(|share| share.cause != UsageCause::StaleFiles);
     let topic = fastest.map_or(budget.growing_topic(), |share| share.cause.topic())?;
     // A flood that pauses may have ended, and a quota would then slow only the others.
     if budget.topic() == Some(topic) && pressure.projection.is_pausing(topic) {
@@ -143,15 +147,15 @@ fn while_served<'a>(space: Space<'a>, budget: &'a VolumeBudget, remedies: &[Step
     }
     let mut lasts_s = pressure.full_in();
     let moving_s = copy_seconds(space.budgets.iter().map(|other| other.incoming).max().unwrap_or(0));
-    let changes = remedies.iter().filter(|step| matches!(step, Step::Relieve(_) | Step::SendLimits(_)));
-    let is_freeing = |step: &Step| {
-        matches!(step, Step::Manual(manual)
+    let changes = remedies.iter().filter(|step| matches!(step, RouteStep::Relieve(_) | RouteStep::SendLimits(_)));
+    let is_freeing = |step: &RouteStep| {
+        matches!(step, RouteStep::Manual(manual)
         if matches!(manual.on_volume(), Some(SpaceStep::AwaitFreeing { bytes: 1.., .. })))
     };
-    let remedy_s = if let Some(seconds) = changes.map(Step::seconds).max() {
+    let remedy_s = if let Some(seconds) = changes.map(RouteStep::seconds).max() {
         // The log cleaner waits for no retention check.
         let is_cleaned =
-            remedies.iter().any(|step| matches!(step, Step::Relieve(change) if change.remedy.bounds_growth()));
+            remedies.iter().any(|step| matches!(step, RouteStep::Relieve(change) if change.remedy.bounds_growth()));
         if is_cleaned { seconds } else { seconds.max(budget.limit_seconds()) }
     } else if let Some(seconds) = budget.limit_due_in()
         && remedies.iter().any(is_freeing)
@@ -162,7 +166,7 @@ fn while_served<'a>(space: Space<'a>, budget: &'a VolumeBudget, remedies: &[Step
         }
         lasts_s = budget.free.checked_div(budget.bytes_per_second);
         seconds
-    } else if remedies.iter().any(Step::is_wait) || has_newer_limit(space, pressure, topic) {
+    } else if remedies.iter().any(RouteStep::is_wait) || has_newer_limit(space, pressure, topic) {
         budget.retention_delay_s()
     } else {
         SHORT_SECONDS
@@ -177,17 +181,17 @@ fn while_served<'a>(space: Space<'a>, budget: &'a VolumeBudget, remedies: &[Step
 }
 
 /// A new limit reaches this host's metadata log, and so the forecast, a moment after the cluster reports it.
-fn has_newer_limit(space: Space<'_>, pressure: &Pressure, topic: &str) -> bool {
+fn has_newer_limit(space: SpaceOptions<'_>, pressure: &Pressure, topic: &str) -> bool {
     let reported = space.cluster.and_then(|cluster| cluster.limits.get(topic));
     reported.is_some_and(|limits| pressure.projection.lacks_size_limit(topic, limits.bytes))
 }
 
 /// Returns the step about this host's temporary quota: to lift it, or the reason why it must stay.
-pub(super) fn settle_quota(space: Space<'_>) -> Option<Step> {
+pub(super) fn settle_quota(space: SpaceOptions<'_>) -> Option<RouteStep> {
     let known = space.budgets.iter().filter_map(|budget| Some((budget, budget.pressure.as_ref()?)));
     let volumes: Vec<_> = known.collect();
     let age = volumes.iter().find_map(|(_, pressure)| pressure.quota_age)?;
-    if space.attempts.contains_key(&Attempt::LiftQuota) {
+    if space.attempts.contains_key(&RouteAttempt::LiftQuota) {
         return None;
     }
     let layout = relief::layout(space, Horizon::Rescue(RESCUE_SECONDS));
@@ -223,5 +227,5 @@ pub(super) fn settle_quota(space: Space<'_>) -> Option<Step> {
         };
         return Some(step.into());
     }
-    Some(Step::LiftQuota)
+    Some(RouteStep::LiftQuota)
 }

@@ -2,19 +2,19 @@
 
 use std::ops::ControlFlow;
 
-use super::cure::{Cure, needs_refetch};
+use super::problems::{Cure, needs_refetch};
 use super::step::{Stage, end_with};
-use super::{Attempt, Facts, Outcome, Step};
+use super::{AttemptOutcome, RouteAttempt, RouteFacts, RouteStep};
 use crate::check::report::HostReport;
 use crate::check::step::{ClusterStep, HostStep, NextStep};
-use crate::check::verdict::Impact;
+use crate::check::verdict::StartupImpact;
 use crate::log::{FindingCode, Severity};
 use crate::plan::loss::RecordState;
 use crate::plan::preflight::Problem;
 
 /// A plan whose content the driver finds by trials.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Repair {
+pub(crate) enum RouteRepair {
     /// Copies the partitions off a failing or read-only disk.
     Evacuate,
     /// Brings back the records that an interrupted compaction has left in the state dir.
@@ -50,27 +50,27 @@ pub(crate) enum Repair {
 
 /// What may settle some problems.
 enum Candidate {
-    Plan(Repair),
+    Plan(RouteRepair),
     Manual(NextStep),
 }
 
 /// Returns the repairs that the report calls for.
-pub(super) fn wanted(facts: Facts<'_>) -> Vec<Repair> {
+pub(super) fn wanted(facts: RouteFacts<'_>) -> Vec<RouteRepair> {
     let plan = |candidate| if let Candidate::Plan(repair) = candidate { Some(repair) } else { None };
     candidates(facts).into_iter().filter_map(plan).collect()
 }
 
-fn candidates(facts: Facts<'_>) -> Vec<Candidate> {
+fn candidates(facts: RouteFacts<'_>) -> Vec<Candidate> {
     let report = facts.report;
     let after_scan = |repair, code| {
         if facts.is_scanned { Candidate::Plan(repair) } else { Candidate::Manual(find_repair(code)) }
     };
     let mut all = Vec::new();
     if report.fixable().is_some() {
-        all.push(Candidate::Plan(Repair::Fix));
+        all.push(Candidate::Plan(RouteRepair::Fix));
     }
     if report.damaged_metadata().is_some() {
-        all.push(await_voters(facts).map_or(Candidate::Plan(Repair::Metadata), Candidate::Manual));
+        all.push(await_voters(facts).map_or(Candidate::Plan(RouteRepair::Metadata), Candidate::Manual));
     } else if let Some(wrong) =
         report.blocking().find(|problem| problem.finding.code == FindingCode::MetadataIncompatible)
     {
@@ -78,26 +78,26 @@ fn candidates(facts: Facts<'_>) -> Vec<Candidate> {
         all.push(Candidate::Manual(NextStep::fix(wrong)));
     }
     if has_lost_records(report) {
-        all.push(Candidate::Plan(Repair::RestoreFromMove));
+        all.push(Candidate::Plan(RouteRepair::RestoreFromMove));
     }
     if report.harmful_indexes().next().is_some() {
-        all.push(after_scan(Repair::RebuildIndexes, FindingCode::IndexCorrupt));
+        all.push(after_scan(RouteRepair::RebuildIndexes, FindingCode::IndexCorrupt));
     }
     // An emptied segment can be such a gap, and a truncation leaves less to refetch.
     if report.gap_at_end().is_some() {
-        all.push(Candidate::Plan(Repair::TruncateGap));
+        all.push(Candidate::Plan(RouteRepair::TruncateGap));
     }
     if report.problems.iter().any(needs_refetch) {
-        all.push(Candidate::Plan(Repair::Refetch));
+        all.push(Candidate::Plan(RouteRepair::Refetch));
     }
     // A recovery would rebuild the indexes of such a segment, which show the outcome of its transactions.
     if report.emptied_segments().next().is_some() {
-        all.push(after_scan(Repair::SalvageEmptied, FindingCode::SegmentEmptied));
+        all.push(after_scan(RouteRepair::SalvageEmptied, FindingCode::SegmentEmptied));
     }
     if let Some(worst) = report.worst_to_recover()
         && (facts.is_scanned || worst.finding.severity >= Severity::Loss)
     {
-        all.push(after_scan(Repair::Recover, worst.finding.code));
+        all.push(after_scan(RouteRepair::Recover, worst.finding.code));
     }
     all
 }
@@ -105,7 +105,7 @@ fn candidates(facts: Facts<'_>) -> Vec<Candidate> {
 /// Returns the step of a voter that has lost metadata records while others are down.
 ///
 /// Every host must come to the same order without asking another. So the voters with whole logs always start first.
-pub(super) fn await_voters(facts: Facts<'_>) -> Option<NextStep> {
+pub(super) fn await_voters(facts: RouteFacts<'_>) -> Option<NextStep> {
     if !facts.space.broker.lacks_voters || facts.report.emptied_metadata().is_none() {
         return None;
     }
@@ -122,23 +122,23 @@ pub(super) fn find_repair(code: FindingCode) -> NextStep {
 }
 
 /// Adds the repairs. Returns a step for damage that no plan repairs, but that does not forbid the start.
-pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<Option<NextStep>> {
+pub(super) fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage<Option<NextStep>> {
     let report = facts.report;
     let mut has_plan = false;
     let mut unrepaired = None;
     for candidate in candidates(facts) {
         let manual = match candidate {
             Candidate::Manual(step) => step,
-            Candidate::Plan(repair) => match facts.space.attempts.get(&Attempt::Repair(repair)) {
-                None | Some(Outcome::LacksSpace) => {
-                    if !steps.iter().any(|step| matches!(step, Step::Repair(earlier) if *earlier == repair)) {
-                        steps.push(Step::Repair(repair));
+            Candidate::Plan(repair) => match facts.space.attempts.get(&RouteAttempt::Repair(repair)) {
+                None | Some(AttemptOutcome::LacksSpace) => {
+                    if !steps.iter().any(|step| matches!(step, RouteStep::Repair(earlier) if *earlier == repair)) {
+                        steps.push(RouteStep::Repair(repair));
                     }
                     has_plan = true;
                     continue;
                 }
-                Some(Outcome::Blocked(step)) => step.clone(),
-                Some(Outcome::Unavailable | Outcome::FreesTooLittle(_)) => continue,
+                Some(AttemptOutcome::Blocked(step)) => step.clone(),
+                Some(AttemptOutcome::Unavailable | AttemptOutcome::FreesTooLittle(_)) => continue,
             },
         };
         if matches!(manual.on_host(), Some(HostStep::AllowSalvage { .. })) {
@@ -155,12 +155,12 @@ pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<Option
         return ControlFlow::Continue(None);
     }
     settle_the_rest(facts, steps, unrepaired.as_ref())?;
-    let has_damage = report.serious().any(|problem| Impact::of(problem) == Impact::Damage);
+    let has_damage = report.serious().any(|problem| StartupImpact::of(problem) == StartupImpact::Damage);
     ControlFlow::Continue(if has_damage { unrepaired } else { None })
 }
 
 /// Adds the step for what forbids the start although no repair is left. `unrepaired` is the step of a refused repair.
-fn settle_the_rest(facts: Facts<'_>, steps: &mut Vec<Step>, unrepaired: Option<&NextStep>) -> Stage {
+fn settle_the_rest(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, unrepaired: Option<&NextStep>) -> Stage {
     let report = facts.report;
     let blocking: Vec<_> = still_blocking(report, steps).collect();
     if let Some(problem) = blocking.iter().find(|problem| Cure::of(problem) != Cure::Accept) {
@@ -176,7 +176,7 @@ fn settle_the_rest(facts: Facts<'_>, steps: &mut Vec<Step>, unrepaired: Option<&
     if report.has_unread_batches() {
         return end_with(steps, check_batches());
     }
-    if !try_plan(facts, steps, Repair::AcceptLoss)? {
+    if !try_plan(facts, steps, RouteRepair::AcceptLoss)? {
         return end_with_manual(facts, steps, NextStep::fix(loss));
     }
     ControlFlow::Continue(())
@@ -191,9 +191,9 @@ fn allows_salvage_of(step: &NextStep, problem: &Problem) -> bool {
 }
 
 /// Returns the problems that forbid the start, apart from those that `steps` make room for.
-fn still_blocking<'a>(report: &'a HostReport, steps: &[Step]) -> impl Iterator<Item = &'a Problem> + use<'a> {
-    let has_room = steps.iter().any(Step::makes_room);
-    let has_inodes = steps.iter().any(|step| matches!(step, Step::Repair(Repair::FreeInodes)));
+fn still_blocking<'a>(report: &'a HostReport, steps: &[RouteStep]) -> impl Iterator<Item = &'a Problem> + use<'a> {
+    let has_room = steps.iter().any(RouteStep::makes_room);
+    let has_inodes = steps.iter().any(|step| matches!(step, RouteStep::Repair(RouteRepair::FreeInodes)));
     report.blocking().filter(move |problem| {
         let is_cured = has_room && Cure::of(problem) == Cure::FreeSpace
             || has_inodes && problem.finding.code == FindingCode::NoInodes;
@@ -206,21 +206,23 @@ pub(super) fn check_batches() -> NextStep {
 }
 
 /// Adds `repair`, and returns whether it is available. If the operator must do something first, the route ends there.
-pub(super) fn try_plan(facts: Facts<'_>, steps: &mut Vec<Step>, repair: Repair) -> Stage<bool> {
-    match facts.space.attempts.get(&Attempt::Repair(repair)) {
-        None | Some(Outcome::LacksSpace) => {
-            steps.push(Step::Repair(repair));
+pub(super) fn try_plan(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, repair: RouteRepair) -> Stage<bool> {
+    match facts.space.attempts.get(&RouteAttempt::Repair(repair)) {
+        None | Some(AttemptOutcome::LacksSpace) => {
+            steps.push(RouteStep::Repair(repair));
             ControlFlow::Continue(true)
         }
-        Some(Outcome::Blocked(step)) => end_with_manual(facts, steps, step.clone()),
-        Some(Outcome::Unavailable | Outcome::FreesTooLittle(_)) => ControlFlow::Continue(false),
+        Some(AttemptOutcome::Blocked(step)) => end_with_manual(facts, steps, step.clone()),
+        Some(AttemptOutcome::Unavailable | AttemptOutcome::FreesTooLittle(_)) => ControlFlow::Continue(false),
     }
 }
 
 /// Ends the route with `step`. If that waits for other replicas, an election is tried first.
-pub(super) fn end_with_manual<T>(facts: Facts<'_>, steps: &mut Vec<Step>, step: NextStep) -> Stage<T> {
-    if step.has_code(NextStep::OTHER_REPLICAS) && !facts.space.attempts.contains_key(&Attempt::Repair(Repair::Elect)) {
-        return end_with(steps, Step::Repair(Repair::Elect));
+pub(super) fn end_with_manual<T>(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, step: NextStep) -> Stage<T> {
+    if step.has_code(NextStep::OTHER_REPLICAS)
+        && !facts.space.attempts.contains_key(&RouteAttempt::Repair(RouteRepair::Elect))
+    {
+        return end_with(steps, RouteStep::Repair(RouteRepair::Elect));
     }
     end_with(steps, step)
 }

@@ -1,12 +1,22 @@
-//! Decides what a confirmed run does next. Each decision rests on a check that began after the last step had ended.
+//! Decides what a confirmed run does next, within what the operator has agreed to.
+//!
+//! Each decision rests on a check that began after the last step had ended.
+//!
+//! Each step is planned again when its turn has come, and its real plan may differ from the one that was shown. It runs
+//! only if it gives up nothing beyond the outline. Cleanups and limits together delete no more records of a topic than
+//! were shown, apart from what producers have written since.
 
-use super::consent::{Consent, Excess};
-use crate::check::label::Label;
-use crate::check::outline::{Outline, OutlineStep, Task};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use crate::check::outline::{CountedEnd, Outline, OutlineStep, OutlineTask, StepCost, covers, topic_of};
 use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::check::step::{NextStep, SpaceStep, StepKind};
-use crate::check::verdict::StartVerdict;
-use crate::terms::Timestamp;
+use crate::check::verdict::{Label, StartVerdict};
+use crate::plan::loss::{LossCause, LossEntry, RecordState};
+use crate::plan::{Class, PendingLimit};
+use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// A broker has a process within this many ms after its start, and none within as many after its stop.
 const SERVICE_MS: i64 = 60_000;
@@ -22,7 +32,7 @@ const MAX_ALIKE: usize = 4;
 pub(crate) struct Run {
     pub(crate) consent: Consent,
     /// The kind of each step that was taken, and when it ended.
-    taken: Vec<(Task, Timestamp)>,
+    taken: Vec<(OutlineTask, Timestamp)>,
     /// Whether the broker was seen to run since its start.
     was_up: bool,
     /// When the operator has let a supervisor start the broker, as by the release of a pod.
@@ -68,10 +78,10 @@ impl Run {
         self.consent.spend(step.task, &step.cost);
         self.taken.push((step.task, at));
         // Only the rate after it shows whether the producers fit.
-        if matches!(step.task, Task::Quota | Task::LiftQuota) {
+        if matches!(step.task, OutlineTask::Quota | OutlineTask::LiftQuota) {
             self.watch_until = self.watch_until.max(Some(Timestamp(at.0 + SETTLE_MS)));
         }
-        if step.task == Task::Limit {
+        if step.task == OutlineTask::Limit {
             let delay_ms = i64::try_from(step.seconds).unwrap_or(0).saturating_mul(1000);
             self.watch_until = self.watch_until.max(Some(Timestamp(at.0.saturating_add(delay_ms))));
         }
@@ -79,7 +89,7 @@ impl Run {
 
     /// Notes that the start which the run has asked the operator for is coming, although there is no process yet.
     pub(crate) fn on_release(&mut self, now: Timestamp) {
-        self.taken.push((Task::Start, now));
+        self.taken.push((OutlineTask::Start, now));
         self.released_at = Some(now);
     }
 
@@ -91,7 +101,7 @@ impl Run {
     /// Notes that a process has the log dirs. After a wait at the start, the operator has started it.
     pub(crate) fn on_process(&mut self, now: Timestamp, was_awaited: bool) {
         if was_awaited && !self.has_started() {
-            self.taken.push((Task::Start, now));
+            self.taken.push((OutlineTask::Start, now));
         }
         if self.has_started() && !self.was_up {
             self.on_startup(now);
@@ -113,12 +123,12 @@ impl Run {
     }
 
     pub(crate) fn has_started(&self) -> bool {
-        self.last(Task::Start).is_some()
+        self.last(OutlineTask::Start).is_some()
     }
 
     /// Checks whether the run has set a quota, and has not lifted it.
     fn has_quota(&self) -> bool {
-        self.last(Task::Quota) > self.last(Task::LiftQuota)
+        self.last(OutlineTask::Quota) > self.last(OutlineTask::LiftQuota)
     }
 
     pub(crate) fn decide(&self, report: &HostReport, outline: &Outline, now: Timestamp) -> Decision {
@@ -127,8 +137,8 @@ impl Run {
         if self.awaits_supervisor(now) {
             return Decision::Wait;
         }
-        if let Some(started) = self.last(Task::Start) {
-            if first.is_some_and(|step| step.task == Task::Stop) {
+        if let Some(started) = self.last(OutlineTask::Start) {
+            if first.is_some_and(|step| step.task == OutlineTask::Stop) {
                 return Decision::Ask(Halt::FailedStart);
             }
             if is_stopped {
@@ -147,10 +157,10 @@ impl Run {
         }
         match first {
             Some(step) if step.task.is_plan() => self.decide_plan(step),
-            Some(step) if step.task == Task::Stop => self.decide_stop(step, now),
+            Some(step) if step.task == OutlineTask::Stop => self.decide_stop(step, now),
             _ if report.stage != Stage::Complete => Decision::Wait,
             // The operator must know before the start that consumers have to stay stopped.
-            Some(step) if step.task == Task::Start && self.lacks_consent_to_reset(outline) => {
+            Some(step) if step.task == OutlineTask::Start && self.lacks_consent_to_reset(outline) => {
                 Decision::Ask(Halt::Beyond(Excess::Step))
             }
             Some(step) if is_stopped => self.decide_while_stopped(report, step),
@@ -163,27 +173,28 @@ impl Run {
         if self.has_started() {
             return Err(Halt::FailedStart);
         }
-        if self.count(Task::Stop) >= MAX_ALIKE {
+        if self.count(OutlineTask::Stop) >= MAX_ALIKE {
             return Err(Halt::Repeats);
         }
-        let shown = self.consent.shown().steps.iter().find(|step| step.task == Task::Stop);
+        let shown = self.consent.shown().steps.iter().find(|step| step.task == OutlineTask::Stop);
         shown.cloned().ok_or(Halt::Beyond(Excess::Step))
     }
 
     fn lacks_consent_to_reset(&self, outline: &Outline) -> bool {
-        outline.has(Task::ResetGroups) && !self.consent.shown().has(Task::ResetGroups)
+        outline.has(OutlineTask::ResetGroups) && !self.consent.shown().has(OutlineTask::ResetGroups)
     }
 
     /// Checks whether `step` is a limit beyond the shown ones, which have all been set.
     fn is_further_limit(&self, step: &OutlineStep) -> bool {
-        step.task == Task::Limit && matches!(self.consent.unconfirmed(step), Some(Excess::Step | Excess::Limit(_)))
+        step.task == OutlineTask::Limit
+            && matches!(self.consent.unconfirmed(step), Some(Excess::Step | Excess::Limit(_)))
     }
 
-    fn count(&self, task: Task) -> usize {
+    fn count(&self, task: OutlineTask) -> usize {
         self.taken.iter().filter(|(taken, _)| *taken == task).count()
     }
 
-    fn last(&self, task: Task) -> Option<Timestamp> {
+    fn last(&self, task: OutlineTask) -> Option<Timestamp> {
         self.taken.iter().rev().find(|(taken, _)| *taken == task).map(|(_, at)| *at)
     }
 
@@ -192,18 +203,18 @@ impl Run {
             return Decision::Ask(Halt::Beyond(excess));
         }
         // Its plan only names what the check has found.
-        if step.task == Task::AcceptLoss
+        if step.task == OutlineTask::AcceptLoss
             && let Some(excess) = self.consent.excess(step, &step.cost)
         {
             return Decision::Ask(Halt::Beyond(excess));
         }
         // A volume may need many moves and files, and each of those is another one.
-        let is_series = matches!(step.task, Task::Move | Task::DeleteFiles);
+        let is_series = matches!(step.task, OutlineTask::Move | OutlineTask::DeleteFiles);
         if self.count(step.task) >= MAX_ALIKE && !is_series { Decision::Ask(Halt::Repeats) } else { Decision::Take }
     }
 
     fn decide_stop(&self, step: &OutlineStep, now: Timestamp) -> Decision {
-        match self.last(Task::Stop) {
+        match self.last(OutlineTask::Stop) {
             None if self.consent.has_shown(step) => Decision::Take,
             None => Decision::Ask(Halt::Beyond(Excess::Step)),
             Some(stopped) if now.0 - stopped.0 < SERVICE_MS => Decision::Wait,
@@ -214,12 +225,12 @@ impl Run {
     fn decide_while_stopped(&self, report: &HostReport, step: &OutlineStep) -> Decision {
         let is_forbidden = report.assessment.verdict == StartVerdict::DoNotStart;
         match step.task {
-            Task::Start if is_forbidden => Decision::Ask(Halt::Forbidden),
-            Task::Start => match self.consent.excess(step, &step.cost) {
+            OutlineTask::Start if is_forbidden => Decision::Ask(Halt::Forbidden),
+            OutlineTask::Start => match self.consent.excess(step, &step.cost) {
                 Some(excess) => Decision::Ask(Halt::Beyond(excess)),
                 None => Decision::Take,
             },
-            Task::Wait | Task::Check => Decision::Wait,
+            OutlineTask::Wait | OutlineTask::Check => Decision::Wait,
             // Other hosts may be on their own way back.
             _ if step.code.as_deref() == Some(NextStep::OTHER_REPLICAS) => Decision::Wait,
             _ if self.consent.has_shown(step) => Decision::Wait,
@@ -255,5 +266,234 @@ pub(crate) fn next_step<'a>(report: &HostReport, outline: &'a Outline) -> Option
             Some(limit)
         }
         steps => steps.first(),
+    }
+}
+
+/// A confirmed outline, and what is left of it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Consent {
+    shown: Arc<Outline>,
+    /// The records that the shown steps delete, and those that the applied ones have deleted.
+    confirmed: Deleted,
+    spent: Deleted,
+    /// The segments that the shown cleanups delete, as far as no cleanup has touched their partition since.
+    segments: BTreeMap<PathBuf, usize>,
+    /// The shown limits that have not been set yet.
+    limits: Vec<PendingLimit>,
+}
+
+/// The oldest records that several steps delete. A limit can include those of a cleanup, and they count once.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+struct Deleted {
+    by_topic: BTreeMap<String, u64>,
+    /// The first and the last offset in each partition.
+    ranges: BTreeMap<String, (Offset, Offset)>,
+}
+
+impl Deleted {
+    fn add(&mut self, task: OutlineTask, cost: &StepCost) {
+        if !matches!(task, OutlineTask::Cleanup | OutlineTask::Limit) {
+            return;
+        }
+        for entry in cost.lost().filter(|entry| entry.cause == LossCause::Plan) {
+            let Some(mut records) = entry.count.number() else { continue };
+            if let Some((first, last)) = entry.first_offset.zip(entry.last_offset) {
+                let earlier = self.ranges.get(&entry.partition).copied();
+                let repeated = earlier.map_or(0, |(from, to)| (to.min(last).0 - from.max(first).0 + 1).max(0));
+                records = records.min(u64::try_from(last.0 - first.0 + 1 - repeated).unwrap_or(0));
+                let (from, to) = earlier.unwrap_or((first, last));
+                self.ranges.insert(entry.partition.clone(), (from.min(first), to.max(last)));
+            }
+            let sum = self.by_topic.entry(topic_of(entry)).or_default();
+            *sum = sum.saturating_add(records);
+        }
+    }
+}
+
+/// What a step would do beyond the outline.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Excess {
+    /// It deletes more records of this topic.
+    Records(String),
+    /// This partition loses other records.
+    Range(String),
+    /// This consumer group would notice the loss.
+    Group(String),
+    /// It takes a decision about this damaged partition.
+    Decision(String),
+    File(PathBuf),
+    /// It sets a lower limit for this topic.
+    Limit(String),
+    /// It limits this topic, and what that deletes was not counted for the confirmation or cannot be counted now.
+    NotCounted(String),
+    /// It slows the producers more than was shown.
+    Quota,
+    /// It keeps no backup, although the shown step did.
+    Backup,
+    /// It is of another kind, or has a higher risk.
+    Step,
+}
+
+impl Consent {
+    pub(crate) fn new(shown: Arc<Outline>) -> Self {
+        let mut confirmed = Deleted::default();
+        let mut segments = BTreeMap::new();
+        for step in &shown.steps {
+            confirmed.add(step.task, &step.cost);
+            if step.task == OutlineTask::Cleanup {
+                segments.extend(step.cost.segments.clone());
+            }
+        }
+        Self { limits: shown.limits().cloned().collect(), shown, confirmed, spent: Deleted::default(), segments }
+    }
+
+    pub(crate) fn shown(&self) -> &Outline {
+        &self.shown
+    }
+
+    /// Checks whether the outline had a step like `step`.
+    pub(crate) fn has_shown(&self, step: &OutlineStep) -> bool {
+        let is_told_by_code = matches!(step.task, OutlineTask::Repair | OutlineTask::Outside);
+        self.shown.steps.iter().any(|shown| shown.task == step.task && (!is_told_by_code || shown.code == step.code))
+    }
+
+    /// Checks whether the outline had a cleanup, and left nothing for the operator to do in its place.
+    pub(crate) fn keeps_unknown_files(&self) -> bool {
+        self.shown.has(OutlineTask::Cleanup) && !self.shown.has(OutlineTask::Outside)
+    }
+
+    /// Returns why the confirmation does not include `step`, however few records its plan will delete.
+    pub(crate) fn unconfirmed(&self, step: &OutlineStep) -> Option<Excess> {
+        if !self.has_shown(step) && !self.is_routine(step.task) {
+            return Some(Excess::Step);
+        }
+        let lowest = self.shown.costs().filter_map(|cost| cost.quota).map(|quota| quota.lowest).min();
+        if step.cost.quota.zip(lowest).is_some_and(|(quota, lowest)| quota.rate < lowest) {
+            return Some(Excess::Quota);
+        }
+        let mut uncounted = self.shown.steps.iter().flat_map(OutlineStep::uncounted);
+        let is_limited = |topic: &String| step.cost.limits.iter().any(|limit| limit.topic == *topic);
+        if let Some(topic) = uncounted.find(is_limited).or_else(|| step.uncounted().next()) {
+            return Some(Excess::NotCounted(topic));
+        }
+        self.lower_limit(&self.limits_to_set(&step.cost.limits))
+    }
+
+    /// Returns what `step` would do beyond the outline if its plan has this `cost`.
+    pub(crate) fn excess(&self, step: &OutlineStep, cost: &StepCost) -> Option<Excess> {
+        let found = self.unconfirmed(step).or_else(|| match step.task {
+            // Kafka keeps deleting by a limit, so it can overtake any group.
+            OutlineTask::Limit if !cost.limits.is_empty() => {
+                self.lower_limit(&cost.limits).or_else(|| self.more_records(step.task, cost))
+            }
+            OutlineTask::Limit | OutlineTask::Cleanup => {
+                self.more_records(step.task, cost).or_else(|| self.other_group(cost))
+            }
+            _ => self.other_range(cost),
+        });
+        found.or_else(|| self.other_choice(cost)).or_else(|| self.higher_risk(step.task, cost))
+    }
+
+    /// Notes that a step with this `cost` was applied.
+    pub(crate) fn spend(&mut self, task: OutlineTask, cost: &StepCost) {
+        self.spent.add(task, cost);
+        self.segments.retain(|dir, _| !cost.segments.contains_key(dir));
+        self.limits.retain(|shown| cost.limits.iter().all(|set| set.topic != shown.topic));
+    }
+
+    /// Returns the segments that were shown. A cleanup that has grown since can be held to them.
+    pub(crate) fn segments(&self) -> &BTreeMap<PathBuf, usize> {
+        &self.segments
+    }
+
+    /// Returns where the partitions ended when the shown limits were counted.
+    pub(crate) fn log_ends(&self) -> BTreeMap<TopicPartition, CountedEnd> {
+        self.shown.costs().flat_map(|cost| cost.log_ends.clone()).collect()
+    }
+
+    /// Returns the limits that a run sets in place of the `wanted` ones. If those are lower by now, it sets the shown
+    /// ones.
+    pub(crate) fn limits_to_set(&self, wanted: &[PendingLimit]) -> Vec<PendingLimit> {
+        let is_wanted = |shown: &&PendingLimit| wanted.iter().any(|limit| limit.topic == shown.topic);
+        let shown: Vec<PendingLimit> = self.limits.iter().filter(is_wanted).cloned().collect();
+        if self.lower_limit(wanted).is_some() && !shown.is_empty() { shown } else { wanted.to_vec() }
+    }
+
+    /// Checks whether a step needs no mention, because it is a usual part of such a route and loses nothing by itself.
+    fn is_routine(&self, task: OutlineTask) -> bool {
+        match task {
+            OutlineTask::Fix | OutlineTask::Recover | OutlineTask::Cleanup => {
+                self.shown.has(OutlineTask::Start) || self.shown.has(OutlineTask::Stop)
+            }
+            OutlineTask::Move => [OutlineTask::Cleanup, OutlineTask::Limit, OutlineTask::Quota]
+                .into_iter()
+                .any(|task| self.shown.has(task)),
+            OutlineTask::LiftQuota => true,
+            _ => false,
+        }
+    }
+
+    fn lower_limit(&self, limits: &[PendingLimit]) -> Option<Excess> {
+        let is_shown = |limit: &&PendingLimit| self.shown.limits().any(|shown| limit.keeps_as_much_as(shown));
+        limits.iter().find(|limit| !is_shown(limit)).map(|limit| Excess::Limit(limit.topic.clone()))
+    }
+
+    fn more_records(&self, task: OutlineTask, cost: &StepCost) -> Option<Excess> {
+        let mut total = self.spent.clone();
+        total.add(task, cost);
+        for entry in cost.lost().filter(|entry| entry.cause == LossCause::Plan) {
+            let topic = topic_of(entry);
+            let count = |by_topic: &BTreeMap<String, u64>| by_topic.get(&topic).copied().unwrap_or(0);
+            let exceeds = match entry.count.number() {
+                Some(_) => {
+                    count(&total.by_topic) > count(&self.confirmed.by_topic).saturating_add(count(&cost.written))
+                }
+                None if task == OutlineTask::Limit => return Some(Excess::NotCounted(topic)),
+                // The records were not counted, so only the same segments are known to be no more.
+                None => cost.segments.iter().any(|(dir, count)| self.segments.get(dir) < Some(count)),
+            };
+            if exceeds {
+                return Some(Excess::Records(topic));
+            }
+        }
+        None
+    }
+
+    fn other_group(&self, cost: &StepCost) -> Option<Excess> {
+        let shown = || self.shown.costs().flat_map(StepCost::lost);
+        // The outline has said that it does not know all groups.
+        if shown().any(|entry| !entry.groups_complete) {
+            return None;
+        }
+        let known: BTreeSet<&str> = shown().flat_map(|entry| &entry.groups).map(|known| known.group.as_str()).collect();
+        let other = cost.lost().flat_map(|entry| &entry.groups).find(|other| !known.contains(other.group.as_str()))?;
+        Some(Excess::Group(other.group.clone()))
+    }
+
+    fn other_range(&self, cost: &StepCost) -> Option<Excess> {
+        // Kafka never acknowledged a half-written batch.
+        let mut lost = cost.lost().filter(|entry| entry.state != RecordState::Incomplete && !entry.accepted);
+        let is_shown =
+            |entry: &LossEntry| self.shown.costs().flat_map(StepCost::lost).any(|shown| covers(shown, entry));
+        lost.find(|entry| !is_shown(entry)).map(|entry| Excess::Range(entry.partition.clone()))
+    }
+
+    fn other_choice(&self, cost: &StepCost) -> Option<Excess> {
+        let shown = self.shown.costs();
+        if let Some((name, _)) =
+            cost.decisions.iter().find(|decision| !shown.clone().any(|by| by.decisions.contains(decision)))
+        {
+            return Some(Excess::Decision(name.clone()));
+        }
+        cost.files.iter().find(|file| !shown.clone().any(|by| by.files.contains(*file))).cloned().map(Excess::File)
+    }
+
+    fn higher_risk(&self, task: OutlineTask, cost: &StepCost) -> Option<Excess> {
+        if cost.needs_phrase && cost.class > self.shown.class() && task != OutlineTask::LiftQuota {
+            return Some(Excess::Step);
+        }
+        let mut alike = self.shown.steps.iter().filter(|shown| shown.task == task);
+        let loses_for_good = cost.lacks_backup && cost.class == Class::C && task != OutlineTask::AcceptLoss;
+        (loses_for_good && !alike.any(|shown| shown.cost.lacks_backup)).then_some(Excess::Backup)
     }
 }

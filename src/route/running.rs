@@ -1,26 +1,54 @@
-//! The route of a broker whose log dirs are in use.
+//! The route of a broker whose log dirs are in use, and the step that its health calls for.
+//!
+//! That step may go before the one that was planned. The dashboard judges the health by newer samples than its last
+//! check had, and so asks this again for each frame.
 
 use std::ops::ControlFlow;
 use std::path::Path;
 
-use super::amount::Size;
-use super::relief::{self, Relief};
+use super::free_space::{self, Size};
+use super::relief::{self, ReliefSteps};
 use super::repairs::end_with_manual;
 use super::step::{End, Stage, end_with, need};
 use super::stopped::find_lost_records;
-use super::{Attempt, Facts, Planned, Route, Space, Step, Unread, health, producers, room};
-use crate::check::step::{NextStep, RestartCause, SpaceStep, StepKind};
+use super::{BrokerControl, Route, RouteAttempt, RouteFacts, RouteStep, SpaceOptions, Unread, producers};
+use crate::check::health::controller::{NoLeaderView, QuorumCause};
+use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::check::health::{Health, HealthCause};
+use crate::check::report::HostReport;
+use crate::check::step::{
+    ClusterStep, HostStep, NextStep, QuorumTask, ReplicaTask, RestartCause, SpaceStep, StartupTask, StepKind,
+};
+use crate::check::verdict::{Label, StartVerdict};
 use crate::log::FindingCode;
+use crate::observe::server_log::StartupPhase;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Remedy, RemedyAction, VolumeGoal};
+use crate::plan::loss::OtherCopies;
 use crate::plan::preflight::ProblemKind;
-use crate::plan::volumes::{Horizon, Pressure, RESCUE_SECONDS};
+use crate::plan::volumes::{Horizon, LogDirState, Pressure, RESCUE_SECONDS};
+use crate::terms::command_line::Subcommand;
 
-pub(super) fn route(facts: Facts<'_>) -> Route {
+/// What the planned step of a running broker is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Planned {
+    #[default]
+    Nothing,
+    /// It is a plan that frees a volume which raises the alarm.
+    FreesTightVolume,
+    /// It is about a volume that raises no alarm yet.
+    Precaution,
+    /// It restarts the broker.
+    Restart,
+    /// It is any other advice.
+    Advice,
+}
+
+pub(super) fn route(facts: RouteFacts<'_>) -> Route {
     let health = facts.report.health.as_ref();
     let mut route = Route::default();
     // Nothing is planned beside a startup or a shutdown.
-    if !health.is_some_and(health::is_busy) {
+    if !health.is_some_and(is_busy) {
         let mut advice = None;
         route = Route::build(|steps| add_steps(facts, steps, &mut advice));
         route.advice = if route.steps.is_empty() && route.unread.is_none() { advice } else { None };
@@ -29,41 +57,46 @@ pub(super) fn route(facts: Facts<'_>) -> Route {
         return route;
     }
     // These limits wait for a broker that answers.
-    if route.unread.is_none() && !route.steps.iter().any(|step| matches!(step, Step::SendLimits(_))) {
+    if route.unread.is_none() && !route.steps.iter().any(|step| matches!(step, RouteStep::SendLimits(_))) {
         route.later.extend(facts.space.choices.pending.iter().cloned());
     }
-    route.planned = subject(facts, route.next_step());
-    if let Some(step) = health.and_then(|health| health::health_first(health, route.planned)) {
+    route.planned = planned_subject(facts, route.next_step());
+    if let Some(step) = health.and_then(|health| health_first(health, route.planned)) {
         route.steps.insert(0, step.into());
         (route.planned, route.advice) = (Planned::Nothing, None);
     }
     route
 }
 
-fn subject(facts: Facts<'_>, first: Option<&Step>) -> Planned {
+fn planned_subject(facts: RouteFacts<'_>, first: Option<&RouteStep>) -> Planned {
     let is_tight = facts.report.pressure.iter().any(Pressure::is_tight);
     match first {
         None => Planned::Nothing,
-        Some(Step::Manual(step)) => match step.on_volume() {
+        Some(RouteStep::Manual(step)) => match step.on_volume() {
             Some(SpaceStep::Restart { .. }) => Planned::Restart,
             Some(SpaceStep::PauseProducers { .. }) => Planned::FreesTightVolume,
             Some(_) if !is_tight => Planned::Precaution,
             _ => Planned::Advice,
         },
-        Some(Step::Repair(_) | Step::AskAboutFiles { .. } | Step::NameTopic { .. } | Step::AwaitLeaders { .. }) => {
-            Planned::Advice
+        Some(
+            RouteStep::Repair(_)
+            | RouteStep::AskAboutFiles { .. }
+            | RouteStep::NameTopic { .. }
+            | RouteStep::AwaitLeaders { .. },
+        ) => Planned::Advice,
+        Some(RouteStep::SendLimits(_) | RouteStep::SlowProducers { .. } | RouteStep::LiftQuota) => {
+            Planned::FreesTightVolume
         }
-        Some(Step::SendLimits(_) | Step::SlowProducers { .. } | Step::LiftQuota) => Planned::FreesTightVolume,
         Some(_) if is_tight => Planned::FreesTightVolume,
         Some(_) => Planned::Precaution,
     }
 }
 
-fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>, advice: &mut Option<Step>) -> Stage {
-    let Facts { report, space, .. } = facts;
+fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, advice: &mut Option<RouteStep>) -> Stage {
+    let RouteFacts { report, space, .. } = facts;
     let has_offline_dir = report.of_kind(ProblemKind::Offline).is_some();
-    if !space.choices.pending.is_empty() && !space.attempts.contains_key(&Attempt::SendLimits) {
-        let mut limits = vec![Step::SendLimits(space.choices.pending.clone())];
+    if !space.choices.pending.is_empty() && !space.attempts.contains_key(&RouteAttempt::SendLimits) {
+        let mut limits = vec![RouteStep::SendLimits(space.choices.pending.clone())];
         // A limit that the operator has typed goes at once.
         if !has_offline_dir && space.choices.pending.iter().all(|limit| limit.is_proposed) {
             producers::bridge(space, &limits.clone(), &mut limits)?;
@@ -78,8 +111,8 @@ fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>, advice: &mut Option<Step>)
         // The restart may have to wait for a peer, and the broker must not lose another log dir meanwhile.
         relieve_served_volumes(space, steps)?;
         steps.retain(|step| match step {
-            Step::Relieve(change) => !change.remedy.is_move(),
-            _ => matches!(step, Step::SlowProducers { .. } | Step::SendLimits(_)),
+            RouteStep::Relieve(change) => !change.remedy.is_move(),
+            _ => matches!(step, RouteStep::SlowProducers { .. } | RouteStep::SendLimits(_)),
         });
     }
     let full = report.lack_of_space().and_then(|problem| problem.dir.as_deref());
@@ -108,13 +141,13 @@ fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>, advice: &mut Option<Step>)
 }
 
 /// Kafka's files can be changed only in a log dir that the broker has taken offline. It runs no retention there.
-fn free_offline_dir(space: Space<'_>, dir: &Path, steps: &mut Vec<Step>) -> Stage {
+fn free_offline_dir(space: SpaceOptions<'_>, dir: &Path, steps: &mut Vec<RouteStep>) -> Stage {
     let bytes = space.budget_of(dir).map_or(0, VolumeBudget::missing);
     let goal = VolumeGoal { dir: dir.to_owned(), bytes, topic: None };
-    room::add_steps(space, &[goal], Size::WithHeadroom, steps)
+    free_space::add_steps(space, &[goal], Size::WithHeadroom, steps)
 }
 
-fn restart(space: Space<'_>, dir: &Path, steps: &mut Vec<Step>) -> Stage {
+fn restart(space: SpaceOptions<'_>, dir: &Path, steps: &mut Vec<RouteStep>) -> Stage {
     let stop = space.broker.hold.clone();
     steps.push(SpaceStep::Restart { dir: dir.to_owned(), stop, cause: RestartCause::HasRoom }.into());
     steps.push(StepKind::Start(space.broker.start.clone()).into());
@@ -124,7 +157,7 @@ fn restart(space: Space<'_>, dir: &Path, steps: &mut Vec<Step>) -> Stage {
 }
 
 /// Adds the rescue of the served volumes. If they need none, it returns the first step of the capacity advice.
-fn relieve_served_volumes(space: Space<'_>, steps: &mut Vec<Step>) -> Stage<Option<Step>> {
+fn relieve_served_volumes(space: SpaceOptions<'_>, steps: &mut Vec<RouteStep>) -> Stage<Option<RouteStep>> {
     let mut dirs = Vec::new();
     for budget in relief::volumes_to_fix(space) {
         dirs.extend(space.broker.served.iter().find(|dir| budget.holds(dir)).cloned());
@@ -138,36 +171,36 @@ fn relieve_served_volumes(space: Space<'_>, steps: &mut Vec<Step>) -> Stage<Opti
     }
     let lists = need(space.lists, || Unread::Lists(dirs))?;
     let cluster = need(space.cluster, || Unread::Cluster)?;
-    let mut rescue = Relief::while_served(space, lists, Horizon::Rescue(RESCUE_SECONDS));
+    let mut rescue = ReliefSteps::while_served(space, lists, Horizon::Rescue(RESCUE_SECONDS));
     if remedies(&rescue).any(|remedy| matches!(remedy.action, RemedyAction::DeleteRecords(_))) {
         need(cluster.commits.as_ref(), || Unread::Commits)?;
     }
-    let advice = if rescue.is_empty() { Relief::while_served(space, lists, Horizon::Lasting) } else { Vec::new() };
+    let advice = if rescue.is_empty() { ReliefSteps::while_served(space, lists, Horizon::Lasting) } else { Vec::new() };
     // Deleting a file is faster than setting a quota.
     let deletes_file = remedies(&rescue).next().is_some_and(|remedy| remedy.is_outside_kafka() && remedy.is_harmless());
     if !deletes_file {
         producers::bridge(space, &[rescue.as_slice(), &advice].concat(), &mut rescue)?;
     }
     let has_flood = space.budgets.iter().any(|budget| budget.growing_topic().is_some());
-    if rescue.iter().all(Step::is_wait) {
+    if rescue.iter().all(RouteStep::is_wait) {
         // Without a flood that the operator could stop, only the lasting fix can end a quota that must stay.
         let awaits_advice = !has_flood && remedies(&advice).next().is_some();
         let quota = producers::settle_quota(space);
-        let is_kept =
-            matches!(&quota, Some(Step::Manual(step)) if matches!(step.on_volume(), Some(SpaceStep::KeepQuota { .. })));
+        let is_kept = matches!(&quota, Some(RouteStep::Manual(step)) if matches!(step.on_volume(), Some(SpaceStep::KeepQuota { .. })));
         if !is_kept || rescue.is_empty() && !awaits_advice {
             rescue.splice(0..0, quota);
         }
     }
     let next = advice.into_iter().next();
-    if let Some(Step::Manual(step)) = rescue.first()
+    if let Some(RouteStep::Manual(step)) = rescue.first()
         && step.has_code(SpaceStep::STOP_PRODUCERS)
     {
         match &next {
-            // The route has no plan for ordinary growth, and the sooner the lasting one is applied, the shorter the stop.
-            Some(Step::Relieve(_)) if !has_flood => rescue.clear(),
+            // The route has no plan for ordinary growth, and the sooner the lasting one is applied, the shorter the
+            // stop.
+            Some(RouteStep::Relieve(_)) if !has_flood => rescue.clear(),
             // Nothing else makes the room that the producers wait for.
-            Some(Step::Manual(step)) if matches!(step.on_volume(), Some(SpaceStep::EnlargeVolume { .. })) => {
+            Some(RouteStep::Manual(step)) if matches!(step.on_volume(), Some(SpaceStep::EnlargeVolume { .. })) => {
                 rescue.push(step.clone().into());
             }
             _ => {}
@@ -177,13 +210,13 @@ fn relieve_served_volumes(space: Space<'_>, steps: &mut Vec<Step>) -> Stage<Opti
     ControlFlow::Continue(next)
 }
 
-fn remedies(steps: &[Step]) -> impl Iterator<Item = &Remedy> {
-    steps.iter().filter_map(|step| if let Step::Relieve(change) = step { Some(&change.remedy) } else { None })
+fn remedies(steps: &[RouteStep]) -> impl Iterator<Item = &Remedy> {
+    steps.iter().filter_map(|step| if let RouteStep::Relieve(change) = step { Some(&change.remedy) } else { None })
 }
 
 /// Restarts a broker whose deleted files make a volume tight. It would keep the segments that a limit deletes open too.
-fn restart_for_held_files(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
-    let Facts { report, space, .. } = facts;
+fn restart_for_held_files(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage {
+    let RouteFacts { report, space, .. } = facts;
     let must_await_peer = report.health.as_ref().is_some_and(|health| health.before_restart.is_some());
     if must_await_peer && report.pressure.iter().any(Pressure::is_soon_full) {
         // The volumes must last until the peer is back.
@@ -196,4 +229,131 @@ fn restart_for_held_files(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
     let stop = space.broker.hold.clone();
     steps.push(SpaceStep::Restart { dir: dir.clone(), stop, cause: RestartCause::HoldsDeletedFiles(bytes) }.into());
     end_with(steps, StepKind::Start(space.broker.start.clone()))
+}
+
+fn is_busy(health: &Health) -> bool {
+    matches!(health.label, Label::Starting | Label::CrashLoop | Label::Stopping | Label::Start(_))
+}
+
+/// Returns the step of the health, unless the `planned` one goes first.
+pub(crate) fn health_first(health: &Health, planned: Planned) -> Option<NextStep> {
+    let own = is_first(health, planned).then(|| {
+        if health.lacks_login {
+            return log_in(Subcommand::Status);
+        }
+        if health.node_kind.is_controller() && matches!(health.cause, HealthCause::Unavailable(_)) {
+            return ClusterStep::Quorum(QuorumTask::BringBackBrokers).into();
+        }
+        cause_step(&health.cause)
+    });
+    let restarts = match &own {
+        Some(step) => matches!(step.kind, StepKind::RepairDisk { .. }) || step.has_code(Diagnosis::FOLLOWER_FAILED),
+        None => planned == Planned::Restart,
+    };
+    // A restart beside a dead peer can cost the quorum, or the last replica.
+    if restarts && let Some(cause) = &health.before_restart {
+        return Some(cause_step(cause).with_code(NextStep::OTHER_REPLICAS));
+    }
+    own
+}
+
+/// Returns the step of the health where nothing was planned.
+pub(crate) fn health_step(health: &Health) -> NextStep {
+    health_first(health, Planned::Nothing).unwrap_or(NextStep::NOTHING)
+}
+
+/// Returns the login of a stopped broker, if a loss forbids its start and the other brokers may have those records.
+pub(super) fn login_before_loss(report: &HostReport, broker: &BrokerControl) -> Option<NextStep> {
+    if !broker.lacks_login || report.verdict() != Some(StartVerdict::DoNotStart) {
+        return None;
+    }
+    let mut losses = report.loss.entries.iter().filter(|entry| entry.is_data_loss() && !entry.accepted);
+    losses.any(|entry| entry.other_copies == OtherCopies::Unknown).then(|| log_in(Subcommand::Preflight))
+}
+
+fn log_in(command: Subcommand) -> NextStep {
+    NextStep::from(StepKind::LogIn(command)).with_code("broker_login")
+}
+
+fn is_first(health: &Health, planned: Planned) -> bool {
+    if planned == Planned::Nothing || is_busy(health) {
+        return true;
+    }
+    if let Some(diagnosis) = health.cause.diagnosis() {
+        // Freeing a tight volume goes before any diagnosis but that of a loss.
+        return diagnosis.harm == Harm::Loss || planned != Planned::FreesTightVolume;
+    }
+    if planned != Planned::Precaution {
+        return false;
+    }
+    // A temporary change is settled only once the volumes fit.
+    health.cause.is_problem() && !matches!(health.cause, HealthCause::EmergencySetting { .. })
+}
+
+fn cause_step(cause: &HealthCause) -> NextStep {
+    let kind = match cause {
+        HealthCause::Diagnosed(found) | HealthCause::AwaitsQuorum(found) => return found.step.clone(),
+        HealthCause::NotChecked(problem) | HealthCause::CannotWrite(problem) => {
+            return HostStep::FollowAdvice((**problem).clone()).into();
+        }
+        HealthCause::Quorum(cause) => return quorum_step(cause),
+        HealthCause::StalledStartup { progress, .. } => StepKind::Attend(match progress.phase {
+            StartupPhase::Loading => StartupTask::CheckDisks,
+            _ => StartupTask::CheckControllers,
+        }),
+        HealthCause::ForbiddenStartup { stop, pid, .. } => StepKind::StopNow { command: stop.clone(), pid: *pid },
+        HealthCause::KillAhead { stop, .. }
+        | HealthCause::DoomedLoop { stop, .. }
+        | HealthCause::SlowRecovery { stop, .. } => StepKind::RecoverOffline(stop.clone()),
+        HealthCause::CannotRegister { remedy } => StepKind::Attend(StartupTask::AllowRegistration(remedy)),
+        HealthCause::CrashLoop { .. }
+        | HealthCause::FailuresOvercome { .. }
+        | HealthCause::Starting(_)
+        | HealthCause::Launching => StepKind::FollowStartup,
+        HealthCause::Stopping => StepKind::Attend(StartupTask::AwaitExit),
+        HealthCause::StoppingInRecovery(pid) => StepKind::Attend(StartupTask::Kill(*pid)),
+        HealthCause::OtherKrescue(_) => StepKind::Attend(StartupTask::AwaitJob),
+        HealthCause::StartupLosses(_) => StepKind::SeeLosses,
+        HealthCause::Full { is_offline, .. } => StepKind::FreeSpace { is_served: !is_offline },
+        HealthCause::Filling { .. } => StepKind::FreeSpace { is_served: true },
+        HealthCause::FailedDir { state, .. } => StepKind::RepairDisk { is_offline: *state == LogDirState::Offline },
+        HealthCause::Absent(_) => StepKind::SeeReplicas(ReplicaTask::CheckNetwork),
+        HealthCause::Unavailable(_) => StepKind::SeeReplicas(ReplicaTask::BringBack),
+        HealthCause::Stuck(found) => StepKind::SeeReplicas(ReplicaTask::Unstick(found.clone().map(|(_, cause)| cause))),
+        HealthCause::CatchingUp { peer, seconds_left, .. } => StepKind::SeeReplicas(ReplicaTask::WatchLag {
+            is_peer: peer.is_some(),
+            is_shrinking: seconds_left.is_some(),
+        }),
+        HealthCause::CatchingUpOnDisk(_) => {
+            StepKind::SeeReplicas(ReplicaTask::WatchLag { is_peer: false, is_shrinking: false })
+        }
+        HealthCause::PeerFault { peer, dir, .. } => {
+            StepKind::SeeReplicas(ReplicaTask::HelpPeer { peer: *peer, is_down: dir.is_none() })
+        }
+        HealthCause::EmergencySetting { .. } => StepKind::SettleSetting,
+        HealthCause::Damaged(_) => StepKind::SeeDamage,
+        HealthCause::Unreachable
+        | HealthCause::UnconfirmedIsr(_)
+        | HealthCause::HiddenTopics
+        | HealthCause::NotListed => StepKind::SeeWhyUnknown,
+        HealthCause::InSync { only_here: Some(only_here), .. } => StepKind::Healthy { only_here: *only_here },
+        HealthCause::Awaited | HealthCause::Projecting | HealthCause::InSync { only_here: None, .. } => {
+            StepKind::Nothing
+        }
+    };
+    kind.into()
+}
+
+fn quorum_step(cause: &QuorumCause) -> NextStep {
+    let task = match cause {
+        QuorumCause::Awaited => return NextStep::NOTHING,
+        QuorumCause::InSync { .. } => return StepKind::Healthy { only_here: 0 }.into(),
+        QuorumCause::Unknown(NoLeaderView::NoLeader) => QuorumTask::AwaitElection,
+        QuorumCause::Unknown(NoLeaderView::NeedsLogin | NoLeaderView::Failed(_)) => QuorumTask::LogIn,
+        QuorumCause::NotFollowing { leader } => QuorumTask::CheckNetwork { leader: *leader },
+        QuorumCause::VotersDown { ids, .. } | QuorumCause::VotersUnreachable(ids) => QuorumTask::BringBack(ids.clone()),
+        QuorumCause::DiskReplaced(id) => QuorumTask::AddAgain(*id),
+        QuorumCause::CatchingUp { id, .. } => QuorumTask::AwaitCatchUp(*id),
+    };
+    ClusterStep::Quorum(task).into()
 }

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 use std::path::PathBuf;
 
-use super::{Attempt, Planned, Repair, Unread, VolumeCleanup};
+use super::{Planned, RouteAttempt, RouteRepair, Unread, VolumeCleanup};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::PendingLimit;
 use crate::plan::cleanup::{Choices, Remedy, RemedyAction};
@@ -15,9 +15,9 @@ const COPY_RATE: u64 = 100 << 20;
 /// The steps back to a broker that serves, in their order.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Route {
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<RouteStep>,
     /// The first step of the capacity advice, if there are no `steps`. It needs a confirmation of its own.
-    pub(crate) advice: Option<Step>,
+    pub(crate) advice: Option<RouteStep>,
     /// The fact that the later steps depend on.
     pub(crate) unread: Option<Unread>,
     /// The limits that follow the steps, but cannot be sent yet.
@@ -30,9 +30,9 @@ pub(crate) struct Route {
 
 /// One step of a route.
 #[derive(Debug, Clone)]
-pub(crate) enum Step {
+pub(crate) enum RouteStep {
     /// A plan for the files of a stopped broker, or an election that spares it one.
-    Repair(Repair),
+    Repair(RouteRepair),
     /// One plan that frees volumes which Kafka does not serve.
     Cleanup(Vec<VolumeCleanup>),
     /// A change to a served volume, or to a topic on the running cluster.
@@ -71,7 +71,7 @@ pub(super) enum End {
 pub(super) type Stage<T = ()> = ControlFlow<End, T>;
 
 /// Adds a `step` after which the broker must be checked again.
-pub(super) fn end_with<T>(steps: &mut Vec<Step>, step: impl Into<Step>) -> Stage<T> {
+pub(super) fn end_with<T>(steps: &mut Vec<RouteStep>, step: impl Into<RouteStep>) -> Stage<T> {
     steps.push(step.into());
     ControlFlow::Break(End::Open)
 }
@@ -82,11 +82,11 @@ pub(super) fn need<T>(fact: Option<T>, unread: impl FnOnce() -> Unread) -> Stage
 }
 
 impl Route {
-    pub(crate) fn next_step(&self) -> Option<&Step> {
+    pub(crate) fn next_step(&self) -> Option<&RouteStep> {
         self.steps.first().or(self.advice.as_ref())
     }
 
-    pub(super) fn build(stages: impl FnOnce(&mut Vec<Step>) -> Stage) -> Self {
+    pub(super) fn build(stages: impl FnOnce(&mut Vec<RouteStep>) -> Stage) -> Self {
         let mut route = Self::default();
         match stages(&mut route.steps) {
             ControlFlow::Break(End::Unread(fact)) => route.unread = Some(fact),
@@ -97,13 +97,13 @@ impl Route {
     }
 }
 
-impl<T: Into<NextStep>> From<T> for Step {
+impl<T: Into<NextStep>> From<T> for RouteStep {
     fn from(step: T) -> Self {
         Self::Manual(step.into())
     }
 }
 
-impl Step {
+impl RouteStep {
     pub(crate) fn move_while_running(&self) -> Option<&Remedy> {
         match self {
             Self::Relieve(change) if change.remedy.is_move() => Some(&change.remedy),
@@ -112,21 +112,21 @@ impl Step {
     }
 
     /// Returns the name under which the failure of its plan is remembered.
-    pub(crate) fn attempt(&self) -> Option<Attempt> {
+    pub(crate) fn attempt(&self) -> Option<RouteAttempt> {
         Some(match self {
-            Self::Repair(repair) => Attempt::Repair(*repair),
-            Self::Cleanup(volumes) if volumes.len() > 1 => Attempt::JointCleanup,
-            Self::Cleanup(_) => Attempt::Cleanup,
+            Self::Repair(repair) => RouteAttempt::Repair(*repair),
+            Self::Cleanup(volumes) if volumes.len() > 1 => RouteAttempt::JointCleanup,
+            Self::Cleanup(_) => RouteAttempt::Cleanup,
             Self::Relieve(change) => match change.remedy.action {
-                RemedyAction::Fit(_) => Attempt::Fit,
-                RemedyAction::Retention(_) => Attempt::SizeLimit,
-                RemedyAction::DeleteRecords(_) => Attempt::DeleteRecords,
-                _ => Attempt::Remedy,
+                RemedyAction::Fit(_) => RouteAttempt::Fit,
+                RemedyAction::Retention(_) => RouteAttempt::SizeLimit,
+                RemedyAction::DeleteRecords(_) => RouteAttempt::DeleteRecords,
+                _ => RouteAttempt::Remedy,
             },
-            Self::SendLimits(_) => Attempt::SendLimits,
-            Self::SlowProducers { .. } => Attempt::Quota,
-            Self::LiftQuota => Attempt::LiftQuota,
-            Self::NameTopic { .. } => Attempt::NameTopic,
+            Self::SendLimits(_) => RouteAttempt::SendLimits,
+            Self::SlowProducers { .. } => RouteAttempt::Quota,
+            Self::LiftQuota => RouteAttempt::LiftQuota,
+            Self::NameTopic { .. } => RouteAttempt::NameTopic,
             Self::AskAboutFiles { .. } | Self::AwaitLeaders { .. } | Self::Manual(_) => return None,
         })
     }

@@ -3,39 +3,39 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use super::amount::Size;
-use super::cure::{Cure, outlasts_repairs};
-use super::problems::is_unreadable_file;
+use super::free_space::{self, Size};
+use super::problems::{Cure, is_unreadable_file, outlasts_repairs};
 use super::relief::ahead;
 use super::repairs::{self, check_batches, end_with_manual, find_repair, try_plan};
+use super::running::login_before_loss;
 use super::step::{End, Stage, end_with, need};
-use super::{Attempt, Broker, Facts, Outcome, Repair, Step, Unread, producers, room};
-use crate::check::outline::Task;
+use super::{AttemptOutcome, BrokerControl, RouteAttempt, RouteFacts, RouteRepair, RouteStep, Unread, producers};
+use crate::check::outline::OutlineTask;
 use crate::check::report::{HostReport, Stage as ReportStage};
 use crate::check::step::{ClusterStep, Consumers, HostStep, NextStep, StepKind};
 use crate::check::verdict::{StartVerdict, is_unreadable};
 use crate::log::FindingCode;
 use crate::plan::cleanup::{CleanerNeed, VolumeGoal};
-use crate::plan::loss::{Cause, Copies, GroupEffect, LossEntry, RecordState};
+use crate::plan::loss::{GroupEffect, LossCause, LossEntry, OtherCopies, RecordState};
 use crate::plan::preflight::{Problem, ProblemKind};
 
-pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
+pub(super) fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage {
     let is_starting = facts.report.pending_start().is_some();
     match end_crash_loop(facts.report, facts.space.broker) {
-        Some(step) => steps.push(Step::Manual(step)),
+        Some(step) => steps.push(RouteStep::Manual(step)),
         None if is_starting => return end_with(steps, StepKind::FollowStartup),
         None => {}
     }
     make_files_usable(facts, steps)?;
-    make_room(facts, steps)?;
+    free_volumes(facts, steps)?;
     let repaired = repair_and_start(facts, steps);
     if let ControlFlow::Break(End::Unread(_)) = repaired {
         return repaired;
     }
     // The volumes have room, so the end of the route is known even if a step before it is open.
-    let start = steps.pop_if(|step| manual_task(step) == Some(Task::Start));
+    let start = steps.pop_if(|step| manual_task(step) == Some(OutlineTask::Start));
     if needs_acceptance(facts, steps) {
-        steps.push(Step::Repair(Repair::AcceptLoss));
+        steps.push(RouteStep::Repair(RouteRepair::AcceptLoss));
     }
     let start = start.unwrap_or_else(|| StepKind::Start(facts.space.broker.start.clone()).into());
     match consumers_to_reset(facts.report, steps) {
@@ -50,21 +50,21 @@ pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
 }
 
 /// Returns the consumers that would skip new records, because a log that no other replica continues has lost its end.
-fn consumers_to_reset(report: &HostReport, steps: &[Step]) -> Option<Consumers> {
-    let has_step = |wanted| steps.iter().any(|step| matches!(step, Step::Repair(repair) if *repair == wanted));
+fn consumers_to_reset(report: &HostReport, steps: &[RouteStep]) -> Option<Consumers> {
+    let has_step = |wanted| steps.iter().any(|step| matches!(step, RouteStep::Repair(repair) if *repair == wanted));
     let mut groups = BTreeSet::new();
     let mut unknown = BTreeSet::new();
     for entry in &report.loss.entries {
-        let is_final = entry.other_copies == Copies::None || entry.accepted || has_step(Repair::AcceptLoss);
+        let is_final = entry.other_copies == OtherCopies::None || entry.accepted || has_step(RouteRepair::AcceptLoss);
         // A recovery may keep what the startup would cut. The check after it shows that.
-        let may_be_kept = entry.cause == Cause::StartupRecovery && has_step(Repair::Recover);
+        let may_be_kept = entry.cause == LossCause::StartupRecovery && has_step(RouteRepair::Recover);
         if !entry.is_data_loss() || !is_final || may_be_kept {
             continue;
         }
         let beyond = entry.groups.iter().filter(|group| group.effect == GroupEffect::BeyondEnd);
         groups.extend(beyond.map(|group| group.group.clone()));
         let is_lost_end =
-            entry.cause == Cause::AlreadyLost && entry.first_offset.is_some() && entry.last_offset.is_none();
+            entry.cause == LossCause::AlreadyLost && entry.first_offset.is_some() && entry.last_offset.is_none();
         // No consumer group reads Kafka's own topics.
         if is_lost_end && !entry.groups_complete && !entry.partition.starts_with("__") {
             unknown.insert(entry.partition.clone());
@@ -77,9 +77,9 @@ fn consumers_to_reset(report: &HostReport, steps: &[Step]) -> Option<Consumers> 
 }
 
 /// Adds to a plain `start` that `consumers` must stay stopped.
-fn without_consumers(start: Step, consumers: Consumers) -> Step {
+fn without_consumers(start: RouteStep, consumers: Consumers) -> RouteStep {
     match start {
-        Step::Manual(NextStep { kind: StepKind::Start(start), .. }) => {
+        RouteStep::Manual(NextStep { kind: StepKind::Start(start), .. }) => {
             NextStep::from(ClusterStep::StartWithoutConsumers { consumers, start })
                 .with_code(NextStep::BEYOND_CUT)
                 .into()
@@ -88,28 +88,31 @@ fn without_consumers(start: Step, consumers: Consumers) -> Step {
     }
 }
 
-fn manual_task(step: &Step) -> Option<Task> {
-    if let Step::Manual(step) = step { Some(Task::of_manual(step)) } else { None }
+fn manual_task(step: &RouteStep) -> Option<OutlineTask> {
+    if let RouteStep::Manual(step) = step { Some(OutlineTask::of_manual(step)) } else { None }
 }
 
 /// Checks whether a loss will still forbid the start after the check or the repair that `steps` end with.
-fn needs_acceptance(facts: Facts<'_>, steps: &[Step]) -> bool {
-    let is_open_loss =
-        |entry: &LossEntry| (entry.cause, entry.state) == (Cause::AlreadyLost, RecordState::Missing) && !entry.accepted;
-    let is_last = |step: &Step| {
-        let brings_nothing_back =
-            matches!(step, Step::Repair(Repair::Recover | Repair::Metadata | Repair::RebuildIndexes));
-        brings_nothing_back || manual_task(step) == Some(Task::Check)
+fn needs_acceptance(facts: RouteFacts<'_>, steps: &[RouteStep]) -> bool {
+    let is_open_loss = |entry: &LossEntry| {
+        (entry.cause, entry.state) == (LossCause::AlreadyLost, RecordState::Missing) && !entry.accepted
+    };
+    let is_last = |step: &RouteStep| {
+        let brings_nothing_back = matches!(
+            step,
+            RouteStep::Repair(RouteRepair::Recover | RouteRepair::Metadata | RouteRepair::RebuildIndexes)
+        );
+        brings_nothing_back || manual_task(step) == Some(OutlineTask::Check)
     };
     steps.last().is_some_and(is_last)
-        && !steps.iter().any(|step| matches!(step, Step::Repair(Repair::AcceptLoss | Repair::Refetch)))
-        && outcome(facts, Repair::AcceptLoss).is_none()
+        && !steps.iter().any(|step| matches!(step, RouteStep::Repair(RouteRepair::AcceptLoss | RouteRepair::Refetch)))
+        && outcome(facts, RouteRepair::AcceptLoss).is_none()
         && facts.report.blocking().any(|problem| Cure::of(problem) == Cure::Accept)
         && facts.report.loss.entries.iter().any(is_open_loss)
 }
 
-fn repair_and_start(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
-    if let Some(login) = super::health::login_before_loss(facts.report, facts.space.broker) {
+fn repair_and_start(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage {
+    if let Some(login) = login_before_loss(facts.report, facts.space.broker) {
         return end_with(steps, login);
     }
     let unrepaired = repairs::add_steps(facts, steps)?;
@@ -117,7 +120,7 @@ fn repair_and_start(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
 }
 
 /// Returns the step that comes before any repair, if a supervisor is about to begin a startup that must not run.
-pub(crate) fn end_crash_loop(report: &HostReport, broker: &Broker) -> Option<NextStep> {
+pub(crate) fn end_crash_loop(report: &HostReport, broker: &BrokerControl) -> Option<NextStep> {
     if broker.must_stop {
         return Some(StepKind::EndCrashLoop(broker.stop.clone()).into());
     }
@@ -132,7 +135,7 @@ pub(crate) fn end_crash_loop(report: &HostReport, broker: &Broker) -> Option<Nex
 }
 
 /// Checks whether the first step is needed whatever a scan will find.
-pub(crate) fn is_certain_before_scan(report: &HostReport, broker: &Broker) -> bool {
+pub(crate) fn is_certain_before_scan(report: &HostReport, broker: &BrokerControl) -> bool {
     if end_crash_loop(report, broker).is_some() {
         return true;
     }
@@ -144,13 +147,13 @@ pub(crate) fn is_certain_before_scan(report: &HostReport, broker: &Broker) -> bo
 }
 
 /// Stage 2. Until krescue sees the right files and can read them, any other change could destroy data.
-fn make_files_usable(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
+fn make_files_usable(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage {
     let report = facts.report;
     if let Some(step) = &facts.space.broker.doubt {
         return end_with(steps, step.clone());
     }
     let has_failing_disk = report.evacuation().is_some() || report.read_only_volume().is_some();
-    if has_failing_disk && try_plan(facts, steps, Repair::Evacuate)? {
+    if has_failing_disk && try_plan(facts, steps, RouteRepair::Evacuate)? {
         return ControlFlow::Break(End::Open);
     }
     if let Some(problem) =
@@ -160,7 +163,7 @@ fn make_files_usable(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
     }
     // Until the segment is back, its file looks damaged, and a repair would give up its records.
     if let Some(guard) = report.of_kind(ProblemKind::UnfinishedCompaction) {
-        if try_plan(facts, steps, Repair::FinishCompaction)? {
+        if try_plan(facts, steps, RouteRepair::FinishCompaction)? {
             return ControlFlow::Break(End::Open);
         }
         return end_with(steps, NextStep::fix(guard));
@@ -173,16 +176,18 @@ fn make_files_usable(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
         if !facts.is_scanned {
             return end_with(steps, find_repair(FindingCode::Unreadable));
         }
-        if outcome(facts, Repair::UnreadableFiles) != Some(&Outcome::LacksSpace) {
-            try_plan(facts, steps, Repair::UnreadableFiles)?;
+        if outcome(facts, RouteRepair::UnreadableFiles) != Some(&AttemptOutcome::LacksSpace) {
+            try_plan(facts, steps, RouteRepair::UnreadableFiles)?;
         }
     }
     // A broken small file keeps its log dir from taking part in a move, so a fix can spare records.
     let lacks_space = facts.space.budgets.iter().any(|budget| budget.missing() > 0);
     if report.fixable().is_some() && lacks_space && report.of_kind(ProblemKind::CopyBack).is_none() {
-        match outcome(facts, Repair::Fix) {
-            None => steps.push(Step::Repair(Repair::Fix)),
-            Some(Outcome::Blocked(step)) if has_roomy_volume(facts) => return end_with(steps, step.clone()),
+        match outcome(facts, RouteRepair::Fix) {
+            None => steps.push(RouteStep::Repair(RouteRepair::Fix)),
+            Some(AttemptOutcome::Blocked(step)) if has_volume_with_space(facts) => {
+                return end_with(steps, step.clone());
+            }
             Some(_) => {}
         }
     }
@@ -190,8 +195,8 @@ fn make_files_usable(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
 }
 
 /// Stage 3. One cleanup makes room for every repair, for the startup, and for the minutes until a new limit acts.
-fn make_room(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
-    let Facts { report, space, .. } = facts;
+fn free_volumes(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage {
+    let RouteFacts { report, space, .. } = facts;
     let is_start_blocked = report.lack_of_space().is_some() || space.budgets.iter().any(|budget| budget.repairs > 0);
     if is_start_blocked {
         need(facts.has_repair_needs.then_some(()), || Unread::RepairNeeds(repairs::wanted(facts)))?;
@@ -211,14 +216,14 @@ fn make_room(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
         return end_with(steps, NextStep::fix(full));
     }
     if is_start_blocked {
-        room::add_steps(space, &goals, size_of_cleanup(facts), steps)?;
+        free_space::add_steps(space, &goals, size_of_cleanup(facts), steps)?;
     } else if !goals.is_empty() {
-        room::add_steps_to_run(space, &goals, steps)?;
+        free_space::add_steps_to_run(space, &goals, steps)?;
     } else if let Some(need) = report.cleaner_needs.first() {
-        room::add_step_for_cleaner(space, need, steps)?;
+        free_space::add_step_for_cleaner(space, need, steps)?;
     }
     if report.lack_of_inodes().is_some() {
-        try_plan(facts, steps, Repair::FreeInodes)?;
+        try_plan(facts, steps, RouteRepair::FreeInodes)?;
     }
     if let Some(saved) = report.of_kind(ProblemKind::CopyBack) {
         return end_with(steps, NextStep::fix(saved));
@@ -227,23 +232,24 @@ fn make_room(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
 }
 
 /// A fix that lacks space may be all that stands between the broker and a move. It then gets only what it needs.
-fn size_of_cleanup(facts: Facts<'_>) -> Size {
-    let is_fix_waiting = outcome(facts, Repair::Fix) == Some(&Outcome::LacksSpace);
-    if is_fix_waiting && has_roomy_volume(facts) { Size::ForRepair } else { Size::WithHeadroom }
+fn size_of_cleanup(facts: RouteFacts<'_>) -> Size {
+    let is_fix_waiting = outcome(facts, RouteRepair::Fix) == Some(&AttemptOutcome::LacksSpace);
+    if is_fix_waiting && has_volume_with_space(facts) { Size::ForRepair } else { Size::WithHeadroom }
 }
 
-fn has_roomy_volume(facts: Facts<'_>) -> bool {
+fn has_volume_with_space(facts: RouteFacts<'_>) -> bool {
     facts.space.budgets.iter().any(|budget| budget.move_room() > 0)
 }
 
 /// Stage 5. `unrepaired` is the step for damage that stays.
-fn start(facts: Facts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<Step>) -> Stage {
+fn start(facts: RouteFacts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<RouteStep>) -> Stage {
     let report = facts.report;
     let is_recovery_killed = report.last_stop.as_ref().is_some_and(|stop| stop.series.is_recovery_killed);
-    let has_recovery =
-        |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::Repair(Repair::Recover | Repair::SkipRecovery)));
+    let has_recovery = |steps: &[RouteStep]| {
+        steps.iter().any(|step| matches!(step, RouteStep::Repair(RouteRepair::Recover | RouteRepair::SkipRecovery)))
+    };
     if is_recovery_killed && facts.is_scanned && !has_recovery(steps) {
-        try_plan(facts, steps, Repair::SkipRecovery)?;
+        try_plan(facts, steps, RouteRepair::SkipRecovery)?;
     }
     if let Some(step) = unrepaired {
         return end_with_manual(facts, steps, step);
@@ -253,7 +259,7 @@ fn start(facts: Facts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<Step>) 
         || report.unsafe_first_start().is_some()
         || report.lack_of_records().is_some();
     if facts.is_scanned && !keeps_files && !has_recovery(steps) {
-        try_plan(facts, steps, Repair::RecoverFaster)?;
+        try_plan(facts, steps, RouteRepair::RecoverFaster)?;
     }
     let mut last = last_step(facts, steps)?;
     let is_start = matches!(last.kind, StepKind::Start(_));
@@ -261,7 +267,7 @@ fn start(facts: Facts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<Step>) 
         let restraints = ahead::steps_before_start(facts.space, steps)?;
         steps.extend(restraints);
         // The budgets do not have the effect of such steps. The check after them decides.
-        let is_changed = steps.iter().any(|step| step.makes_room() || matches!(step, Step::SlowProducers { .. }));
+        let is_changed = steps.iter().any(|step| step.makes_room() || matches!(step, RouteStep::SlowProducers { .. }));
         if report.of_kind(ProblemKind::Refills).is_some() && !is_changed {
             last = producers::stop_before(facts.space, last);
         }
@@ -274,7 +280,7 @@ fn start(facts: Facts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<Step>) 
 }
 
 /// Returns the start, or what the operator must do in its place.
-fn last_step(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<NextStep> {
+fn last_step(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage<NextStep> {
     let report = facts.report;
     let start = facts.space.broker.start.clone();
     if let Some(unit) = report.of_kind(ProblemKind::Unit) {
@@ -288,7 +294,7 @@ fn last_step(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<NextStep> {
         return ControlFlow::Continue(step);
     }
     // A plan before the start may remove the cause of the last failure. The check after it shows that.
-    let has_plan = steps.iter().any(|step| step.makes_room() || matches!(step, Step::Repair(_)));
+    let has_plan = steps.iter().any(|step| step.makes_room() || matches!(step, RouteStep::Repair(_)));
     if let Some(failure) = report.serious().find(|problem| problem.kind == ProblemKind::LastStop)
         && !has_plan
     {
@@ -304,13 +310,13 @@ fn last_step(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<NextStep> {
         return ControlFlow::Continue(check_batches());
     }
     if report.of_kind(ProblemKind::TxnIndexesUnread).is_some() {
-        try_plan(facts, steps, Repair::VerifyTransactionIndexes)?;
+        try_plan(facts, steps, RouteRepair::VerifyTransactionIndexes)?;
     }
     ControlFlow::Continue(risk_of_start(facts, steps).unwrap_or_else(|| StepKind::Start(start).into()))
 }
 
 /// Returns the step for a start that is allowed, but may cost records.
-fn risk_of_start(facts: Facts<'_>, steps: &[Step]) -> Option<NextStep> {
+fn risk_of_start(facts: RouteFacts<'_>, steps: &[RouteStep]) -> Option<NextStep> {
     let report = facts.report;
     if let Some(step) = find_lost_records(report) {
         return Some(step);
@@ -329,8 +335,8 @@ fn risk_of_start(facts: Facts<'_>, steps: &[Step]) -> Option<NextStep> {
 }
 
 /// Returns the warning that will remain after `steps`, if they leave the log cleaner too little room.
-fn cleaner_warning(facts: Facts<'_>, need: &CleanerNeed, steps: &[Step]) -> Option<Problem> {
-    let gained = facts.space.budget_of(&need.dir).map_or(0, |budget| room::gain_of(budget, steps));
+fn cleaner_warning(facts: RouteFacts<'_>, need: &CleanerNeed, steps: &[RouteStep]) -> Option<Problem> {
+    let gained = facts.space.budget_of(&need.dir).map_or(0, |budget| free_space::gain_of(budget, steps));
     if gained == 0 {
         let is_about_it =
             |problem: &&Problem| problem.kind == ProblemKind::CleanerCopy && problem.dir.as_ref() == Some(&need.dir);
@@ -351,6 +357,6 @@ fn follow_advice(problem: &Problem) -> NextStep {
     HostStep::FollowAdvice(problem.clone()).into()
 }
 
-fn outcome(facts: Facts<'_>, repair: Repair) -> Option<&Outcome> {
-    facts.space.attempts.get(&Attempt::Repair(repair))
+fn outcome(facts: RouteFacts<'_>, repair: RouteRepair) -> Option<&AttemptOutcome> {
+    facts.space.attempts.get(&RouteAttempt::Repair(repair))
 }

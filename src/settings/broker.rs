@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::broker_check::visible;
-use super::properties::{decode_properties, parse_leniently, read_existing};
+use super::input::{decode_properties, parse_leniently, read_existing};
 use super::provider::{self, OnHost, Providers};
-use super::{SettingsError, Source, Sourced};
+use super::{SettingSource, SettingsError, Sourced};
 use crate::format::harmless::may_hold_secret;
 use crate::format::properties::Properties;
-use crate::plan::LogConfig;
+use crate::plan::RecoveryConfig;
 
 /// Kafka's default for `log.dir`.
 const DEFAULT_LOG_DIR: &str = "/tmp/kafka-logs";
@@ -21,7 +21,7 @@ const DEFAULT_LOG_DIR: &str = "/tmp/kafka-logs";
 const DEFAULT_PRODUCER_ID_EXPIRATION_MS: i64 = 86_400_000;
 
 /// What a broker's config providers can read.
-pub(crate) struct Environment<'a> {
+pub(crate) struct ProviderEnvironment<'a> {
     /// Returns one of its variables, as far as those are known.
     pub(crate) variable: &'a dyn Fn(&str) -> Option<String>,
     pub(crate) on_host: OnHost<'a>,
@@ -41,7 +41,7 @@ pub(crate) struct BrokerConfig {
     /// `process.roles`; `None` for ZooKeeper mode.
     pub process_roles: Option<String>,
     /// The broker's defaults for its logs.
-    pub log_config: LogConfig,
+    pub log_config: RecoveryConfig,
     /// Which of the log defaults the file sets, by Kafka's key.
     pub log_config_keys: Vec<&'static str>,
     /// The broker's `producer.id.expiration.ms`.
@@ -66,7 +66,7 @@ impl BrokerConfig {
         path: &Path,
         overrides: &[(String, String)],
         cwd: &Path,
-        environment: &Environment<'_>,
+        environment: &ProviderEnvironment<'_>,
     ) -> Result<Self, SettingsError> {
         Self::of_values(&Values {
             path,
@@ -81,12 +81,12 @@ impl BrokerConfig {
     /// Reads like [`BrokerConfig::read_in`], but a value that Kafka rejects counts as not set.
     ///
     /// The result is for finding and reporting problems, never for planning a recovery. If `log.dirs` is empty, so is
-    /// [`BrokerConfig::log_dirs`], with [`Source::Default`] as its source.
+    /// [`BrokerConfig::log_dirs`], with [`SettingSource::Default`] as its source.
     pub(crate) fn read_leniently_in(
         path: &Path,
         overrides: &[(String, String)],
         cwd: &Path,
-        environment: &Environment<'_>,
+        environment: &ProviderEnvironment<'_>,
     ) -> Result<Self, SettingsError> {
         Self::of_values(&Values {
             path,
@@ -111,7 +111,7 @@ impl BrokerConfig {
             Some(dir) => Some(dir.map(|dir| cwd.join(dir))),
             None => log_dirs.value.first().map(|dir| Sourced::new(dir.clone(), log_dirs.source.clone())),
         };
-        let defaults = LogConfig::default();
+        let defaults = RecoveryConfig::default();
         let mut log_config_keys = Vec::new();
         let mut number = |key: &'static str, at_least: i32, default: i32| {
             let found = values.number(key, i64::from(at_least), i64::from(i32::MAX))?;
@@ -120,7 +120,7 @@ impl BrokerConfig {
                 i32::try_from(found.value).unwrap_or(default)
             }))
         };
-        let mut log_config = LogConfig {
+        let mut log_config = RecoveryConfig {
             index_interval_bytes: number("log.index.interval.bytes", 0, defaults.index_interval_bytes)?,
             segment_index_bytes: number("log.index.size.max.bytes", 4, defaults.segment_index_bytes)?,
             segment_bytes: number("log.segment.bytes", 14, defaults.segment_bytes)?,
@@ -132,7 +132,7 @@ impl BrokerConfig {
             log_config_keys.push("log.preallocate");
         }
         if let Some(policy) = values.text("log.cleanup.policy") {
-            log_config.compact = LogConfig::is_compact(&policy.value);
+            log_config.compact = RecoveryConfig::is_compact(&policy.value);
             log_config_keys.push("log.cleanup.policy");
         }
         let small = |key| -> Result<Option<Sourced<i32>>, SettingsError> {
@@ -176,7 +176,7 @@ impl BrokerConfig {
             metadata_log_dir: None,
             node_id: None,
             process_roles: None,
-            log_config: LogConfig::default(),
+            log_config: RecoveryConfig::default(),
             log_config_keys: Vec::new(),
             producer_id_expiration_ms: default_expiration(),
             recovery_threads: None,
@@ -188,7 +188,7 @@ impl BrokerConfig {
 
 /// Returns Kafka's default expiry of idle producers.
 fn default_expiration() -> Sourced<i64> {
-    Sourced::new(DEFAULT_PRODUCER_ID_EXPIRATION_MS, Source::Default)
+    Sourced::new(DEFAULT_PRODUCER_ID_EXPIRATION_MS, SettingSource::Default)
 }
 
 /// Splits a comma-separated list as Kafka does: entries are trimmed, and empty ones are dropped.
@@ -207,7 +207,7 @@ struct Values<'a> {
     file: &'a Properties,
     overrides: &'a [(String, String)],
     cwd: &'a Path,
-    environment: &'a Environment<'a>,
+    environment: &'a ProviderEnvironment<'a>,
     /// Whether a value that Kafka rejects counts as not set.
     is_lenient: bool,
 }
@@ -242,10 +242,10 @@ impl Values<'_> {
     fn written(&self, key: &str) -> Option<Sourced<String>> {
         if let Some((_, value)) = self.overrides.iter().rev().find(|(name, _)| name == key) {
             let how = format!("--override {key} of the broker's command line");
-            return Some(Sourced::new(trim(value).to_owned(), Source::Detected { how }));
+            return Some(Sourced::new(trim(value).to_owned(), SettingSource::Detected { how }));
         }
         let found = self.file.property(key)?;
-        let source = Source::File { path: self.path.to_owned(), key: key.to_owned(), line: found.line };
+        let source = SettingSource::File { path: self.path.to_owned(), key: key.to_owned(), line: found.line };
         Some(Sourced::new(trim(&found.value).to_owned(), source))
     }
 
@@ -267,13 +267,13 @@ impl Values<'_> {
     /// Returns the log dirs: `log.dirs` if the key is there at all, else `log.dir`, else Kafka's default.
     fn log_dirs(&self, cwd: &Path) -> Result<Sourced<Vec<PathBuf>>, SettingsError> {
         let found = self.text("log.dirs").or_else(|| self.text("log.dir"));
-        let list = found.unwrap_or_else(|| Sourced::new(DEFAULT_LOG_DIR.to_owned(), Source::Default));
+        let list = found.unwrap_or_else(|| Sourced::new(DEFAULT_LOG_DIR.to_owned(), SettingSource::Default));
         let mut dirs = list.map(|list| split_list(&list).iter().map(|dir| cwd.join(dir)).collect::<Vec<_>>());
         if self.is_lenient {
             let mut seen = std::collections::BTreeSet::new();
             dirs.value.retain(|dir| seen.insert(dir.clone()));
             if dirs.value.is_empty() {
-                dirs.source = Source::Default;
+                dirs.source = SettingSource::Default;
             }
         } else if dirs.value.is_empty() {
             return Err(SettingsError::NoLogDir { origin: dirs.source });
@@ -319,7 +319,8 @@ fn invalid_value(key: &str, text: Sourced<String>, cause: String) -> SettingsErr
 mod tests {
     use super::*;
 
-    const OWN: Environment<'_> = Environment { variable: &provider::own_variable, on_host: &Path::to_owned };
+    const OWN: ProviderEnvironment<'_> =
+        ProviderEnvironment { variable: &provider::own_variable, on_host: &Path::to_owned };
 
     fn read(text: &str) -> Result<BrokerConfig, SettingsError> {
         let dir = tempfile::tempdir().unwrap();
@@ -356,7 +357,7 @@ mod tests {
         .unwrap();
         assert_eq!(
             config.log_config,
-            LogConfig {
+            RecoveryConfig {
                 index_interval_bytes: 1024,
                 segment_index_bytes: 8192,
                 segment_bytes: 1 << 20,

@@ -11,8 +11,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::broker::trim;
 use super::client::mapped_protocol;
-use super::provider::{Providers, Unresolved, replace};
-use super::{BrokerConfig, SettingsError, Source, decode_properties};
+use super::provider::{PlaceholderError, Providers, replace};
+use super::{BrokerConfig, SettingSource, SettingsError, decode_properties};
 use crate::format::properties::{Properties, Property};
 use crate::terms::limits;
 
@@ -277,7 +277,7 @@ impl LoginSources<'_> {
             {
                 Ok(value) => Ok(Some(value)),
                 // Kafka keeps the placeholder.
-                Err(Unresolved::MissingKey { .. }) => Ok(None),
+                Err(PlaceholderError::MissingKey { .. }) => Ok(None),
                 Err(_) => Err(format!("the broker fills in {} at startup", found.key)),
             };
             // The command line of a unit may name variables that systemd replaces.
@@ -307,18 +307,18 @@ impl LoginSources<'_> {
         })
     }
 
-    fn source_of(&self, found: &Property) -> Source {
+    fn source_of(&self, found: &Property) -> SettingSource {
         match found.line {
-            0 => Source::Detected { how: format!("--override {} of the broker's command line", found.key) },
-            line => Source::File { path: self.config_path.to_owned(), key: found.key.clone(), line },
+            0 => SettingSource::Detected { how: format!("--override {} of the broker's command line", found.key) },
+            line => SettingSource::File { path: self.config_path.to_owned(), key: found.key.clone(), line },
         }
     }
 
-    fn provider_file(&self, path: &Path) -> Result<Option<Vec<u8>>, Unresolved> {
+    fn provider_file(&self, path: &Path) -> Result<Option<Vec<u8>>, PlaceholderError> {
         match (self.open)(path).and_then(read_settings_file) {
             Ok(bytes) => Ok(Some(bytes)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(Unresolved::OutOfReach(format!("cannot read {}: {error}", path.display()))),
+            Err(error) => Err(PlaceholderError::OutOfReach(format!("cannot read {}: {error}", path.display()))),
         }
     }
 }

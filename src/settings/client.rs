@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::provider::{self, Providers, own_variable};
-use super::{BrokerConfig, SettingsError, Source, read_properties};
+use super::{BrokerConfig, SettingSource, SettingsError, read_properties};
 use crate::format::properties::Properties;
 
 /// The beginnings of the client keys that krescue uses. A provider in any other key does not matter.
@@ -55,7 +55,7 @@ pub(crate) fn resolve_client_properties(
     // Only the last value of a key counts.
     for entry in resolved.entries.iter_mut().rev() {
         if USED_KEYS.iter().any(|used| entry.key.starts_with(used)) && seen.insert(entry.key.clone()) {
-            let origin = Source::File { path: path.to_owned(), key: entry.key.clone(), line: entry.line };
+            let origin = SettingSource::File { path: path.to_owned(), key: entry.key.clone(), line: entry.line };
             entry.value = providers.resolve(&entry.key, &entry.value, &origin)?;
         }
     }

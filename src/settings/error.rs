@@ -3,7 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
-use super::Source;
+use super::SettingSource;
 
 /// A setting or a configuration file that cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -27,7 +27,7 @@ pub enum SettingsError {
         /// The value as written, or `[hidden]` if it may contain a secret.
         value: String,
         /// The option, variable or file line that sets the value.
-        origin: Box<Source>,
+        origin: Box<SettingSource>,
         cause: String,
     },
     /// A krescue settings file has an unknown key.
@@ -41,7 +41,7 @@ pub enum SettingsError {
     #[error("the list of log dirs is empty ({origin})")]
     NoLogDir {
         /// The option or file line that sets the empty list.
-        origin: Source,
+        origin: SettingSource,
     },
     /// A log dir that does not exist.
     #[error("log dir {} ({origin}) does not exist", path.display())]
@@ -49,7 +49,7 @@ pub enum SettingsError {
         /// The path as configured.
         path: PathBuf,
         /// The option, file or process that the value comes from.
-        origin: Source,
+        origin: SettingSource,
     },
     /// A log dir is a symlink whose target does not exist.
     #[error("log dir {} ({origin}) is a link to {}, which does not exist", path.display(), target.display())]
@@ -58,7 +58,7 @@ pub enum SettingsError {
         /// The missing target of the symlink.
         target: PathBuf,
         /// The option, file or process that the value comes from.
-        origin: Source,
+        origin: SettingSource,
     },
     /// A log dir path exists but is not a directory.
     #[error("log dir {} ({origin}) is not a directory", path.display())]
@@ -66,7 +66,7 @@ pub enum SettingsError {
         /// The path as configured.
         path: PathBuf,
         /// The option, file or process that the value comes from.
-        origin: Source,
+        origin: SettingSource,
     },
     /// A log dir cannot be accessed or listed.
     #[error("cannot access log dir {} ({origin})", path.display())]
@@ -74,7 +74,7 @@ pub enum SettingsError {
         /// The path as configured.
         path: PathBuf,
         /// The option, file or process that the value comes from.
-        origin: Source,
+        origin: SettingSource,
         /// The error from the operating system.
         #[source]
         source: io::Error,
@@ -84,7 +84,7 @@ pub enum SettingsError {
     LogDirIsPartition {
         path: PathBuf,
         /// The option, file or process that the value comes from.
-        origin: Source,
+        origin: SettingSource,
     },
     /// A directory, such as a volume's mount point, that is not a log dir but has one inside.
     #[error(
@@ -98,7 +98,7 @@ pub enum SettingsError {
         path: PathBuf,
         inside: Vec<PathBuf>,
         /// The option, file or process that the value comes from.
-        origin: Source,
+        origin: SettingSource,
     },
     /// Two log dirs resolve to the same directory.
     #[error("log dirs {} and {} ({origin}) are the same directory", first.display(), second.display())]
@@ -108,7 +108,7 @@ pub enum SettingsError {
         /// The path that is listed later.
         second: PathBuf,
         /// The option, file or process that the list comes from.
-        origin: Source,
+        origin: SettingSource,
     },
     /// A log dir inside another one.
     #[error("log dir {} ({origin}) is inside log dir {}", inner.display(), outer.display())]
@@ -118,7 +118,7 @@ pub enum SettingsError {
         /// The log dir that contains `inner`.
         outer: PathBuf,
         /// The option, file or process that the list comes from.
-        origin: Source,
+        origin: SettingSource,
     },
     /// A state dir, or a quarantine, inside a log dir.
     #[error("{} ({origin}) is inside log dir {}", state.display(), log_dir.display())]
@@ -127,7 +127,7 @@ pub enum SettingsError {
         state: PathBuf,
         log_dir: PathBuf,
         /// The option, file or process that the value comes from.
-        origin: Source,
+        origin: SettingSource,
     },
     /// The requested directory differs from the one that the host policy requires.
     #[error("the host policy does not allow {}: it requires {rule}", asked.display())]

@@ -1,4 +1,5 @@
-//! Reads a file that the operator has named, which may be a pipe.
+//! Reads the files that an operator names or writes: Java properties, a policy or a theme, and other input, which may
+//! be a pipe.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -6,7 +7,10 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use super::SettingsError;
+use crate::format::properties::Properties;
 use crate::format::text::{TextError, decode};
+use crate::terms::limits;
 
 /// The content of each pipe that was read. A pipe can be read only once, but a command may need it again.
 static PIPES: Mutex<BTreeMap<PathBuf, Vec<u8>>> = Mutex::new(BTreeMap::new());
@@ -57,4 +61,74 @@ fn read_one_more(input: impl Read, limit: usize) -> io::Result<Vec<u8>> {
 
 fn invalid(error: TextError) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error)
+}
+
+/// Reads a properties file. Returns `None` if it does not exist.
+///
+/// # Errors
+///
+/// Fails if the file is unreadable, too large or invalid.
+pub(super) fn read_properties(path: &Path) -> Result<Option<Properties>, SettingsError> {
+    let bytes = read_bytes(path)?;
+    bytes.map(|bytes| decode_properties(path, &bytes)).transpose()
+}
+
+/// Reads a configuration file that must exist.
+pub(super) fn read_existing(path: &Path) -> Result<Vec<u8>, SettingsError> {
+    read_bytes(path)?
+        .ok_or_else(|| SettingsError::Read { path: path.to_owned(), source: rustix::io::Errno::NOENT.into() })
+}
+
+/// Parses a file even if Java refuses it because of a malformed `\u` escape. Returns the line of that escape too.
+pub(super) fn parse_leniently(bytes: &[u8]) -> (Properties, Option<usize>) {
+    match Properties::parse(bytes) {
+        Ok(properties) => (properties, None),
+        Err(error) => {
+            let mut repaired = bytes.to_vec();
+            for at in memchr::memmem::find_iter(bytes, b"\\u") {
+                repaired.splice(at + 1..at + 2, *b"U");
+            }
+            let properties = Properties::parse(&repaired).unwrap_or_default();
+            (properties, Some(error.line))
+        }
+    }
+}
+
+fn read_bytes(path: &Path) -> Result<Option<Vec<u8>>, SettingsError> {
+    match read_input(path, limits::PROPERTIES_FILE.len()) {
+        Ok(bytes) => Ok(Some(bytes)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(source) => Err(SettingsError::Read { path: path.to_owned(), source }),
+    }
+}
+
+/// Parses the bytes of the properties file `path`, and fails if Java would not load them.
+pub(super) fn decode_properties(path: &Path, bytes: &[u8]) -> Result<Properties, SettingsError> {
+    Properties::parse(bytes)
+        .map_err(|error| SettingsError::Properties { path: path.to_owned(), cause: error.to_string() })
+}
+
+/// Returns the text of a short file that a person wrote, such as a policy or a theme, or an error that names the limit.
+pub(crate) fn read_short_text(path: &Path) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(limits::POLICY_OR_THEME.bytes() + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > limits::POLICY_OR_THEME.bytes() {
+        return Err(io::Error::other(format!("the file is larger than the limit of {}", limits::POLICY_OR_THEME)));
+    }
+    String::from_utf8(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_is_read_up_to_the_limit() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        file.as_file().set_len(1 << 20).unwrap();
+        assert_eq!(read_short_text(file.path()).unwrap().len(), 1 << 20);
+        file.as_file().set_len(1 << 31).unwrap();
+        let error = read_short_text(file.path()).unwrap_err();
+        assert_eq!(error.to_string(), "the file is larger than the limit of 1 MiB");
+    }
 }

@@ -5,7 +5,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{SettingsError, Source, Sourced};
+use super::{SettingSource, SettingsError, Sourced};
 
 const META_PROPERTIES: &str = "meta.properties";
 /// The search depth for a log dir below a given directory: `MOUNT/kafka-log1`, `MOUNT/data/kafka-log1`.
@@ -73,7 +73,7 @@ pub(crate) fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<Checked
         }
     }
     // An empty list without a source is from a lenient read, and the check of the configuration reports it.
-    if log_dirs.value.is_empty() && log_dirs.source != Source::Default {
+    if log_dirs.value.is_empty() && log_dirs.source != SettingSource::Default {
         return Err(SettingsError::NoLogDir { origin: log_dirs.source.clone() });
     }
     Ok(checked)
@@ -162,10 +162,10 @@ fn is_partition_dir(dir: &Path) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::Source;
+    use crate::settings::SettingSource;
 
     fn named(dirs: &[&Path]) -> Sourced<Vec<PathBuf>> {
-        let source = Source::Flag { name: "--log-dirs" };
+        let source = SettingSource::Flag { name: "--log-dirs" };
         Sourced::new(dirs.iter().map(|dir| (*dir).to_owned()).collect(), source)
     }
 

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::text_file::read_short_text;
+use super::input::read_short_text;
 use crate::plan::{Class, Policy, Rule};
 
 #[derive(Debug, Default, Deserialize)]

@@ -3,8 +3,8 @@
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 
-use super::properties::read_existing;
-use super::{SettingsError, Source};
+use super::input::read_existing;
+use super::{SettingSource, SettingsError};
 use crate::format::properties::Properties;
 
 const FILE: &str = "org.apache.kafka.common.config.provider.FileConfigProvider";
@@ -14,7 +14,7 @@ const ENVIRONMENT: [&str; 2] =
 
 /// The reason why a placeholder has no value.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Unresolved {
+pub(super) enum PlaceholderError {
     #[error("is not declared. List it in config.providers, and set its class")]
     Undeclared,
     #[error("is of the Java class {0}, which krescue cannot run")]
@@ -32,7 +32,7 @@ pub(super) enum Unresolved {
 pub(crate) type OnHost<'a> = &'a dyn Fn(&Path) -> PathBuf;
 
 /// Reads a file by the path that a configuration has for it. Returns `None` if there is no such file.
-type ReadFile<'a> = &'a dyn Fn(&Path) -> Result<Option<Vec<u8>>, Unresolved>;
+type ReadFile<'a> = &'a dyn Fn(&Path) -> Result<Option<Vec<u8>>, PlaceholderError>;
 
 /// The providers of one configuration.
 #[derive(Clone, Copy)]
@@ -73,7 +73,7 @@ impl Providers<'_> {
     /// Returns `value`, which `origin` gives to `key`, with all placeholders replaced.
     ///
     /// Kafka keeps a placeholder that has no value. Here that is an error, so that it is never used as a password.
-    pub(super) fn resolve(self, key: &str, value: &str, origin: &Source) -> Result<String, SettingsError> {
+    pub(super) fn resolve(self, key: &str, value: &str, origin: &SettingSource) -> Result<String, SettingsError> {
         let is_name = |name: &str| {
             !name.is_empty()
                 && name.chars().all(|character| character.is_ascii_alphanumeric() || "._-".contains(character))
@@ -81,7 +81,7 @@ impl Providers<'_> {
         replace(value, |name, address| match self.look_up(name, address) {
             Ok(found) => Ok(Some(found)),
             // A password may contain such characters by chance.
-            Err(Unresolved::Undeclared) if !is_name(name) => Ok(None),
+            Err(PlaceholderError::Undeclared) if !is_name(name) => Ok(None),
             Err(cause) => Err(SettingsError::Value {
                 key: key.to_owned(),
                 value: format!("${{{name}:...}}"),
@@ -92,41 +92,41 @@ impl Providers<'_> {
     }
 
     /// Asks the provider `name` for `address`, which is `PATH:KEY` or `KEY`.
-    pub(super) fn look_up(self, name: &str, address: &str) -> Result<String, Unresolved> {
+    pub(super) fn look_up(self, name: &str, address: &str) -> Result<String, PlaceholderError> {
         let own = |suffix: &str| (self.setting)(&format!("config.providers.{name}.{suffix}"));
         // Kafka does not trim the names.
         let declared = (self.setting)("config.providers").unwrap_or_default();
-        let class = own("class").ok_or(Unresolved::Undeclared)?;
+        let class = own("class").ok_or(PlaceholderError::Undeclared)?;
         if !declared.split(',').any(|provider| provider == name) {
-            return Err(Unresolved::Undeclared);
+            return Err(PlaceholderError::Undeclared);
         }
         let class = class.trim();
         if ENVIRONMENT.contains(&class) {
             return self.variable(address, own("param.allowlist.pattern"));
         }
         if ![FILE, DIRECTORY].contains(&class) {
-            return Err(Unresolved::Plugin(class.to_owned()));
+            return Err(PlaceholderError::Plugin(class.to_owned()));
         }
         let (written, key) = address.split_once(':').unwrap_or(("", address));
         let path = Path::new(written);
         if own("param.allowed.paths").is_some_and(|list| !is_allowed(path, &list)) {
             let cause = format!("may not read {written}, which is not in its allowed.paths");
-            return Err(Unresolved::OutOfReach(cause));
+            return Err(PlaceholderError::OutOfReach(cause));
         }
         let path = match self.cwd {
             _ if written.is_empty() => {
-                return Err(Unresolved::OutOfReach("needs PATH:KEY".to_owned()));
+                return Err(PlaceholderError::OutOfReach("needs PATH:KEY".to_owned()));
             }
             _ if path.is_absolute() => path.to_owned(),
             Some(cwd) => cwd.join(path),
             None => {
-                return Err(Unresolved::OutOfReach(format!("has the relative path {written}")));
+                return Err(PlaceholderError::OutOfReach(format!("has the relative path {written}")));
             }
         };
         let found = if class == FILE {
-            let bytes = (self.read)(&path)?.ok_or_else(|| Unresolved::MissingFile(written.to_owned()))?;
+            let bytes = (self.read)(&path)?.ok_or_else(|| PlaceholderError::MissingFile(written.to_owned()))?;
             let properties = parse_utf8(&bytes).ok_or_else(|| {
-                Unresolved::OutOfReach(format!("cannot read {written}, which is not a valid properties file"))
+                PlaceholderError::OutOfReach(format!("cannot read {written}, which is not a valid properties file"))
             })?;
             properties.get(key).map(str::to_owned)
         } else if key.contains('/') {
@@ -134,12 +134,12 @@ impl Providers<'_> {
         } else {
             (self.read)(&path.join(key))?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
         };
-        found.ok_or_else(|| Unresolved::MissingKey { path: written.to_owned(), key: key.to_owned() })
+        found.ok_or_else(|| PlaceholderError::MissingKey { path: written.to_owned(), key: key.to_owned() })
     }
 
-    fn variable(self, name: &str, allowlist: Option<String>) -> Result<String, Unresolved> {
+    fn variable(self, name: &str, allowlist: Option<String>) -> Result<String, PlaceholderError> {
         let allows = |pattern: String| {
-            let whole = crate::format::java_pattern::whole_match(&pattern);
+            let whole = crate::format::java::whole_match(&pattern);
             whole.is_ok_and(|whole| whole.is_match(name).unwrap_or(false))
         };
         // What follows a second colon is not a name. It may be a default password.
@@ -152,7 +152,7 @@ impl Providers<'_> {
         } else {
             format!("needs the environment variable {name}, which is not set")
         };
-        Err(Unresolved::OutOfReach(cause))
+        Err(PlaceholderError::OutOfReach(cause))
     }
 }
 
@@ -175,7 +175,7 @@ fn parse_utf8(bytes: &[u8]) -> Option<Properties> {
 }
 
 /// Reads a regular file; `None` if there is none. A pipe is not opened, because that would block or use up its content.
-pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, Unresolved> {
+pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, PlaceholderError> {
     let cause = if path.exists() && !path.is_file() {
         "not a regular file".to_owned()
     } else {
@@ -188,5 +188,5 @@ pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, Unresolved> {
             Err(error) => error.to_string(),
         }
     };
-    Err(Unresolved::OutOfReach(format!("cannot read {}: {cause}", path.display())))
+    Err(PlaceholderError::OutOfReach(format!("cannot read {}: {cause}", path.display())))
 }

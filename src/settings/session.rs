@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use super::policy::read_policy;
-use super::{SettingsError, Source, Sourced, parse_rate, read_properties};
+use super::{SettingSource, SettingsError, Sourced, parse_rate, read_properties};
 use crate::format::properties::Property;
 use crate::plan::{Policy, Rule};
 use crate::terms::KafkaVersion;
@@ -24,7 +24,7 @@ const DEFAULTS: &str = include_str!("../../assets/default-settings.properties");
 
 /// The settings given on the command line. An option that is absent is `None`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Flags {
+pub(crate) struct SettingFlags {
     /// The value of `--config`.
     pub config: Option<PathBuf>,
     /// The value of `--log-dirs`.
@@ -36,7 +36,7 @@ pub(crate) struct Flags {
     /// The value of `--state-dir`.
     pub state_dir: Option<PathBuf>,
     /// The value of `--quarantine`.
-    pub quarantine: Option<Quarantine>,
+    pub quarantine: Option<QuarantineSetting>,
     /// The value of `--threads`.
     pub threads: Option<NonZeroUsize>,
     /// `--rate`, in bytes per second.
@@ -47,14 +47,14 @@ pub(crate) struct Flags {
 
 /// The place where truncated and deleted data is saved.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Quarantine {
+pub(crate) enum QuarantineSetting {
     /// No copy is kept.
     None,
     /// Copies are kept in this directory.
     Dir(PathBuf),
 }
 
-impl FromStr for Quarantine {
+impl FromStr for QuarantineSetting {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -80,7 +80,7 @@ pub(crate) struct Settings {
     /// The directory for plans, jobs and the quarantine. `None` if none was given and no default is usable.
     pub state_dir: Option<Sourced<PathBuf>>,
     /// The quarantine location, or `None` for the default inside the state dir.
-    pub quarantine: Option<Sourced<Quarantine>>,
+    pub quarantine: Option<Sourced<QuarantineSetting>>,
     /// The number of reader threads, or `None` for the engine's default.
     pub threads: Option<Sourced<NonZeroUsize>>,
     /// The read rate limit while the broker is running, in bytes per second.
@@ -116,7 +116,7 @@ impl Settings {
     pub(crate) fn read(
         system_file: &Path,
         env: impl IntoIterator<Item = (OsString, OsString)>,
-        flags: &Flags,
+        flags: &SettingFlags,
     ) -> Result<Self, SettingsError> {
         let env: BTreeMap<OsString, OsString> = env.into_iter().collect();
         let mut layers = Layers::defaults()?;
@@ -124,12 +124,12 @@ impl Settings {
         layers.add_env(&env);
         let switched = |name: &'static str, fallback: Sourced<bool>| {
             let is_on = flags.switches.contains(&name);
-            let flag = is_on.then(|| Sourced::new(true, Source::Flag { name }));
+            let flag = is_on.then(|| Sourced::new(true, SettingSource::Flag { name }));
             flag.unwrap_or(fallback)
         };
         let read_only = match layers.any_true("read.only")? {
             Some(source) => Sourced::new(true, source),
-            None => switched("--read-only", Sourced::new(false, Source::Default)),
+            None => switched("--read-only", Sourced::new(false, SettingSource::Default)),
         };
         let mut policy = read_policy(system_file.parent().unwrap_or(Path::new("/")));
         if read_only.value && policy.read_only.is_none() {
@@ -143,14 +143,14 @@ impl Settings {
                     asked: asked.clone(),
                     rule: format!("{} ({})", rule.value.display(), rule.place),
                 }),
-                _ => Ok(Some(Sourced::new(rule.value.clone(), Source::Policy { place: rule.place.clone() }))),
+                _ => Ok(Some(Sourced::new(rule.value.clone(), SettingSource::Policy { place: rule.place.clone() }))),
             }
         };
         let policy_state_dir = from_policy(&policy.state_dir, flags.state_dir.as_ref())?;
         let none = PathBuf::from("none");
         let asked = flags.quarantine.as_ref().map(|asked| match asked {
-            Quarantine::None => &none,
-            Quarantine::Dir(dir) => dir,
+            QuarantineSetting::None => &none,
+            QuarantineSetting::Dir(dir) => dir,
         });
         let policy_quarantine = from_policy(&policy.quarantine, asked)?;
         let ascii = match layers.parsed("ascii", parse_bool)? {
@@ -179,7 +179,7 @@ impl Settings {
                 .or_else(|| path("state.dir"))
                 .or_else(|| super::state_dir::default_dir(&env)),
             quarantine: match (policy_quarantine, flag("--quarantine", flags.quarantine.as_ref())) {
-                (Some(required), _) => Some(required.map(Quarantine::Dir)),
+                (Some(required), _) => Some(required.map(QuarantineSetting::Dir)),
                 (None, None) => layers.parsed("quarantine", str::parse)?,
                 (None, given) => given,
             },
@@ -207,14 +207,14 @@ impl Settings {
 
 /// Wraps the value of a command-line option with its source.
 fn flag<T: Clone>(name: &'static str, value: Option<&T>) -> Option<Sourced<T>> {
-    value.map(|value| Sourced::new(value.clone(), Source::Flag { name }))
+    value.map(|value| Sourced::new(value.clone(), SettingSource::Flag { name }))
 }
 
 /// Returns the first of these variables that is not empty.
 fn first_set(env: &BTreeMap<OsString, OsString>, names: &[&str]) -> Option<Sourced<String>> {
     names.iter().find_map(|name| {
         let value = env.get(&OsString::from(name))?.to_string_lossy();
-        let source = Source::Env { name: (*name).to_owned() };
+        let source = SettingSource::Env { name: (*name).to_owned() };
         (!value.is_empty()).then(|| Sourced::new(value.into_owned(), source))
     })
 }
@@ -223,7 +223,7 @@ fn first_set(env: &BTreeMap<OsString, OsString>, names: &[&str]) -> Option<Sourc
 fn if_set(variable: Option<Sourced<String>>, set: bool) -> Sourced<bool> {
     match variable {
         Some(found) => found.map(|_| set),
-        None => Sourced::new(!set, Source::Default),
+        None => Sourced::new(!set, SettingSource::Default),
     }
 }
 
@@ -247,7 +247,7 @@ fn linux_console(env: &BTreeMap<OsString, OsString>) -> Option<Sourced<bool>> {
 fn default_theme(env: &BTreeMap<OsString, OsString>) -> Sourced<String> {
     match linux_console(env) {
         Some(console) => console.map(|_| "terminal".to_owned()),
-        None => Sourced::new("default".to_owned(), Source::Default),
+        None => Sourced::new("default".to_owned(), SettingSource::Default),
     }
 }
 
@@ -258,7 +258,7 @@ fn ascii_locale(env: &BTreeMap<OsString, OsString>) -> Sourced<bool> {
             let locale = locale.to_ascii_lowercase();
             !(locale.contains("utf-8") || locale.contains("utf8"))
         }),
-        None => Sourced::new(false, Source::Default),
+        None => Sourced::new(false, SettingSource::Default),
     }
 }
 
@@ -279,7 +279,7 @@ impl Layers {
         let values = super::decode_properties(path, DEFAULTS.as_bytes())?
             .entries
             .into_iter()
-            .map(|entry| (entry.key, Sourced::new(entry.value, Source::Default)))
+            .map(|entry| (entry.key, Sourced::new(entry.value, SettingSource::Default)))
             .collect();
         Ok(Self(vec![Layer { values }]))
     }
@@ -304,7 +304,7 @@ impl Layers {
             if !self.keys().any(|known| *known == key) {
                 return Err(SettingsError::UnknownKey { path: path.to_owned(), key });
             }
-            let source = Source::File { path: path.to_owned(), key: key.clone(), line };
+            let source = SettingSource::File { path: path.to_owned(), key: key.clone(), line };
             values.insert(key, Sourced::new(value, source));
         }
         self.0.push(Layer { values });
@@ -318,7 +318,7 @@ impl Layers {
             .filter_map(|key| {
                 let name = format!("KRESCUE_{}", key.replace('.', "_").to_uppercase());
                 let value = env.get(&OsString::from(&name))?.to_str()?.to_owned();
-                Some((key.clone(), Sourced::new(value, Source::Env { name })))
+                Some((key.clone(), Sourced::new(value, SettingSource::Env { name })))
             })
             .collect();
         self.0.push(Layer { values });
@@ -349,12 +349,12 @@ impl Layers {
 
     /// Parses the effective value of a `key` that has a default.
     fn required<T>(&self, key: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<Sourced<T>, SettingsError> {
-        let text = self.text(key).unwrap_or_else(|| Sourced::new(String::new(), Source::Default));
+        let text = self.text(key).unwrap_or_else(|| Sourced::new(String::new(), SettingSource::Default));
         parse_value(key, &text, parse)
     }
 
     /// Returns the source of the lowest layer in which `key` is true.
-    fn any_true(&self, key: &str) -> Result<Option<Source>, SettingsError> {
+    fn any_true(&self, key: &str) -> Result<Option<SettingSource>, SettingsError> {
         for layer in &self.0 {
             let Some(text) = layer.values.get(key) else {
                 continue;
@@ -410,9 +410,9 @@ mod tests {
 
     #[test]
     fn defaults_alone_are_complete() {
-        let settings = Settings::read(Path::new("/nowhere"), env(&[]), &Flags::default()).unwrap();
+        let settings = Settings::read(Path::new("/nowhere"), env(&[]), &SettingFlags::default()).unwrap();
         assert_eq!(settings.live_read_rate.value, 50 << 20);
-        assert_eq!(settings.live_read_rate.source, Source::Default);
+        assert_eq!(settings.live_read_rate.source, SettingSource::Default);
         assert!(!settings.read_only.value && !settings.allow_write.value);
         assert_eq!(settings.config, None);
         assert!(settings.color.value);
@@ -421,7 +421,7 @@ mod tests {
     #[test]
     fn later_layers_win_and_keep_their_source() {
         let (_dir, path) = file("threads = 3\ntheme=light\nstate.dir=/a\n");
-        let flags = Flags { threads: NonZeroUsize::new(7), ..Flags::default() };
+        let flags = SettingFlags { threads: NonZeroUsize::new(7), ..SettingFlags::default() };
         let settings = Settings::read(
             &path,
             env(&[("KRESCUE_STATE_DIR", "/b"), ("KRESCUE_THREADS", "5"), ("NO_COLOR", "1")]),
@@ -440,7 +440,7 @@ mod tests {
     #[test]
     fn no_layer_undoes_read_only() {
         let (_dir, path) = file("read.only=true\n");
-        let settings = Settings::read(&path, env(&[("KRESCUE_READ_ONLY", "false")]), &Flags::default()).unwrap();
+        let settings = Settings::read(&path, env(&[("KRESCUE_READ_ONLY", "false")]), &SettingFlags::default()).unwrap();
         assert!(settings.read_only.value);
         assert!(settings.read_only.source.to_string().starts_with("read.only in "));
     }
@@ -448,7 +448,7 @@ mod tests {
     #[test]
     fn the_locale_decides_the_characters_unless_a_setting_does() {
         let ascii = |pairs: &[(&str, &str)]| {
-            let settings = Settings::read(Path::new("/nowhere"), env(pairs), &Flags::default()).unwrap();
+            let settings = Settings::read(Path::new("/nowhere"), env(pairs), &SettingFlags::default()).unwrap();
             settings.ascii.value
         };
         assert!(!ascii(&[]));
@@ -460,10 +460,10 @@ mod tests {
     #[test]
     fn an_invalid_value_names_its_source() {
         let (_dir, path) = file("threads=many\n");
-        let error = Settings::read(&path, env(&[]), &Flags::default()).unwrap_err();
+        let error = Settings::read(&path, env(&[]), &SettingFlags::default()).unwrap_err();
         assert!(error.to_string().contains("threads in "), "{error}");
         let (_dir, path) = file("thread=1\n");
-        let error = Settings::read(&path, env(&[]), &Flags::default()).unwrap_err();
+        let error = Settings::read(&path, env(&[]), &SettingFlags::default()).unwrap_err();
         assert!(matches!(error, SettingsError::UnknownKey { .. }));
     }
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 /// The origin of a setting's value.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum Source {
+pub enum SettingSource {
     /// The value was not set anywhere.
     Default,
     /// A key in a configuration file.
@@ -37,7 +37,7 @@ pub enum Source {
     },
 }
 
-impl fmt::Display for Source {
+impl fmt::Display for SettingSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Default => f.write_str("default"),
@@ -58,12 +58,12 @@ pub(crate) struct Sourced<T> {
     /// The effective value.
     pub value: T,
     /// The place where the value was set.
-    pub source: Source,
+    pub source: SettingSource,
 }
 
 impl<T> Sourced<T> {
     /// Returns `value` from `source`.
-    pub(crate) fn new(value: T, source: Source) -> Self {
+    pub(crate) fn new(value: T, source: SettingSource) -> Self {
         Self { value, source }
     }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access, statfs};
 
-use super::{SettingsError, Source, Sourced};
+use super::{SettingSource, SettingsError, Sourced};
 
 /// The host-wide state dir, usually writable only by root.
 const SYSTEM_STATE: &str = "/var/lib/krescue";
@@ -19,15 +19,15 @@ const OVERLAYFS_MAGIC: i64 = 0x794c_7630;
 pub(super) fn default_dir(env: &BTreeMap<OsString, OsString>) -> Option<Sourced<PathBuf>> {
     let var = |name: &str| env.get(&OsString::from(name)).filter(|value| !value.is_empty()).map(PathBuf::from);
     if let Some(xdg) = var("XDG_STATE_HOME") {
-        let source = Source::Env { name: "XDG_STATE_HOME".to_owned() };
+        let source = SettingSource::Env { name: "XDG_STATE_HOME".to_owned() };
         return Some(Sourced::new(xdg.join("krescue"), source));
     }
     let system = Path::new(SYSTEM_STATE);
     if is_writable(system) {
-        return Some(Sourced::new(system.to_owned(), Source::Default));
+        return Some(Sourced::new(system.to_owned(), SettingSource::Default));
     }
     let home = var("HOME")?;
-    let source = Source::Env { name: "HOME".to_owned() };
+    let source = SettingSource::Env { name: "HOME".to_owned() };
     Some(Sourced::new(home.join(".local/state/krescue"), source))
 }
 
@@ -116,9 +116,9 @@ mod tests {
         std::fs::create_dir(&data).unwrap();
         let link = tmp.path().join("link");
         std::os::unix::fs::symlink(&data, &link).unwrap();
-        let state = Sourced::new(link.join("not/yet/there"), Source::Default);
+        let state = Sourced::new(link.join("not/yet/there"), SettingSource::Default);
         assert!(check_state_dir(&state, std::slice::from_ref(&data)).is_err());
-        let beside = Sourced::new(tmp.path().join("data-state"), Source::Default);
+        let beside = Sourced::new(tmp.path().join("data-state"), SettingSource::Default);
         assert!(check_state_dir(&beside, &[data]).is_ok());
     }
 }

@@ -163,7 +163,7 @@ fn apply(
     hand_over: HandOver,
     storage: &StoppingStorage,
     source: &Source,
-    configs: &BTreeMap<String, krescue::testing::plan::LogConfig>,
+    configs: &BTreeMap<String, krescue::testing::plan::RecoveryConfig>,
 ) -> JobOutcome {
     let state = log_dir.with_extension("state");
     let version = source.kafka.version.parse().unwrap();

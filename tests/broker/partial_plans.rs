@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use krescue::plan::{OnLoss, Step, StepAction, Verdict};
 use krescue::terms::{Offset, Timestamp, TopicPartition};
-use krescue::testing::plan::{LogConfig, RecoveryInputs, StopState};
+use krescue::testing::plan::{RecoveryConfig, RecoveryInputs, StopState};
 use test_support::memory_dir::MemoryDir;
 use test_support::real_kafka::checkpoint::{self, LOG_START, Offsets, RECOVERY_POINT};
 use test_support::real_kafka::compare::{
@@ -117,7 +117,7 @@ pub(crate) struct Trees {
     again: PathBuf,
     pub(crate) damaged: Damaged,
     pub(crate) outcome: BTreeMap<String, Loaded>,
-    pub(crate) configs: BTreeMap<String, LogConfig>,
+    pub(crate) configs: BTreeMap<String, RecoveryConfig>,
 }
 
 impl Trees {
@@ -254,13 +254,13 @@ pub(crate) fn boot(source: &Source, folder: &Path) -> BTreeMap<String, Loaded> {
         .collect()
 }
 
-pub(crate) fn configs(file: &Path) -> BTreeMap<String, LogConfig> {
+pub(crate) fn configs(file: &Path) -> BTreeMap<String, RecoveryConfig> {
     let text = fs::read_to_string(file).unwrap();
     text.lines()
         .map(|line| {
             let mut words = line.split_whitespace();
             let topic = words.next().unwrap().to_owned();
-            let mut config = LogConfig::default();
+            let mut config = RecoveryConfig::default();
             for (key, value) in words.filter_map(|word| word.split_once('=')) {
                 match key {
                     "index.interval.bytes" => config.index_interval_bytes = value.parse().unwrap(),

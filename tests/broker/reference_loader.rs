@@ -7,7 +7,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use krescue::testing::format::archive::{Node as ArchiveNode, entries};
+use krescue::testing::format::archive::{ArchiveNode, entries};
 use test_support::real_kafka::broker::STARTUP_TIMEOUT;
 use test_support::real_kafka::compare::{SnapshotOrder, differences, is_compared};
 use test_support::real_kafka::kafka::{Kafka, target};

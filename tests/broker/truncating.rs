@@ -13,7 +13,7 @@ use krescue::plan::{HandOver, PartitionPlan, Verdict};
 use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 use krescue::testing::disk::RealStorage;
 use krescue::testing::engine::{TruncationSpec, apply_here};
-use krescue::testing::plan::{EvidenceSource, LogConfig, ReplicaEvidence, StopState, TruncationTarget};
+use krescue::testing::plan::{EvidenceSource, RecoveryConfig, ReplicaEvidence, StopState, TruncationTarget};
 use test_support::real_kafka::batches::batches;
 use test_support::real_kafka::checkpoint::{self, CLEANER, HIGH_WATERMARK, LOG_START, Offsets, RECOVERY_POINT};
 use test_support::real_kafka::compare::{differences, is_compared, order};
@@ -398,7 +398,7 @@ fn krescue(source: &Source, folder: &Path, asked: &Asked) -> BTreeMap<String, Pa
         source: EvidenceSource::Disk,
         ends: Vec::new(),
     };
-    let topics: BTreeMap<String, LogConfig> = configs(&folder.join("topics"));
+    let topics: BTreeMap<String, RecoveryConfig> = configs(&folder.join("topics"));
     let version = source.kafka.version.parse().unwrap();
     let mut spec = PlanSpec::new(DIRS.map(|dir| folder.join(dir)).to_vec(), version, Timestamp(source.now));
     spec.replicas = std::sync::Arc::new(move |_| Some(alone.clone()));

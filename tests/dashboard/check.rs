@@ -9,13 +9,13 @@ use crate::check::report::Stage;
 use crate::dashboard::action::Operation;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
-use crate::dashboard::run::workers::input::Input;
+use crate::dashboard::run::terminal::TerminalInput;
 use crate::dashboard::run::workers::message::Message;
 use crate::engine::JobEvent;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::PlanKind;
-use crate::present::facts::{BrokerFacts, Presence};
-use crate::settings::{Flags, Settings};
+use crate::present::facts::{BrokerFacts, BrokerRunState};
+use crate::settings::{SettingFlags, Settings};
 
 #[test]
 fn the_verdict_comes_with_the_scan_and_the_step_after_it() {
@@ -67,7 +67,7 @@ fn the_check_the_panes_and_a_plan_list_each_partition_once() {
     session.run_until(|world| {
         world.retention.is_some() && world.volumes.as_ref().is_some_and(|volumes| volumes.report.is_whole())
     });
-    session.act(Operation::Recover(crate::dashboard::action::Target::All));
+    session.act(Operation::Recover(crate::dashboard::action::OperationTarget::All));
     session.run_until(|world| world.plan.is_some());
     let mut buffer = [std::mem::MaybeUninit::uninit(); 4096];
     let mut reader = inotify::Reader::new(&watch, &mut buffer);
@@ -113,7 +113,7 @@ fn the_banner_waits_for_the_gate_and_its_refusal_starts_a_check() {
     session.act(Operation::Scan);
     session.run_until(|world| world.plan.is_some());
     let dashboard = &mut session.dashboard;
-    let flags = Flags { switches: vec!["--read-only"], ..Flags::default() };
+    let flags = SettingFlags { switches: vec!["--read-only"], ..SettingFlags::default() };
     let read_only = Settings::read(&session.folder.path().join("none"), std::env::vars_os().take(0), &flags);
     let Settings { policy, read_only, .. } = read_only.unwrap();
     let settings = &mut std::sync::Arc::make_mut(&mut dashboard.context).settings;
@@ -152,7 +152,7 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
     let key = crossterm::event::KeyCode::Char('R');
     // The first key shows the route, and the second opens its first step.
     for _ in 0..2 {
-        session.dashboard.on_input(&Input::Key(key.into()));
+        session.dashboard.on_input(&TerminalInput::Key(key.into()));
     }
     // Without its further messages, the scan never ends.
     session.run_filtered(
@@ -190,8 +190,9 @@ fn a_restart_between_two_polls_voids_the_report_on_the_old_process() {
     let dashboard = &mut session.dashboard;
     let report = std::sync::Arc::new(dashboard.state.world.logs.report().unwrap().clone());
     let facts = dashboard.state.world.broker.clone().unwrap();
-    let running =
-        |pid| Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(pid) }, ..facts.clone() }));
+    let running = |pid| {
+        Event::Opened(Box::new(BrokerFacts { presence: BrokerRunState::Running { pid: Some(pid) }, ..facts.clone() }))
+    };
     dashboard.update(running(7));
     dashboard.update(Event::Report(report, None));
     dashboard.update(running(7));

@@ -20,7 +20,7 @@ use crate::dashboard::verdict::HostVerdict;
 use crate::demo::DemoTree;
 use crate::host::find_candidates;
 use crate::ops::{Context, DataOrigin};
-use crate::settings::{Flags, Settings};
+use crate::settings::{SettingFlags, Settings};
 
 /// Returns a new folder whose path is as long as `/var/lib/kafka`, so that lines always wrap alike.
 pub(super) fn folder() -> TempDir {
@@ -46,11 +46,11 @@ impl EventLoop {
 
     pub(super) fn over(folder: TempDir, tree: DemoTree) -> Self {
         std::fs::remove_file(tree.config).unwrap();
-        let flags = Flags {
+        let flags = SettingFlags {
             log_dirs: Some(tree.log_dirs),
             kafka_version: Some(tree.kafka_version),
             state_dir: Some(folder.path().join("state")),
-            ..Flags::default()
+            ..SettingFlags::default()
         };
         let context = Context {
             settings: Settings::read(&folder.path().join("none"), std::env::vars_os().take(0), &flags).unwrap(),

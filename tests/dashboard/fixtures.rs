@@ -7,14 +7,14 @@ use super::event_loop::EventLoop;
 use super::facts::NOW;
 use super::session::{SIZES, Session};
 use crate::check::report::Stage;
-use crate::cluster::LogConfig;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::run::workers::message::{CheckMessage, Message};
 use crate::dashboard::state::State;
-use crate::dashboard::state::plan_request::{PlanRequest, Scope};
+use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
 use crate::dashboard::state::view::Pending;
+use crate::metadata::LogConfig;
 use crate::plan::OnLoss;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
 
@@ -89,9 +89,9 @@ impl DrivenSession {
     /// Returns the state with the plan for `partition`, or else for the whole broker.
     fn planned(&mut self, partition: Option<&str>, on_loss: OnLoss) -> State {
         let before = self.session.state.clone();
-        let scope = partition.map_or(Scope::All, |name| {
+        let scope = partition.map_or(PlanScope::All, |name| {
             let dir = before.world.logs.dirs.iter().find(|dir| dir.path.join(name).exists());
-            Scope::Logs(vec![(dir.unwrap().path.clone(), name.to_owned())])
+            PlanScope::Logs(vec![(dir.unwrap().path.clone(), name.to_owned())])
         });
         let request = PlanRequest { scope, on_loss, ..PlanRequest::default() };
         self.event_loop.dashboard.start_planning(request);

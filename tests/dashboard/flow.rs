@@ -8,8 +8,8 @@ use super::screen_state::{is_confirming, requests};
 use super::session::Session;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
-use crate::dashboard::state::logs::row::Choice;
-use crate::dashboard::state::plan_request::Scope;
+use crate::dashboard::state::logs::row::DecisionState;
+use crate::dashboard::state::plan_request::PlanScope;
 use crate::dashboard::state::work::WorkKind;
 use crate::engine::{JobEvent, JobOutcome};
 use crate::plan::{HandOver, OnLoss, TruncationTarget};
@@ -72,10 +72,10 @@ fn the_menu_decides_on_the_open_partition() {
     };
     assert_eq!(request.on_loss, OnLoss::LikeKafka);
     let alone = vec![(session.state.world.logs.dirs[0].path.clone(), "payments-1".to_owned())];
-    assert_eq!(request.scope, Scope::Logs(alone));
+    assert_eq!(request.scope, PlanScope::Logs(alone));
     let mut session = crashed();
     session.type_keys(":payments-1\n:leave\n");
-    assert_eq!(session.state.selected_log().unwrap().choice, Choice::Leave);
+    assert_eq!(session.state.selected_log().unwrap().choice, DecisionState::Leave);
     assert!(session.screen(120, 32).contains("DO NOT START"));
 }
 
@@ -123,7 +123,7 @@ fn the_menu_opens_the_truncation_form_which_takes_every_kind_of_target() {
             panic!("{words}: {acts:?}");
         };
         assert_eq!(request.truncation, Some(target));
-        assert!(matches!(&request.scope, Scope::Logs(logs) if logs[0].1 == "orders-1"));
+        assert!(matches!(&request.scope, PlanScope::Logs(logs) if logs[0].1 == "orders-1"));
     }
     let mut session = crashed();
     session.type_keys(":truncate orders-1 to-offset x\n");
@@ -186,7 +186,7 @@ fn the_marked_partitions_are_recovered_together() {
     let [Effect::Plan(request)] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };
-    let Scope::Logs(logs) = &request.scope else {
+    let PlanScope::Logs(logs) = &request.scope else {
         panic!("not of some logs");
     };
     assert_eq!(logs.len(), 2);

@@ -11,7 +11,7 @@ use super::screen_state::is_confirming;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::kit::prompt::PROMPT_GUARD_MS;
+use crate::dashboard::kit::input::PROMPT_GUARD_MS;
 use crate::plan::{TruncationTarget, Verdict};
 use crate::terms::Offset;
 

@@ -6,11 +6,11 @@ use super::fixtures::crashed;
 use super::session::SIZES;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::event::Event;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::sample::{HostSample, SampledDir};
 use crate::plan::retention::CheckpointTimes;
 use crate::plan::sample::LogDirSample;
-use crate::present::facts::Presence;
+use crate::present::facts::BrokerRunState;
 use crate::terms::Timestamp;
 
 const PANES: [(PaneId, &str); 4] = [
@@ -67,7 +67,7 @@ fn the_filter_belongs_to_the_focused_pane() {
 fn a_long_notice_is_shown_whole_and_the_keys_stay() {
     let mut session = crashed();
     let text = format!("Cannot write /srv/{}/state: the disk is full.", "日本語".repeat(20));
-    session.event(Event::Notice { level: Level::Error, text: text.clone() });
+    session.event(Event::Notice { level: NoticeLevel::Error, text: text.clone() });
     session.assert_readable(&text);
     let screen = session.screen(80, 24);
     assert!(screen.trim_end().ends_with("? Help  q Quit"), "{screen}");
@@ -95,7 +95,7 @@ fn the_smallest_screen_still_shows_the_verdict() {
 #[test]
 fn sizes_that_are_older_than_five_seconds_show_their_age() {
     let mut session = crashed();
-    session.state.world.broker.as_mut().unwrap().presence = Presence::Running { pid: None };
+    session.state.world.broker.as_mut().unwrap().presence = BrokerRunState::Running { pid: None };
     let now = session.state.now;
     for (ages, mark) in [([0, 5], "─"), ([0, 6], "(data2 is 6 s old)"), ([7, 9], "(9 s old)")] {
         let dirs = session.state.world.logs.dirs.iter().zip(ages).map(|(dir, age)| SampledDir {

@@ -10,9 +10,9 @@ use std::time::{Duration, SystemTime};
 
 use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree, file_name, set_modified};
 
-use crate::disk::{DiskError, DiskView, Listed, ReadAt, RealStorage, Storage};
-use crate::engine::survey::volume_survey::survey_all;
-use crate::engine::{BrokerActivity, LogDirSampler, RetentionSpec, SampleRequest, read_retention_with_times};
+use crate::disk::{DiskError, DiskView, ListedEntry, ReadAt, RealStorage, Storage};
+use crate::engine::volumes::survey_all;
+use crate::engine::{LogDirSampler, LogDirUse, RetentionSpec, SampleRequest, read_retention_with_times};
 use crate::plan::retention::LogFacts;
 use crate::plan::sample::LogDirSample;
 use crate::terms::Timestamp;
@@ -36,7 +36,7 @@ impl DiskView for Counting {
         RealStorage.open(path)
     }
 
-    fn entries(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
+    fn entries(&self, dir: &Path) -> Result<Vec<ListedEntry>, DiskError> {
         self.listed.fetch_add(1, Ordering::Relaxed);
         RealStorage.list(dir)
     }
@@ -84,7 +84,7 @@ impl Broker {
         let spec = RetentionSpec {
             log_dirs: vec![self.tree.path("d1")],
             selection: None,
-            beside: BrokerActivity::LiveBroker { bytes_per_second: None },
+            beside: LogDirUse::LiveBroker { bytes_per_second: None },
             is_sole_in_sync: Arc::new(|_| false),
             is_compacted: Arc::new(|_| false),
             threads: None,

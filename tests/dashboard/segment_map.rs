@@ -8,11 +8,11 @@ use crossterm::event::KeyCode;
 use super::event_loop::EventLoop;
 use super::fixtures::DrivenSession;
 use super::session::look;
-use crate::cluster::CleanupPolicy;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::event::Event;
 use crate::dashboard::screen::root::{Charset, Root};
-use crate::plan::loss::Cause;
+use crate::metadata::CleanupPolicy;
+use crate::plan::loss::LossCause;
 use crate::plan::retention::RetentionEvidence;
 
 /// Opens a partition on a screen without colors and symbols.
@@ -136,7 +136,7 @@ fn the_rebuild_of_an_index_cuts_only_to_the_end_of_its_segment() {
     });
     assert_eq!(strip(&mut host), ["-!x", "-", "-x"]);
     let loss = host.session.state.world.logs.start_loss().unwrap();
-    let cuts = loss.of_cause(Cause::StartupRecovery).filter(|entry| entry.partition == "notifications-0");
+    let cuts = loss.of_cause(LossCause::StartupRecovery).filter(|entry| entry.partition == "notifications-0");
     let ranges: Vec<_> = cuts.map(|cut| (cut.first_offset.unwrap().0, cut.last_offset.unwrap().0)).collect();
     assert_eq!(ranges, [(first.get(), 251)]);
 }

@@ -13,7 +13,7 @@ use crate::dashboard::event::Event;
 use crate::dashboard::kit::view::Theme;
 use crate::dashboard::kit::view::canvas::to_text;
 use crate::dashboard::screen::root::{Appearance, Charset, Root};
-use crate::dashboard::state::{Setup, State, Subject};
+use crate::dashboard::state::{ScreenSource, Setup, State};
 use crate::dashboard::update::handle;
 use crate::terms::Timestamp;
 
@@ -136,7 +136,7 @@ pub(super) fn setup() -> Setup {
         host: "kafka-07".to_owned(),
         zone: jiff::tz::TimeZone::UTC,
         forbidden: None,
-        subject: Subject::Host,
+        subject: ScreenSource::Host,
         armed: false,
         now: NOW,
     }

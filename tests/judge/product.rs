@@ -15,7 +15,7 @@ use krescue::plan::{HandOver, OnLoss, Verdict};
 use krescue::terms::{Offset, Timestamp};
 use krescue::testing::disk::DiskAction;
 use krescue::testing::engine::{apply_here, plan_here};
-use krescue::testing::plan::LogConfig;
+use krescue::testing::plan::RecoveryConfig;
 use krescue::testing::plan::salvage::TransactionOutcome;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -169,7 +169,7 @@ impl<'a> Node<'a> {
     fn spec(&self) -> PlanSpec {
         let version = self.partition.version.parse().unwrap();
         let mut spec = PlanSpec::new(vec![self.home.path().join("data")], version, self.now());
-        let config = LogConfig { compact: self.partition.is_compacted(), ..LogConfig::default() };
+        let config = RecoveryConfig { compact: self.partition.is_compacted(), ..RecoveryConfig::default() };
         spec.topic_configs = Arc::new(move |_| config);
         spec.tiered_topics = Arc::new(|_| Some(false));
         spec.threads = std::num::NonZeroUsize::new(1);

@@ -8,9 +8,9 @@ use super::confirmations::{Confirmations, can_be_counted};
 use super::judge::MAX_WAIT;
 use super::log::KIB;
 use super::view::{Memory, View, dir, replica_of, size_limits, time, topic_name, topic_of, volume_of};
-use crate::check::health::cluster::{ClusterHealth, Membership};
+use crate::check::facts::{FailureSeries, LastStop};
+use crate::check::health::facts::{ClusterHealth, Membership};
 use crate::check::health::{ClusterAnswer, DirSample, EmergencySetting, HEALTH_SOURCES, HealthFacts};
-use crate::check::last_stop::{FailureSeries, LastStop};
 use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::check::step::{CleanupObstacle, NextStep, SpaceStep, StepKind};
 use crate::check::verdict::START_SOURCES;
@@ -22,10 +22,12 @@ use crate::plan::cleanup::{
     VolumePart,
 };
 use crate::plan::preflight::{CheckSources, Fix, Problem, ProblemKind, StartupEffect, freed_threshold};
-use crate::plan::volumes::{BrokerSpace, Change, DirState, Pressure, Quota, ReportedDir, SpaceFacts, VolumeSamples};
+use crate::plan::volumes::{
+    BrokerSpace, LogDirState, Pressure, Quota, ReportedDir, SpaceFacts, VolumeChange, VolumeSamples,
+};
 use crate::route::{
-    self, Attempts, Broker, Cleanups, ClusterChange, ClusterState, Facts, Outcome, Repair, Route, RouteChoices,
-    ShortVolume, Space, Step, Unread, VolumeCleanup,
+    self, AttemptOutcome, BrokerControl, Cleanups, ClusterChange, ClusterState, Route, RouteAttempts, RouteChoices,
+    RouteFacts, RouteRepair, RouteStep, ShortVolume, SpaceOptions, Unread, VolumeCleanup,
 };
 use crate::terms::Order;
 
@@ -63,7 +65,12 @@ impl Adviser for Planner {
 
 impl Planner {
     /// Returns what `work` makes of the first broker's facts.
-    pub(super) fn ask<T>(&self, cluster: &Cluster, choices: &RouteChoices, work: impl FnOnce(Facts<'_>) -> T) -> T {
+    pub(super) fn ask<T>(
+        &self,
+        cluster: &Cluster,
+        choices: &RouteChoices,
+        work: impl FnOnce(RouteFacts<'_>) -> T,
+    ) -> T {
         let view = View { cluster, broker: &cluster.brokers[0], memory: &self.memory };
         let mut driver = Driver::new(view, pressures(view, 0), &self.commits);
         while let Some(fact) = driver.with_facts(choices, route::choose).unread {
@@ -190,7 +197,7 @@ fn problems(view: View<'_>, budgets: &[VolumeBudget]) -> Vec<Problem> {
             Damage::TornTail => Problem::new(FindingCode::TornTail, StartupEffect::TakesLonger, "").partition("t0-0"),
             Damage::BrokenCheckpoint => {
                 let (file, text, reason) = Default::default();
-                let fix = Fix::Dir(crate::plan::Repair::Write { file, text, replaces: None, reason });
+                let fix = Fix::Dir(crate::plan::DirRepair::Write { file, text, replaces: None, reason });
                 Problem::new(FindingCode::CheckpointMalformed, StartupEffect::Exits, "").fix([fix])
             }
         });
@@ -226,7 +233,7 @@ fn report(view: View<'_>, pressures: Vec<Pressure>, budgets: &[VolumeBudget]) ->
     let sample = |pressure: &Pressure| DirSample {
         path: pressure.dirs[0].clone(),
         name: String::new(),
-        state: if pressure.is_served { DirState::Online } else { DirState::Offline },
+        state: if pressure.is_served { LogDirState::Online } else { LogDirState::Offline },
         free: Some(pressure.space.free),
         pressure: Some(pressure.clone()),
     };
@@ -260,7 +267,7 @@ struct Driver<'a> {
     budgets: Vec<VolumeBudget>,
     inspection: Option<Inspection>,
     lists: Option<Vec<RemedyList>>,
-    attempts: Attempts,
+    attempts: RouteAttempts,
     commits: &'a GroupCommits,
     other_writes: Option<u64>,
 }
@@ -275,7 +282,7 @@ impl<'a> Driver<'a> {
             budgets,
             inspection: None,
             lists: None,
-            attempts: Attempts::new(),
+            attempts: RouteAttempts::new(),
             commits,
             other_writes: None,
         }
@@ -285,7 +292,7 @@ impl<'a> Driver<'a> {
         self.with_facts(&RouteChoices::default(), route::choose)
     }
 
-    fn with_facts<T>(&self, choices: &RouteChoices, work: impl FnOnce(Facts<'_>) -> T) -> T {
+    fn with_facts<T>(&self, choices: &RouteChoices, work: impl FnOnce(RouteFacts<'_>) -> T) -> T {
         let View { cluster, broker, .. } = self.view;
         let served = (0..broker.volumes.len()).filter(|volume| broker.serves(*volume)).map(dir).collect();
         let floods = self.budgets.iter().filter_map(VolumeBudget::topic).filter(|_| self.view.answers());
@@ -311,8 +318,8 @@ impl<'a> Driver<'a> {
             volumes,
             held: None,
         });
-        let space = Space {
-            broker: &Broker { is_running: broker.is_running(), served, ..Broker::default() },
+        let space = SpaceOptions {
+            broker: &BrokerControl { is_running: broker.is_running(), served, ..BrokerControl::default() },
             budgets: &self.budgets,
             cleanups: cleanups.as_ref(),
             lists: self.lists.as_deref(),
@@ -320,7 +327,7 @@ impl<'a> Driver<'a> {
             attempts: &self.attempts,
             choices,
         };
-        work(Facts { report: &self.report, is_scanned: true, has_repair_needs: true, space })
+        work(RouteFacts { report: &self.report, is_scanned: true, has_repair_needs: true, space })
     }
 
     /// Returns what the running brokers report of their volumes, unless only this one runs.
@@ -377,39 +384,41 @@ impl<'a> Driver<'a> {
     }
 
     /// Returns the action of a step, or the outcome of its trial plan if that would fail.
-    fn action(&self, step: &Step) -> Result<Action, Outcome> {
+    fn action(&self, step: &RouteStep) -> Result<Action, AttemptOutcome> {
         match step {
-            Step::Repair(Repair::Fix) => Ok(Action::Fix),
-            Step::Repair(Repair::Recover) => Ok(Action::Recover),
-            Step::Repair(_) => Err(Outcome::Unavailable),
-            Step::Cleanup(volumes) => self.cleanup(volumes),
-            Step::Relieve(change) if change.remedy.is_limit() && !self.view.answers() => Err(Outcome::Unavailable),
-            Step::Relieve(change) => self.change(change),
-            Step::SlowProducers { bytes_per_s, .. } => Ok(Action::SetQuota(*bytes_per_s as f64)),
-            Step::LiftQuota => Ok(Action::LiftQuota),
-            Step::AskAboutFiles { dir, .. } => Ok(Action::DeleteFile { volume: volume_of(dir), file: 0 }),
-            Step::Manual(step) => Ok(self.manual(step)),
-            Step::NameTopic { .. } | Step::AwaitLeaders { .. } | Step::SendLimits(_) => {
+            RouteStep::Repair(RouteRepair::Fix) => Ok(Action::Fix),
+            RouteStep::Repair(RouteRepair::Recover) => Ok(Action::Recover),
+            RouteStep::Repair(_) => Err(AttemptOutcome::Unavailable),
+            RouteStep::Cleanup(volumes) => self.cleanup(volumes),
+            RouteStep::Relieve(change) if change.remedy.is_limit() && !self.view.answers() => {
+                Err(AttemptOutcome::Unavailable)
+            }
+            RouteStep::Relieve(change) => self.change(change),
+            RouteStep::SlowProducers { bytes_per_s, .. } => Ok(Action::SetQuota(*bytes_per_s as f64)),
+            RouteStep::LiftQuota => Ok(Action::LiftQuota),
+            RouteStep::AskAboutFiles { dir, .. } => Ok(Action::DeleteFile { volume: volume_of(dir), file: 0 }),
+            RouteStep::Manual(step) => Ok(self.manual(step)),
+            RouteStep::NameTopic { .. } | RouteStep::AwaitLeaders { .. } | RouteStep::SendLimits(_) => {
                 panic!("the model has no cause for {step:?}")
             }
         }
     }
 
     /// Returns the action of a step that may delete records, although no broker may be running yet.
-    fn preview(&self, step: &Step) -> Option<Action> {
+    fn preview(&self, step: &RouteStep) -> Option<Action> {
         match step {
-            Step::Cleanup(volumes) => self.cleanup(volumes).ok(),
-            Step::Relieve(change) => self.change(change).ok(),
+            RouteStep::Cleanup(volumes) => self.cleanup(volumes).ok(),
+            RouteStep::Relieve(change) => self.change(change).ok(),
             _ => None,
         }
     }
 
-    fn cleanup(&self, volumes: &[VolumeCleanup]) -> Result<Action, Outcome> {
+    fn cleanup(&self, volumes: &[VolumeCleanup]) -> Result<Action, AttemptOutcome> {
         let mut moves = Vec::new();
         let mut segments = Vec::new();
         for VolumeCleanup { dir, selection, choices, .. } in volumes {
             if selection.is_empty() || selection.plan.missing > 0 && !choices.is_lossless {
-                return Err(Outcome::FreesTooLittle(CleanupObstacle::NothingToDelete));
+                return Err(AttemptOutcome::FreesTooLittle(CleanupObstacle::NothingToDelete));
             }
             let logs = self.inspection.iter().flat_map(|inspection| &inspection.logs);
             let logs: Vec<_> = logs.filter(|log| log.log_dir == *dir).collect();
@@ -421,7 +430,7 @@ impl<'a> Driver<'a> {
         Ok(Action::Cleanup { moves, segments })
     }
 
-    fn change(&self, change: &ClusterChange) -> Result<Action, Outcome> {
+    fn change(&self, change: &ClusterChange) -> Result<Action, AttemptOutcome> {
         let limits = match &change.remedy.action {
             RemedyAction::Files { dir, .. } => return Ok(Action::DeleteFile { volume: volume_of(dir), file: 0 }),
             RemedyAction::Move { .. } => return Ok(Action::Move(replica_move(&change.remedy).into_iter().collect())),
@@ -436,12 +445,12 @@ impl<'a> Driver<'a> {
             other => panic!("the list has no row like {other:?}"),
         };
         if limits.is_empty() {
-            return Err(Outcome::Unavailable);
+            return Err(AttemptOutcome::Unavailable);
         }
         Ok(Action::SetLimits(limits))
     }
 
-    fn limit_changes(&self, change: &Change) -> Vec<LimitChange> {
+    fn limit_changes(&self, change: &VolumeChange) -> Vec<LimitChange> {
         let limits = change.limits.iter().map(|(name, limit)| {
             let topic = topic_of(name);
             let segment_bytes = change.segment_bytes.map(|bytes| bytes as f64);

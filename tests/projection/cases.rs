@@ -2,7 +2,7 @@
 
 use super::host::{DAY, GIB, HOUR, Keys, Policy, Shape, SimulatedVolume, Topic};
 use super::observer::Observer;
-use crate::plan::volumes::{Cause, Change, Outlook, Pressure, Protection, TopicChoices};
+use crate::plan::volumes::{Pressure, ProtectionReason, TopicChoices, UsageCause, VolumeChange, VolumeOutlook};
 
 const WEEK: Policy = Policy::Time(7.0 * DAY);
 
@@ -134,7 +134,7 @@ fn a_topic_that_has_stopped_has_no_rate() {
 
 #[test]
 fn growth_that_no_file_explains_counts_only_if_it_persists() {
-    for (seconds, cause) in [(4, None), (60, Some(&Cause::Unexplained))] {
+    for (seconds, cause) in [(4, None), (60, Some(&UsageCause::Unexplained))] {
         let mut host = host(&[(1.0, WEEK)], 9.0);
         let mut observer = Observer::new(100.0 * GIB);
         observer.finds_files = false;
@@ -150,9 +150,9 @@ fn growth_that_no_file_explains_counts_only_if_it_persists() {
 #[test]
 fn deleting_the_oldest_records_does_not_lower_the_level() {
     let pressure = Observer::new(1_000.0 * GIB).inspect(&host(&[(100.0, WEEK)], 9.0));
-    let level = |change: Change| pressure.projection.forecast(&change).outlook.level().unwrap().0 >> 30;
-    assert!(level(Change { records: 200 << 30, ..Change::default() }).abs_diff(700) < 5);
-    assert!(level(Change { files: 200 << 30, ..Change::default() }).abs_diff(500) < 5);
+    let level = |change: VolumeChange| pressure.projection.forecast(&change).outlook.level().unwrap().0 >> 30;
+    assert!(level(VolumeChange { records: 200 << 30, ..VolumeChange::default() }).abs_diff(700) < 5);
+    assert!(level(VolumeChange { files: 200 << 30, ..VolumeChange::default() }).abs_diff(500) < 5);
 }
 
 /// These topics level off at 1,110 GiB, and the last one never does.
@@ -178,7 +178,7 @@ fn ordinary_growth_shortens_the_large_topics_by_the_same_share_and_the_volume_th
     assert!(pressure.time_left().is_some() && pressure.flood().is_none());
     let fit = pressure.projection.fit(&TopicChoices::new(), None).unwrap();
     assert_eq!(fit.shortened().map(|topic| topic.0.name.as_str()).collect::<Vec<_>>(), ["t0", "t2", "t1"]);
-    assert_eq!(fit.topics[3].protection, Some(Protection::KeptForEver));
+    assert_eq!(fit.topics[3].protection, Some(ProtectionReason::KeptForEver));
     let mut unchanged = host.clone();
     unchanged.run(14.0 * DAY);
     assert!((0.78..0.82).contains(&(unchanged.peak(0.0) / fit.needed_size as f64)));
@@ -233,7 +233,7 @@ fn the_cleaners_copy_fills_a_volume_that_the_writes_alone_would_not() {
     let truth = host.usage.iter().find(|sample| sample.1 > 13.0 * GIB).unwrap().0 - inspected;
     assert!((1.9..2.2).contains(&(truth / HOUR)), "{truth}");
     assert!((pressure.time_left().unwrap() as f64 - truth).abs() < 0.1 * truth, "{:?}", pressure.time_left());
-    assert_eq!(pressure.fastest().unwrap().cause, Cause::Topic("t0".to_owned()));
+    assert_eq!(pressure.fastest().unwrap().cause, UsageCause::Topic("t0".to_owned()));
     assert!(pressure.is_filled_by_copy());
 }
 
@@ -241,7 +241,7 @@ fn the_cleaners_copy_fills_a_volume_that_the_writes_alone_would_not() {
 fn a_small_key_set_levels_off_once_the_cleaner_has_run_and_is_neither_level_nor_filling_before() {
     let outlook = |policy, hours| Observer::new(4.0 * GIB).inspect(&compacted(policy, hours)).forecast.outlook;
     let few_keys = Policy::Compact(Keys::fixed(GIB / 100.0));
-    assert!(matches!(outlook(few_keys, 0.9), Outlook::Grows { .. }));
+    assert!(matches!(outlook(few_keys, 0.9), VolumeOutlook::Grows { .. }));
     assert_eq!(outlook(few_keys, 0.9), outlook(NEW_KEYS, 0.9));
     assert!(outlook(few_keys, 1.5).level().is_some());
     assert!(outlook(NEW_KEYS, 1.5).full_in().is_some());
@@ -254,5 +254,5 @@ fn a_log_that_the_cleaner_leaves_dirty_gets_no_level() {
     host.run(3.0 * HOUR);
     // The settings and the server log show no fault, as with an open transaction.
     host.topics[0].policy = policy;
-    assert!(matches!(Observer::new(50.0 * GIB).inspect(&host).forecast.outlook, Outlook::Grows { .. }));
+    assert!(matches!(Observer::new(50.0 * GIB).inspect(&host).forecast.outlook, VolumeOutlook::Grows { .. }));
 }

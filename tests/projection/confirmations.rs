@@ -9,10 +9,10 @@ use super::actions::{Action, LimitChange};
 use super::cluster::{Cluster, Partition, ReplicaId};
 use super::log::{KIB, Log};
 use super::view::{partition, topic_name, topic_of};
-use crate::check::outline::{self, Outline, OutlineStep, StepCost, Task};
-use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
+use crate::check::outline::{self, Outline, OutlineStep, OutlineTask, StepCost};
+use crate::plan::loss::{LossAccount, LossCause, LossEntry, RecordState};
 use crate::plan::{Class, PendingLimit};
-use crate::route::consent::Consent;
+use crate::route::run::Consent;
 use crate::terms::Offset;
 
 #[derive(Default)]
@@ -121,7 +121,7 @@ fn step(cluster: &Cluster, broker: usize, action: &Action) -> Option<OutlineStep
         }
         _ => return None,
     }
-    let task = if matches!(action, Action::Cleanup { .. }) { Task::Cleanup } else { Task::Limit };
+    let task = if matches!(action, Action::Cleanup { .. }) { OutlineTask::Cleanup } else { OutlineTask::Limit };
     let loss = LossAccount { entries, ..LossAccount::default() };
     let cost = StepCost { class: Class::C, loss, limits, ..StepCost::default() };
     Some(OutlineStep { cost, ..OutlineStep::new(task, String::new()) })
@@ -130,7 +130,7 @@ fn step(cluster: &Cluster, broker: usize, action: &Action) -> Option<OutlineStep
 fn beyond_limit(of: &Partition, log: Option<&Log>, limit: f64) -> Option<LossEntry> {
     match log {
         Some(log) => entry(of, log.start(), log.end() - limit),
-        None => Some(LossEntry::new(&partition(of.id).to_string(), (None, None), Cause::Plan, RecordState::Valid)),
+        None => Some(LossEntry::new(&partition(of.id).to_string(), (None, None), LossCause::Plan, RecordState::Valid)),
     }
 }
 
@@ -139,5 +139,5 @@ fn entry(of: &Partition, from: f64, to: f64) -> Option<LossEntry> {
     let [first, end] =
         [(from.max(of.original.start()) / KIB).floor(), (to / KIB).ceil()].map(|offset| Offset(offset as i64));
     let range = (Some(first), Some(end));
-    (first < end).then(|| LossEntry::new(&partition(of.id).to_string(), range, Cause::Plan, RecordState::Valid))
+    (first < end).then(|| LossEntry::new(&partition(of.id).to_string(), range, LossCause::Plan, RecordState::Valid))
 }

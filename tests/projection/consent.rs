@@ -2,40 +2,39 @@
 
 use std::sync::Arc;
 
-use crate::check::outline::{Outline, OutlineStep, QuotaRange, StepCost, Task};
+use crate::check::outline::{Outline, OutlineStep, OutlineTask, QuotaRange, StepCost};
 use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::check::verdict::START_SOURCES;
 use crate::check::{CheckFacts, judge};
 use crate::log::FindingCode;
-use crate::plan::loss::{AffectedGroup, Cause, GroupEffect, LossAccount, LossEntry, RecordState};
+use crate::plan::loss::{AffectedGroup, GroupEffect, LossAccount, LossCause, LossEntry, RecordState};
 use crate::plan::preflight::{CheckSources, Problem, StartupEffect};
 use crate::plan::{Class, OnLoss, PendingLimit};
 use crate::present::confirm::Phrase;
 use crate::present::route::{phrase, totals};
-use crate::route::consent::{Consent, Excess};
-use crate::route::run::{Decision, Halt, Run};
+use crate::route::run::{Consent, Decision, Excess, Halt, Run};
 use crate::terms::{Offset, Timestamp};
 
-fn step(task: Task) -> OutlineStep {
+fn step(task: OutlineTask) -> OutlineStep {
     OutlineStep::new(task, String::new())
 }
 
-fn losing(task: Task, partition: &str, offsets: std::ops::Range<i64>, cause: Cause) -> OutlineStep {
+fn losing(task: OutlineTask, partition: &str, offsets: std::ops::Range<i64>, cause: LossCause) -> OutlineStep {
     let range = (Some(Offset(offsets.start)), Some(Offset(offsets.end)));
     let entry = LossEntry { groups_complete: true, ..LossEntry::new(partition, range, cause, RecordState::Valid) };
-    let class = if cause == Cause::Plan { Class::C } else { Class::A };
+    let class = if cause == LossCause::Plan { Class::C } else { Class::A };
     let loss = LossAccount { entries: vec![entry], ..LossAccount::default() };
     OutlineStep { cost: StepCost { class, needs_phrase: class == Class::C, loss, ..StepCost::default() }, ..step(task) }
 }
 
 fn cleanup(partition: &str, offsets: std::ops::Range<i64>) -> OutlineStep {
-    losing(Task::Cleanup, partition, offsets, Cause::Plan)
+    losing(OutlineTask::Cleanup, partition, offsets, LossCause::Plan)
 }
 
 fn limit(topic: &str, key: &str, value: i64) -> OutlineStep {
     let limit =
         PendingLimit { topic: topic.to_owned(), set: vec![(key.to_owned(), value.to_string())], is_proposed: true };
-    OutlineStep { cost: StepCost::of_limits(vec![limit]), ..step(Task::Limit) }
+    OutlineStep { cost: StepCost::of_limits(vec![limit]), ..step(OutlineTask::Limit) }
 }
 
 /// Returns a size limit of `clicks` that deletes these offsets of its partitions 0, 1 and so on.
@@ -49,13 +48,13 @@ fn counted_limit(ends: &[i64]) -> OutlineStep {
 
 fn uncounted_limit() -> OutlineStep {
     let mut step = counted_limit(&[]);
-    step.cost.loss.entries.push(LossEntry::new("clicks-*", (None, None), Cause::Plan, RecordState::Valid));
+    step.cost.loss.entries.push(LossEntry::new("clicks-*", (None, None), LossCause::Plan, RecordState::Valid));
     step
 }
 
 fn quota(rate: u64, lowest: u64) -> OutlineStep {
     let cost = StepCost { quota: Some(QuotaRange { rate, lowest }), ..StepCost::default() };
-    OutlineStep { cost, ..step(Task::Quota) }
+    OutlineStep { cost, ..step(OutlineTask::Quota) }
 }
 
 fn outline(steps: &[OutlineStep]) -> Outline {
@@ -72,29 +71,29 @@ fn excess(consent: &Consent, step: &OutlineStep) -> Option<Excess> {
 
 #[test]
 fn cleanups_delete_no_more_of_a_topic_than_was_shown() {
-    let mut consent = consent(&[cleanup("clicks-0", 0..100), step(Task::Start)]);
+    let mut consent = consent(&[cleanup("clicks-0", 0..100), step(OutlineTask::Start)]);
     let more = |topic: &str| Some(Excess::Records(topic.to_owned()));
     assert_eq!(excess(&consent, &cleanup("clicks-1", 0..100)), None);
     assert_eq!(excess(&consent, &cleanup("clicks-0", 0..101)), more("clicks"));
     assert_eq!(excess(&consent, &cleanup("orders-0", 0..1)), more("orders"));
-    consent.spend(Task::Cleanup, &cleanup("clicks-0", 0..60).cost);
+    consent.spend(OutlineTask::Cleanup, &cleanup("clicks-0", 0..60).cost);
     assert_eq!(excess(&consent, &cleanup("clicks-0", 60..100)), None);
     assert_eq!(excess(&consent, &cleanup("clicks-0", 60..101)), more("clicks"));
 }
 
 #[test]
 fn a_group_a_file_a_decision_and_a_lost_backup_must_have_been_shown() {
-    let consent = consent(&[cleanup("clicks-0", 0..100), step(Task::Start)]);
+    let consent = consent(&[cleanup("clicks-0", 0..100), step(OutlineTask::Start)]);
     let mut unread = cleanup("clicks-0", 0..100);
     let group = AffectedGroup { group: "billing".to_owned(), committed: Offset(5), effect: GroupEffect::Unread };
     unread.cost.loss.entries[0].groups.push(group);
     assert_eq!(excess(&consent, &unread), Some(Excess::Group("billing".to_owned())));
 
-    let mut with_file = step(Task::Cleanup);
+    let mut with_file = step(OutlineTask::Cleanup);
     with_file.cost.files.insert("/data/java_pid1.hprof".into());
     assert_eq!(excess(&consent, &with_file), Some(Excess::File("/data/java_pid1.hprof".into())));
 
-    let mut decided = step(Task::Recover);
+    let mut decided = step(OutlineTask::Recover);
     assert_eq!(excess(&consent, &decided), None);
     decided.cost.decisions.push(("orders-1".to_owned(), OnLoss::Salvage));
     assert_eq!(excess(&consent, &decided), Some(Excess::Decision("orders-1".to_owned())));
@@ -119,8 +118,8 @@ fn a_limit_may_only_be_higher_than_the_shown_one() {
 
 #[test]
 fn a_limit_deletes_no_more_than_was_shown_and_written_since() {
-    let mut consent = consent(&[cleanup("clicks-0", 0..100), step(Task::Start), counted_limit(&[150, 50])]);
-    consent.spend(Task::Cleanup, &cleanup("clicks-0", 0..100).cost);
+    let mut consent = consent(&[cleanup("clicks-0", 0..100), step(OutlineTask::Start), counted_limit(&[150, 50])]);
+    consent.spend(OutlineTask::Cleanup, &cleanup("clicks-0", 0..100).cost);
     let more = Some(Excess::Records("clicks".to_owned()));
     // Another leader still has the records that the cleanup has deleted here.
     assert_eq!(excess(&consent, &counted_limit(&[150, 50])), None);
@@ -136,16 +135,16 @@ fn a_limit_deletes_no_more_than_was_shown_and_written_since() {
 
 #[test]
 fn deleted_records_and_cleanups_share_the_number_of_their_topic() {
-    let deletion = |offsets| losing(Task::Limit, "clicks-1", offsets, Cause::Plan);
+    let deletion = |offsets| losing(OutlineTask::Limit, "clicks-1", offsets, LossCause::Plan);
     let mut consent = consent(&[cleanup("clicks-0", 0..100), deletion(0..50)]);
-    consent.spend(Task::Cleanup, &cleanup("clicks-0", 0..110).cost);
+    consent.spend(OutlineTask::Cleanup, &cleanup("clicks-0", 0..110).cost);
     assert_eq!(excess(&consent, &deletion(0..40)), None);
     assert_eq!(excess(&consent, &deletion(0..41)), Some(Excess::Records("clicks".to_owned())));
 }
 
 #[test]
 fn a_limit_that_was_not_counted_is_not_confirmed() {
-    let shown = [cleanup("clicks-0", 0..100), step(Task::Start), uncounted_limit()];
+    let shown = [cleanup("clicks-0", 0..100), step(OutlineTask::Start), uncounted_limit()];
     assert_eq!(phrase(&outline(&shown)), Phrase::Exactly("clicks 100 records".to_owned()));
     let not_counted = Excess::NotCounted("clicks".to_owned());
     let run = Run::new(consent(&shown));
@@ -159,9 +158,9 @@ fn a_limit_that_was_not_counted_is_not_confirmed() {
 
 #[test]
 fn a_quota_must_have_been_shown_and_stays_within_its_bound() {
-    let without = consent(&[cleanup("clicks-0", 0..100), step(Task::Start), counted_limit(&[100])]);
+    let without = consent(&[cleanup("clicks-0", 0..100), step(OutlineTask::Start), counted_limit(&[100])]);
     assert_eq!(excess(&without, &quota(4096, 0)), Some(Excess::Step));
-    assert_eq!(excess(&without, &step(Task::LiftQuota)), None);
+    assert_eq!(excess(&without, &step(OutlineTask::LiftQuota)), None);
     let shown = [quota(4096, 2048)];
     assert_eq!(excess(&consent(&shown), &quota(2048, 0)), None);
     assert_eq!(excess(&consent(&shown), &quota(2047, 0)), Some(Excess::Quota));
@@ -171,8 +170,13 @@ fn a_quota_must_have_been_shown_and_stays_within_its_bound() {
 
 #[test]
 fn a_plain_recovery_allows_no_quota_no_limit_and_no_other_repair() {
-    let consent = consent(&[step(Task::Recover), step(Task::Start)]);
-    for other in [step(Task::Quota), step(Task::Repair), step(Task::DeleteFiles), limit("clicks", "retention.ms", 1)] {
+    let consent = consent(&[step(OutlineTask::Recover), step(OutlineTask::Start)]);
+    for other in [
+        step(OutlineTask::Quota),
+        step(OutlineTask::Repair),
+        step(OutlineTask::DeleteFiles),
+        limit("clicks", "retention.ms", 1),
+    ] {
         assert_eq!(excess(&consent, &other), Some(Excess::Step), "{:?}", other.task);
     }
 }
@@ -189,26 +193,26 @@ fn running() -> HostReport {
 
 #[test]
 fn the_start_needs_a_verdict_that_allows_it_and_no_new_loss() {
-    let shown = losing(Task::Start, "orders-0", 10..20, Cause::StartupTruncation);
-    let run = Run::new(consent(&[step(Task::Recover), shown.clone()]));
+    let shown = losing(OutlineTask::Start, "orders-0", 10..20, LossCause::StartupTruncation);
+    let run = Run::new(consent(&[step(OutlineTask::Recover), shown.clone()]));
     let decide = |report: &HostReport, first: OutlineStep| run.decide(report, &outline(&[first]), Timestamp(0));
     let allowed = stopped(Vec::new());
     let port = Problem::new(FindingCode::PortInUse, StartupEffect::Exits, "");
     assert_eq!(decide(&allowed, shown.clone()), Decision::Take);
-    let larger = losing(Task::Start, "orders-0", 9..20, Cause::StartupTruncation);
+    let larger = losing(OutlineTask::Start, "orders-0", 9..20, LossCause::StartupTruncation);
     assert_eq!(decide(&allowed, larger), Decision::Ask(Halt::Beyond(Excess::Range("orders-0".to_owned()))));
     let forbidden = stopped(vec![port]);
     assert_eq!(decide(&forbidden, shown), Decision::Ask(Halt::Forbidden));
-    assert_eq!(decide(&forbidden, step(Task::Outside)), Decision::Ask(Halt::Forbidden));
+    assert_eq!(decide(&forbidden, step(OutlineTask::Outside)), Decision::Ask(Halt::Forbidden));
 }
 
 #[test]
 fn a_run_waits_at_a_shown_step_outside_and_starts_the_broker_only_once() {
-    let mut run = Run::new(consent(&[step(Task::Outside), step(Task::Start)]));
+    let mut run = Run::new(consent(&[step(OutlineTask::Outside), step(OutlineTask::Start)]));
     let report = stopped(Vec::new());
-    assert_eq!(run.decide(&report, &outline(&[step(Task::Outside)]), Timestamp(0)), Decision::Wait);
-    let again = outline(&[step(Task::Start)]);
-    run.on_taken(&step(Task::Start), Timestamp(0));
+    assert_eq!(run.decide(&report, &outline(&[step(OutlineTask::Outside)]), Timestamp(0)), Decision::Wait);
+    let again = outline(&[step(OutlineTask::Start)]);
+    run.on_taken(&step(OutlineTask::Start), Timestamp(0));
     assert_eq!(run.decide(&report, &again, Timestamp(5_000)), Decision::Wait);
     assert_eq!(run.decide(&report, &again, Timestamp(61_000)), Decision::Ask(Halt::FailedStart));
     run.on_process(Timestamp(6_000), false);
@@ -217,22 +221,22 @@ fn a_run_waits_at_a_shown_step_outside_and_starts_the_broker_only_once() {
 
 #[test]
 fn a_restart_loop_is_stopped_again_only_if_that_was_shown_and_before_the_start() {
-    assert_eq!(Run::new(consent(&[step(Task::Start)])).stop_of_loop(), Err(Halt::Beyond(Excess::Step)));
-    let mut run = Run::new(consent(&[step(Task::Stop), step(Task::Start)]));
+    assert_eq!(Run::new(consent(&[step(OutlineTask::Start)])).stop_of_loop(), Err(Halt::Beyond(Excess::Step)));
+    let mut run = Run::new(consent(&[step(OutlineTask::Stop), step(OutlineTask::Start)]));
     let mut started = run.clone();
-    started.on_taken(&step(Task::Start), Timestamp(0));
+    started.on_taken(&step(OutlineTask::Start), Timestamp(0));
     assert_eq!(started.stop_of_loop(), Err(Halt::FailedStart));
     for _ in 0..4 {
-        assert_eq!(run.stop_of_loop(), Ok(step(Task::Stop)));
-        run.on_taken(&step(Task::Stop), Timestamp(0));
+        assert_eq!(run.stop_of_loop(), Ok(step(OutlineTask::Stop)));
+        run.on_taken(&step(OutlineTask::Stop), Timestamp(0));
     }
     assert_eq!(run.stop_of_loop(), Err(Halt::Repeats));
 }
 
 #[test]
 fn records_that_a_cleanup_and_a_limit_both_delete_count_once() {
-    let by_limit = |end| losing(Task::Limit, "clicks-0", 0..end, Cause::Plan);
-    let gone = losing(Task::AcceptLoss, "orders-0", 0..7, Cause::AlreadyLost);
+    let by_limit = |end| losing(OutlineTask::Limit, "clicks-0", 0..end, LossCause::Plan);
+    let gone = losing(OutlineTask::AcceptLoss, "orders-0", 0..7, LossCause::AlreadyLost);
     for (end, words) in [(60, "clicks 100 records"), (250, "clicks 250 records")] {
         for steps in [[cleanup("clicks-0", 0..100), by_limit(end)], [by_limit(end), cleanup("clicks-0", 0..100)]] {
             let mut outline = outline(&steps);
@@ -254,22 +258,25 @@ fn a_run_ends_at_an_empty_outline_once_its_limit_has_acted() {
     // The route gets the time to lift a quota.
     run.on_taken(&quota(4096, 0), Timestamp(1));
     assert_eq!(decide(&run, 360_000), Decision::Watch(Timestamp(420_000)));
-    assert_eq!(run.decide(&running(), &outline(&[step(Task::LiftQuota)]), Timestamp(361_000)), Decision::Take);
+    assert_eq!(run.decide(&running(), &outline(&[step(OutlineTask::LiftQuota)]), Timestamp(361_000)), Decision::Take);
 }
 
 #[test]
 fn a_released_pod_gets_the_longest_back_off_to_start() {
-    let mut run = Run::new(consent(&[step(Task::Start), counted_limit(&[100])]));
+    let mut run = Run::new(consent(&[step(OutlineTask::Start), counted_limit(&[100])]));
     run.on_release(Timestamp(0));
     let report = stopped(Vec::new());
-    for first in [Task::Outside, Task::Stop] {
+    for first in [OutlineTask::Outside, OutlineTask::Stop] {
         let decide = |at| run.decide(&report, &outline(&[step(first)]), Timestamp(at));
         assert_eq!(decide(310_000), Decision::Wait);
         assert_eq!(decide(360_000), Decision::Ask(Halt::FailedStart));
     }
     run.on_process(Timestamp(20_000), false);
     assert_eq!(run.decide(&running(), &outline(&[counted_limit(&[100])]), Timestamp(30_000)), Decision::Take);
-    assert_eq!(run.decide(&report, &outline(&[step(Task::Stop)]), Timestamp(30_000)), Decision::Ask(Halt::FailedStart));
+    assert_eq!(
+        run.decide(&report, &outline(&[step(OutlineTask::Stop)]), Timestamp(30_000)),
+        Decision::Ask(Halt::FailedStart)
+    );
 }
 
 #[test]
@@ -281,8 +288,8 @@ fn the_topic_that_loses_most_is_named_first() {
 
 #[test]
 fn a_run_asks_for_no_new_limit_in_the_first_minute_after_the_startup() {
-    let mut run = Run::new(consent(&[step(Task::Start)]));
-    run.on_taken(&step(Task::Start), Timestamp(0));
+    let mut run = Run::new(consent(&[step(OutlineTask::Start)]));
+    run.on_taken(&step(OutlineTask::Start), Timestamp(0));
     run.on_process(Timestamp(1_000), false);
     run.on_startup(Timestamp(30_000));
     let report = running();

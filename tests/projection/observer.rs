@@ -7,8 +7,8 @@ use super::host::{Keys, Partition, Policy, SimulatedVolume, Topic};
 use super::log::KIB;
 use crate::plan::retention::kept_share::{BatchSample, CleanedPart, CleanedRange, KeptShare};
 use crate::plan::volumes::{
-    Cause, CleanerProgress, FolderSample, Pressure, RecordTimes, ReplicaLoad, Replication, SegmentTimes, SizeLimits,
-    SpaceFacts, Trace, VolumeLoad, VolumeSamples,
+    CleanerProgress, FolderSample, Pressure, RecordTimes, ReplicaLoad, ReplicationState, SegmentTimes, SizeLimits,
+    SpaceFacts, Trace, UsageCause, VolumeLoad, VolumeSamples,
 };
 use crate::terms::{Offset, Timestamp};
 
@@ -66,19 +66,19 @@ impl Observer {
 fn replica(path: PathBuf, name: String, topic: &Topic, partition: &Partition, now: f64) -> ReplicaLoad {
     let deleting = SizeLimits { deletes: true, ..SizeLimits::NONE };
     let (cause, limits) = match topic.policy {
-        _ if topic.is_moved && partition.missing > 0.0 => (Cause::Move, SizeLimits::NONE),
-        Policy::Time(seconds) => (Cause::Topic(name), SizeLimits { ms: Some(seconds as u64 * 1000), ..deleting }),
-        Policy::Size(bytes) => (Cause::Topic(name), SizeLimits { bytes: Some(bytes as u64), ..deleting }),
-        Policy::Compact(_) => (Cause::Topic(name), SizeLimits { is_compacted: true, ..SizeLimits::NONE }),
-        Policy::DeadCleaner => (Cause::DeadCleaner(name), SizeLimits::NONE),
-        Policy::ForEver => (Cause::Topic(name), deleting),
+        _ if topic.is_moved && partition.missing > 0.0 => (UsageCause::Move, SizeLimits::NONE),
+        Policy::Time(seconds) => (UsageCause::Topic(name), SizeLimits { ms: Some(seconds as u64 * 1000), ..deleting }),
+        Policy::Size(bytes) => (UsageCause::Topic(name), SizeLimits { bytes: Some(bytes as u64), ..deleting }),
+        Policy::Compact(_) => (UsageCause::Topic(name), SizeLimits { is_compacted: true, ..SizeLimits::NONE }),
+        Policy::DeadCleaner => (UsageCause::DeadCleaner(name), SizeLimits::NONE),
+        Policy::ForEver => (UsageCause::Topic(name), deleting),
     };
     let mut left = partition.bytes - partition.missing;
     let mut replica = ReplicaLoad {
         bytes: left as u64,
         incoming: partition.missing as u64,
         limits: Some(limits),
-        replication: Replication::InSync,
+        replication: ReplicationState::InSync,
         begun: partition
             .segments
             .front()
@@ -101,7 +101,7 @@ fn replica(path: PathBuf, name: String, topic: &Topic, partition: &Partition, no
     if partition.missing > 0.0 && !topic.is_moved {
         let sizes = [120.0, 60.0, 15.0, 0.0]
             .map(|age| (time(now - age), topic.written(partition, now - 120.0, now - age) as u64));
-        (replica.replication, replica.leader) = (Replication::CatchingUp, Some(Trace::of_sizes(&sizes)));
+        (replica.replication, replica.leader) = (ReplicationState::CatchingUp, Some(Trace::of_sizes(&sizes)));
     }
     replica
 }

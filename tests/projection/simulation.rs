@@ -13,7 +13,7 @@ use std::ops::Range;
 use super::host::{CHECK_SECONDS, DAY, GIB, HOUR, Keys, Policy, Shape, SimulatedVolume, Topic};
 use super::observer::{FILE, Observer};
 use super::random::Random;
-use crate::plan::volumes::{Cause, Outlook, Pressure};
+use crate::plan::volumes::{Pressure, UsageCause, VolumeOutlook};
 
 const HOSTS: u64 = 1_000;
 /// These further hosts have a large compacted topic.
@@ -188,11 +188,11 @@ impl Case {
 
     fn has_right_cause(&self, pressure: &Pressure) -> bool {
         match (self.event, pressure.fastest().map(|share| &share.cause)) {
-            (Flood | NewKeys, Some(Cause::Topic(name))) => name == "t0",
-            (OtherFile, Some(Cause::File(path))) => path.as_os_str() == FILE,
-            (Growth, Some(Cause::Topic(_)))
-            | (DeadCleaner, Some(Cause::DeadCleaner(_)))
-            | (LargeMove, Some(Cause::Move)) => true,
+            (Flood | NewKeys, Some(UsageCause::Topic(name))) => name == "t0",
+            (OtherFile, Some(UsageCause::File(path))) => path.as_os_str() == FILE,
+            (Growth, Some(UsageCause::Topic(_)))
+            | (DeadCleaner, Some(UsageCause::DeadCleaner(_)))
+            | (LargeMove, Some(UsageCause::Move)) => true,
             _ => false,
         }
     }
@@ -283,7 +283,7 @@ fn simulate(seeds: Range<u64>, events: &[Event], days: &[f64]) -> [(&'static str
             time_left.add(miss_unless(is_right), is_close((case.capacity - used) / slope, truth));
         } else if case.is_steady && event != NewKeysThatFit {
             let truth = case.end.peak(case.start.now + 7.0 * DAY);
-            let is_right = matches!(last.1.forecast.outlook, Outlook::Steady { bytes } | Outlook::LevelsOff { bytes, .. } if is_close(bytes as f64, truth));
+            let is_right = matches!(last.1.forecast.outlook, VolumeOutlook::Steady { bytes } | VolumeOutlook::LevelsOff { bytes, .. } if is_close(bytes as f64, truth));
             level.add(miss_unless(is_right), false);
         }
     }

@@ -13,7 +13,7 @@ use super::log::{KIB, Limits, Log};
 use super::view::partition;
 use crate::check::step::SpaceStep;
 use crate::plan::PendingLimit;
-use crate::route::{self, RouteChoices, Step};
+use crate::route::{self, RouteChoices, RouteStep};
 use crate::terms::Offset;
 
 /// The only broker of a cluster, and its krescue.
@@ -242,7 +242,7 @@ fn a_flood_remains_the_cause_while_its_limit_and_a_quota_hold_it() {
     scene.cluster.run(600.0);
     assert_eq!(scene.step(), Action::KeepQuota);
     let first = scene.planner.ask(&scene.cluster, &RouteChoices::default(), route::choose).steps.remove(0);
-    let Step::Manual(step) = first else { panic!("{first:?}") };
+    let RouteStep::Manual(step) = first else { panic!("{first:?}") };
     let Some(SpaceStep::KeepQuota { topics, .. }) = step.on_volume() else { panic!("{step:?}") };
     assert_eq!(*topics, ["t0".to_owned()].into());
     scene.cluster.topics[0].surge.until = scene.cluster.now;
@@ -340,9 +340,9 @@ fn a_limit_that_has_waited_follows_a_quota_if_it_would_be_late() {
         let choices = RouteChoices { pending, ..RouteChoices::default() };
         scene.planner.ask(&scene.cluster, &choices, route::choose).steps.remove(0)
     };
-    assert!(matches!(first_step(3_000.0, true), Step::SendLimits(_)));
-    assert!(matches!(first_step(5_800.0, true), Step::SlowProducers { .. }));
-    assert!(matches!(first_step(5_800.0, false), Step::SendLimits(_)));
+    assert!(matches!(first_step(3_000.0, true), RouteStep::SendLimits(_)));
+    assert!(matches!(first_step(5_800.0, true), RouteStep::SlowProducers { .. }));
+    assert!(matches!(first_step(5_800.0, false), RouteStep::SendLimits(_)));
 }
 
 #[test]
@@ -382,6 +382,6 @@ fn a_confirmed_cleanup_is_not_replaced_by_a_question_about_an_unknown_file() {
         let choices = RouteChoices { keeps_unknown_files, ..RouteChoices::default() };
         scene.planner.ask(&scene.cluster, &choices, route::choose).steps.remove(0)
     };
-    assert!(matches!(first_step(false), Step::AskAboutFiles { .. }));
-    assert!(matches!(first_step(true), Step::Cleanup(_)));
+    assert!(matches!(first_step(false), RouteStep::AskAboutFiles { .. }));
+    assert!(matches!(first_step(true), RouteStep::Cleanup(_)));
 }

@@ -17,8 +17,8 @@ use crate::plan::cleanup::{
     VolumeRemedies,
 };
 use crate::plan::volumes::{
-    Cause, CleanerProgress, CleanerSettings, FolderSample, Pressure, Quota, RecordTimes, ReplicaLoad, Replication,
-    SegmentTimes, SizeLimits, SpaceFacts, Trace, VolumeLoad, VolumeSamples,
+    CleanerProgress, CleanerSettings, FolderSample, Pressure, Quota, RecordTimes, ReplicaLoad, ReplicationState,
+    SegmentTimes, SizeLimits, SpaceFacts, Trace, UsageCause, VolumeLoad, VolumeSamples,
 };
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
@@ -120,7 +120,7 @@ impl View<'_> {
                 replicas.push(ReplicaLoad {
                     bytes: future.bytes as u64,
                     incoming: (replica.log.bytes - future.bytes).max(1.0) as u64,
-                    ..ReplicaLoad::new(path, Cause::Move)
+                    ..ReplicaLoad::new(path, UsageCause::Move)
                 });
             }
         }
@@ -128,7 +128,7 @@ impl View<'_> {
         replicas.push(ReplicaLoad {
             stale_bytes: renamed,
             returning: renamed,
-            ..ReplicaLoad::new(dir(volume).join("renamed"), Cause::StaleFiles)
+            ..ReplicaLoad::new(dir(volume).join("renamed"), UsageCause::StaleFiles)
         });
         let total = self.broker.volumes[volume].capacity as u64;
         let free = self.broker.free(volume) as u64;
@@ -173,7 +173,7 @@ impl View<'_> {
             segments: times.collect(),
             begun: Some(time(segments[0].first_record)),
             limits: (!self.broker.has_lost_settings).then(|| size_limits(self.memory.limits[replica.id.topic])),
-            ..ReplicaLoad::new(replica_path(replica), Cause::Topic(topic_name(replica.id.topic)))
+            ..ReplicaLoad::new(replica_path(replica), UsageCause::Topic(topic_name(replica.id.topic)))
         };
         if let Some((keys, end)) = self.memory.limits[replica.id.topic].keys.zip(replica.log.cleaned_until) {
             let written = end - replica.log.start();
@@ -187,11 +187,11 @@ impl View<'_> {
             load.leader = leader.filter(has_grown).map(|log| self.growth(log, &[3_600.0, 300.0, 60.0, 15.0, 0.0]));
             load.new_limits = self.answers().then(|| size_limits(self.cluster.topics[replica.id.topic].limits));
         } else if self.is_catching_up(replica) {
-            load.replication = Replication::CatchingUp;
+            load.replication = ReplicationState::CatchingUp;
             load.incoming = self.cluster.backlog(replica) as u64;
             load.leader = leader.map(|log| self.growth(log, &[120.0, 60.0, 15.0, 0.0]));
         } else {
-            load.replication = Replication::InSync;
+            load.replication = ReplicationState::InSync;
         }
         load
     }
@@ -355,7 +355,7 @@ impl View<'_> {
 
 /// Adds the sizes of the active segment that its time index shows.
 fn add_earlier_samples(replica: &mut ReplicaLoad, log: &Log) {
-    if replica.replication == Replication::CatchingUp {
+    if replica.replication == ReplicationState::CatchingUp {
         return;
     }
     let earlier = replica.earlier_samples(|segment| {

@@ -1,51 +1,31 @@
 //! Decides the verdict on a starting or running broker.
+//!
+//! If no rule finds a problem, [`without_problems`] decides whether the broker is HEALTHY.
 
-use super::all_clear::without_problems;
-use super::controller::{NoLeaderView, QuorumCause};
+use super::controller::{ControllerSample, NoLeaderView, QuorumCause};
 use super::diagnosis::{Diagnosis, Harm, is_replaced};
-use super::facts::Known;
-use super::progress::startup_stall;
+use super::facts::{KnownHealth, Membership, startup_stall};
 use super::startup::{is_overcome, may_recover, registration_remedy};
 use super::writes::{Writes, refusing_partitions};
-use super::{ClusterAnswer, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup, StartupProgress};
+use super::{
+    ClusterAnswer, Health, HealthCause, HealthFacts, OngoingStartup, ProcessPhase, StartupProgress, WorstPartitions,
+};
 use crate::check::crash_loop::{
     ForecastInput, OfflineReads, crash_loop_of, forecast_report, is_kill_ahead, recovery_killer,
 };
-use crate::check::label::Label;
-use crate::check::problems::DiskDamage;
-use crate::check::urgency::Urgency;
-use crate::check::verdict::fails_next_startup;
+use crate::check::judge::DiskDamage;
+use crate::check::verdict::{Label, Urgency, fails_next_startup};
 use crate::log::FindingCode;
 use crate::observe::CatchUp;
-use crate::observe::cluster::{self, BrokerVolume, Cause, InSyncIn};
-use crate::observe::server_log::BootPhase;
-use crate::plan::preflight::Problem;
-use crate::plan::volumes::{DirState, Pressure};
+use crate::observe::cluster::{self, BrokerVolume, InSyncIn, LagCause};
+use crate::observe::server_log::StartupPhase;
+use crate::plan::preflight::{CheckSource, CheckSources, Problem, not_checked};
+use crate::plan::volumes::{LogDirState, Pressure};
 use crate::terms::broker_login::LoginOffer;
+use crate::terms::rights;
 
 /// Kafka reads in bursts, so its rate is a reason for a stop only after this many ms of watching.
 const MIN_WATCH_MS: i64 = 10_000;
-
-/// What a rule is about. The problems of one area follow from each other, so only the worst is named.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Area {
-    /// The broker does not serve, so no other problem is named.
-    Process,
-    Space,
-    Disk,
-    Cluster,
-    Lag,
-    Settings,
-    Records,
-}
-
-impl Area {
-    fn explains(self, other: Self) -> bool {
-        self == other || other == Self::Lag && matches!(self, Self::Disk | Self::Cluster)
-    }
-}
-
-type Rule = fn(Known<'_>) -> Option<HealthCause>;
 
 /// The rules, worst first. The first that applies gives the verdict, so a cause comes before its symptoms.
 const RULES: &[(Area, Rule)] = &[
@@ -81,9 +61,40 @@ const RULES: &[(Area, Rule)] = &[
     (Area::Settings, |known| diagnosed(known, Harm::Upkeep)),
 ];
 
+/// What HEALTHY needs besides the state of the replicas. Replicas can be in sync while no consumer gets their records,
+/// so the inventory of the disk must have been compared with what consumers get.
+pub(crate) const HEALTH_SOURCES: &[CheckSource] = &[
+    CheckSource::Metadata,
+    CheckSource::Controllers,
+    CheckSource::ServerLog,
+    CheckSource::KernelLog,
+    CheckSource::Consumers,
+];
+
+/// What a rule is about. The problems of one area follow from each other, so only the worst is named.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Area {
+    /// The broker does not serve, so no other problem is named.
+    Process,
+    Space,
+    Disk,
+    Cluster,
+    Lag,
+    Settings,
+    Records,
+}
+
+impl Area {
+    fn explains(self, other: Self) -> bool {
+        self == other || other == Self::Lag && matches!(self, Self::Disk | Self::Cluster)
+    }
+}
+
+type Rule = fn(KnownHealth<'_>) -> Option<HealthCause>;
+
 impl Health {
     pub(in crate::check) fn of(facts: &HealthFacts<'_>, problems: Option<&[Problem]>) -> Self {
-        let known = Known { facts, problems };
+        let known = KnownHealth { facts, problems };
         let mut found = RULES.iter().filter_map(|(area, rule)| Some((*area, rule(known)?)));
         let (cause, also, startup_losses) = match found.next() {
             Some((Area::Process, worst)) => (worst, None, facts.startup_losses),
@@ -135,7 +146,7 @@ impl Health {
     }
 }
 
-fn forbidden_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+fn forbidden_startup(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     let check = facts.check?;
     let hazard = match facts.phase {
         ProcessPhase::Launching => check.hazards.first()?,
@@ -150,8 +161,8 @@ fn forbidden_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 }
 
 /// A timeout or a probe ends the recovery before it is done. Each startup begins it again.
-fn doomed_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let Startup { report, history, .. } =
+fn doomed_recovery(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
+    let OngoingStartup { report, history, .. } =
         facts.starting().filter(|startup| may_recover(startup.report, facts.check))?;
     let stop = facts.check.and_then(|check| check.stop_command.clone());
     let history =
@@ -179,9 +190,9 @@ fn doomed_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 }
 
 /// After a process crash, krescue reads only a part of what Kafka's recovery reads.
-fn slow_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+fn slow_recovery(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     let check = facts.check?;
-    let Startup { report, history, watched_since, now, .. } = facts.starting()?;
+    let OngoingStartup { report, history, watched_since, now, .. } = facts.starting()?;
     let is_recovering = StartupProgress::of(report).is_recovery && may_recover(report, Some(check));
     if !is_recovering || now.0.saturating_sub(watched_since.0) < MIN_WATCH_MS {
         return None;
@@ -193,19 +204,19 @@ fn slow_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     Some(HealthCause::SlowRecovery { kafka_seconds, offline_seconds, stop })
 }
 
-fn cannot_register(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+fn cannot_register(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     Some(HealthCause::CannotRegister { remedy: registration_remedy(facts.starting()?)? })
 }
 
-fn awaits_quorum(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let is_waiting = facts.phase == ProcessPhase::Launching || facts.starting()?.report.phase != BootPhase::Loading;
+fn awaits_quorum(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
+    let is_waiting = facts.phase == ProcessPhase::Launching || facts.starting()?.report.phase != StartupPhase::Loading;
     if !is_waiting {
         return None;
     }
     Some(HealthCause::AwaitsQuorum(Box::new(facts.check?.lost_quorum.clone()?)))
 }
 
-fn stalled_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+fn stalled_startup(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     let startup = facts.starting()?;
     Some(HealthCause::StalledStartup {
         seconds: startup_stall(startup)?,
@@ -214,8 +225,8 @@ fn stalled_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 }
 
 /// Earlier failures are no reason to stop a startup. Only this one can show whether an unknown cause remains.
-fn after_failures(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let startup @ Startup { report, history, .. } = facts.starting()?;
+fn after_failures(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
+    let startup @ OngoingStartup { report, history, .. } = facts.starting()?;
     let description = crash_loop_of(report, history)?;
     // A single kill after an error is how an operator ends the loop.
     let was_ended =
@@ -236,7 +247,7 @@ fn after_failures(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     )
 }
 
-fn not_serving(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+fn not_serving(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     Some(match facts.phase {
         ProcessPhase::Running => HealthCause::Starting(StartupProgress::of(facts.starting()?.report)),
         ProcessPhase::Launching => HealthCause::Launching,
@@ -246,32 +257,32 @@ fn not_serving(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     })
 }
 
-fn full_volume(known: Known<'_>) -> Option<HealthCause> {
+fn full_volume(known: KnownHealth<'_>) -> Option<HealthCause> {
     let (dir, free) = known.facts.dirs.iter().find_map(|dir| Some((dir, known.full_at(dir)?)))?;
-    let is_offline = known.state(dir) == DirState::Offline;
+    let is_offline = known.state(dir) == LogDirState::Offline;
     Some(HealthCause::Full { dir: dir.name.clone(), free, is_offline, pressure: dir.pressure.clone() })
 }
 
-fn failed_volume(known: Known<'_>) -> Option<HealthCause> {
+fn failed_volume(known: KnownHealth<'_>) -> Option<HealthCause> {
     let dirs = known.facts.dirs.iter().filter(|dir| known.full_at(dir).is_none()).map(|dir| (dir, known.state(dir)));
-    let failed = dirs.filter(|(_, state)| *state > DirState::Cordoned && *state != DirState::Unknown);
+    let failed = dirs.filter(|(_, state)| *state > LogDirState::Cordoned && *state != LogDirState::Unknown);
     let (dir, state) = failed.max_by_key(|(_, state)| *state)?;
     Some(HealthCause::FailedDir { dir: dir.name.clone(), state })
 }
 
 /// The files of a dead disk may show nothing, but the broker knows what it has taken offline.
-fn dir_reported_offline(known: Known<'_>) -> Option<HealthCause> {
+fn dir_reported_offline(known: KnownHealth<'_>) -> Option<HealthCause> {
     if full_volume(known).is_some() {
         return None;
     }
     let id = known.facts.answer()?.node_id?;
     let path = &offline_volumes(known.facts).find(|volume| volume.broker == id)?.dir;
     let local = known.facts.dirs.iter().find(|dir| dir.path.as_os_str() == path.as_str());
-    Some(HealthCause::FailedDir { dir: local.map_or(path, |dir| &dir.name).clone(), state: DirState::Offline })
+    Some(HealthCause::FailedDir { dir: local.map_or(path, |dir| &dir.name).clone(), state: LogDirState::Offline })
 }
 
 /// The broker serves from its open files, until it needs a new one.
-fn cannot_write(known: Known<'_>) -> Option<HealthCause> {
+fn cannot_write(known: KnownHealth<'_>) -> Option<HealthCause> {
     let blocks_writes = |problem: &&Problem| match problem.finding.code {
         FindingCode::NoInodes => true,
         FindingCode::WrongOwner | FindingCode::Unreadable => fails_next_startup(problem),
@@ -281,47 +292,47 @@ fn cannot_write(known: Known<'_>) -> Option<HealthCause> {
 }
 
 fn offline_volumes<'a>(facts: &HealthFacts<'a>) -> impl Iterator<Item = &'a BrokerVolume> + use<'a> {
-    facts.volumes.iter().filter(|volume| volume.state == cluster::DirState::Offline)
+    facts.volumes.iter().filter(|volume| volume.state == cluster::BrokerDirState::Offline)
 }
 
-fn filling(known: Known<'_>, applies: fn(&Pressure) -> bool) -> Option<HealthCause> {
-    let served = known.facts.dirs.iter().filter(|dir| known.state(dir) != DirState::Offline);
+fn filling(known: KnownHealth<'_>, applies: fn(&Pressure) -> bool) -> Option<HealthCause> {
+    let served = known.facts.dirs.iter().filter(|dir| known.state(dir) != LogDirState::Offline);
     let tight = served.filter_map(|dir| Some((dir.name.clone(), dir.pressure.clone().filter(Pressure::is_tight)?)));
     let urgent = tight.clone().find(|(_, pressure)| applies(pressure))?;
     let worst = tight.min_by_key(|(_, pressure)| pressure.rank())?;
     Some(HealthCause::Filling { urgent: (!applies(&worst.1)).then(|| Box::new(urgent)), worst })
 }
 
-fn soon_full(known: Known<'_>) -> Option<HealthCause> {
+fn soon_full(known: KnownHealth<'_>) -> Option<HealthCause> {
     filling(known, Pressure::is_soon_full)
 }
 
 /// Returns the first diagnosis with this `harm`. An outage ranks as a risk beside a filling volume.
-fn diagnosed(known: Known<'_>, harm: Harm) -> Option<HealthCause> {
+fn diagnosed(known: KnownHealth<'_>, harm: Harm) -> Option<HealthCause> {
     diagnosis(known, |candidate| {
         !candidate.is_symptom() && (candidate.harm == harm || (candidate.harm, harm) == (Harm::Outage, Harm::Risk))
     })
 }
 
-fn diagnosis(Known { facts, .. }: Known<'_>, matches: impl Fn(&Diagnosis) -> bool) -> Option<HealthCause> {
+fn diagnosis(KnownHealth { facts, .. }: KnownHealth<'_>, matches: impl Fn(&Diagnosis) -> bool) -> Option<HealthCause> {
     Some(HealthCause::Diagnosed(Box::new(facts.diagnoses.iter().find(|diagnosis| matches(diagnosis))?.clone())))
 }
 
-fn lost_quorum(known: Known<'_>) -> Option<HealthCause> {
+fn lost_quorum(known: KnownHealth<'_>) -> Option<HealthCause> {
     diagnosis(known, |candidate| candidate.code == Diagnosis::QUORUM_LOST)
 }
 
-fn voter_fault(known: Known<'_>) -> Option<HealthCause> {
+fn voter_fault(known: KnownHealth<'_>) -> Option<HealthCause> {
     Some(known.facts.node_kind.sample()?.cause()).filter(QuorumCause::is_problem).map(HealthCause::Quorum)
 }
 
-fn missed_peer(known: Known<'_>) -> Option<HealthCause> {
-    peer_fault(known, PartitionState::UnderReplicated(known.facts.answer()?.under_replicated))
+fn missed_peer(known: KnownHealth<'_>) -> Option<HealthCause> {
+    peer_fault(known, WorstPartitions::UnderReplicated(known.facts.answer()?.under_replicated))
 }
 
 /// Returns the other broker that is down or has lost a log dir, if partitions suffer from it.
-fn peer_fault(Known { facts, .. }: Known<'_>, effect: PartitionState) -> Option<HealthCause> {
-    if effect == PartitionState::UnderReplicated(0) {
+fn peer_fault(KnownHealth { facts, .. }: KnownHealth<'_>, effect: WorstPartitions) -> Option<HealthCause> {
+    if effect == WorstPartitions::UnderReplicated(0) {
         return None;
     }
     let health = facts.answer()?;
@@ -342,31 +353,31 @@ fn peer_fault(Known { facts, .. }: Known<'_>, effect: PartitionState) -> Option<
 }
 
 /// A follower does not catch up, so waiting is no step.
-fn stuck(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+fn stuck(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     let health = facts.answer().filter(|health| health.under_replicated > 0)?;
     let is_never = facts.in_sync_in == Some(InSyncIn::Never) && health.behind_here > 0;
-    let lasts = |cause: &&Cause| match cause {
-        Cause::LeaderCorrupt { .. } | Cause::NotTakenIn { .. } => true,
-        Cause::StandsStill { .. } => is_never || health.behind_here == 0,
-        Cause::Throttled { .. } | Cause::SlowerThanLeader { .. } => is_never,
+    let lasts = |cause: &&LagCause| match cause {
+        LagCause::LeaderCorrupt { .. } | LagCause::NotTakenIn { .. } => true,
+        LagCause::StandsStill { .. } => is_never || health.behind_here == 0,
+        LagCause::Throttled { .. } | LagCause::SlowerThanLeader { .. } => is_never,
         _ => false,
     };
     let judged = facts.replicas.iter().filter(|row| row.concerns(health.node_id));
     let found = judged.filter(|row| row.in_sync_in == InSyncIn::Never).find_map(|row| {
-        let cause = row.causes.iter().find(|cause| **cause != Cause::UncleanElection).filter(lasts)?;
+        let cause = row.causes.iter().find(|cause| **cause != LagCause::UncleanElection).filter(lasts)?;
         Some((row.broker, cause.clone()))
     });
     (found.is_some() || is_never).then_some(HealthCause::Stuck(found))
 }
 
 /// Some partitions reject writes.
-fn unavailable(known: Known<'_>) -> Option<HealthCause> {
+fn unavailable(known: KnownHealth<'_>) -> Option<HealthCause> {
     let effect = refusing_partitions(known.facts)?;
     peer_fault(known, effect).or(Some(HealthCause::Unavailable(effect)))
 }
 
 /// A live broker's replica is out of sync after a restart, and while a reassignment adds it.
-fn catching_up(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+fn catching_up(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     let Some(health) = facts.answer() else {
         return facts.catch_up.clone().filter(CatchUp::is_behind).map(HealthCause::CatchingUpOnDisk);
     };
@@ -380,11 +391,63 @@ fn catching_up(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     })
 }
 
-fn emergency_setting(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+fn emergency_setting(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     let mut active = facts.emergency_settings.iter().filter(|setting| !is_replaced(facts.diagnoses, &setting.plan));
     Some(HealthCause::EmergencySetting { first: active.next()?.clone(), more: active.count() })
 }
 
-fn damaged(known: Known<'_>) -> Option<HealthCause> {
+fn damaged(known: KnownHealth<'_>) -> Option<HealthCause> {
     known.facts.damage.cloned().or_else(|| DiskDamage::of(known.problems?)).map(HealthCause::Damaged)
+}
+
+/// Only this function says HEALTHY. That needs a current and complete answer from the cluster, or on a dedicated
+/// controller from the quorum's leader. A node on this host also needs all that [`host_gap`] asks for.
+fn without_problems(facts: &HealthFacts<'_>) -> HealthCause {
+    if facts.node_kind.is_controller() {
+        let cause = facts.node_kind.sample().map_or(QuorumCause::Awaited, ControllerSample::cause);
+        return match (&cause, host_gap(facts)) {
+            (QuorumCause::InSync { .. }, Some(gap @ HealthCause::NotChecked(_))) => gap,
+            (QuorumCause::InSync { .. }, Some(_)) => HealthCause::Quorum(QuorumCause::Awaited),
+            _ => HealthCause::Quorum(cause),
+        };
+    }
+    let answer = match facts.cluster {
+        ClusterAnswer::Awaited => return HealthCause::Awaited,
+        ClusterAnswer::Unreachable(_) => return HealthCause::Unreachable,
+        ClusterAnswer::Current(answer) => answer,
+    };
+    if let Some(peer) = answer.silent_peer {
+        return HealthCause::UnconfirmedIsr(peer);
+    }
+    if facts.has_hidden_topics {
+        return HealthCause::HiddenTopics;
+    }
+    let partitions = answer.sums.partitions;
+    if facts.is_remote {
+        return HealthCause::InSync { partitions, only_here: None, out_of_reach: Vec::new() };
+    }
+    if answer.membership != Membership::Active {
+        return HealthCause::NotListed;
+    }
+    if let Some(gap) = host_gap(facts) {
+        return gap;
+    }
+    let out_of_reach = facts.sources.as_ref().map_or_default(CheckSources::out_of_reach);
+    HealthCause::InSync { partitions, only_here: Some(answer.sums.only_here), out_of_reach }
+}
+
+/// Returns what is missing of the state of each log dir, the projection of the volumes and the [`HEALTH_SOURCES`].
+fn host_gap(facts: &HealthFacts<'_>) -> Option<HealthCause> {
+    if let Some(dir) = facts.dirs.iter().find(|dir| dir.state == LogDirState::Unknown || dir.free.is_none()) {
+        let unread = not_checked(format!("The state of the log dir {} could not be read.", dir.name));
+        return Some(HealthCause::NotChecked(Box::new(unread.next(rights::access_advice()))));
+    }
+    if facts.is_projecting {
+        return Some(HealthCause::Projecting);
+    }
+    let Some(sources) = &facts.sources else {
+        return Some(HealthCause::Awaited);
+    };
+    let missing = sources.missing(HEALTH_SOURCES).into_iter().next()?;
+    Some(HealthCause::NotChecked(Box::new(missing)))
 }

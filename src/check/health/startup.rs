@@ -1,22 +1,22 @@
 //! What the rules know about a startup besides its progress: what forbids it, and whether earlier failures still count.
 
-use super::Startup;
+use super::OngoingStartup;
 use super::diagnosis::Diagnosis;
 use crate::check::crash_loop::{lacks_memory, latest_end};
-use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, CauseKind, Signature};
-use crate::observe::{Attempt, BootReport};
+use crate::observe::server_log::{ErrorCauseKind, LoggedProblem, Signature, StartupEnd, StartupEvent, StartupPhase};
+use crate::observe::{StartupAttempt, StartupReport};
 
 /// A reason why the check forbids a startup that is under way.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Hazard {
     /// The harm and its cause, in full sentences.
     pub(crate) reason: String,
-    pub(crate) reach: Reach,
+    pub(crate) reach: HazardStage,
 }
 
 /// The part of a startup that meets a hazard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Reach {
+pub(crate) enum HazardStage {
     /// Only a recovery does. Kafka deletes the clean shutdown marker first, so the files do not show whether one runs.
     Recovery,
     Loading,
@@ -40,29 +40,30 @@ pub(crate) struct StartupCheck {
 
 impl StartupCheck {
     /// Returns the worst harm that a stop can still prevent.
-    pub(crate) fn hazard_at(&self, report: &BootReport) -> Option<&Hazard> {
+    pub(crate) fn hazard_at(&self, report: &StartupReport) -> Option<&Hazard> {
         self.hazards.iter().find(|hazard| match hazard.reach {
-            Reach::Recovery => may_recover(report, Some(self)),
-            Reach::Loading => report.phase <= BootPhase::Loading,
-            Reach::Whole => true,
+            HazardStage::Recovery => may_recover(report, Some(self)),
+            HazardStage::Loading => report.phase <= StartupPhase::Loading,
+            HazardStage::Whole => true,
         })
     }
 }
 
 /// Counts the losses of a startup. An offline log dir or a dead cleaner is none, and has its own rule.
-pub(crate) fn count_losses(problems: &[BootProblem]) -> u64 {
+pub(crate) fn count_losses(problems: &[LoggedProblem]) -> u64 {
     let losses = problems.iter().filter(|problem| problem.is_loss());
-    losses.filter(|problem| !matches!(problem.event, BootEvent::DirOffline { .. } | BootEvent::CleanerDead)).count()
-        as u64
+    losses
+        .filter(|problem| !matches!(problem.event, StartupEvent::DirOffline { .. } | StartupEvent::CleanerDead))
+        .count() as u64
 }
 
 /// Checks whether a log recovery may be ahead or under way.
-pub(super) fn may_recover(report: &BootReport, check: Option<&StartupCheck>) -> bool {
-    report.phase <= BootPhase::Loading && !is_clean(report, check)
+pub(super) fn may_recover(report: &StartupReport, check: Option<&StartupCheck>) -> bool {
+    report.phase <= StartupPhase::Loading && !is_clean(report, check)
 }
 
 /// Checks whether a startup is known to need no recovery. Kafka's log shows that once it has deleted the markers.
-fn is_clean(report: &BootReport, check: Option<&StartupCheck>) -> bool {
+fn is_clean(report: &StartupReport, check: Option<&StartupCheck>) -> bool {
     let mut logged = report.dirs.iter().filter_map(|dir| dir.unclean).peekable();
     if logged.peek().is_none() {
         return check.is_some_and(|check| check.is_clean);
@@ -71,45 +72,45 @@ fn is_clean(report: &BootReport, check: Option<&StartupCheck>) -> bool {
 }
 
 /// Checks for evidence that `startup` will not end as `earlier` did. Nothing forbids that startup.
-pub(super) fn is_overcome(earlier: &Attempt, startup: Startup<'_>, check: Option<&StartupCheck>) -> bool {
-    let BootEnd::Died { cause } = &earlier.end else {
+pub(super) fn is_overcome(earlier: &StartupAttempt, startup: OngoingStartup<'_>, check: Option<&StartupCheck>) -> bool {
+    let StartupEnd::Died { cause } = &earlier.end else {
         return has_outlived(earlier, startup) || skips_recovery(startup, check) && !lacks_memory(startup.history);
     };
     let report = startup.report;
     let (done, total) = earlier.logs;
     let was_loaded = total > 0 && done >= total;
-    let is_further = !was_loaded && (report.phase > BootPhase::Loading || total == 0 && report.logs().0 > 0);
-    match CauseKind::of(cause) {
+    let is_further = !was_loaded && (report.phase > StartupPhase::Loading || total == 0 && report.logs().0 > 0);
+    match ErrorCauseKind::of(cause) {
         // A broker loads its partitions even while the controller refuses it.
-        CauseKind::Registration => report.phase > BootPhase::CatchingUp,
+        ErrorCauseKind::Registration => report.phase > StartupPhase::CatchingUp,
         // Only the check measures the free space. A startup may get further on a volume that is still full.
-        CauseKind::Volume => check.is_some(),
-        CauseKind::Lock => is_further || check.is_some(),
-        CauseKind::Heap => has_outlived(earlier, startup),
+        ErrorCauseKind::Volume => check.is_some(),
+        ErrorCauseKind::Lock => is_further || check.is_some(),
+        ErrorCauseKind::Heap => has_outlived(earlier, startup),
         // The preflight rules miss some causes, such as an ACL, so their silence proves nothing.
         _ => is_further,
     }
 }
 
 /// A limit on the time or the memory ends each startup at another point, so getting further alone proves nothing.
-fn has_outlived(earlier: &Attempt, Startup { report, history, .. }: Startup<'_>) -> bool {
+fn has_outlived(earlier: &StartupAttempt, OngoingStartup { report, history, .. }: OngoingStartup<'_>) -> bool {
     let (Some(began), Some(end)) = (report.began, latest_end(history)) else {
         return false;
     };
-    let is_further = report.phase > BootPhase::Loading || report.logs().0 > earlier.logs.0;
+    let is_further = report.phase > StartupPhase::Loading || report.logs().0 > earlier.logs.0;
     is_further && report.at.0.saturating_sub(began.0) > end
 }
 
 /// Checks whether the log dirs were recovered offline since a startup last failed to recover them.
-fn skips_recovery(Startup { report, history, .. }: Startup<'_>, check: Option<&StartupCheck>) -> bool {
+fn skips_recovery(OngoingStartup { report, history, .. }: OngoingStartup<'_>, check: Option<&StartupCheck>) -> bool {
     let last_load = history.failed.iter().rfind(|attempt| attempt.logs.1 > 0);
     let was_recovering = last_load.is_some_and(|attempt| attempt.was_recovery && attempt.logs.0 < attempt.logs.1);
     was_recovering && is_clean(report, check)
 }
 
 /// Returns the remedy for a known exception of the broker's registration, while the startup has got no further.
-pub(super) fn registration_remedy(startup: Startup<'_>) -> Option<&'static str> {
-    if startup.report.phase != BootPhase::Starting {
+pub(super) fn registration_remedy(startup: OngoingStartup<'_>) -> Option<&'static str> {
+    if startup.report.phase != StartupPhase::Starting {
         return None;
     }
     let failed = startup.problems.iter().filter(|problem| problem.is_failed_registration());

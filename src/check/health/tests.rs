@@ -4,24 +4,24 @@ use std::sync::Arc;
 
 use serde_json::json;
 
-use super::cluster::{ClusterHealth, Membership};
 use super::controller::tests::{LEADER, sample};
 use super::controller::{ControllerSample, FileTotal, MetadataLogSample, NoLeaderView, NodeKind};
 use super::diagnosis::{Diagnosis, Harm};
-use super::startup::{Hazard, Reach, StartupCheck, count_losses};
+use super::facts::{ClusterHealth, Membership};
+use super::startup::{Hazard, HazardStage, StartupCheck, count_losses};
 use super::{
-    ClusterAnswer, DirSample, HEALTH_SOURCES, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Refusals,
-    Startup,
+    ClusterAnswer, DirSample, HEALTH_SOURCES, Health, HealthCause, HealthFacts, OngoingStartup, ProcessPhase, Refusals,
+    WorstPartitions,
 };
 use crate::check::judge_process;
-use crate::check::label::Label;
 use crate::check::step::StepKind;
+use crate::check::verdict::Label;
 use crate::log::{FindingCode, Severity};
 use crate::observe::cluster::{BrokerVolume, InSyncIn};
-use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime};
-use crate::observe::{Attempt, BootReport, History};
+use crate::observe::server_log::{LineTime, LoggedProblem, StartupEnd, StartupEvent, StartupPhase};
+use crate::observe::{StartupAttempt, StartupHistory, StartupReport};
 use crate::plan::preflight::{CheckSources, Problem, StartupEffect};
-use crate::plan::volumes::{DirState, Pressure, SpaceFacts, VolumeLoad};
+use crate::plan::volumes::{LogDirState, Pressure, SpaceFacts, VolumeLoad};
 use crate::route::health_step;
 use crate::terms::{Offset, Timestamp};
 
@@ -46,7 +46,7 @@ fn diagnosis(code: &'static str, harm: Harm) -> Diagnosis {
 #[test]
 fn a_dead_peer_outranks_the_lag() {
     let health = judge_process(&answered(&ClusterHealth { dead_peer: Some(2), ..lagging() }), None);
-    let effect = PartitionState::UnderReplicated(4);
+    let effect = WorstPartitions::UnderReplicated(4);
     assert_eq!((health.label, health.also), (Label::Degraded, None));
     assert_eq!(health.cause, HealthCause::PeerFault { peer: 2, dir: None, effect });
 }
@@ -62,7 +62,7 @@ fn refused_writes_have_their_own_label_and_the_released_name() {
         assert_eq!((health.label, health.writes.name()), (Label::WritesFail, "refused"));
         assert_eq!(health.label.name(), "degraded");
         assert!(health.needs_attention);
-        let headline = crate::present::health::health_headline(&health);
+        let headline = crate::present::broker_verdict::health_headline(&health);
         assert_eq!(headline.split('.').next(), Some("DEGRADED: WRITES FAIL"));
     }
 }
@@ -88,7 +88,7 @@ fn a_log_dir_that_only_the_broker_reports_as_offline_outranks_the_lag() {
     let volumes: &[BrokerVolume] = &[serde_json::from_value(offline).unwrap()];
     let diagnoses = &[diagnosis(Diagnosis::FOLLOWER_STALLED, Harm::Risk)];
     let health = judge_process(&HealthFacts { volumes, diagnoses, ..answered(&lagging()) }, None);
-    assert_eq!(health.cause, HealthCause::FailedDir { dir: "/d2".into(), state: DirState::Offline });
+    assert_eq!(health.cause, HealthCause::FailedDir { dir: "/d2".into(), state: LogDirState::Offline });
     assert_eq!(health.also, None);
 }
 
@@ -141,7 +141,7 @@ fn a_filling_volume_needs_attention_whatever_the_verdict_names() {
         let space = SpaceFacts { total: 100 << 30, free, free_root: free, inodes: None, free_inodes: None };
         let pressure = Some(Pressure::of(&VolumeLoad::new(vec!["/d".into()], space, Timestamp(0))));
         let dir =
-            DirSample { path: "/d".into(), name: "d".into(), state: DirState::Online, free: Some(free), pressure };
+            DirSample { path: "/d".into(), name: "d".into(), state: LogDirState::Online, free: Some(free), pressure };
         for answer in [in_sync(), lagging(), ClusterHealth { dead_peer: Some(2), ..lagging() }] {
             let health = judge_process(&HealthFacts { dirs: vec![dir.clone()], ..answered(&answer) }, None);
             assert_eq!(health.needs_attention, is_filling, "{health:?}");
@@ -177,7 +177,8 @@ fn a_fenced_broker_outranks_the_under_replication_that_follows_from_it() {
 
 #[test]
 fn the_preflight_rules_overrule_the_measured_space() {
-    let dir = DirSample { path: "/d".into(), name: "d".into(), state: DirState::Online, free: Some(0), pressure: None };
+    let dir =
+        DirSample { path: "/d".into(), name: "d".into(), state: LogDirState::Online, free: Some(0), pressure: None };
     let answer = in_sync();
     let facts = HealthFacts { dirs: vec![dir], ..answered(&answer) };
     assert_eq!(judge_process(&facts, None).label, Label::DiskFull);
@@ -193,7 +194,7 @@ fn a_full_volume_outranks_an_unchecked_or_failed_startup_a_fenced_broker_and_an_
         let space = SpaceFacts { total: 1 << 40, free, free_root: free, inodes: None, free_inodes: None };
         let pressure = Some(Pressure::of(&VolumeLoad::new(vec!["/d".into()], space, Timestamp(0))));
         let dir =
-            DirSample { path: "/d".into(), name: "d".into(), state: DirState::Online, free: Some(free), pressure };
+            DirSample { path: "/d".into(), name: "d".into(), state: LogDirState::Online, free: Some(free), pressure };
         let facts = HealthFacts { phase: ProcessPhase::Launching, check, dirs: vec![dir], ..HealthFacts::default() };
         assert_eq!(judge_process(&facts, None).label, label);
         let during = |phase| {
@@ -202,7 +203,7 @@ fn a_full_volume_outranks_an_unchecked_or_failed_startup_a_fenced_broker_and_an_
         assert_eq!(during(ProcessPhase::Failing), if free == 1 << 20 { Label::DiskFull } else { Label::Stopping });
         assert_eq!(during(ProcessPhase::Stopping), Label::Stopping);
         let fenced = ClusterHealth { membership: Membership::Fenced, ..lagging() };
-        for (answer, state) in [(fenced, DirState::Online), (lagging(), DirState::Offline)] {
+        for (answer, state) in [(fenced, LogDirState::Online), (lagging(), LogDirState::Offline)] {
             let dirs = vec![DirSample { state, ..facts.dirs[0].clone() }];
             let health = judge_process(&HealthFacts { dirs, ..answered(&answer) }, Some(&[]));
             assert_eq!(health.label, if free == 1 << 20 { Label::DiskFull } else { Label::Degraded });
@@ -214,7 +215,7 @@ fn a_full_volume_outranks_an_unchecked_or_failed_startup_a_fenced_broker_and_an_
 fn a_restart_waits_for_a_dead_peer() {
     for (dead_peer, restarts) in [(None, true), (Some(3), false)] {
         let dir =
-            DirSample { path: "/d".into(), name: "d".into(), state: DirState::Offline, free: None, pressure: None };
+            DirSample { path: "/d".into(), name: "d".into(), state: LogDirState::Offline, free: None, pressure: None };
         let answer = ClusterHealth { dead_peer, under_replicated: 1, ..in_sync() };
         let step = health_step(&judge_process(&HealthFacts { dirs: vec![dir], ..answered(&answer) }, None));
         assert_eq!(step.kind == StepKind::RepairDisk { is_offline: true }, restarts);
@@ -235,27 +236,28 @@ fn a_fenced_or_silent_broker_is_in_danger_and_the_peer_of_a_dead_one_is_not() {
 
 #[test]
 fn an_offline_log_dir_is_no_data_loss() {
-    let event = BootEvent::DirOffline { dir: "/d".into() };
-    assert_eq!(count_losses(&[BootProblem { time: LineTime(0), event, cause: None, cut_bytes: None }]), 0);
+    let event = StartupEvent::DirOffline { dir: "/d".into() };
+    assert_eq!(count_losses(&[LoggedProblem { time: LineTime(0), event, cause: None, cut_bytes: None }]), 0);
 }
 
 /// Judges a startup at second `now`, after `failures`. Its recovery threads last read at second 100.
-fn startup(phase: BootPhase, now: i64, failures: &[&str], hazards: Vec<Hazard>) -> Health {
+fn startup(phase: StartupPhase, now: i64, failures: &[&str], hazards: Vec<Hazard>) -> Health {
     let report = json!({
         "at": 100_000, "began": 0, "phase": phase, "dirs": [], "works": [], "finished": [], "segments_done": 0,
         "troubles": [], "refused": 0, "sources": [{"source": "threads", "at": 100_000}],
     });
-    let report: &BootReport = &serde_json::from_value(report).unwrap();
-    let failed = failures.iter().map(|cause| Attempt {
+    let report: &StartupReport = &serde_json::from_value(report).unwrap();
+    let failed = failures.iter().map(|cause| StartupAttempt {
         began: None,
         lasted_ms: None,
         logs: (1, 5),
-        end: BootEnd::Died { cause: (*cause).to_owned() },
+        end: StartupEnd::Died { cause: (*cause).to_owned() },
         was_recovery: true,
     });
-    let history = &History { failed: failed.collect(), ..History::default() };
+    let history = &StartupHistory { failed: failed.collect(), ..StartupHistory::default() };
     let check = StartupCheck { hazards, ..StartupCheck::default() };
-    let startup = Startup { report, history, problems: &[], watched_since: Timestamp(0), now: Timestamp(now * 1000) };
+    let startup =
+        OngoingStartup { report, history, problems: &[], watched_since: Timestamp(0), now: Timestamp(now * 1000) };
     judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None)
 }
 
@@ -265,15 +267,16 @@ fn a_slow_recovery_is_stopped_only_if_that_beats_its_best_rate() {
         let left = json!({"least_ms": least_s * 1000, "likely_ms": left_s * 1000, "most_ms": left_s * 2000});
         let progress = json!({"bytes_done": 0, "bytes_total": left_s * 50_000_000, "left": left});
         let report = json!({
-            "at": 100_000, "began": 0, "phase": BootPhase::Loading, "works": [], "finished": [], "segments_done": 0,
+            "at": 100_000, "began": 0, "phase": StartupPhase::Loading, "works": [], "finished": [], "segments_done": 0,
             "dirs": [{"path": "/d", "unclean": true, "offline": false, "logs_done": 0, "failed": 0, "progress": progress}],
             "progress": progress,
             "troubles": [], "refused": 0, "sources": [{"source": "threads", "at": 100_000}],
         });
-        let report: &BootReport = &serde_json::from_value(report).unwrap();
+        let report: &StartupReport = &serde_json::from_value(report).unwrap();
         let check = StartupCheck { offline_read_bytes, pid: Some(7), ..StartupCheck::default() };
-        let history = &History::default();
-        let startup = Startup { report, history, problems: &[], watched_since: Timestamp(since_ms), now: report.at };
+        let history = &StartupHistory::default();
+        let startup =
+            OngoingStartup { report, history, problems: &[], watched_since: Timestamp(since_ms), now: report.at };
         judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None)
     };
     let judge = |least_s, left_s, bytes| judge_since(0, least_s, left_s, bytes);
@@ -290,7 +293,7 @@ fn a_slow_recovery_is_stopped_only_if_that_beats_its_best_rate() {
 
 #[test]
 fn a_startup_that_stands_still_is_not_waited_for() {
-    for phase in [BootPhase::Starting, BootPhase::Loading, BootPhase::CatchingUp] {
+    for phase in [StartupPhase::Starting, StartupPhase::Loading, StartupPhase::CatchingUp] {
         for (now, waits) in [(110, true), (300, false)] {
             assert_eq!(health_step(&startup(phase, now, &[], vec![])).kind == StepKind::FollowStartup, waits);
         }
@@ -300,58 +303,58 @@ fn a_startup_that_stands_still_is_not_waited_for() {
 #[test]
 fn a_cause_is_gone_only_once_the_facts_show_it() {
     let denied = &["java.nio.file.AccessDeniedException: /d/t-0"; 3];
-    assert_eq!(startup(BootPhase::Loading, 101, denied, vec![]).label, Label::CrashLoop);
-    assert_eq!(startup(BootPhase::CatchingUp, 101, denied, vec![]).label, Label::Starting);
+    assert_eq!(startup(StartupPhase::Loading, 101, denied, vec![]).label, Label::CrashLoop);
+    assert_eq!(startup(StartupPhase::CatchingUp, 101, denied, vec![]).label, Label::Starting);
     let full = &["java.io.IOException: No space left on device"; 3];
-    let still_full = vec![Hazard { reason: String::new(), reach: Reach::Whole }];
-    assert!(health_step(&startup(BootPhase::CatchingUp, 101, full, still_full)).is_stop());
+    let still_full = vec![Hazard { reason: String::new(), reach: HazardStage::Whole }];
+    assert!(health_step(&startup(StartupPhase::CatchingUp, 101, full, still_full)).is_stop());
 }
 
 #[test]
 fn a_forbidden_startup_after_two_failed_ones_is_a_crash_loop() {
     for (failures, label) in [(1, Label::Starting), (2, Label::CrashLoop)] {
         let full = vec!["java.io.IOException: No space left on device"; failures];
-        let still_full = vec![Hazard { reason: String::new(), reach: Reach::Whole }];
-        let health = startup(BootPhase::Loading, 101, &full, still_full);
+        let still_full = vec![Hazard { reason: String::new(), reach: HazardStage::Whole }];
+        let health = startup(StartupPhase::Loading, 101, &full, still_full);
         assert_eq!((health.label, health_step(&health).is_stop()), (label, true));
     }
 }
 
 /// Returns the verdict on a startup of `age` seconds. Two startups before it began 70 s apart, and lasted 60 s.
-fn after_two(earlier: &Attempt, oom_kills: usize, phase: BootPhase, age: i64, is_clean: bool) -> Label {
+fn after_two(earlier: &StartupAttempt, oom_kills: usize, phase: StartupPhase, age: i64, is_clean: bool) -> Label {
     let report = json!({
         "at": age * 1000, "began": 0, "phase": phase, "dirs": [], "works": [], "finished": [], "segments_done": 0,
         "troubles": [], "refused": 0, "sources": [],
     });
-    let report: &BootReport = &serde_json::from_value(report).unwrap();
-    let at = |began| Attempt { began: Some(LineTime(began)), lasted_ms: Some(60_000), ..earlier.clone() };
-    let mut history = History { failed: vec![at(0), at(70_000)], ..History::default() };
+    let report: &StartupReport = &serde_json::from_value(report).unwrap();
+    let at = |began| StartupAttempt { began: Some(LineTime(began)), lasted_ms: Some(60_000), ..earlier.clone() };
+    let mut history = StartupHistory { failed: vec![at(0), at(70_000)], ..StartupHistory::default() };
     history.supervision.kills =
         vec![serde_json::from_value(json!({"pid": 7, "at_s": 1, "by_cgroup": true})).unwrap(); oom_kills];
     let check = StartupCheck { is_clean, ..StartupCheck::default() };
-    let startup = Startup { report, history: &history, problems: &[], watched_since: report.at, now: report.at };
+    let startup = OngoingStartup { report, history: &history, problems: &[], watched_since: report.at, now: report.at };
     judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None).label
 }
 
 #[test]
 fn a_limit_that_ended_the_startups_is_gone_only_after_a_change() {
-    use BootPhase::{CatchingUp, Starting};
-    let attempt = |end, logs, was_recovery| Attempt { began: None, lasted_ms: None, logs, end, was_recovery };
-    let probe = || BootEnd::Stopped { signal: "SIGTERM".to_owned() };
-    let heap = BootEnd::Died { cause: "java.lang.OutOfMemoryError: Java heap space".to_owned() };
+    use StartupPhase::{CatchingUp, Starting};
+    let attempt = |end, logs, was_recovery| StartupAttempt { began: None, lasted_ms: None, logs, end, was_recovery };
+    let probe = || StartupEnd::Stopped { signal: "SIGTERM".to_owned() };
+    let heap = StartupEnd::Died { cause: "java.lang.OutOfMemoryError: Java heap space".to_owned() };
     for (earlier, oom_kills, phase, age, is_clean, label) in [
         // Nothing has changed, although this startup is clean, or has got further.
         (attempt(probe(), (0, 0), false), 0, Starting, 5, true, Label::CrashLoop),
         (attempt(probe(), (3, 9), false), 0, Starting, 5, true, Label::CrashLoop),
         (attempt(probe(), (8, 9), true), 0, CatchingUp, 55, false, Label::CrashLoop),
-        (attempt(BootEnd::Killed, (8, 9), true), 2, CatchingUp, 55, false, Label::CrashLoop),
+        (attempt(StartupEnd::Killed, (8, 9), true), 2, CatchingUp, 55, false, Label::CrashLoop),
         (attempt(heap.clone(), (8, 9), true), 0, CatchingUp, 55, false, Label::CrashLoop),
         // An offline recovery shortens the startup, but gives it no memory.
-        (attempt(BootEnd::Killed, (3, 9), true), 0, Starting, 5, true, Label::Starting),
-        (attempt(BootEnd::Killed, (3, 9), true), 2, Starting, 5, true, Label::CrashLoop),
+        (attempt(StartupEnd::Killed, (3, 9), true), 0, Starting, 5, true, Label::Starting),
+        (attempt(StartupEnd::Killed, (3, 9), true), 2, Starting, 5, true, Label::CrashLoop),
         // The limit was raised.
         (attempt(probe(), (8, 9), true), 0, CatchingUp, 120, false, Label::Starting),
-        (attempt(BootEnd::Killed, (8, 9), true), 2, CatchingUp, 120, false, Label::Starting),
+        (attempt(StartupEnd::Killed, (8, 9), true), 2, CatchingUp, 120, false, Label::Starting),
         (attempt(heap, (8, 9), true), 0, CatchingUp, 120, false, Label::Starting),
     ] {
         assert_eq!(after_two(&earlier, oom_kills, phase, age, is_clean), label, "{earlier:?} {oom_kills} {age}");

@@ -1,16 +1,16 @@
 //! Decides whether the partitions of a running broker take writes.
 
-use super::PartitionState;
+use super::WorstPartitions;
 use super::diagnosis::{Diagnosis, Harm};
 use super::facts::HealthFacts;
-use crate::cluster::MetadataImage;
+use crate::metadata::MetadataImage;
 use crate::plan::preflight::min_isr_of;
 
 /// What is known about the writes of producers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Writes {
     /// The cluster reports that partitions have no leader, or too few in-sync replicas.
-    Refused(PartitionState),
+    Refused(WorstPartitions),
     /// Only the broker's log shows that it refuses writes.
     RefusedInLog,
     /// Every partition has a leader and enough in-sync replicas, although `under_replicated` ones lack a replica.
@@ -60,7 +60,7 @@ impl Writes {
 }
 
 /// Returns the worst state in which partitions refuse writes, if any do.
-pub(super) fn refusing_partitions(facts: &HealthFacts<'_>) -> Option<PartitionState> {
+pub(super) fn refusing_partitions(facts: &HealthFacts<'_>) -> Option<WorstPartitions> {
     if let Some(controller) = facts.node_kind.sample() {
         return controller.current_log()?.refusals.worst();
     }
@@ -77,7 +77,7 @@ pub(crate) struct Refusals {
 
 /// What decides whether one partition takes writes.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Replication<'a> {
+pub(crate) struct PartitionReplication<'a> {
     pub(crate) topic: &'a str,
     pub(crate) has_leader: bool,
     pub(crate) replicas: usize,
@@ -87,7 +87,7 @@ pub(crate) struct Replication<'a> {
 impl Refusals {
     /// `of_broker` is the `min.insync.replicas` of a configuration file, which applies unless `image` has one.
     pub(crate) fn count<'a>(
-        partitions: impl Iterator<Item = Replication<'a>>,
+        partitions: impl Iterator<Item = PartitionReplication<'a>>,
         image: &MetadataImage,
         of_broker: Option<i32>,
     ) -> Self {
@@ -103,11 +103,11 @@ impl Refusals {
         refusals
     }
 
-    pub(crate) fn worst(self) -> Option<PartitionState> {
+    pub(crate) fn worst(self) -> Option<WorstPartitions> {
         match (self.leaderless, self.below_min_isr) {
             (0, 0) => None,
-            (0, below) => Some(PartitionState::BelowMinIsr(below)),
-            (offline, _) => Some(PartitionState::Leaderless(offline)),
+            (0, below) => Some(WorstPartitions::BelowMinIsr(below)),
+            (offline, _) => Some(WorstPartitions::Leaderless(offline)),
         }
     }
 }

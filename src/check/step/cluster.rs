@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{NextStep, StepKind};
-use crate::observe::cluster::Cause;
+use crate::observe::cluster::LagCause;
 use crate::terms::{CommandLine, TopicPartition};
 
 /// Something that the operator does about other brokers or clients.
@@ -145,7 +145,7 @@ pub(crate) enum ReplicaTask {
     CheckNetwork,
     BringBack,
     /// A follower does not catch up, for this cause if that is known.
-    Unstick(Option<Cause>),
+    Unstick(Option<LagCause>),
     /// The replicas of this broker, or of a peer, are behind.
     WatchLag {
         is_peer: bool,

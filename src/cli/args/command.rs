@@ -1,26 +1,28 @@
-//! Every command of the binary.
+//! A parsed command line: every command of the binary, and what the command means for output.
 
-use std::path::PathBuf;
+use std::io::{self, IsTerminal as _};
+use std::path::{Path, PathBuf};
 
-use clap::Subcommand;
+use clap::{ColorChoice, Parser, Subcommand};
 
+use super::GlobalArgs;
 use crate::cli::command::accept_loss::AcceptLossArgs;
 use crate::cli::command::audit::AuditArgs;
 use crate::cli::command::balance::BalanceArgs;
-use crate::cli::command::cleanup::args::CleanupArgs;
+use crate::cli::command::cleanup::CleanupArgs;
 use crate::cli::command::completions::CompletionsArgs;
 use crate::cli::command::cordon::CordonArgs;
 use crate::cli::command::delete_records::DeleteRecordsArgs;
-use crate::cli::command::demo::args::DemoArgs;
-use crate::cli::command::dump::args::DumpArgs;
+use crate::cli::command::demo::DemoArgs;
+use crate::cli::command::dump::DumpArgs;
 use crate::cli::command::elect::ElectArgs;
 use crate::cli::command::evacuate::EvacuateArgs;
 use crate::cli::command::explain::ExplainArgs;
-use crate::cli::command::export::args::ExportArgs;
+use crate::cli::command::export::ExportArgs;
 use crate::cli::command::groups::GroupsArgs;
 use crate::cli::command::job::JobArgs;
 use crate::cli::command::jobs::JobsArgs;
-use crate::cli::command::metadata::args::MetadataArgs;
+use crate::cli::command::metadata::MetadataArgs;
 use crate::cli::command::mirror::args::MirrorArgs;
 use crate::cli::command::move_replica::MoveArgs;
 use crate::cli::command::preflight::PreflightArgs;
@@ -29,20 +31,22 @@ use crate::cli::command::quarantine::QuarantineCommand;
 use crate::cli::command::quota::QuotaArgs;
 use crate::cli::command::recover::RecoverArgs;
 use crate::cli::command::replay::ReplayArgs;
-use crate::cli::command::replicas::args::ReplicasArgs;
+use crate::cli::command::replicas::ReplicasArgs;
 use crate::cli::command::rescue_pod::RescuePodArgs;
 use crate::cli::command::retention::RetentionArgs;
 use crate::cli::command::salvage::SalvageArgs;
 use crate::cli::command::scan::ScanArgs;
-use crate::cli::command::segments::args::SegmentsArgs;
-use crate::cli::command::status::args::StatusArgs;
+use crate::cli::command::segments::SegmentsArgs;
+use crate::cli::command::status::StatusArgs;
 use crate::cli::command::stop::StopArgs;
 use crate::cli::command::transactions::TransactionsArgs;
 use crate::cli::command::truncate::TruncateArgs;
 use crate::cli::command::undo::UndoArgs;
 use crate::cli::command::verify::VerifyArgs;
-use crate::cli::command::volumes::args::VolumesArgs;
-use crate::cli::command::watch::args::WatchArgs;
+use crate::cli::command::volumes::VolumesArgs;
+use crate::cli::command::watch::WatchArgs;
+use crate::cli::output::{Colored, Console, HeartbeatMode, Options, terminal_columns};
+use crate::settings::{SYSTEM_FILE, SettingFlags, Settings};
 use crate::terms::TopicPartition;
 
 /// The commands.
@@ -146,4 +150,113 @@ pub(in crate::cli) enum Incomplete {
     /// The value is that of `--on`.
     Cleanup(Option<PathBuf>),
     Truncate(TopicPartition),
+}
+
+/// Diagnose and recover a Kafka broker's storage, on the broker's host
+#[derive(Debug, Parser)]
+#[command(name = "krescue", version, max_term_width = 100)]
+pub(in crate::cli) struct Invocation {
+    #[command(flatten)]
+    pub(in crate::cli) global: GlobalArgs,
+    /// Without a command, the dashboard opens.
+    #[command(subcommand)]
+    pub(in crate::cli) command: Option<Command>,
+    /// The command's name, or an empty string if none was given.
+    #[arg(skip)]
+    pub(in crate::cli) name: String,
+    /// The partitions that were named by the path of their dir.
+    #[arg(skip)]
+    pub(in crate::cli) partition_paths: Vec<PathBuf>,
+    #[arg(skip)]
+    pub(in crate::cli) json: bool,
+}
+
+impl Invocation {
+    /// Returns whether standard output carries data that `--ascii` must not change.
+    pub(in crate::cli) fn prints_data(&self) -> bool {
+        self.json
+            || matches!(
+                self.command,
+                Some(Command::Dump(_) | Command::RescuePod(_) | Command::Completions(_) | Command::Man)
+            )
+    }
+
+    /// Returns whether standard output has a format of its own, with its own escapes.
+    pub(in crate::cli) fn is_for_programs(&self) -> bool {
+        self.json || matches!(self.command, Some(Command::Completions(_) | Command::Man))
+    }
+
+    /// Returns whether the command prints JSON lines that must end with a `summary`, even after an error.
+    pub(in crate::cli) fn ends_in_summary(&self) -> bool {
+        self.json
+            && !matches!(
+                self.command,
+                Some(
+                    Command::Audit(_)
+                        | Command::Dump(_)
+                        | Command::Explain(_)
+                        | Command::Export(_)
+                        | Command::Jobs(_)
+                        | Command::Quarantine(_)
+                        | Command::Replay(_)
+                        | Command::RescuePod(_)
+                        | Command::Status(_)
+                        | Command::Stop(_)
+                )
+            )
+    }
+
+    /// Returns for how long the command shows that it is working while it prints nothing else.
+    pub(in crate::cli) fn heartbeat(&self) -> Option<HeartbeatMode> {
+        match &self.command {
+            _ if self.console() == Console::Dashboard => None,
+            // These wait for input or for time to pass, or have no reader.
+            Some(
+                Command::Demo(_) | Command::Job(_) | Command::Prescan(_) | Command::Replay(_) | Command::RescuePod(_),
+            ) => None,
+            Some(Command::Balance(args)) if args.as_guard => None,
+            // Its JSON report goes to standard error, and its records bypass the status line.
+            Some(Command::Export(_)) if self.json || io::stdout().is_terminal() => None,
+            Some(Command::Watch(_)) => Some(HeartbeatMode::UntilOutput),
+            _ => Some(HeartbeatMode::Always),
+        }
+    }
+
+    /// Returns whether the command opens the dashboard.
+    pub(in crate::cli) fn console(&self) -> Console {
+        let has_dashboard = match &self.command {
+            None | Some(Command::Demo(_) | Command::Replay(_)) => true,
+            Some(Command::Mirror(mirror)) => mirror.command.is_none(),
+            Some(_) => false,
+        };
+        if has_dashboard && io::stdout().is_terminal() { Console::Dashboard } else { Console::Text }
+    }
+
+    /// Decides how text is shown, from the options, the environment and the terminal.
+    pub(in crate::cli) fn output_options(&self) -> Options {
+        let is_terminal = io::stdout().is_terminal();
+        let no_color = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
+            || std::env::var_os("TERM").is_some_and(|term| term == "dumb");
+        let color = match self.global.color {
+            // Text that is built for people also ends up in JSON strings.
+            _ if self.json => Colored::Neither,
+            ColorChoice::Always => Colored::Both,
+            ColorChoice::Never => Colored::Neither,
+            ColorChoice::Auto if no_color || !is_terminal => Colored::Neither,
+            ColorChoice::Auto if io::stderr().is_terminal() => Colored::Both,
+            ColorChoice::Auto => Colored::Stdout,
+        };
+        Options {
+            verbosity: self.global.verbose,
+            color,
+            ascii: self.global.ascii || (is_terminal && terminal_needs_ascii()),
+            columns: terminal_columns(io::stdout()),
+        }
+    }
+}
+
+/// Returns the `ascii` setting, which follows the locale by default. The command reports settings that are invalid.
+fn terminal_needs_ascii() -> bool {
+    Settings::read(Path::new(SYSTEM_FILE), std::env::vars_os(), &SettingFlags::default())
+        .is_ok_and(|settings| settings.ascii.value)
 }

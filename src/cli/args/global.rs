@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::{ArgAction, Args as ClapArgs, ColorChoice};
 
-use crate::cli::value::parse_time;
+use crate::cli::args::value::parse_time;
 use crate::terms::{KafkaVersion, Timestamp};
 
 /// The options that may come before or after the command.

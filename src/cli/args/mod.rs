@@ -1,17 +1,13 @@
 //! Parses the command line: the list of commands, and the options that several of them share.
 
-mod answers;
+mod apply;
 pub(super) mod command;
 mod global;
-mod guesses;
-pub(super) mod invocation;
-pub(super) mod login;
 pub(crate) mod parse;
-mod printed;
-mod word;
+pub(crate) mod value;
 mod words;
 
-pub(crate) use answers::{Answers, HandOverArg};
+pub(crate) use apply::{ApplyArgs, HandOverArg};
 pub(crate) use global::GlobalArgs;
 
 #[cfg(test)]
@@ -19,11 +15,10 @@ mod tests {
     use std::num::NonZeroUsize;
     use std::path::PathBuf;
 
-    use super::command::Command;
-    use super::invocation::Invocation;
+    use super::command::{Command, Invocation};
     use super::*;
     use crate::plan::TruncationTarget;
-    use crate::settings::Quarantine;
+    use crate::settings::QuarantineSetting;
     use crate::terms::{LeaderEpoch, Offset, Timestamp};
 
     fn parse(words: &[&str]) -> Result<Invocation, clap::Error> {
@@ -85,7 +80,7 @@ mod tests {
         let Some(Command::Recover(recover)) = args.command else { panic!("not recover") };
         assert!(recover.answers.apply && recover.answers.yes_to_all && recover.like_kafka);
         assert_eq!(recover.hand_over, Some(HandOverArg::None));
-        assert_eq!(recover.quarantine, Some(Quarantine::None));
+        assert_eq!(recover.quarantine, Some(QuarantineSetting::None));
         assert_eq!(args.global.now, Some(Timestamp(1_700_000_000_000)));
     }
 

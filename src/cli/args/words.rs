@@ -8,29 +8,69 @@
 //! | `segments -x-0 --json`, for the topic `-x` | `segments --json -- -x-0` |
 //! | `cleanup --free 10% --on DIR` | `--free` with a tenth of the size of that volume |
 //! | `cleanup --free 1GiB`, on a broker with one log dir | `--on` with that log dir |
+//!
+//! Values are also accepted in the form in which krescue prints them: `2,106`, `1.5 GiB`, and `data1` for a log dir.
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, Command};
 
-use super::printed::{broker_options, expand_log_dirs, is_unit_of, ungroup_digits};
-use super::word::{Word, items};
+use super::GlobalArgs;
 use crate::disk::VolumeSpace;
 use crate::format::argument::{parse_percent, share_of};
-use crate::host::names::only_log_dir;
+use crate::host::names::{log_dir_mounted_at, log_dirs_named, only_log_dir};
 use crate::ops::Context;
-use crate::settings::Flags;
-use crate::terms::shell::has_name_form;
+use crate::settings::{SettingFlags, parse_rate};
+use crate::terms::shell::{self, has_name_form};
+
+/// The options whose own parser splits a comma-separated list.
+const SELF_SPLITTING: [&str; 4] = ["bootstrap", "what-if", "cluster", "set"];
+
+/// The arguments that name a log dir, as the command and the argument's id.
+const LOG_DIR_ARGUMENTS: [(&str, &str); 5] =
+    [("cordon", "dir"), ("evacuate", "source"), ("evacuate", "to"), ("move", "to"), ("preflight", "failed")];
+
+/// A word of the command line.
+struct ArgumentWord<'a> {
+    /// The `--name=` before an attached value, or nothing.
+    prefix: OsString,
+    text: OsString,
+    /// The name of the last command before it.
+    command: &'a str,
+    /// The argument that this word is a value of.
+    value_of: Option<&'a Arg>,
+    /// The number of commands before it, with the program as the first.
+    depth: usize,
+}
+
+impl ArgumentWord<'_> {
+    fn is_value_of(&self, long: &str) -> bool {
+        self.value_of.and_then(Arg::get_long) == Some(long)
+    }
+
+    fn is_list(&self) -> bool {
+        self.value_of.is_some_and(|arg| {
+            arg.get_value_delimiter() == Some(',') || arg.get_long().is_some_and(|long| SELF_SPLITTING.contains(&long))
+        })
+    }
+}
+
+/// Returns the items of a comma-separated list, without blanks and empty items.
+fn list_items(list: &OsStr) -> impl Iterator<Item = &OsStr> {
+    let items = list.as_bytes().split(|byte| *byte == b',');
+    let items = items.map(<[u8]>::trim_ascii).filter(|item| !item.is_empty());
+    items.map(OsStr::from_bytes)
+}
 
 /// Returns the rewritten `words`, whose first is the program's name.
-pub(super) fn normalize(root: &Command, words: Vec<OsString>) -> Result<Vec<OsString>, clap::Error> {
+pub(in crate::cli) fn normalize(root: &Command, words: Vec<OsString>) -> Result<Vec<OsString>, clap::Error> {
     let mut words = classify(root, words);
     for word in words.iter_mut().filter(|word| word.is_list()) {
-        let list = items(&word.text).collect::<Vec<_>>().join(OsStr::new(","));
+        let list = list_items(&word.text).collect::<Vec<_>>().join(OsStr::new(","));
         // clap reports a list without items.
         if !list.is_empty() {
             word.text = list;
@@ -69,22 +109,27 @@ pub(super) fn normalize(root: &Command, words: Vec<OsString>) -> Result<Vec<OsSt
 }
 
 /// Returns the first value of the option `--long`.
-pub(super) fn first_value(root: &Command, words: &[OsString], long: &str) -> Option<String> {
+pub(in crate::cli) fn first_value(root: &Command, words: &[OsString], long: &str) -> Option<String> {
     let word = classify(root, words.to_vec()).into_iter().find(|word| word.is_value_of(long))?;
     word.text.into_string().ok()
 }
 
 /// Finds the argument of each value, and joins a list that the shell has split after a comma.
-fn classify(root: &Command, words: Vec<OsString>) -> Vec<Word<'_>> {
+fn classify(root: &Command, words: Vec<OsString>) -> Vec<ArgumentWord<'_>> {
     let mut commands = vec![root];
-    let mut classified: Vec<Word<'_>> = Vec::new();
+    let mut classified: Vec<ArgumentWord<'_>> = Vec::new();
     // The option that the next word is a value of.
     let mut open: Option<&Arg> = None;
     let mut is_escaped = false;
     for text in words {
         let command = commands.last().copied().unwrap_or(root);
-        let mut word =
-            Word { prefix: OsString::new(), text, value_of: None, command: command.get_name(), depth: commands.len() };
+        let mut word = ArgumentWord {
+            prefix: OsString::new(),
+            text,
+            value_of: None,
+            command: command.get_name(),
+            depth: commands.len(),
+        };
         let bytes = word.text.as_bytes();
         is_escaped |= bytes == b"--";
         if is_escaped || classified.is_empty() {
@@ -134,11 +179,11 @@ fn is_name(text: &OsStr, open: Option<&Arg>) -> bool {
 }
 
 /// Keeps clap from reading a value as an option: it joins the value to its option, or moves it after a `--`.
-fn with_dashed_values_escaped(words: Vec<Word<'_>>) -> Vec<Word<'_>> {
-    let is_bare = |word: &Word<'_>| word.prefix.is_empty() && word.value_of.is_some();
+fn with_dashed_values_escaped(words: Vec<ArgumentWord<'_>>) -> Vec<ArgumentWord<'_>> {
+    let is_bare = |word: &ArgumentWord<'_>| word.prefix.is_empty() && word.value_of.is_some();
     let dashed = words.iter().filter(|word| is_bare(word) && is_dashed(&word.text));
     let dashed: Vec<&Arg> = dashed.filter_map(|word| word.value_of).collect();
-    let mut escaped = Vec::<Word<'_>>::new();
+    let mut escaped = Vec::<ArgumentWord<'_>>::new();
     let mut positionals = Vec::new();
     for mut word in words {
         match word.value_of.filter(|arg| is_bare(&word) && dashed.contains(arg)) {
@@ -154,7 +199,13 @@ fn with_dashed_values_escaped(words: Vec<Word<'_>>) -> Vec<Word<'_>> {
     if !positionals.is_empty() {
         let end = escaped.iter().position(|word| word.prefix.is_empty() && word.text == "--");
         let after = end.map_or_default(|end| escaped.split_off(end));
-        escaped.push(Word { prefix: OsString::new(), text: "--".into(), value_of: None, command: "", depth: 0 });
+        escaped.push(ArgumentWord {
+            prefix: OsString::new(),
+            text: "--".into(),
+            value_of: None,
+            command: "",
+            depth: 0,
+        });
         escaped.extend(positionals.into_iter().chain(after.into_iter().skip(1)));
     }
     escaped
@@ -191,7 +242,7 @@ fn settings(list: &str) -> Vec<OsString> {
 }
 
 /// Adds the values that a repeatable global option had before the last command, if `word` is its first value after it.
-fn with_earlier_values(word: &Word<'_>, earlier: &[Word<'_>], texts: Vec<OsString>) -> Vec<OsString> {
+fn with_earlier_values(word: &ArgumentWord<'_>, earlier: &[ArgumentWord<'_>], texts: Vec<OsString>) -> Vec<OsString> {
     let is_repeatable = |arg: &&Arg| arg.is_global_set() && matches!(arg.get_action(), ArgAction::Append);
     let Some(arg) = word.value_of.filter(is_repeatable) else {
         return texts;
@@ -206,7 +257,7 @@ fn with_earlier_values(word: &Word<'_>, earlier: &[Word<'_>], texts: Vec<OsStrin
     let mut values: Vec<OsString> = Vec::new();
     for text in earlier.into_iter().chain(&texts) {
         let parts: Vec<&OsStr> = match arg.get_value_delimiter() {
-            Some(_) => items(text).collect(),
+            Some(_) => list_items(text).collect(),
             None => vec![text.as_os_str()],
         };
         for part in parts {
@@ -219,7 +270,7 @@ fn with_earlier_values(word: &Word<'_>, earlier: &[Word<'_>], texts: Vec<OsStrin
 }
 
 /// Refuses a global option with one value before the command and another after it. clap would drop the first.
-fn check_single_values(words: &[Word<'_>]) -> Result<(), clap::Error> {
+fn check_single_values(words: &[ArgumentWord<'_>]) -> Result<(), clap::Error> {
     let is_single = |arg: &&Arg| arg.is_global_set() && matches!(arg.get_action(), ArgAction::Set);
     let mut first = BTreeMap::new();
     for word in words {
@@ -236,30 +287,31 @@ fn check_single_values(words: &[Word<'_>]) -> Result<(), clap::Error> {
 }
 
 /// Adds `--on` to a cleanup that needs it, if the broker has only one log dir.
-fn add_only_log_dir<'a>(root: &'a Command, words: &mut Vec<Word<'a>>) {
+fn add_only_log_dir<'a>(root: &'a Command, words: &mut Vec<ArgumentWord<'a>>) {
     let Some(cleanup) = root.find_subcommand("cleanup") else { return };
     let Some(first) = words.iter().position(|word| word.command == cleanup.get_name()) else { return };
-    let needs_volume = |word: &Word<'_>| {
+    let needs_volume = |word: &ArgumentWord<'_>| {
         word.is_value_of("free")
             || word.is_value_of("select")
             || word.text == "--while-running"
             || word.text == "--beside-broker"
     };
-    let has_volume = |word: &Word<'_>| word.is_value_of("on") || word.text == "--on";
+    let has_volume = |word: &ArgumentWord<'_>| word.is_value_of("on") || word.text == "--on";
     if words.iter().any(has_volume) || !words.iter().any(needs_volume) {
         return;
     }
     // The command reports invalid settings.
-    let Ok(context) = Context::read(&broker_options(words), Flags::default()) else { return };
+    let Ok(context) = Context::read(&broker_options(words), SettingFlags::default()) else { return };
     if let Some(dir) = only_log_dir(&context) {
         let value_of = cleanup.get_arguments().find(|arg| arg.get_long() == Some("on"));
-        let on = Word { prefix: "--on=".into(), text: dir.into(), command: cleanup.get_name(), value_of, depth: 2 };
+        let on =
+            ArgumentWord { prefix: "--on=".into(), text: dir.into(), command: cleanup.get_name(), value_of, depth: 2 };
         words.insert(first, on);
     }
 }
 
 /// Replaces the percentage of `--free` with bytes of the volume of `--on`.
-fn resolve_percentage(words: &mut [Word<'_>]) -> Result<(), clap::Error> {
+fn resolve_percentage(words: &mut [ArgumentWord<'_>]) -> Result<(), clap::Error> {
     let on = words.iter().find(|word| word.is_value_of("on"));
     let Some(on) = on.map(|word| word.text.clone()) else {
         return Ok(());
@@ -282,10 +334,108 @@ fn resolve_percentage(words: &mut [Word<'_>]) -> Result<(), clap::Error> {
     Ok(())
 }
 
+fn has_value_name(word: &ArgumentWord<'_>, names: &[&str]) -> bool {
+    let name = word.value_of.and_then(|arg| arg.get_value_names()?.first());
+    name.is_some_and(|name| names.contains(&name.as_str()))
+}
+
+/// Removes the commas between the thousands of a whole number.
+fn ungroup_digits(word: &mut ArgumentWord<'_>) {
+    let is_number = has_value_name(word, &["N", "OFFSET", "EPOCH", "OFFSET=commit|abort"]);
+    if !is_number {
+        return;
+    }
+    let Some(text) = word.text.to_str() else {
+        return;
+    };
+    let mut groups = text.split('=').next().unwrap_or(text).split(',');
+    if groups.next().is_some_and(|group| (1..=3).contains(&group.len())) && groups.all(|group| group.len() == 3) {
+        word.text = text.replace(',', "").into();
+    }
+}
+
+/// Checks whether `next` is the unit of the size or rate before it.
+fn is_unit_of(number: &ArgumentWord<'_>, next: &OsStr) -> bool {
+    let unit = next.to_string_lossy();
+    has_value_name(number, &["SIZE", "RATE"])
+        && unit.trim_end_matches("/s").ends_with('B')
+        && parse_rate(&format!("{} {unit}", number.text.display())).is_ok()
+}
+
+/// Replaces the short names of log dirs, and the mount points that name a volume, with the paths of the log dirs.
+fn expand_log_dirs(words: &mut [ArgumentWord<'_>]) -> Result<(), clap::Error> {
+    // Another broker has other log dirs.
+    if words.iter().any(|word| word.is_value_of("broker")) {
+        return Ok(());
+    }
+    let global = broker_options(words);
+    for word in words {
+        if word.is_value_of("on") {
+            word.text = log_dir_of_volume(&global, word.command, Path::new(&word.text))?.into();
+        } else if word.is_value_of("and-free")
+            && let Some((amount, name)) = word.text.to_str().and_then(|text| text.split_once(':'))
+        {
+            let dir = log_dir_of_volume(&global, word.command, Path::new(name))?;
+            word.text = [OsStr::new(amount), dir.as_os_str()].join(OsStr::new(":"));
+        }
+        if !word.value_of.is_some_and(|arg| LOG_DIR_ARGUMENTS.contains(&(word.command, arg.get_id().as_str()))) {
+            continue;
+        }
+        let names = if word.is_list() { list_items(&word.text).collect() } else { vec![word.text.as_os_str()] };
+        let mut paths = Vec::new();
+        for name in names {
+            let path = log_dir_named(&global, word.command, Path::new(name))?;
+            paths.push(path.map_or_else(|| name.to_owned(), PathBuf::into_os_string));
+        }
+        word.text = paths.join(OsStr::new(","));
+    }
+    Ok(())
+}
+
+/// Returns the options among `words` that say where the broker is.
+fn broker_options(words: &[ArgumentWord<'_>]) -> GlobalArgs {
+    let values =
+        |long: &'static str| words.iter().filter(move |word| word.is_value_of(long)).map(|word| word.text.as_os_str());
+    let log_dirs: Vec<_> = values("log-dirs").flat_map(list_items).map(PathBuf::from).collect();
+    GlobalArgs {
+        config: values("config").next().map(PathBuf::from),
+        state_dir: values("state-dir").next().map(PathBuf::from),
+        log_dirs: Some(log_dirs).filter(|dirs| !dirs.is_empty()),
+        ..GlobalArgs::default()
+    }
+}
+
+/// Returns a log dir on the volume that `name` stands for, or else `name`.
+fn log_dir_of_volume(global: &GlobalArgs, command: &str, name: &Path) -> Result<PathBuf, clap::Error> {
+    let mounted = || log_dir_mounted_at(&Context::read(global, SettingFlags::default()).ok()?, name);
+    Ok(log_dir_named(global, command, name)?.or_else(mounted).unwrap_or_else(|| name.to_owned()))
+}
+
+fn log_dir_named(global: &GlobalArgs, command: &str, name: &Path) -> Result<Option<PathBuf>, clap::Error> {
+    // A path that exists keeps its meaning, but a running broker knows its log dirs only by their full paths.
+    if name.is_absolute() || name.as_os_str().is_empty() || name.exists() && !matches!(command, "move" | "cordon") {
+        return Ok(None);
+    }
+    // The command reports invalid settings.
+    let Ok(context) = Context::read(global, SettingFlags::default()) else {
+        return Ok(None);
+    };
+    let mut dirs = log_dirs_named(&context, name);
+    if let Ok(real) = name.canonicalize() {
+        dirs.retain(|dir| dir.canonicalize().is_ok_and(|resolved| resolved == real));
+    }
+    if dirs.len() > 1 {
+        let message =
+            format!("several log dirs are named {}; give one of: {}\n", shell::quote(name), shell::join(&dirs));
+        return Err(clap::Error::raw(ErrorKind::ValueValidation, message));
+    }
+    Ok(dirs.pop())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::args::invocation::Invocation;
+    use crate::cli::args::command::Invocation;
     use crate::cli::args::parse::normalized;
 
     /// Parses a command line whose words are separated by `|`.

@@ -4,11 +4,11 @@ use std::io::Write;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::args::Answers;
+use crate::cli::args::ApplyArgs;
 use crate::cli::plan_run::PlanRun;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
-use crate::settings::Quarantine;
+use crate::settings::QuarantineSetting;
 
 pub(super) const HELP: &str = "\
 == accept-loss
@@ -31,10 +31,10 @@ pub(in crate::cli) struct AcceptLossArgs {
     #[arg(long)]
     pub(in crate::cli) json: bool,
     #[command(flatten)]
-    pub(in crate::cli) answers: Answers,
+    pub(in crate::cli) answers: ApplyArgs,
     /// Keep the earlier list of accepted losses here for undo, or "none" [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR|none")]
-    pub(in crate::cli) quarantine: Option<Quarantine>,
+    pub(in crate::cli) quarantine: Option<QuarantineSetting>,
 }
 
 pub(in crate::cli) fn accept_loss(

@@ -5,14 +5,14 @@ use std::io::{self, Write};
 use clap::Args as ClapArgs;
 use jiff::tz::TimeZone;
 
+use crate::cli::args::value::{HashPrefix, parse_hash};
 use crate::cli::output::{self, heading, name_some, paragraph};
 use crate::cli::report::{JsonReport, MAX_NAMES, write_lines};
-use crate::cli::value::{HashPrefix, parse_hash};
 use crate::engine::{AuditAction, AuditRecord, read_audit_records};
 use crate::ops::{Context, Exit, OpError};
 use crate::present::account;
 use crate::present::audit::{action_text, group_heading, is_same_group, step_text};
-use crate::present::loss::partitions;
+use crate::present::partition_text::partition_count;
 use crate::present::text::plural;
 
 pub(super) const HELP: &str = "\
@@ -122,7 +122,7 @@ fn write_partitions(out: &mut dyn Write, group: &[AuditRecord]) -> io::Result<bo
         }
     }
     if !names.is_empty() && !output::verbose() {
-        let count = partitions(names.len());
+        let count = partition_count(names.len());
         paragraph(out, 2, format!("Changed {count}: {}.", name_some(&names, MAX_NAMES)))?;
     }
     Ok(!names.is_empty())

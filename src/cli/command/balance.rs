@@ -6,21 +6,21 @@ use std::time::{Duration, Instant};
 use clap::Args as ClapArgs;
 
 use crate::cli::admin_run::{AdminRun, Permanence};
-use crate::cli::args::Answers;
+use crate::cli::args::ApplyArgs;
+use crate::cli::args::value::parse_whole_percent;
 use crate::cli::output;
 use crate::cli::plan_run::PlanRun;
 use crate::cli::report::balance::{end_without_moves, write_balance};
 use crate::cli::report::{JsonReport, Summary};
-use crate::cli::value::parse_whole_percent;
-use crate::host::Presence;
-use crate::ops::admin::balance::plan_live_balance;
-use crate::ops::admin::move_route::inspect_local_broker;
-use crate::ops::admin::throttle;
+use crate::host::HostBrokerState;
+use crate::ops::admin::apply_balance;
+use crate::ops::admin::move_checks::inspect_local_broker;
+use crate::ops::admin::plan::log_dirs::plan_live_balance;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::balance::DEFAULT_TOLERANCE;
-use crate::plan::{AdminPlan, AdminRequest, LiveAction, Pace, PlanFormat};
+use crate::plan::{AdminPlan, AdminRequest, LiveAction, MoveLimits, PlanFormat};
 use crate::present::text::sentence;
 use crate::settings::parse_rate;
 use crate::terms::shell;
@@ -71,7 +71,7 @@ pub(crate) struct BalanceArgs {
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
-    pub answers: Answers,
+    pub answers: ApplyArgs,
 }
 
 /// Parses a rate that fits into Kafka's setting.
@@ -89,13 +89,13 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
     if args.remove_throttle {
         return remove_throttle(context, args, out);
     }
-    let pace = Pace { at_once: args.at_once, throttle: args.throttle };
+    let pace = MoveLimits { at_once: args.at_once, throttle: args.throttle };
     // Only a running broker can be addressed by its id.
     if args.broker.is_none()
         && let Some(local) = inspect_local_broker(context)?
-        && local.presence == Presence::Down
+        && local.presence == HostBrokerState::Down
     {
-        if pace != Pace::default() {
+        if pace != MoveLimits::default() {
             let text = "--throttle and --at-once need a running broker, but this one is stopped";
             return Err(OpError::usage(text).hint("Leave them out. krescue then copies the files itself."));
         }
@@ -109,7 +109,7 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
     let mut arguments = request.arguments();
     arguments.extend(pace.at_once.iter().flat_map(|count| shell::option("--at-once", count)));
     arguments.extend(pace.throttle.iter().flat_map(|rate| shell::option("--throttle", rate)));
-    throttle::reminders(context).into_iter().for_each(output::warn);
+    apply_balance::reminders(context).into_iter().for_each(output::warn);
     let mut run = AdminRun {
         permanence: Permanence::Temporary,
         context,
@@ -152,14 +152,14 @@ fn remove_throttle(context: &Context, args: &BalanceArgs, out: &mut dyn Write) -
     let attempt = || {
         let live = BlockingClient::new(context)?;
         let broker = live.broker(args.broker)?;
-        live.run(throttle::remove_saved(context, &live.client, broker))
+        live.run(apply_balance::remove_saved(context, &live.client, broker))
     };
     let begin = Instant::now();
     let mut removed = attempt();
     while removed.is_err()
         && args.as_guard
         && begin.elapsed() < GUARD_TIMEOUT
-        && !throttle::reminders(context).is_empty()
+        && !apply_balance::reminders(context).is_empty()
     {
         std::thread::sleep(GUARD_PAUSE);
         removed = attempt();

@@ -5,7 +5,7 @@ use std::io::Write;
 use clap::Args as ClapArgs;
 
 use crate::cli::admin_run::run_request;
-use crate::cli::args::Answers;
+use crate::cli::args::ApplyArgs;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::AdminRequest;
@@ -38,7 +38,7 @@ pub(crate) struct CordonArgs {
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
-    pub answers: Answers,
+    pub answers: ApplyArgs,
 }
 
 pub(in crate::cli) fn cordon(context: &Context, args: &CordonArgs, out: &mut dyn Write) -> Result<Exit, OpError> {

@@ -8,12 +8,11 @@ use crate::dashboard::kit::view::Theme;
 use crate::dashboard::run::{Opening, Show, Start, run};
 use crate::dashboard::screen::root::{Appearance, Charset};
 use crate::host::{SearchResult, find_candidates, only_candidate};
-use crate::ops::DataOrigin;
 use crate::ops::mirror::MirrorSources;
 use crate::ops::recording::Recording;
-use crate::ops::{Context, Exit, OpError};
-use crate::settings::Flags;
-use crate::settings::text_file::read_short_text;
+use crate::ops::{Context, DataOrigin, Exit, OpError};
+use crate::settings::SettingFlags;
+use crate::settings::input::read_short_text;
 use crate::terms::CommandLine;
 
 /// Returns whether there is a terminal that can show the dashboard.
@@ -93,7 +92,7 @@ pub(super) fn open_recording(
 ) -> Result<Exit, OpError> {
     // A recording needs no broker, so only the appearance and the place for saved screens apply.
     let flags = GlobalArgs { ascii: global.ascii, state_dir: global.state_dir.clone(), ..GlobalArgs::default() };
-    let mut context = Context::read(&flags, Flags::default())?;
+    let mut context = Context::read(&flags, SettingFlags::default())?;
     context.host.clone_from(&recording.header.host);
     let opening = Opening {
         look: appearance(&context)?,

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::admin_run::{RequestOutcome, run_request};
-use crate::cli::args::Answers;
-use crate::cli::freed_report::FreedReport;
-use crate::cli::value::{parse_duration, parse_time};
+use crate::cli::admin_run::{FreedReport, RequestOutcome, run_request};
+use crate::cli::args::ApplyArgs;
+use crate::cli::args::value::{parse_duration, parse_time};
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
@@ -58,7 +57,7 @@ pub(crate) struct DeleteRecordsArgs {
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
-    pub answers: Answers,
+    pub answers: ApplyArgs,
 }
 
 fn request(args: &DeleteRecordsArgs) -> Result<ChangeRequest, OpError> {

@@ -5,10 +5,10 @@ use std::io::Write;
 use clap::Args as ClapArgs;
 
 use crate::cli::admin_run::run_request;
-use crate::cli::args::Answers;
-use crate::cli::value::parse_topic_or_partition;
+use crate::cli::args::ApplyArgs;
+use crate::cli::args::value::parse_topic_or_partition;
 use crate::ops::cluster::connection::BlockingClient;
-use crate::ops::cluster::names::select_for_election;
+use crate::ops::cluster::replicas::select_for_election;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::ClusterRequest;
 
@@ -44,7 +44,7 @@ pub(in crate::cli) struct ElectArgs {
     #[arg(long)]
     pub(in crate::cli) json: bool,
     #[command(flatten)]
-    pub(in crate::cli) answers: Answers,
+    pub(in crate::cli) answers: ApplyArgs,
 }
 
 pub(in crate::cli) fn elect(context: &Context, args: &ElectArgs, out: &mut dyn Write) -> Result<Exit, OpError> {

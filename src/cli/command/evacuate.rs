@@ -7,13 +7,13 @@ use std::path::PathBuf;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::args::Answers;
+use crate::cli::args::ApplyArgs;
 use crate::cli::plan_run::PlanRun;
-use crate::host::presence::wait_for_job_exit;
+use crate::host::broker_state::wait_for_job_exit;
 use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
-use crate::settings::Quarantine;
+use crate::settings::QuarantineSetting;
 
 pub(super) const HELP: &str = "\
 == evacuate
@@ -53,10 +53,10 @@ pub(in crate::cli) struct EvacuateArgs {
     #[arg(long)]
     pub(in crate::cli) json: bool,
     #[command(flatten)]
-    pub(in crate::cli) answers: Answers,
+    pub(in crate::cli) answers: ApplyArgs,
     /// Back up the copies that are salvaged here, or "none" [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR|none")]
-    pub(in crate::cli) quarantine: Option<Quarantine>,
+    pub(in crate::cli) quarantine: Option<QuarantineSetting>,
 }
 
 pub(in crate::cli) fn evacuate(context: &Context, args: &EvacuateArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
@@ -78,7 +78,7 @@ pub(in crate::cli) fn evacuate(context: &Context, args: &EvacuateArgs, out: &mut
     wait_for_job_exit(&candidate);
     // A hash names the first plan only.
     let answers = match args.answers.yes {
-        Some(_) => Answers::default(),
+        Some(_) => ApplyArgs::default(),
         None => args.answers.clone(),
     };
     let mut salvage = PlanRun::new(&context, request, (&answers, args.json), out);

@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::cli::output::{self, Align, Table, command, dim, heading};
 use crate::ops::{Exit, OpError};
 use crate::present::explain as catalog;
-use crate::present::explain::{Entry, Group, Step};
+use crate::present::explain::{CatalogEntry, FixStep, Group};
 use crate::terms::{CommandLine, Placeholder};
 
 pub(super) const HELP: &str = "\
@@ -93,7 +93,7 @@ fn write_list(out: &mut dyn Write) -> io::Result<()> {
     output::next_command(out, "", CommandLine::explain().code(Placeholder::Code).to_string())
 }
 
-fn write_entry(group: &Group, entry: &Entry, out: &mut dyn Write) -> io::Result<()> {
+fn write_entry(group: &Group, entry: &CatalogEntry, out: &mut dyn Write) -> io::Result<()> {
     let code = dim(format!("[{}]", entry.code));
     writeln!(out, "{} {code}", heading(&entry.title))?;
     writeln!(out, "\n{}", heading("What it means"))?;
@@ -114,8 +114,8 @@ fn write_entry(group: &Group, entry: &Entry, out: &mut dyn Write) -> io::Result<
     writeln!(out, "\n{}", heading("How to fix it"))?;
     for step in &entry.fix {
         match step {
-            Step::Text(text) => output::paragraph(out, 2, text)?,
-            Step::Command(line) => writeln!(out, "    {}", command(line))?,
+            FixStep::Text(text) => output::paragraph(out, 2, text)?,
+            FixStep::Command(line) => writeln!(out, "    {}", command(line))?,
         }
     }
     if entry.commands().any(has_placeholder) {
@@ -142,9 +142,9 @@ fn only_shows_plan(line: &str) -> bool {
     has("krescue") && plans.into_iter().any(has) && !has("--apply")
 }
 
-fn write_json(group: &Group, entry: &Entry, out: &mut dyn Write) -> io::Result<()> {
+fn write_json(group: &Group, entry: &CatalogEntry, out: &mut dyn Write) -> io::Result<()> {
     let fix = entry.fix.iter().map(|step| match step {
-        Step::Text(text) | Step::Command(text) => text.as_str(),
+        FixStep::Text(text) | FixStep::Command(text) => text.as_str(),
     });
     let line = ExplanationLine {
         code: entry.code,
@@ -168,7 +168,7 @@ mod tests {
     use clap::error::ErrorKind;
 
     use super::*;
-    use crate::cli::args::invocation::Invocation;
+    use crate::cli::args::command::Invocation;
 
     /// The placeholders that the catalog's `krescue` commands may use, each with a valid value.
     const EXAMPLES: [(&str, &str); 14] = [

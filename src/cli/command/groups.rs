@@ -8,10 +8,10 @@ use serde::Serialize;
 
 use crate::check::step::{ClusterStep, NextStep, StepKind};
 use crate::cli::admin_run::run_request;
-use crate::cli::args::Answers;
+use crate::cli::args::ApplyArgs;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::findings::{write_next_step, write_verdict};
-use crate::cli::report::{Advice, JsonReport, Report as _, Summary};
+use crate::cli::report::{JsonReport, Report as _, Summary, SummaryAdvice};
 use crate::host::{Host, HostAccess};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cluster::connection::BlockingClient;
@@ -60,7 +60,7 @@ pub(in crate::cli) struct GroupsArgs {
     #[arg(long)]
     pub(in crate::cli) json: bool,
     #[command(flatten)]
-    pub(in crate::cli) answers: Answers,
+    pub(in crate::cli) answers: ApplyArgs,
 }
 
 /// The number of commits in the table without `--verbose`.
@@ -89,7 +89,7 @@ pub(in crate::cli) fn groups(context: &Context, args: &GroupsArgs, out: &mut dyn
             let finding = Finding::new(FindingCode::ClusterNotAsked, severity, text);
             json.finding(None, None, &finding)?;
         }
-        json.end(&Summary { exit, advice: Advice::of(&next, None), ..Summary::empty() })?;
+        json.end(&Summary { exit, advice: SummaryAdvice::of(&next, None), ..Summary::empty() })?;
     } else {
         write_table(&report, out)?;
         for (severity, text) in unknown {

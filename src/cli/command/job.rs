@@ -2,7 +2,7 @@
 
 use clap::Args as ClapArgs;
 
-use crate::cli::value::parse_job_id;
+use crate::cli::args::value::parse_job_id;
 use crate::ops::offline::exit_of;
 use crate::ops::offline::job::run_job;
 use crate::ops::{Context, Exit, OpError};

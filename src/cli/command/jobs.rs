@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::cli::output::{self, Align, Style, Table, bar, paragraph};
 use crate::cli::report::findings::report_unreadable;
-use crate::cli::report::{JsonReport, Line, ProgressLine, time};
+use crate::cli::report::{JsonLine, JsonReport, ProgressLine, time};
 use crate::engine::{JobOutcome, JobState, JobSummary, PlanStore, list_jobs};
 use crate::ops::offline::{killed_job_advice, location_options};
 use crate::ops::{Context, Exit, OpError, clock};
@@ -53,7 +53,7 @@ pub(in crate::cli) fn jobs(context: &Context, args: &JobsArgs, out: &mut dyn Wri
         for job in &jobs {
             report.line_of("job", &job_line(context, &state_dir.value, job))?;
             if let Some(progress) = progress_line(job) {
-                report.line(&Line::Progress(progress))?;
+                report.line(&JsonLine::Progress(progress))?;
             }
         }
         return report_unreadable(&unreadable, true, out);

@@ -5,11 +5,11 @@ use std::io::Write;
 use clap::Args as ClapArgs;
 
 use crate::cli::admin_run::run_request;
-use crate::cli::args::Answers;
+use crate::cli::args::ApplyArgs;
+use crate::cli::args::value::parse_partition;
 use crate::cli::plan_run::PlanRun;
-use crate::cli::value::parse_partition;
-use crate::host::Presence;
-use crate::ops::admin::move_route::{inspect_local_broker, no_listener_refusal, offline_refusal};
+use crate::host::HostBrokerState;
+use crate::ops::admin::move_checks::{inspect_local_broker, no_listener_refusal, offline_refusal};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
@@ -55,14 +55,14 @@ pub(crate) struct MoveArgs {
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
-    pub answers: Answers,
+    pub answers: ApplyArgs,
 }
 
 pub(in crate::cli) fn move_replica(context: &Context, args: &MoveArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     // Only a running broker can cancel a move, or be addressed by its id.
     let local = if args.cancel || args.broker.is_some() { None } else { inspect_local_broker(context)? };
     let presence = match local {
-        Some(broker) if broker.presence == Presence::Down => {
+        Some(broker) if broker.presence == HostBrokerState::Down => {
             let request = Request::Move { partition: args.partition.clone(), to: args.to.clone().unwrap_or_default() };
             return PlanRun::new(context, request, (&args.answers, args.json), out).run();
         }

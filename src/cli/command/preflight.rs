@@ -10,34 +10,32 @@ use clap::{Args as ClapArgs, ValueEnum};
 
 use crate::check::report::{BrokerState, HostReport, Stage, StartRisk};
 use crate::check::verdict::StartVerdict;
-use crate::cli::args::Answers;
+use crate::cli::args::ApplyArgs;
+use crate::cli::args::value::parse_seconds;
 use crate::cli::output::{Style, flush_keeping, next_command};
 use crate::cli::plan_run::PlanRun;
 use crate::cli::planning::{follow, only_candidate_with_notes};
 use crate::cli::report::findings::{
     layout, verdict_style, worst_style, write_account, write_diagnoses, write_filled_volume, write_findings,
-    write_last_stop, write_next_step, write_provenance, write_verdict,
+    write_last_stop, write_next_step, write_provenance, write_route, write_verdict,
 };
-use crate::cli::report::route::write_route;
-use crate::cli::report::{Advice, JsonReport, Report as _, RunLine, Summary};
-use crate::cli::value::parse_seconds;
+use crate::cli::report::{JsonReport, Report as _, RunLine, Summary, SummaryAdvice};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::host::{Host, HostAccess, Network, SearchResult};
 use crate::log::Severity;
-use crate::ops::check::{CheckObserver, Checked, Depth, FailPolicy, check, exit_of};
+use crate::ops::check::{CheckDepth, CheckObserver, CheckedHost, FailPolicy, check, exit_of};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::offline::request::Request;
 use crate::ops::preflight::stop::{self, check_failed_dir, check_shutdown};
 use crate::ops::{Context, Exit, OpError, service};
 use crate::plan::preflight::{Problem, ProblemKind, StopVerdict};
-use crate::present::findings::{Layout, Occasion, printable};
-use crate::present::health::health_headline;
+use crate::present::broker_verdict::{health_headline, start_headline};
+use crate::present::findings::{FindingLayout, Occasion, printable};
 use crate::present::service::ServiceAction;
-use crate::present::start_verdict::start_headline;
 use crate::present::text::plural;
 use crate::route::health_step;
-use crate::settings::Quarantine;
+use crate::settings::QuarantineSetting;
 use crate::terms::CommandLine;
 
 pub(super) const HELP: &str = "\
@@ -85,10 +83,10 @@ pub(crate) struct PreflightArgs {
     pub fix: bool,
     /// Whether to apply the plan of `--fix`.
     #[command(flatten)]
-    pub answers: Answers,
+    pub answers: ApplyArgs,
     /// Back up replaced files here for undo, or "none" [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR|none")]
-    pub quarantine: Option<Quarantine>,
+    pub quarantine: Option<QuarantineSetting>,
 }
 
 /// The least severe verdict of `preflight` that gives a non-zero exit code.
@@ -124,13 +122,13 @@ pub(in crate::cli) fn preflight(context: &Context, args: &PreflightArgs, out: &m
     if let Some(exit) = run.begin()? {
         return Ok(exit);
     }
-    let depth = if args.structure || wants_plan(args) { Depth::Structure } else { Depth::Batches };
+    let depth = if args.structure || wants_plan(args) { CheckDepth::Structure } else { CheckDepth::Batches };
     let access = match depth {
         // These two checks need the metadata log even while the broker is running. It is small.
         _ if args.stop => HostAccess::METADATA,
         _ if args.failed.is_some() => HostAccess { network: Network::Peers, ..HostAccess::METADATA },
-        Depth::Structure => HostAccess::PREFLIGHT_STRUCTURE,
-        Depth::Batches => HostAccess::PREFLIGHT,
+        CheckDepth::Structure => HostAccess::PREFLIGHT_STRUCTURE,
+        CheckDepth::Batches => HostAccess::PREFLIGHT,
     };
     let candidate = only_candidate_with_notes(SearchResult::to_check(context)?)?;
     let host = Host::open_in_any_state(context, candidate, access)?;
@@ -142,7 +140,7 @@ pub(in crate::cli) fn preflight(context: &Context, args: &PreflightArgs, out: &m
         let report = check_shutdown(context, &host, args.grace);
         let style =
             if report.verdict == StopVerdict::WithCare { Style::Warning } else { worst_style(&report.problems) };
-        let checked = stop::Checked { headline: report.headline(), problems: report.problems };
+        let checked = stop::FailedDirCheck { headline: report.headline(), problems: report.problems };
         return write_checked(&mut run, &host, &checked, style, Occasion::Shutdown);
     }
     if let Some(dir) = &args.failed {
@@ -157,14 +155,14 @@ fn wants_plan(args: &PreflightArgs) -> bool {
 }
 
 /// Checks whether the broker can be started, and plans the repairs on request.
-fn start(run: &mut PlanRun<'_>, host: &Host, depth: Depth, args: &PreflightArgs) -> Result<Exit, OpError> {
+fn start(run: &mut PlanRun<'_>, host: &Host, depth: CheckDepth, args: &PreflightArgs) -> Result<Exit, OpError> {
     let context = run.context;
     let reading = depth.reading(host);
 
     let line = host.run_line(context, "preflight", reading);
     write_json(run, Some(&line), &[])?;
     let mut printer = Printer { run, wants_step: !wants_plan(args), early_step: None, start_risk: None };
-    let Checked { report, by_rules, .. } = check(host, depth, &mut printer)?;
+    let CheckedHost { report, by_rules, .. } = check(host, depth, &mut printer)?;
     if !run.json {
         write_account(run.out, &report.loss)?;
         run.print_skipped(&report.saved_scan)?;
@@ -184,7 +182,7 @@ fn start(run: &mut PlanRun<'_>, host: &Host, depth: Depth, args: &PreflightArgs)
     };
     let exit = policy.exit(&report, depth);
     if run.json {
-        let mut advice = Advice::of_report(&report);
+        let mut advice = SummaryAdvice::of_report(&report);
         advice.set_verdict(&report);
         JsonReport::new(run.out).end(&Summary { exit, advice, ..Summary::empty() })?;
     } else {
@@ -225,7 +223,7 @@ impl CheckObserver for Printer<'_, '_> {
         self.follow(handle)
     }
 
-    fn on_partial(&mut self, partial: &Checked) -> Result<(), OpError> {
+    fn on_partial(&mut self, partial: &CheckedHost) -> Result<(), OpError> {
         let report = &partial.report;
         self.start_risk = report.start_risk;
         match (report.stage, &report.next) {
@@ -279,7 +277,7 @@ fn early_step(report: &HostReport) -> Option<String> {
 }
 
 /// Prints the verdict, and the problems that have not been printed yet.
-fn write_report(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError> {
+fn write_report(run: &mut PlanRun<'_>, checked: &CheckedHost) -> Result<(), OpError> {
     let report = &checked.report;
     let verdict = report.assessment.verdict;
     let mut listed = report.problems.clone();
@@ -318,11 +316,11 @@ fn write_report(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError>
 fn write_checked(
     run: &mut PlanRun<'_>,
     host: &Host,
-    checked: &stop::Checked,
+    checked: &stop::FailedDirCheck,
     style: Style,
     occasion: Occasion,
 ) -> Result<Exit, OpError> {
-    let stop::Checked { headline, problems } = checked;
+    let stop::FailedDirCheck { headline, problems } = checked;
     let line = host.run_line(run.context, "preflight", Reading::Structure);
     let exit = exit_of(problems);
     if run.json {
@@ -331,7 +329,7 @@ fn write_checked(
         JsonReport::new(run.out).end_with_headline(exit, headline)?;
     } else {
         write_verdict(run.out, style, headline)?;
-        write_findings(run.out, problems, occasion, Layout::Verbose)?;
+        write_findings(run.out, problems, occasion, FindingLayout::Verbose)?;
         if matches!(occasion, Occasion::Shutdown)
             && !host.presence.is_down()
             && let Some(stop) = service::command_line(host, ServiceAction::Stop)

@@ -8,11 +8,11 @@ use nix::sys::signal::{SigSet, Signal};
 use serde::Serialize;
 
 use crate::cli::args::GlobalArgs;
+use crate::cli::args::value::{HashPrefix, parse_duration, parse_hash};
 use crate::cli::confirm::{self, check_answer};
 use crate::cli::output::{self, Align, Table, name_some, paragraph};
 use crate::cli::report::findings::write_next;
 use crate::cli::report::{JsonReport, MAX_NAMES};
-use crate::cli::value::{HashPrefix, parse_duration, parse_hash};
 use crate::disk::DeletedSegment;
 use crate::engine::{JobOutcome, PlanBackup, UndoOrder, purge_backup, undo_order};
 use crate::ops::deleted::save::save;
@@ -22,7 +22,7 @@ use crate::ops::{Context, Exit, OpError, clock};
 use crate::present::command_line::short_hash;
 use crate::present::offline::review::undo_first_text;
 use crate::present::text::{age, bytes, plural, topic_list, with_period};
-use crate::settings::{Flags, Quarantine, parse_rate};
+use crate::settings::{QuarantineSetting, SettingFlags, parse_rate};
 use crate::terms::{CommandLine, shell};
 
 pub(super) const HELP: &str = "\
@@ -75,7 +75,7 @@ pub(crate) struct SaveArgs {
     pub(crate) topic: Option<String>,
     /// Save them here [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR")]
-    pub(crate) quarantine: Option<Quarantine>,
+    pub(crate) quarantine: Option<QuarantineSetting>,
     /// The read limit [default: 50MiB/s while the broker is running]
     #[arg(long, value_name = "RATE", value_parser = parse_rate)]
     pub(crate) rate: Option<u64>,
@@ -120,12 +120,13 @@ pub(in crate::cli) fn quarantine(
     global: &GlobalArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    let plain = || Context::read(global, Flags::default());
+    let plain = || Context::read(global, SettingFlags::default());
     match action {
         QuarantineCommand::Ls(args) => quarantine_ls(&plain()?, args, out),
         QuarantineCommand::Purge(args) => quarantine_purge(&plain()?, args, out),
         QuarantineCommand::Save(args) => {
-            let flags = Flags { quarantine: args.quarantine.clone(), rate: args.rate, ..Flags::default() };
+            let flags =
+                SettingFlags { quarantine: args.quarantine.clone(), rate: args.rate, ..SettingFlags::default() };
             quarantine_save(&Context::read(global, flags)?, args, out)
         }
     }

@@ -5,7 +5,7 @@ use std::io::Write;
 use clap::Args as ClapArgs;
 
 use crate::cli::admin_run::run_request;
-use crate::cli::args::Answers;
+use crate::cli::args::ApplyArgs;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{AdminRequest, ClusterRequest, QuotaLimit};
@@ -45,7 +45,7 @@ pub(crate) struct QuotaArgs {
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
-    pub answers: Answers,
+    pub answers: ApplyArgs,
     /// Keep krescue's quota for good, and forget the old value
     #[arg(long)]
     pub keep: bool,

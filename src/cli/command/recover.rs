@@ -5,18 +5,17 @@ use std::path::PathBuf;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::args::{Answers, HandOverArg};
-use crate::cli::plan_run::PlanRun;
-use crate::cli::plan_run::unattended::run_unattended;
+use crate::cli::args::value::{parse_decision, parse_partition, parse_topic_or_partition};
+use crate::cli::args::{ApplyArgs, HandOverArg};
+use crate::cli::plan_run::{PlanRun, run_unattended};
 use crate::cli::report::{JsonReport, Summary};
-use crate::cli::value::{parse_decision, parse_partition, parse_topic_or_partition};
-use crate::ops::offline::lists;
-use crate::ops::offline::request::{Recovery, Request, Rest};
+use crate::host::names;
+use crate::ops::offline::request::{RecoverRequest, Request, Rest};
 use crate::ops::service::unattended::{await_stopped_broker, without_controllers};
 use crate::ops::state_dir::with_spare_dir;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::OnLoss;
-use crate::settings::Quarantine;
+use crate::settings::QuarantineSetting;
 use crate::terms::TopicPartition;
 
 pub(super) const HELP: &str = "\
@@ -51,13 +50,13 @@ pub(crate) struct RecoverArgs {
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
-    pub answers: Answers,
+    pub answers: ApplyArgs,
     /// What to write after recovery: none, verify or clean (see below) [default: clean, or verify for only some partitions]
     #[arg(long, value_enum, value_name = "MODE", visible_alias = "after-recovery", hide_possible_values = true)]
     pub hand_over: Option<HandOverArg>,
     /// Back up truncated data here for undo, or "none" [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR|none")]
-    pub quarantine: Option<Quarantine>,
+    pub quarantine: Option<QuarantineSetting>,
     /// Recover only these partitions, such as orders-7
     #[arg(long, value_name = "PARTITION", num_args = 1.., value_delimiter = ',', value_parser = parse_partition)]
     pub partition: Vec<TopicPartition>,
@@ -99,12 +98,12 @@ pub(in crate::cli) fn recover(context: &Context, args: &RecoverArgs, out: &mut d
     }
     let mut decisions = Vec::new();
     for (partition, choice) in given {
-        match lists::parse_name(&partition.topic) {
-            Some(hash) => decisions.extend(lists::load(context, hash)?.into_iter().map(|listed| (listed, choice))),
+        match names::parse_name(&partition.topic) {
+            Some(hash) => decisions.extend(names::load(context, hash)?.into_iter().map(|listed| (listed, choice))),
             None => decisions.push((partition, choice)),
         }
     }
-    let recovery = Recovery {
+    let recovery = RecoverRequest {
         hand_over: args.hand_over.map(Into::into),
         partitions: args.partition.clone(),
         decisions,

@@ -12,9 +12,8 @@ use crate::observe::cluster::HiddenTopics;
 use crate::ops::recording::Recording;
 use crate::ops::startup::follow::Update;
 use crate::ops::{Exit, OpError};
-use crate::present::recording::text::{describe, headline};
-use crate::present::recording::{Fact, Recorded};
-use crate::present::startup::status;
+use crate::present::recording::{Fact, Recorded, describe, headline};
+use crate::present::startup::progress;
 use crate::present::text::{clock, sentence};
 
 pub(super) const HELP: &str = "\
@@ -64,7 +63,7 @@ fn print(recording: &Recording, out: &mut dyn Write) -> io::Result<()> {
                 if report.end != last_end {
                     last_end.clone_from(&report.end);
                     let kill = report.kernel_kill.as_ref();
-                    lines.extend(last_end.iter().map(|end| sentence(&status::ended_by(end, kill))));
+                    lines.extend(last_end.iter().map(|end| sentence(&progress::ended_by(end, kill))));
                 }
             }
             Fact::HiddenTopics(now) => hidden.clone_from(now),

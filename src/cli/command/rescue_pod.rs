@@ -12,7 +12,7 @@ use crate::cli::args::GlobalArgs;
 use crate::cli::output;
 use crate::ops::rescue_pod::{RescuePod, RescueRequest, RunAs, plugin};
 use crate::ops::{Context, ErrorCode, Exit, OpError};
-use crate::settings::Flags;
+use crate::settings::SettingFlags;
 use crate::terms::KafkaVersion;
 use crate::terms::printable::is_unprintable;
 
@@ -86,7 +86,7 @@ pub(in crate::cli) fn rescue_pod(
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     if let Some(step) = args.plugin {
-        return answer_plugin(&Context::read(global, Flags::default())?, step, out);
+        return answer_plugin(&Context::read(global, SettingFlags::default())?, step, out);
     }
     let request = RescueRequest {
         image: args.image.clone(),

@@ -6,14 +6,13 @@ use std::path::PathBuf;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::args::Answers;
+use crate::cli::args::ApplyArgs;
+use crate::cli::args::value::parse_partition;
 use crate::cli::plan_run::PlanRun;
-use crate::cli::value::parse_partition;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::salvage::TransactionOutcome;
-use crate::plan::salvage::choices::{SalvageChoices, parse_transaction};
-use crate::settings::Quarantine;
+use crate::plan::salvage::{SalvageChoices, TransactionOutcome, parse_transaction};
+use crate::settings::QuarantineSetting;
 use crate::terms::{Offset, TopicPartition};
 
 pub(super) const HELP: &str = "\
@@ -67,10 +66,10 @@ pub(crate) struct SalvageArgs {
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
-    pub answers: Answers,
+    pub answers: ApplyArgs,
     /// Back up the damaged segments here for undo, or "none" [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR|none")]
-    pub quarantine: Option<Quarantine>,
+    pub quarantine: Option<QuarantineSetting>,
 }
 
 pub(in crate::cli) fn salvage(context: &Context, args: &SalvageArgs, out: &mut dyn Write) -> Result<Exit, OpError> {

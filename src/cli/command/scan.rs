@@ -5,24 +5,25 @@ use std::sync::Arc;
 
 use clap::Args as ClapArgs;
 
+use crate::cli::args::value::{parse_partition, parse_topic_or_partition};
 use crate::cli::output::{self, Style};
 use crate::cli::planning::{ScanProgress, follow};
 use crate::cli::report::findings::{
-    layout, worst_style, write_findings, write_log_dirs, write_next, write_next_step, write_provenance, write_verdict,
+    layout, worst_style, write_findings, write_log_dirs, write_next, write_next_step, write_provenance,
+    write_repair_options, write_verdict,
 };
-use crate::cli::report::repair_options::write_options;
-use crate::cli::report::{Detail, JsonReport, Line, PartitionState, Parts, Report, RunLine, Summary, write_plan};
-use crate::cli::value::{parse_partition, parse_topic_or_partition};
+use crate::cli::report::{
+    JsonLine, JsonReport, PartitionContents, PartitionPlanState, Parts, Report, RunLine, Summary,
+};
 use crate::engine::Reading;
 use crate::host::Host;
 use crate::ops::next_step::Advisor;
-use crate::ops::offline::request::Recovery;
+use crate::ops::offline::request::RecoverRequest;
 use crate::ops::scan::{ReadBatches, exit, has_problem, prepare, problems};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
-use crate::present::findings::Occasion;
-use crate::present::offline::decision::start_warning;
-use crate::present::scan::{scan_summary, unread_text};
+use crate::present::findings::{Occasion, scan_summary, unread_text};
+use crate::present::offline::repair_options::start_warning;
 use crate::present::status::StatusLogDir;
 use crate::settings::parse_rate;
 use crate::terms::{CommandLine, TopicPartition};
@@ -79,7 +80,7 @@ pub(in crate::cli) fn scan(context: &Context, args: &ScanArgs, out: &mut dyn Wri
     }
     let made = follow(host.start_plan(spec)?, |line| {
         if args.json {
-            JsonReport::new(out).line(&Line::Progress(line))?;
+            JsonReport::new(out).line(&JsonLine::Progress(line))?;
         }
         Ok(())
     })?;
@@ -107,7 +108,7 @@ impl Scanned<'_> {
         for (dir, finding) in host.findings() {
             report.finding(dir.as_deref(), None, &finding)?;
         }
-        write_plan(&mut report, plan, Parts::All(Detail::Segments), &|_, _| PartitionState::Planned)?;
+        report.log_dirs(plan, Parts::All(PartitionContents::Segments), &|_, _| PartitionPlanState::Planned)?;
         let summary = Summary { exit: exit(host, plan), ..Summary::empty() };
         report.summary(plan, &summary)?;
         if let Some(danger) = start_warning(plan, &host.holders()) {
@@ -144,12 +145,12 @@ impl Scanned<'_> {
         write_findings(out, &found, Occasion::Startup, layout())?;
         write_provenance(out, run)?;
         if danger.is_some() {
-            let request = Recovery { partitions: args.partition.clone(), ..Recovery::default() };
+            let request = RecoverRequest { partitions: args.partition.clone(), ..RecoverRequest::default() };
             let mut progress = ScanProgress(|_| Ok(()));
             let scan = Some(Arc::new(plan.clone()));
             let mut advisor = Advisor::new(context, host, scan, &mut progress);
             if let Some(next) = advisor.repair(request) {
-                write_options(out, &advisor.repairs, false)?;
+                write_repair_options(out, &advisor.repairs, false)?;
                 write_next_step(out, &next.shown)?;
             }
         } else if self.reading == Reading::Structure && !args.structure {

@@ -4,8 +4,8 @@ use std::io::Write;
 
 use clap::Args as ClapArgs;
 
+use crate::cli::args::value::parse_job_id;
 use crate::cli::output::next_command;
-use crate::cli::value::parse_job_id;
 use crate::engine::{JobState, list_jobs, request_stop};
 use crate::ops::offline::location_options;
 use crate::ops::{Context, Exit, OpError};

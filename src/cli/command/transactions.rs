@@ -6,10 +6,10 @@ use clap::Args as ClapArgs;
 use serde::Serialize;
 
 use crate::cli::admin_run::run_request;
-use crate::cli::args::Answers;
+use crate::cli::args::ApplyArgs;
+use crate::cli::args::value::{parse_partition, parse_topic};
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::{JsonReport, Report as _, Summary};
-use crate::cli::value::parse_partition;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::admin::abort::export_first;
 use crate::ops::cluster::connection::BlockingClient;
@@ -43,7 +43,7 @@ Examples:
 #[non_exhaustive]
 pub(crate) struct TransactionsArgs {
     /// Check only these topics or partitions
-    #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', conflicts_with = "abort", value_parser = crate::cli::value::parse_topic)]
+    #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', conflicts_with = "abort", value_parser = parse_topic)]
     pub topic: Vec<String>,
     /// Plan to abort a hanging transaction in this partition, such as orders-7
     #[arg(long, value_name = "PARTITION", requires = "start_offset", value_parser = parse_partition)]
@@ -55,7 +55,7 @@ pub(crate) struct TransactionsArgs {
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
-    pub answers: Answers,
+    pub answers: ApplyArgs,
 }
 
 pub(in crate::cli) fn transactions(

@@ -4,17 +4,17 @@ use std::io::Write;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::args::{Answers, HandOverArg};
+use crate::cli::args::value::parse_partition;
+use crate::cli::args::{ApplyArgs, HandOverArg};
 use crate::cli::incomplete::{stopped_broker, try_plan, when_running, write_command};
 use crate::cli::output::paragraph;
 use crate::cli::plan_run::PlanRun;
-use crate::cli::value::parse_partition;
 use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{RecoveryPlan, TruncationTarget, Verdict};
 use crate::present::text::{bytes, offset, plural};
-use crate::settings::Quarantine;
+use crate::settings::QuarantineSetting;
 use crate::terms::{CommandLine, LeaderEpoch, Offset, Placeholder, TopicPartition};
 
 pub(super) const HELP: &str = "\
@@ -75,13 +75,13 @@ pub(crate) struct TruncateArgs {
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
-    pub answers: Answers,
+    pub answers: ApplyArgs,
     /// What to write afterwards: none, verify or clean (see below) [default: clean after a clean shutdown, else verify]
     #[arg(long, value_enum, value_name = "MODE", visible_alias = "after-recovery", hide_possible_values = true)]
     pub hand_over: Option<HandOverArg>,
     /// Back up truncated data here for undo, or "none" [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR|none")]
-    pub quarantine: Option<Quarantine>,
+    pub quarantine: Option<QuarantineSetting>,
 }
 
 pub(in crate::cli) fn truncate(context: &Context, args: &TruncateArgs, out: &mut dyn Write) -> Result<Exit, OpError> {

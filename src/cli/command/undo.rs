@@ -4,15 +4,15 @@ use std::io::Write;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::args::Answers;
+use crate::cli::args::ApplyArgs;
+use crate::cli::args::value::{HashPrefix, parse_hash};
 use crate::cli::plan_run::PlanRun;
-use crate::cli::value::{HashPrefix, parse_hash};
 use crate::ops::offline::backups::{draft_undo, first_to_undo};
 use crate::ops::offline::find_plan;
 use crate::ops::offline::gate::check_stopped;
-use crate::ops::offline::prepare::Draft;
+use crate::ops::offline::prepare::UnstoredPlan;
 use crate::ops::offline::request::Request;
-use crate::ops::offline::stored::inspect_broker_of;
+use crate::ops::offline::store::inspect_broker_of;
 use crate::ops::{Context, Exit, OpError};
 
 pub(super) const HELP: &str = "\
@@ -36,7 +36,7 @@ pub(crate) struct UndoArgs {
     #[arg(long)]
     pub json: bool,
     #[command(flatten)]
-    pub answers: Answers,
+    pub answers: ApplyArgs,
 }
 
 pub(in crate::cli) fn undo(context: &Context, args: &UndoArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
@@ -56,7 +56,7 @@ pub(in crate::cli) fn undo(context: &Context, args: &UndoArgs, out: &mut dyn Wri
     };
     let host = inspect_broker_of(context, &made.plan)?;
     check_stopped(&host)?;
-    let prepared = Draft::from(made).store(context, &host)?;
+    let prepared = UnstoredPlan::from(made).store(context, &host)?;
     run.print_run(&host, prepared.kept.plan())?;
     run.show(&host, &prepared)
 }

@@ -9,21 +9,21 @@ use serde::Serialize;
 use crate::check::report::HostReport;
 use crate::check::step::{HostStep, NextStep, StepKind};
 use crate::check::verdict::StartVerdict;
-use crate::cli::args::Answers;
+use crate::cli::args::ApplyArgs;
+use crate::cli::args::value::{parse_partition, parse_topic_or_partition};
 use crate::cli::output::{self, Style};
 use crate::cli::plan_run::PlanRun;
-use crate::cli::planning::{CheckProgress, follow};
+use crate::cli::planning::{CheckProgressObserver, follow};
 use crate::cli::report::findings::{
     headline, layout, worst_style, write_findings, write_next_step, write_provenance, write_verdict,
 };
-use crate::cli::report::{Advice, JsonReport, ProgressReport, Report, Summary};
+use crate::cli::report::{JsonReport, ProgressReport, Report, Summary, SummaryAdvice};
 use crate::cli::signals::StopSignal;
-use crate::cli::value::{parse_partition, parse_topic_or_partition};
 use crate::engine::{DraftPlan, PlanHandle, Reading, VerifiedLog};
 use crate::format::file_name::DirName;
 use crate::host::{Host, HostAccess, has_problems};
 use crate::log::FindingCode;
-use crate::ops::check::{CheckObserver, Depth, check};
+use crate::ops::check::{CheckDepth, CheckObserver, check};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::location_options;
@@ -33,7 +33,7 @@ use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::present::findings::Occasion;
-use crate::settings::{Quarantine, parse_rate};
+use crate::settings::{QuarantineSetting, parse_rate};
 use crate::terms::{CommandLine, TopicPartition};
 
 pub(super) const HELP: &str = "\
@@ -71,10 +71,10 @@ pub(crate) struct VerifyArgs {
     pub fix: bool,
     /// Whether to apply the plan of `--fix`.
     #[command(flatten)]
-    pub answers: Answers,
+    pub answers: ApplyArgs,
     /// Back up replaced files here for undo, or "none" [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR|none")]
-    pub quarantine: Option<Quarantine>,
+    pub quarantine: Option<QuarantineSetting>,
     /// Verify only these partitions, such as orders-7
     #[arg(long, value_name = "PARTITION", num_args = 1.., value_delimiter = ',', value_parser = parse_partition)]
     pub partition: Vec<TopicPartition>,
@@ -113,7 +113,7 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
         false => host,
     };
     let report = is_judged
-        .then(|| check(&host, Depth::Batches, &mut Verified(&result)))
+        .then(|| check(&host, CheckDepth::Batches, &mut Verified(&result)))
         .transpose()?
         .map(|checked| checked.report);
     if args.json {
@@ -142,10 +142,10 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
     let next = next_step(context, &host, args, &result, report.as_ref());
     let exit = result.exit();
     if args.json {
-        let mut advice = Advice::of(&next, None);
+        let mut advice = SummaryAdvice::of(&next, None);
         if let Some(mut report) = report {
             report.next = Some(next);
-            advice = Advice::of_report(&report);
+            advice = SummaryAdvice::of_report(&report);
             advice.set_verdict(&report);
         }
         JsonReport::new(run.out).end(&Summary { exit, advice, ..Summary::empty() })?;
@@ -231,7 +231,7 @@ fn next_step(
     if of_broker.arguments().is_some() {
         return of_broker;
     }
-    let mut progress = CheckProgress::Step;
+    let mut progress = CheckProgressObserver::Step;
     let mut advisor = Advisor::new(context, host, None, &mut progress);
     // The check before a start does not read what Kafka trusts.
     if matches!(of_broker.kind, StepKind::Start(_))

@@ -1,12 +1,16 @@
-//! Keeps a verdict or a plan within [`MAX_LINES`].
+//! Keeps a verdict or a plan within [`MAX_LINES`], and turns many similar items into one line.
 //!
-//! A command prints everything, and marks the parts that may be left out. [`Page`] holds the text back until the next
-//! flush, and then shows as many parts as fit, lowest rank first. Text without a mark is always shown.
+//! A command prints everything, and marks the parts that may be left out. [`FoldingWriter`] holds the text back until
+//! the next flush, and then shows as many parts as fit, lowest rank first. Text without a mark is always shown.
 
-use std::hash::{BuildHasher as _, RandomState};
+use std::collections::HashMap;
+use std::fmt::Display;
+use std::hash::{BuildHasher as _, Hash, RandomState};
 use std::io::{self, Write};
 use std::sync::OnceLock;
 
+use super::style::verbose;
+use crate::present::partition_text::fitting_names;
 use crate::present::text::count;
 use crate::terms::Order;
 
@@ -14,18 +18,18 @@ const MAX_LINES: usize = 40;
 /// A part of a higher rank is left out even if it would fit.
 const MAX_RANK: usize = 19;
 
-/// Begins each line that is meant for the [`Page`], if there is one. It is random, so no name can imitate it.
+/// Begins each line that is meant for the [`FoldingWriter`], if there is one. It is random, so no name can imitate it.
 static MARK: OnceLock<String> = OnceLock::new();
 
 /// A part that may be left out, with its rank. A part inside another one adds its rank to that one's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fold {
+pub(crate) enum Foldable {
     /// An entry of a list. A line counts the entries that are left out.
     Item(usize),
     Detail(usize),
 }
 
-impl Fold {
+impl Foldable {
     /// Marks the whole lines that `write` prints.
     pub(crate) fn write(
         self,
@@ -60,7 +64,7 @@ pub(crate) fn flush_keeping(out: &mut dyn Write, lines: usize) -> io::Result<()>
 }
 
 /// A writer that leaves out marked parts.
-pub(in crate::cli) struct Page<W> {
+pub(in crate::cli) struct FoldingWriter<W> {
     out: W,
     mark: Option<&'static str>,
     /// The text from the first mark on.
@@ -69,14 +73,14 @@ pub(in crate::cli) struct Page<W> {
     used: usize,
 }
 
-impl<W> Page<W> {
+impl<W> FoldingWriter<W> {
     pub(in crate::cli) fn new(out: W, folds: bool) -> Self {
         let random = || format!("{:x}:", RandomState::new().hash_one(0));
         Self { out, mark: folds.then(|| MARK.get_or_init(random).as_str()), held: Vec::new(), used: 0 }
     }
 }
 
-impl<W: Write> Write for Page<W> {
+impl<W: Write> Write for FoldingWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let Some(mark) = self.mark else {
             return self.out.write(bytes);
@@ -206,6 +210,34 @@ impl<'a> MarkedText<'a> {
     }
 }
 
+/// Groups items by a key. Groups and their items keep the order in which they first appear.
+pub(crate) fn group_by<T, K: Eq + Hash + Clone>(
+    items: impl IntoIterator<Item = T>,
+    key_of: impl Fn(&T) -> K,
+) -> Vec<(K, Vec<T>)> {
+    let mut indexes = HashMap::new();
+    let mut groups: Vec<(K, Vec<T>)> = Vec::new();
+    for item in items {
+        let key = key_of(&item);
+        let index = *indexes.entry(key.clone()).or_insert(groups.len());
+        match groups.get_mut(index) {
+            Some((_, group)) => group.push(item),
+            None => groups.push((key, vec![item])),
+        }
+    }
+    groups
+}
+
+/// Lists the first `max` names and counts the rest: "a-0, a-1 and 7 more". With `--verbose`, lists all of them.
+pub(crate) fn name_some(names: impl IntoIterator<Item = impl Display>, max: usize) -> String {
+    let mut shown: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
+    let fitting = if verbose() { shown.len() } else { fitting_names(&shown, max) };
+    match shown.drain(fitting..).count() {
+        0 => shown.join(", "),
+        rest => format!("{} and {} more", shown.join(", "), count(rest as u64)),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -219,5 +251,17 @@ mod tests {
         assert_eq!(fit(7), "top\n a\n b\n c\n--verbose shows more details.\n\nnext\n");
         assert_eq!(fit(5), "top\n a\n ... 2 more (--verbose)\n\nnext\n");
         assert_eq!(fit(0), "top\n ... 3 more (--verbose)\n\nnext\n");
+    }
+
+    #[test]
+    fn groups_keep_their_order() {
+        let groups = group_by([3, 2, 5, 4], |number| number % 2);
+        assert_eq!(groups, [(1, vec![3, 5]), (0, vec![2, 4])]);
+    }
+
+    #[test]
+    fn a_long_list_counts_the_rest() {
+        assert_eq!(name_some(["a", "b"], 2), "a, b");
+        assert_eq!(name_some(["a", "b", "c", "d"], 2), "a, b and 2 more");
     }
 }

@@ -5,10 +5,9 @@ use std::io::{self, Write};
 
 use unicode_width::UnicodeWidthStr as _;
 
-use super::ascii::to_ascii;
 use super::escape::{escape, line_break};
-use super::options::{options, verbose};
-use super::style::{command, dim, heading};
+use super::style::{command, dim, heading, options, verbose};
+use super::writers::to_ascii;
 
 /// Longer lines are hard to read, however wide the terminal is.
 const MAX_COLUMNS: usize = 120;

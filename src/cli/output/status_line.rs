@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 
 use rustix::fs::{FileType, fstat};
 
-use super::ascii::to_ascii;
-use super::options::{options, terminal_columns};
-use crate::disk::activity::{BYTES_READ, DIRS_LISTED, FILES_OPENED};
+use super::style::{options, terminal_columns};
+use super::writers::to_ascii;
+use crate::disk::read_progress::{BYTES_READ, DIRS_LISTED, FILES_OPENED};
 use crate::disk::spawn_without_signals;
 use crate::present::text::{bytes, duration, plural};
 
@@ -25,7 +25,7 @@ const ERASE: &str = "\r\x1b[K";
 
 /// For how long a silent command shows that it is working.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::cli) enum Heartbeat {
+pub(in crate::cli) enum HeartbeatMode {
     Always,
     /// For a command that waits for events once it has printed something.
     UntilOutput,
@@ -43,7 +43,7 @@ enum Line {
 struct Screen {
     line: Line,
     started: Instant,
-    heartbeat: Option<Heartbeat>,
+    heartbeat: Option<HeartbeatMode>,
     next_beat: Instant,
 }
 
@@ -115,7 +115,7 @@ impl Drop for HeartbeatGuard {
 }
 
 /// Starts the heartbeat of a command.
-pub(in crate::cli) fn start(heartbeat: Heartbeat) -> HeartbeatGuard {
+pub(in crate::cli) fn start(heartbeat: HeartbeatMode) -> HeartbeatGuard {
     let started = Instant::now();
     *screen() = Screen { line: Line::Empty, started, heartbeat: Some(heartbeat), next_beat: started + MAX_SILENCE };
     // Without the thread, the command still works.
@@ -184,7 +184,7 @@ impl<W: Write> Write for Shared<W> {
         if let Some(last) = bytes.last() {
             screen.line = if *last == b'\n' { Line::Empty } else { Line::Text };
         }
-        screen.heartbeat.take_if(|heartbeat| *heartbeat == Heartbeat::UntilOutput);
+        screen.heartbeat.take_if(|heartbeat| *heartbeat == HeartbeatMode::UntilOutput);
         screen.next_beat = Instant::now() + MAX_SILENCE;
         Ok(bytes.len())
     }

@@ -1,11 +1,66 @@
-//! Colors, named by what they mean.
+//! How text looks in this process: the output options, the colors, which are named by what they mean, and the bars.
 
 use std::fmt::{self, Display};
+use std::os::fd::AsFd;
+use std::sync::OnceLock;
 
 use anstyle::AnsiColor;
 
 use super::escape::own;
-use super::options::has_color;
+use crate::present::text::percent;
+use crate::present::volumes::{FILLING_UP, NEARLY_FULL};
+
+/// The width of a usage bar in columns, without its percentage.
+const USAGE_CELLS: usize = 20;
+
+/// How text is shown in this process.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(in crate::cli) struct Options {
+    /// How often `-v` was given.
+    pub(in crate::cli) verbosity: u8,
+    /// The streams that get color.
+    pub(in crate::cli) color: Colored,
+    /// Whether krescue's own symbols are replaced with ASCII.
+    pub(in crate::cli) ascii: bool,
+    /// The width of standard output in columns, if it is a terminal.
+    pub(in crate::cli) columns: Option<usize>,
+}
+
+/// The streams that get color.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(in crate::cli) enum Colored {
+    #[default]
+    Neither,
+    Stdout,
+    Both,
+}
+
+static OPTIONS: OnceLock<Options> = OnceLock::new();
+
+/// Sets the options for the rest of the process. Only the first call has an effect.
+pub(in crate::cli) fn configure(options: Options) {
+    let _ = OPTIONS.set(options);
+}
+
+pub(super) fn options() -> Options {
+    OPTIONS.get().copied().unwrap_or_default()
+}
+
+/// Returns whether `--verbose` was given: text then includes where facts came from, and harmless notes.
+pub(crate) fn verbose() -> bool {
+    options().verbosity > 0
+}
+
+/// Returns whether standard output gets color, by `--color`, `NO_COLOR` and the terminal.
+pub(crate) fn has_color() -> bool {
+    options().color != Colored::Neither
+}
+
+/// Returns the width of a stream in columns, or `None` if it is not a terminal or reports no size.
+pub(crate) fn terminal_columns(stream: impl AsFd) -> Option<usize> {
+    let size = rustix::termios::tcgetwinsize(stream).ok()?;
+    (size.ws_col > 0).then_some(usize::from(size.ws_col))
+}
 
 /// What a piece of text means to the reader. The words must carry the meaning too, because color may be off.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,6 +143,29 @@ pub(crate) fn command<T: Display>(text: T) -> Styled<T> {
     Style::Command.paint(text)
 }
 
+/// Returns a bar of `cells` columns, such as `███░░░`. It is full only when `part` has reached `whole`.
+pub(crate) fn bar(part: u64, whole: u64, cells: usize) -> String {
+    let filled = (u128::from(part.min(whole)) * cells as u128)
+        .checked_div(u128::from(whole))
+        .and_then(|filled| usize::try_from(filled).ok())
+        .unwrap_or(0);
+    "█".repeat(filled) + &"░".repeat(cells.saturating_sub(filled))
+}
+
+/// Returns a bar with its percentage, such as `█████████████████░░░  87%`, colored by how full it is.
+pub(crate) fn usage_bar(used: u64, total: u64) -> String {
+    let bar = bar(used, total, USAGE_CELLS);
+    let Some(percent) = percent(used, total) else {
+        return format!("{bar}  n/a");
+    };
+    let style = match percent {
+        NEARLY_FULL.. => Style::Danger,
+        FILLING_UP.. => Style::Warning,
+        _ => Style::Good,
+    };
+    format!("{} {percent:>3}%", style.paint(bar))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -97,5 +175,19 @@ mod tests {
         assert_eq!(format!("{:<4}|", command("ls")), "ls  |");
         let colored = Styled { colored: true, ..command("ls") };
         assert_eq!(format!("{colored:<4}|"), own("\x1b[36mls  \x1b[0m|"));
+    }
+
+    #[test]
+    fn a_bar_is_full_only_at_the_end() {
+        assert_eq!(bar(0, 0, 4), "░░░░");
+        assert_eq!(bar(50, 100, 4), "██░░");
+        assert_eq!(bar(u64::MAX - 1, u64::MAX, 4), "███░");
+        assert_eq!(bar(101, 100, 4), "████");
+    }
+
+    #[test]
+    fn usage_has_a_fixed_width() {
+        assert_eq!(usage_bar(25, 100), "█████░░░░░░░░░░░░░░░  25%");
+        assert_eq!(usage_bar(0, 0), "░░░░░░░░░░░░░░░░░░░░  n/a");
     }
 }

@@ -4,10 +4,9 @@ use std::borrow::Cow;
 use std::io::{self, Write};
 
 use super::escape::escape;
-use super::fold::Fold;
-use super::options::options;
+use super::fold::Foldable;
 use super::paragraph::{layout, width};
-use super::style::heading;
+use super::style::{heading, options};
 
 /// The alignment of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,7 +33,7 @@ struct Row {
     cells: Vec<String>,
     /// Lines after the row, which do not affect the widths of the columns.
     under: Vec<String>,
-    fold: Option<Fold>,
+    fold: Option<Foldable>,
 }
 
 impl Table {
@@ -71,7 +70,7 @@ impl Table {
     }
 
     /// Lets a full page leave out the last row.
-    pub(crate) fn fold(&mut self, fold: Fold) {
+    pub(crate) fn fold(&mut self, fold: Foldable) {
         if let Some(row) = self.rows.last_mut() {
             row.fold = Some(fold);
         }
@@ -100,7 +99,7 @@ impl Table {
             lines.extend(self.row_lines(headings, &widths, None));
         }
         for row in &self.rows {
-            let (begin, end) = row.fold.and_then(Fold::marks).unzip();
+            let (begin, end) = row.fold.and_then(Foldable::marks).unzip();
             lines.extend(begin);
             lines.extend(self.row_lines(&row.cells, &widths, columns));
             for line in &row.under {

@@ -1,66 +1,59 @@
 //! The command line's side of the route from a request to a job: show the plan, ask, apply it and report the result.
+//!
+//! Each part is printed as text or as JSON lines. `recover --before-start` runs several plans unattended: those that
+//! keep Kafka from deleting records, and the recovery last.
 
-mod evacuation;
-mod printing;
+mod apply;
 mod text;
-pub(super) mod unattended;
 
-use std::io::Write;
+use std::io::{self, Write};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use super::apply::{Applied, apply};
-use super::args::Answers;
+use self::apply::{Applied, apply};
+use self::text::{PlanText, write_nodes};
+use super::args::ApplyArgs;
 use super::confirm::{self, check_allowed};
-use super::output;
+use super::output::{self, warn};
 use super::planning::{ScanProgress, follow};
 use super::report::balance::{end_without_moves, write_balance};
-use super::report::findings::write_next_step;
-use super::report::nodes::write_nodes;
-use super::report::repair_options::write_options;
-use super::report::{Advice, JsonReport, PartitionState, Summary};
-use crate::check::step::NextStep;
+use super::report::findings::{write_next_step, write_repair_options};
+use super::report::{
+    JsonLine, JsonReport, PartitionContents, PartitionPlanState, Parts, ProgressLine, Report, Summary, SummaryAdvice,
+    with_report,
+};
+use crate::check::step::{HostStep, NextStep};
 use crate::check::verdict::StartVerdict;
 use crate::disk::release_free_memory;
 use crate::engine::{CleanupDraft, Confirmed, DraftPlan, PlanHandle, PlanStore, Reading, StoredPlan};
-use crate::host::{Candidate, Host};
+use crate::host::{BrokerCandidate, Host};
+use crate::log::{FindingCode, Severity};
+use crate::observe::UnitCommands;
 use crate::ops::check::check_structure;
 use crate::ops::cleanup::CleanupInspection;
-use crate::ops::next_step::Advisor;
-use crate::ops::offline::gate::{self, Refusal, Token};
-use crate::ops::offline::outcome::{exit_of_shown, exit_without_job};
-use crate::ops::offline::prepare::{self, Observer, Planner, Prepared, Purpose};
-use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::next_step::unattended::{count_lost_ranges, losses_for_the_operator};
+use crate::ops::next_step::{Advisor, RequestStep};
+use crate::ops::offline::gate::{self, GateRefusal, Token};
+use crate::ops::offline::job::{exit_of_shown, exit_without_job};
+use crate::ops::offline::prepare::{self, Observer, OfflinePlanner, PlanPurpose, Prepared};
+use crate::ops::offline::request::{RecoverRequest, Request};
 use crate::ops::offline::salvage::refusals;
-use crate::ops::offline::stored::{check_best, check_stored, inspect_broker_of};
-use crate::ops::offline::{PreparedPlan, find_plan, resume_command};
+use crate::ops::offline::store::{check_best, check_stored, inspect_broker_of};
+use crate::ops::offline::{PreparedPlan, find_plan, repeated_options, resume_command};
+use crate::ops::service::is_unattended;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
 use crate::plan::metadata::NodeFacts;
+use crate::plan::saved_scan::SavedScanUse;
+use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
 use crate::present::balance::BalanceReport;
-use crate::present::offline::decision::start_warning;
+use crate::present::offline::effect::salvage_loses_records;
 use crate::present::offline::has_work;
-use crate::present::offline::salvage::loses_records;
+use crate::present::offline::repair_options::start_warning;
+use crate::present::prescan::{skipped_text, unused_text};
 use crate::present::review::PlanReview;
-
-/// One run of a command that makes or applies an offline plan.
-pub(super) struct PlanRun<'a> {
-    pub(super) context: &'a Context,
-    pub(super) request: Request,
-    pub(super) answers: &'a Answers,
-    pub(super) json: bool,
-    /// The number of problems that the plan does not fix. If there are any, exit code 0 becomes 3.
-    pub(super) unfixed_problems: usize,
-    /// A step that loses less than the plan, and so is the next step in its place.
-    pub(super) better_step: Option<NextStep>,
-    /// The step that frees a served volume, which a plan for a stopped broker cannot.
-    pub(super) live_step: Option<NextStep>,
-    /// Set if an evacuation goes on with the salvage of its copies: the options for that, and the broker.
-    pub(super) sequel: Option<(Context, Candidate)>,
-    pub(super) cleanup: Option<CleanupReports>,
-    pub(super) out: &'a mut dyn Write,
-}
+use crate::settings::state_dir_warning;
+use crate::terms::CommandLine;
 
 /// What `cleanup` prints in addition to its plan.
 #[derive(Clone, Copy)]
@@ -72,18 +65,36 @@ pub(super) struct CleanupReports {
 
 /// A plan with everything that is printed about it.
 #[derive(Clone, Copy)]
-pub(super) struct Shown<'a> {
+pub(super) struct PrintablePlan<'a> {
     pub(super) host: &'a Host,
     pub(super) plan: &'a RecoveryPlan,
     pub(super) hash: &'a str,
     pub(super) loss: &'a LossAccount,
 }
 
+/// One run of a command that makes or applies an offline plan.
+pub(super) struct PlanRun<'a> {
+    pub(super) context: &'a Context,
+    pub(super) request: Request,
+    pub(super) answers: &'a ApplyArgs,
+    pub(super) json: bool,
+    /// The number of problems that the plan does not fix. If there are any, exit code 0 becomes 3.
+    pub(super) unfixed_problems: usize,
+    /// A step that loses less than the plan, and so is the next step in its place.
+    pub(super) better_step: Option<NextStep>,
+    /// The step that frees a served volume, which a plan for a stopped broker cannot.
+    pub(super) live_step: Option<NextStep>,
+    /// Set if an evacuation goes on with the salvage of its copies: the options for that, and the broker.
+    pub(super) sequel: Option<(Context, BrokerCandidate)>,
+    pub(super) cleanup: Option<CleanupReports>,
+    pub(super) out: &'a mut dyn Write,
+}
+
 impl<'a> PlanRun<'a> {
     pub(super) fn new(
         context: &'a Context,
         request: Request,
-        (answers, json): (&'a Answers, bool),
+        (answers, json): (&'a ApplyArgs, bool),
         out: &'a mut dyn Write,
     ) -> Self {
         Self {
@@ -157,7 +168,7 @@ impl<'a> PlanRun<'a> {
         };
         let stored = find_plan(context, &hash.0)?;
         check_stored(context, &self.request, &stored)?;
-        let shown = Shown {
+        let shown = PrintablePlan {
             host: &inspect_broker_of(context, &stored.plan)?,
             plan: &stored.plan,
             hash: &stored.hash,
@@ -171,8 +182,8 @@ impl<'a> PlanRun<'a> {
         self.apply(shown, &stored).map(Some)
     }
 
-    fn purpose(&self) -> Purpose {
-        if self.answers.apply { Purpose::Apply } else { Purpose::Review }
+    fn purpose(&self) -> PlanPurpose {
+        if self.answers.apply { PlanPurpose::Apply } else { PlanPurpose::Review }
     }
 
     /// Plans the request, prints the plan, and applies it if `--apply` was given.
@@ -181,7 +192,7 @@ impl<'a> PlanRun<'a> {
         let request = self.request.clone();
         let purpose = self.purpose();
         let mut printer = Printer::new(self, host);
-        let mut planner = Planner { context, host, purpose, earlier: None, observer: &mut printer };
+        let mut planner = OfflinePlanner { context, host, purpose, earlier: None, observer: &mut printer };
         let prepared = planner.prepare(&request);
         match (prepared, printer.balance) {
             (Ok(Some(prepared)), _) if self.hides_plan() => {
@@ -207,7 +218,7 @@ impl<'a> PlanRun<'a> {
     pub(super) fn show(&mut self, host: &Host, prepared: &Prepared) -> Result<Exit, OpError> {
         let kept = &prepared.kept;
         let plan = prepared.kept.plan();
-        let shown = Shown { host, plan, hash: kept.hash(), loss: &prepared.loss };
+        let shown = PrintablePlan { host, plan, hash: kept.hash(), loss: &prepared.loss };
         self.print_plan(shown)?;
         let exit = match kept {
             PreparedPlan::Stored(stored) if self.answers.apply && has_work(plan) => {
@@ -215,7 +226,7 @@ impl<'a> PlanRun<'a> {
                 return self.apply(shown, stored);
             }
             PreparedPlan::Stored(_) if self.answers.apply => {
-                self.print_partitions(plan, |_, log| PartitionState::without_job(log))?;
+                self.print_partitions(plan, |_, log| PartitionPlanState::without_job(log))?;
                 exit_without_job(host, plan)
             }
             _ => exit_of_shown(host, plan),
@@ -236,7 +247,7 @@ impl<'a> PlanRun<'a> {
 
     /// Asks the gate about a plan that is only shown. Prints the command that applies it, or the refusal.
     #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
-    fn offer(&mut self, shown: Shown<'_>, is_stored: bool) -> Result<NextStep, OpError> {
+    fn offer(&mut self, shown: PrintablePlan<'_>, is_stored: bool) -> Result<NextStep, OpError> {
         match gate::check_plan(self.context, shown.host, shown.plan, false) {
             Ok(()) if is_stored => {
                 let better = self.better_step.take();
@@ -261,7 +272,7 @@ impl<'a> PlanRun<'a> {
     }
 
     /// If the plan leaves decisions open, prints their options and returns the step that makes them.
-    fn open_decisions(&mut self, shown: Shown<'_>, is_applied: bool) -> Result<Option<NextStep>, OpError> {
+    fn open_decisions(&mut self, shown: PrintablePlan<'_>, is_applied: bool) -> Result<Option<NextStep>, OpError> {
         let (Request::Recover(recovery), Some(warning)) =
             (&self.request, start_warning(shown.plan, &shown.host.holders()))
         else {
@@ -272,7 +283,7 @@ impl<'a> PlanRun<'a> {
             logs.any(|log| log.topic_partition.as_ref() == Some(partition) && log.verdict.is_unresolved())
         };
         let decided = recovery.decisions.iter().filter(|(partition, _)| !is_applied && !is_open(partition));
-        let base = Recovery { decisions: decided.cloned().collect(), ..recovery.clone() };
+        let base = RecoverRequest { decisions: decided.cloned().collect(), ..recovery.clone() };
         let scan = (!is_applied).then(|| Arc::new(shown.plan.clone()));
         let mut progress = ScanProgress(|_| Ok(()));
         let mut advisor = Advisor::new(self.context, shown.host, scan, &mut progress);
@@ -286,13 +297,13 @@ impl<'a> PlanRun<'a> {
                 writeln!(text.out)?;
                 output::paragraph(text.out, 0, output::danger(&warning))?;
             }
-            write_options(text.out, &advisor.repairs, can_apply_rest)?;
+            write_repair_options(text.out, &advisor.repairs, can_apply_rest)?;
             write_next_step(text.out, &next)
         })?;
         Ok(Some(next))
     }
 
-    fn after_refusal(&self, host: &Host, refusal: &Refusal) -> NextStep {
+    fn after_refusal(&self, host: &Host, refusal: &GateRefusal) -> NextStep {
         if let Some(step) = &self.live_step {
             return step.clone();
         }
@@ -302,7 +313,12 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Reports a refusal with the step that leads on from it. Any other error is passed on.
-    pub(super) fn refuse(&mut self, host: &Host, shown: Option<Shown<'_>>, refusal: Refusal) -> Result<Exit, OpError> {
+    pub(super) fn refuse(
+        &mut self,
+        host: &Host,
+        shown: Option<PrintablePlan<'_>>,
+        refusal: GateRefusal,
+    ) -> Result<Exit, OpError> {
         if refusal.error.exit != Exit::Refused {
             return Err(refusal.error);
         }
@@ -312,7 +328,7 @@ impl<'a> PlanRun<'a> {
             let summary = Summary {
                 plan: shown.map(|shown| shown.hash.to_owned()),
                 stored: shown.is_some(),
-                advice: Advice::of(&next, shown.map(|shown| shown.loss)),
+                advice: SummaryAdvice::of(&next, shown.map(|shown| shown.loss)),
                 ..Summary::empty()
             };
             JsonReport::new(self.out).end_with_refusal(&error, shown.map(|shown| shown.plan), summary)?;
@@ -330,7 +346,7 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Asks the gate, and then the operator.
-    fn confirm(&mut self, shown: Shown<'_>) -> Result<(Token, Confirmed), Refusal> {
+    fn confirm(&mut self, shown: PrintablePlan<'_>) -> Result<(Token, Confirmed), GateRefusal> {
         let context = self.context;
         let answers = self.answers;
         let pass = || gate::pass(context, shown.host, (shown.plan, shown.hash), answers.yes_to_all);
@@ -347,7 +363,7 @@ impl<'a> PlanRun<'a> {
         Ok((pass()?, Confirmed::Typed))
     }
 
-    fn apply(&mut self, shown: Shown<'_>, stored: &StoredPlan) -> Result<Exit, OpError> {
+    fn apply(&mut self, shown: PrintablePlan<'_>, stored: &StoredPlan) -> Result<Exit, OpError> {
         let (token, confirmed) = match self.confirm(shown) {
             Ok(passed) => passed,
             Err(refusal) => return self.refuse(&shown.host.refreshed(), Some(shown), refusal),
@@ -359,7 +375,7 @@ impl<'a> PlanRun<'a> {
         shown.host.disk().forget();
         release_free_memory();
         let applied = apply(context, token, confirmed, |line| self.progress_line(line))?;
-        let shown = Shown { host: &shown.host.refreshed(), ..shown };
+        let shown = PrintablePlan { host: &shown.host.refreshed(), ..shown };
         self.print_partitions(plan, |dir, log| applied.reached(dir, log))?;
         self.with_text(shown, |text| text.result(&applied))?;
         let next = self.open_decisions(shown, applied.began)?;
@@ -376,7 +392,7 @@ impl<'a> PlanRun<'a> {
             stored: true,
             // The job does not know about log dirs that could not be inspected.
             exit: match applied.exit {
-                Exit::Ok if !shown.host.broken.is_empty() || loses_records(plan) => Exit::Findings,
+                Exit::Ok if !shown.host.broken.is_empty() || salvage_loses_records(plan) => Exit::Findings,
                 exit => exit,
             },
             job: Some(applied.job),
@@ -398,9 +414,9 @@ impl<'a> PlanRun<'a> {
         })
     }
 
-    fn end(&mut self, shown: Shown<'_>, mut summary: Summary, next: &NextStep) -> Result<Exit, OpError> {
+    fn end(&mut self, shown: PrintablePlan<'_>, mut summary: Summary, next: &NextStep) -> Result<Exit, OpError> {
         summary.plan = Some(shown.hash.to_owned());
-        summary.advice = Advice::of(next, Some(shown.loss));
+        summary.advice = SummaryAdvice::of(next, Some(shown.loss));
         summary.advice.saved_scan = shown.host.plan_ledger.measured(shown.plan);
         if self.end_evacuation(shown, &mut summary)? {
             return Ok(summary.exit);
@@ -416,7 +432,7 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Ends `preflight --fix` with the verdict on the files as they are now.
-    fn add_verdict(&mut self, shown: Shown<'_>, summary: &mut Summary) -> Result<(), OpError> {
+    fn add_verdict(&mut self, shown: PrintablePlan<'_>, summary: &mut Summary) -> Result<(), OpError> {
         let result = check_structure(shown.host)?;
         let next = result.next_step().clone();
         let is_blocked = result.assessment.verdict == StartVerdict::DoNotStart;
@@ -424,13 +440,173 @@ impl<'a> PlanRun<'a> {
             summary.exit = Exit::Findings;
         }
         if !has_work(shown.plan) || summary.job.is_some() {
-            summary.advice = Advice::of(&next, Some(&result.loss));
+            summary.advice = SummaryAdvice::of(&next, Some(&result.loss));
             if is_blocked && summary.job.is_none() {
                 self.with_text(shown, |text| write_next_step(text.out, &next))?;
             }
         }
         summary.advice.set_verdict(&result);
         Ok(())
+    }
+
+    /// Prints the `run` line for a plan that exists already.
+    pub(super) fn print_run(&mut self, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
+        let mut run = host.run_line(self.context, self.request.command(), Reading::AsBoot);
+        run.kafka_version = plan.kafka_version.to_string();
+        run.version_source.clone_from(&plan.version_source);
+        run.now = plan.now.rfc3339();
+        self.with_report(|report| Ok(report.run(&run)?))
+    }
+
+    #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
+    fn print_plan(&mut self, shown: PrintablePlan<'_>) -> Result<(), OpError> {
+        let PrintablePlan { host, plan, .. } = shown;
+        // These two start with their own answer.
+        let has_answer = matches!(self.request, Request::Cleanup { .. })
+            || matches!(self.request, Request::Balance { .. }) && self.answers.stored().is_none();
+        if !self.json && !has_answer {
+            let is_preview = !self.answers.apply;
+            self.with_text(shown, |text| text.headline(is_preview))?;
+        }
+        let parts = if self.answers.apply && self.json { Parts::Steps } else { Parts::All(PartitionContents::Steps) };
+        let mut findings = host.findings();
+        // The notes about the version and the topic settings do not affect an undo, a move or a metadata repair.
+        if !self.json && (plan.undoes.is_some() || matches!(plan.act, PlanKind::Move | PlanKind::Metadata(_))) {
+            findings.retain(|(_, finding)| finding.severity > Severity::Routine);
+        }
+        self.with_report(|report| {
+            for (dir, finding) in findings {
+                report.finding(dir.as_deref(), None, &finding)?;
+            }
+            Ok(report.log_dirs(plan, parts, &|_, _| PartitionPlanState::Planned)?)
+        })?;
+        if !self.json {
+            self.with_text(shown, |text| text.review())?;
+        }
+        // The comparison of repair options reads more, so the figures follow it.
+        if !matches!(self.request, Request::Recover(_)) || start_warning(plan, &host.holders()).is_none() {
+            self.print_skipped(&host.plan_ledger.measured(plan))?;
+        }
+        let unit = host.candidate.unit.as_ref();
+        if let Some(unit) = unit
+            && has_work(plan)
+            && !plan.beside_broker
+            && !is_unattended()
+        {
+            let hold = UnitCommands::of(unit).hold;
+            self.note(&format!("Warning: systemd could start the broker during the apply. Prevent that: {hold}"))?;
+        }
+        let state_dir = self.context.settings.state_dir.as_ref();
+        if let Some(warning) = state_dir.and_then(|dir| state_dir_warning(&dir.value)) {
+            self.note(&format!("warning: {warning}"))?;
+        }
+        Ok(())
+    }
+
+    /// Says how much the saved scan spared, and offers a full scan. JSON has the number in its summary.
+    pub(super) fn print_skipped(&mut self, used: &SavedScanUse) -> Result<(), OpError> {
+        if self.json {
+            return Ok(());
+        }
+        if let Some(text) = unused_text(used) {
+            writeln!(self.out)?;
+            output::paragraph(self.out, 0, text.as_str())?;
+        }
+        if let Some(text) = skipped_text(used, "run:") {
+            writeln!(self.out)?;
+            output::paragraph(self.out, 0, text.as_str())?;
+            let scan = CommandLine::scan().with(&repeated_options(self.context)).to_string();
+            writeln!(self.out, "  {}", output::command(scan))?;
+        }
+        Ok(())
+    }
+
+    /// Prints the final state of each partition as JSON. Text has [`PlanText::result`] instead.
+    fn print_partitions(
+        &mut self,
+        plan: &RecoveryPlan,
+        reached: impl Fn(&LogDirPlan, &PartitionPlan) -> PartitionPlanState,
+    ) -> Result<(), OpError> {
+        self.with_report(|report| Ok(report.log_dirs(plan, Parts::Partitions, &reached)?))
+    }
+
+    /// Lets `write` print text for people. With `--json` it goes to standard error, where a failure is ignored.
+    fn with_text(
+        &mut self,
+        shown: PrintablePlan<'_>,
+        write: impl FnOnce(&mut PlanText<'_>) -> io::Result<()>,
+    ) -> Result<(), OpError> {
+        let mut buffer = output::TextWriter(Vec::new());
+        write(&mut PlanText {
+            context: self.context,
+            request: &self.request,
+            host: shown.host,
+            plan: shown.plan,
+            hash: shown.hash,
+            loss: shown.loss,
+            out: &mut buffer,
+        })?;
+        if self.json {
+            let _ = output::stderr().write_all(buffer.0.trim_ascii_start());
+            return Ok(());
+        }
+        Ok(self.out.write_all(&buffer.0)?)
+    }
+
+    pub(super) fn note(&mut self, text: &str) -> Result<(), OpError> {
+        self.with_report(|report| Ok(report.note(text)?))
+    }
+
+    /// Names the way that loses less, for a plan that does not end with it as the next step.
+    fn note_better_step(&mut self) -> Result<(), OpError> {
+        let better = self.better_step.take().unwrap_or(NextStep::NOTHING);
+        let Some(text) = better.text() else {
+            return Ok(());
+        };
+        let text = format!("Another way loses less. {text}");
+        let command = better.command();
+        self.note(&output::lines(["", &text].into_iter().chain(command.as_deref())))
+    }
+
+    pub(super) fn progress_line(&mut self, line: ProgressLine) -> Result<(), OpError> {
+        if self.json {
+            JsonReport::new(self.out).line(&JsonLine::Progress(line))?;
+        }
+        Ok(())
+    }
+
+    fn with_report(&mut self, f: impl FnOnce(&mut dyn Report) -> Result<(), OpError>) -> Result<(), OpError> {
+        with_report(self.json, self.out, f)
+    }
+
+    /// Once the plan is applied or has nothing to do, sets the sequel or names the change to the configuration.
+    ///
+    /// Returns whether there is a sequel. That prints the summary, and the exit code is then that of the copy alone.
+    fn end_evacuation(&mut self, shown: PrintablePlan<'_>, summary: &mut Summary) -> Result<bool, OpError> {
+        let (Request::Evacuate(request), Some(change)) = (&self.request, shown.plan.config_change()) else {
+            return Ok(false);
+        };
+        let is_applied = summary.job.is_some() && summary.cause.is_none();
+        if !is_applied && has_work(shown.plan) {
+            return Ok(false);
+        }
+        let context = shown.plan.evacuation().and_then(|_| request.salvage_context(self.context, shown.host));
+        self.sequel = context.map(|context| (context, shown.host.candidate.clone()));
+        let is_partial = shown.plan.partitions().any(|log| log.verdict.is_unresolved());
+        if self.sequel.is_some() {
+            summary.exit = if is_partial { Exit::Findings } else { Exit::Ok };
+            self.with_text(shown, |text| writeln!(text.out))?;
+            return Ok(true);
+        }
+        let keeps_old_disk = is_partial && shown.plan.evacuation().is_some();
+        let step = HostStep::ReplaceLogDir { change: change.to_owned(), keeps_old_disk };
+        let next = NextStep::from(step).about(FindingCode::DuplicatePartition);
+        summary.advice = SummaryAdvice::of(&next, Some(shown.loss));
+        self.with_text(shown, |text| {
+            writeln!(text.out)?;
+            write_next_step(text.out, &next)
+        })?;
+        Ok(false)
     }
 }
 
@@ -480,4 +656,82 @@ impl Observer for Printer<'_, '_> {
     fn on_nodes(&mut self, nodes: &[&NodeFacts]) -> Result<(), OpError> {
         Ok(write_nodes(self.run.out, nodes, self.run.json)?)
     }
+}
+
+/// Runs `recover --before-start`. `base` is the recovery that `run` requests. Without `--apply`, only the first plan is
+/// shown.
+pub(super) fn run_unattended(mut run: PlanRun<'_>, base: &RecoverRequest) -> Result<Exit, OpError> {
+    let mut host = match run.open()? {
+        ControlFlow::Continue(host) => host,
+        ControlFlow::Break(exit) => return Ok(exit),
+    };
+    let context = run.context;
+    let mut progress = ScanProgress(|_| Ok(()));
+    if run.answers.apply
+        && let Some(stored) = Advisor::new(context, &host, None, &mut progress).job_to_finish()
+    {
+        let loss = PlanStore::new(&context.state_dir()?.value).loss_of(&stored);
+        let shown = PrintablePlan { host: &host, plan: &stored.plan, hash: &stored.hash, loss: &loss };
+        run.print_plan(shown)?;
+        match run.apply(shown, &stored)? {
+            Exit::Stopped => return Ok(Exit::Stopped),
+            exit => run.unfixed_problems += usize::from(exit != Exit::Ok),
+        }
+        host = host.refreshed();
+    }
+    let mut tried = Vec::new();
+    loop {
+        let mut advisor = Advisor::new(context, &host, None, &mut progress);
+        let step = if let Some(fix) = advisor.unattended_fix(&tried) {
+            fix
+        } else {
+            let planned = match prepare_unattended_step(&mut run, &host) {
+                Ok(planned) => planned,
+                Err(error) => return run.refuse(&host, None, error.into()),
+            };
+            match advisor.unattended_repair(base, &planned, &tried)? {
+                Some(repair) => repair,
+                None => return finish_unattended_step(&mut run, &host, &planned),
+            }
+        };
+        let exit = run_unattended_step(&mut run, &host, &step)?;
+        if matches!(step.request, Request::Recover(_)) || exit == Exit::Stopped || !run.answers.apply {
+            return Ok(exit);
+        }
+        run.unfixed_problems += usize::from(exit != Exit::Ok);
+        tried.push(step.request);
+        host = host.refreshed();
+    }
+}
+
+/// Plans `step`, prints it and applies it.
+fn run_unattended_step(outer: &mut PlanRun<'_>, host: &Host, step: &RequestStep) -> Result<Exit, OpError> {
+    let mut run = PlanRun::new(&step.context, step.request.clone(), (outer.answers, outer.json), outer.out);
+    let planned = match prepare_unattended_step(&mut run, host) {
+        Ok(planned) => planned,
+        Err(error) => return run.refuse(host, None, error.into()),
+    };
+    run.unfixed_problems = outer.unfixed_problems;
+    finish_unattended_step(&mut run, host, &planned)
+}
+
+/// Prints a plan and applies it. A loss gives exit code 3, so that the service manager reports it.
+fn finish_unattended_step(run: &mut PlanRun<'_>, host: &Host, planned: &Prepared) -> Result<Exit, OpError> {
+    run.unfixed_problems += count_lost_ranges(&planned.loss);
+    if matches!(run.request, Request::Recover(_)) {
+        for problem in losses_for_the_operator(host) {
+            let preflight = CommandLine::preflight().with(&repeated_options(run.context));
+            warn(format!("{} To repair that, stop the broker and run: {preflight}", problem.finding.text));
+            run.unfixed_problems += 1;
+        }
+    }
+    run.show(host, planned)
+}
+
+fn prepare_unattended_step(run: &mut PlanRun<'_>, host: &Host) -> Result<Prepared, OpError> {
+    let context = run.context;
+    let request = run.request.clone();
+    let purpose = run.purpose();
+    let mut planner = OfflinePlanner { context, host, purpose, earlier: None, observer: &mut Printer::new(run, host) };
+    planner.prepare(&request)?.ok_or_else(|| OpError::refused("there is nothing to plan"))
 }

@@ -1,30 +1,37 @@
 //! The text around an offline plan: the answer before it, and the next step or the result after it.
+//!
+//! For `metadata quorum`, this includes the table of the nodes that it compares.
 
 use std::io::{self, Write};
 
+use serde_json::json;
+
+use super::apply::Applied;
 use crate::check::step::NextStep;
-use crate::cli::apply::Applied;
-use crate::cli::output::{self, Style, heading, name_some, next, next_command, paragraph, verdict, warning};
+use crate::cli::output::{
+    self, Align, Style, Table, heading, name_some, next, next_command, paragraph, verdict, warning, write_json_line,
+};
 use crate::cli::report::findings::write_next_step;
-use crate::cli::report::{MAX_NAMES, PartitionState, write_lines};
+use crate::cli::report::{MAX_NAMES, PartitionPlanState, write_lines};
 use crate::host::Host;
 use crate::log::FindingCode;
 use crate::ops::deleted::ends_deleted_topic;
-use crate::ops::next_step::moves;
-use crate::ops::offline::backup_room::backup_evidence;
+use crate::ops::next_step::move_text;
+use crate::ops::offline::backups::backup_evidence;
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{apply_command, move_back_command, repeated_options, undo_command};
 use crate::ops::{Context, Exit, OpError, service};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
+use crate::plan::metadata::NodeFacts;
 use crate::present::account;
 use crate::present::command_line::short_hash;
-use crate::present::loss::partitions;
-use crate::present::offline::decision::start_warning;
-use crate::present::offline::{has_work, is_changed, summary};
+use crate::present::offline::repair_options::start_warning;
+use crate::present::offline::{effect, has_work, is_changed};
+use crate::present::partition_text::partition_count;
 use crate::present::review::PlanReview;
 use crate::present::service::ServiceAction;
-use crate::present::text::with_period;
+use crate::present::text::{self, with_period};
 use crate::terms::CommandLine;
 
 /// A plan, and what is needed to suggest commands for it.
@@ -44,7 +51,7 @@ impl PlanText<'_> {
         if let Some(text) = start_warning(self.plan, &self.host.holders()) {
             verdict::write(self.out, Style::Danger, text)?;
         }
-        let answer = heading(summary::headline(self.plan, self.hash));
+        let answer = heading(effect::headline(self.plan, self.hash));
         if is_preview && has_work(self.plan) {
             verdict::write_styled(self.out, Style::Heading, format!("{answer} Nothing has been changed yet."))?;
         } else {
@@ -76,7 +83,7 @@ impl PlanText<'_> {
         let hash = short_hash(self.hash);
         let host_name = &self.context.host;
         let backup = backup_evidence(self.context, self.plan);
-        let copy = moves::of_plan(self.plan);
+        let copy = move_text::of_plan(self.plan);
         let mut review =
             PlanReview::of_offline(self.plan, self.hash, self.loss).with_backup(&backup).with_copy(copy.as_deref());
         if ends_deleted_topic(self.context, self.host, self.request) {
@@ -125,12 +132,12 @@ impl PlanText<'_> {
         let unfinished = self.unfinished(applied);
         let is_done = matches!(applied.exit, Exit::Ok | Exit::Findings) && unfinished.is_empty();
         if is_done {
-            verdict::write(self.out, Style::Good, summary::result(self.plan, applied.freed))?;
+            verdict::write(self.out, Style::Good, effect::result(self.plan, applied.freed))?;
             // What an evacuation could not read is in the account of the salvage that follows.
             if self.plan.undoes.is_none() && self.plan.evacuation().is_none() {
                 paragraph(self.out, 0, account::offline_result_text(self.plan, self.loss))?;
             }
-            if let Some(text) = summary::new_log_end(self.plan) {
+            if let Some(text) = effect::new_log_end(self.plan) {
                 paragraph(self.out, 0, text)?;
             }
         } else {
@@ -141,7 +148,7 @@ impl PlanText<'_> {
             )?;
         }
         if !unfinished.is_empty() {
-            let count = partitions(unfinished.len());
+            let count = partition_count(unfinished.len());
             let names = name_some(&unfinished, MAX_NAMES);
             paragraph(self.out, 0, format!("The job did not finish {count}: {names}."))?;
         }
@@ -159,7 +166,7 @@ impl PlanText<'_> {
     }
 
     fn unresolved(&mut self) -> io::Result<()> {
-        let lines = summary::unresolved(self.plan);
+        let lines = effect::unresolved(self.plan);
         lines.iter().try_for_each(|line| paragraph(self.out, 0, warning(line)))
     }
 
@@ -167,7 +174,7 @@ impl PlanText<'_> {
     fn unfinished(&self, applied: &Applied) -> Vec<String> {
         let of_dirs = self.plan.log_dirs.iter().flat_map(|dir| {
             let logs = dir.partitions.iter();
-            logs.filter(move |log| is_changed(log) && applied.reached(dir, log) == PartitionState::Unfinished)
+            logs.filter(move |log| is_changed(log) && applied.reached(dir, log) == PartitionPlanState::Unfinished)
         });
         of_dirs.map(|log| log.dir_name.clone()).collect()
     }
@@ -205,4 +212,48 @@ impl PlanText<'_> {
         }
         Ok(())
     }
+}
+
+/// Prints the nodes' logs, which are sorted with the newest first.
+pub(super) fn write_nodes(out: &mut dyn Write, nodes: &[&NodeFacts], json: bool) -> io::Result<()> {
+    if json {
+        return nodes.iter().enumerate().try_for_each(|(rank, node)| {
+            let line = json!({
+                "kind": "metadata_node",
+                "node_id": node.node_id,
+                "host": node.host,
+                "roles": node.roles,
+                "epoch": node.log.end.epoch,
+                "end_offset": node.log.end.offset,
+                "intact": node.log.is_intact,
+                "newest": rank == 0,
+            });
+            write_json_line(out, &line)
+        });
+    }
+    if let Some(newest) = nodes.first() {
+        let answer = format!("Node {} on {} has the newest metadata log.", newest.node_id, newest.host);
+        paragraph(out, 0, heading(answer))?;
+    }
+    let mut table = Table::new(&[
+        ("Node", Align::Right),
+        ("Host", Align::Left),
+        ("Roles", Align::Left),
+        ("Epoch", Align::Right),
+        ("End offset", Align::Right),
+        ("Log", Align::Left),
+    ])
+    .indented(2);
+    for node in nodes {
+        table.row(vec![
+            node.node_id.to_string(),
+            node.host.clone(),
+            node.roles.join(","),
+            node.log.end.epoch.to_string(),
+            text::offset(node.log.end.offset),
+            if node.log.is_intact { "intact" } else { "damaged or lost" }.to_owned(),
+        ]);
+    }
+    table.write(out)?;
+    writeln!(out)
 }

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use serde::Serialize;
 
 use super::{JsonReport, Report as _, Summary};
-use crate::cli::output::{self, Align, Fold, Style, Table};
+use crate::cli::output::{self, Align, Foldable, Style, Table};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Exit;
 use crate::present::balance::BalanceReport;
@@ -51,13 +51,13 @@ pub(crate) fn write_balance(out: &mut dyn Write, report: &BalanceReport, json: b
     for dir in dirs {
         let [now, after, share] = [dir.bytes, dir.bytes_after, dir.share].map(bytes);
         table.row(vec![dir.dir.display().to_string(), now, after, share]);
-        table.fold(Fold::Item(1));
+        table.fold(Foldable::Item(1));
     }
     writeln!(out)?;
     table.write(out)?;
     for (index, text) in report.left_out.iter().enumerate() {
         let label = format!("{} ", output::warning("Warning:"));
-        Fold::Item(index).write(out, |out| output::hanging(out, label, text))?;
+        Foldable::Item(index).write(out, |out| output::hanging(out, label, text))?;
     }
     Ok(())
 }

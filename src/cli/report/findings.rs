@@ -1,38 +1,48 @@
-//! Prints the parts that the inspecting commands share: the answer, the log dirs, the findings and the next step.
+//! Prints the parts that the inspecting commands share.
+//!
+//! These are the answer, the log dirs, the findings, the next step, the route with its totals, and the repair options
+//! of the damaged partitions.
 
 use std::collections::HashMap;
 use std::io::{self, Write};
 
-use super::line::BootFindingLine;
-use super::{JsonReport, Line, Report as _, RunLine, TextReport, write_lines};
+use super::line::StartupFindingLine;
+use super::{JsonLine, JsonReport, Report as _, RunLine, TextReport, write_lines};
 use crate::check::report::HostReport;
 use crate::check::step::NextStep;
-use crate::check::verdict::{Impact, StartVerdict};
-use crate::cli::output::{self, Align, Fold, Style, Table};
+use crate::check::verdict::{StartVerdict, StartupImpact, Urgency};
+use crate::cli::output::{self, Align, Foldable, Style, Table, heading, paragraph};
 use crate::engine::Reading;
-use crate::host::Presence;
+use crate::host::HostBrokerState;
 use crate::log::Severity;
 use crate::ops::offline::repeated_options;
 use crate::ops::{Context, Exit, OpError};
+use crate::plan::OnLoss;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::Problem;
 use crate::present::account;
-use crate::present::findings::{Layout, Occasion, Row, printable, sections};
-use crate::present::health::health_headline;
-use crate::present::pressure::filled_text;
-use crate::present::start_verdict::start_headline;
+use crate::present::broker_verdict::{health_headline, start_headline};
+use crate::present::findings::{FindingLayout, FindingRow, Occasion, printable, sections};
+use crate::present::offline::repair_options::{PartitionRepairs, option_name};
+use crate::present::route::{hint_text, risk, totals};
 use crate::present::startup::last_stop::LastStop;
 use crate::present::status::{ShutdownState, StatusLogDir};
 use crate::present::text::{bytes, count};
-use crate::present::urgency::Urgency;
+use crate::present::volumes::filled_text;
 use crate::terms::{CommandLine, Order};
 
 /// A longer subject gets a line of its own.
 const MAX_SUBJECT_WIDTH: usize = 26;
 
+/// On a full page, the findings that lose records come before the route's totals.
+const TOTALS_RANK: usize = 8;
+
+/// For how many partitions the repair options are listed without `--verbose`.
+const MAX_REPAIR_TABLES: usize = 1;
+
 /// Returns the layout that `--verbose` selects.
-pub(in crate::cli) fn layout() -> Layout {
-    if output::verbose() { Layout::Verbose } else { Layout::Brief }
+pub(in crate::cli) fn layout() -> FindingLayout {
+    if output::verbose() { FindingLayout::Verbose } else { FindingLayout::Brief }
 }
 
 /// Returns the color of a verdict.
@@ -46,15 +56,15 @@ pub(in crate::cli) fn verdict_style(verdict: StartVerdict) -> Style {
 
 /// Returns the color of the worst problem.
 pub(in crate::cli) fn worst_style(problems: &[Problem]) -> Style {
-    let worst = problems.iter().map(Impact::of).min();
-    impact_style(worst.unwrap_or(Impact::Note))
+    let worst = problems.iter().map(StartupImpact::of).min();
+    impact_style(worst.unwrap_or(StartupImpact::Note))
 }
 
-fn impact_style(impact: Impact) -> Style {
+fn impact_style(impact: StartupImpact) -> Style {
     match impact {
-        Impact::Fatal | Impact::DataLoss => Style::Danger,
-        Impact::Damage | Impact::Warning | Impact::Unchecked => Style::Warning,
-        Impact::Note => Style::Good,
+        StartupImpact::Fatal | StartupImpact::DataLoss => Style::Danger,
+        StartupImpact::Damage | StartupImpact::Warning | StartupImpact::Unchecked => Style::Warning,
+        StartupImpact::Note => Style::Good,
     }
 }
 
@@ -79,12 +89,12 @@ pub(in crate::cli) fn write_filled_volume(out: &mut dyn Write, report: &HostRepo
 /// Prints the diagnoses that the verdict does not show, each after an empty line.
 pub(in crate::cli) fn write_diagnoses(out: &mut dyn Write, report: &HostReport) -> io::Result<()> {
     for (index, found) in report.other_diagnoses().enumerate() {
-        Fold::Item(index).write(out, |out| {
+        Foldable::Item(index).write(out, |out| {
             writeln!(out)?;
             let code = output::dim(format!("[{}]", found.code));
-            output::paragraph(out, 0, format!("{} {code}", printable(&found.reason)))?;
+            paragraph(out, 0, format!("{} {code}", printable(&found.reason)))?;
             if found.step != *report.next_step() {
-                output::paragraph(out, 2, printable(&found.step_text()))?;
+                paragraph(out, 2, printable(&found.step_text()))?;
             }
             Ok(())
         })?;
@@ -99,7 +109,7 @@ pub(in crate::cli) fn write_verdict(out: &mut dyn Write, style: Style, text: &st
 
 /// Prints a sentence that adds to the verdict.
 pub(in crate::cli) fn write_answer(out: &mut dyn Write, style: Style, text: &str) -> io::Result<()> {
-    output::paragraph(out, 0, style.paint(printable(text)))
+    paragraph(out, 0, style.paint(printable(text)))
 }
 
 /// Prints why the broker stopped, unless a finding shows that.
@@ -113,27 +123,27 @@ pub(in crate::cli) fn write_findings(
     out: &mut dyn Write,
     problems: &[Problem],
     occasion: Occasion,
-    layout: Layout,
+    layout: FindingLayout,
 ) -> io::Result<()> {
     for (index, section) in sections(problems, occasion, layout).iter().enumerate() {
         writeln!(out)?;
         if !section.rows.is_empty() {
             let style = match section.impact {
-                Impact::Note => Style::Heading,
+                StartupImpact::Note => Style::Heading,
                 impact => impact_style(impact),
             };
             writeln!(out, "{}", style.paint(&section.title))?;
             write_rows(out, &section.rows, index)?;
         }
         if let Some(hidden) = &section.hidden {
-            output::paragraph(out, 0, output::dim(hidden))?;
+            paragraph(out, 0, output::dim(hidden))?;
         }
     }
     Ok(())
 }
 
 /// Prints the rows of a section. A full page keeps the first row of each code before any second one.
-fn write_rows(out: &mut dyn Write, rows: &[Row], rank: usize) -> io::Result<()> {
+fn write_rows(out: &mut dyn Write, rows: &[FindingRow], rank: usize) -> io::Result<()> {
     let widths = rows.iter().map(|row| output::width(&row.subject));
     let width = widths.filter(|width| *width <= MAX_SUBJECT_WIDTH).max();
     let width = width.unwrap_or(0).max(2);
@@ -148,16 +158,15 @@ fn write_rows(out: &mut dyn Write, rows: &[Row], rank: usize) -> io::Result<()> 
     ranked.order_by_key(|(rank, _)| *rank);
     for (rank, row) in ranked {
         let text = format!("{} {}", row.text, output::dim(format!("[{}]", row.code)));
-        Fold::Item(rank).write(out, |out| {
+        Foldable::Item(rank).write(out, |out| {
             if let Some(padding) = width.checked_sub(output::width(&row.subject)) {
                 let prefix = format!("  {}{}  ", row.subject, " ".repeat(padding));
                 output::hanging(out, prefix, text)?;
             } else {
                 writeln!(out, "  {}", row.subject)?;
-                output::paragraph(out, indent, text)?;
+                paragraph(out, indent, text)?;
             }
-            Fold::Detail(2)
-                .write(out, |out| row.details.iter().try_for_each(|line| output::paragraph(out, indent, line)))
+            Foldable::Detail(2).write(out, |out| row.details.iter().try_for_each(|line| paragraph(out, indent, line)))
         })?;
     }
     Ok(())
@@ -172,8 +181,7 @@ pub(in crate::cli) fn write_provenance(out: &mut dyn Write, run: &RunLine) -> io
     Ok(())
 }
 
-/// Prints the next step after an empty line. `words` are a subcommand and its arguments. The options that selected this
-/// broker are added.
+/// Prints the next step after an empty line. The options that selected this broker are added to `command`.
 pub(in crate::cli) fn write_next(
     out: &mut dyn Write,
     context: &Context,
@@ -206,7 +214,7 @@ pub(in crate::cli) fn write_account(out: &mut dyn Write, loss: &LossAccount) -> 
         return Ok(());
     }
     let lines = if output::verbose() { account::detail_lines(loss) } else { account::lines(loss) };
-    writeln!(out, "\n{}", output::heading("Records lost if the broker starts now"))?;
+    writeln!(out, "\n{}", heading("Records lost if the broker starts now"))?;
     write_lines(out, &lines)
 }
 
@@ -214,10 +222,10 @@ pub(in crate::cli) fn write_account(out: &mut dyn Write, loss: &LossAccount) -> 
 pub(in crate::cli) fn write_log_dirs(
     out: &mut dyn Write,
     dirs: &[StatusLogDir],
-    presence: &Presence,
+    presence: &HostBrokerState,
     reading: Reading,
 ) -> io::Result<()> {
-    let is_running = matches!(presence, Presence::Running { .. });
+    let is_running = matches!(presence, HostBrokerState::Running { .. });
     let scan_heading = if is_running {
         "SCAN AFTER CRASH"
     } else if reading == Reading::Structure {
@@ -248,7 +256,7 @@ pub(in crate::cli) fn write_log_dirs(
         cells.extend(totals.map(|total| total.unwrap_or_else(|| "unknown".to_owned())));
         table.row(cells);
         let is_failed = matches!(dir.state, ShutdownState::Unreadable) || presence.is_offline(dir.dir.as_ref());
-        table.fold(Fold::Item(if is_failed { 0 } else { 3 }));
+        table.fold(Foldable::Item(if is_failed { 0 } else { 3 }));
     }
     writeln!(out)?;
     table.write(out)
@@ -258,7 +266,7 @@ pub(in crate::cli) fn write_log_dirs(
 pub(in crate::cli) fn report_unreadable(messages: &[String], json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
     for text in messages {
         if json {
-            JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
+            JsonReport::new(out).line(&JsonLine::BootFinding(StartupFindingLine {
                 base_offset: None,
                 code: "state_unreadable",
                 severity: Severity::Warning,
@@ -269,8 +277,70 @@ pub(in crate::cli) fn report_unreadable(messages: &[String], json: bool, out: &m
                 next: &CommandLine::audit().to_string(),
             }))?;
         } else {
-            output::paragraph(out, 0, output::warning(text))?;
+            paragraph(out, 0, output::warning(text))?;
         }
     }
     Ok(if messages.is_empty() { Exit::Ok } else { Exit::Findings })
+}
+
+/// Prints the route after an empty line, as far as it says more than the next step.
+pub(in crate::cli) fn write_route(out: &mut dyn Write, report: &HostReport) -> io::Result<()> {
+    let Some(outline) = &report.outline else {
+        return Ok(());
+    };
+    if outline.has_several_steps() {
+        writeln!(out, "\n{}", heading(format!("The way back ({})", risk(outline).0)))?;
+        let mut table = Table::without_headings(&[Align::Right, Align::Left]).indented(2);
+        for (index, step) in outline.listed().enumerate() {
+            let effect = if step.effect.is_empty() { String::new() } else { format!(" ({})", step.effect) };
+            table.row(vec![(index + 1).to_string(), format!("{}{effect}", printable(&step.title))]);
+        }
+        table.write(out)?;
+        Foldable::Detail(TOTALS_RANK).write(out, |out| write_lines(out, &totals(outline)))?;
+    }
+    for hint in &outline.hints {
+        let (text, command) = hint_text(hint, &report.next_step().options);
+        Foldable::Detail(1).write(out, |out| {
+            writeln!(out)?;
+            output::hanging(out, "Hint: ", printable(&text))?;
+            command.map_or(Ok(()), |command| writeln!(out, "      {command}"))
+        })?;
+    }
+    Ok(())
+}
+
+/// Prints a table for each partition, the option that loses the least first.
+pub(in crate::cli) fn write_repair_options(
+    out: &mut dyn Write,
+    repairs: &[PartitionRepairs],
+    can_apply_rest: bool,
+) -> io::Result<()> {
+    let max = if output::verbose() { usize::MAX } else { MAX_REPAIR_TABLES };
+    for partition in repairs.iter().take(max) {
+        writeln!(out)?;
+        let title = heading(format!("Repair options for {}", partition.dir_name));
+        paragraph(out, 0, title)?;
+        let columns = ["OPTION", "LOSES", "RESULT"].map(|name| (name, Align::Left));
+        let mut table = Table::new(&columns).indented(2);
+        for option in partition.options.iter().filter(|option| option.decision != OnLoss::Ask) {
+            let result = match &option.outcome {
+                Ok(text) => text.clone(),
+                Err(why) if option.needs_marker => why.clone(),
+                Err(why) => format!("Not available. {why}"),
+            };
+            table.row(vec![option_name(option.decision).to_owned(), option.lost_text(), result]);
+            if option.outcome.is_err() {
+                table.fold(Foldable::Detail(2));
+            }
+        }
+        table.write(out)?;
+    }
+    writeln!(out)?;
+    if let hidden @ 1.. = repairs.len().saturating_sub(max) {
+        paragraph(out, 0, format!("--verbose shows the options of {hidden} more."))?;
+    }
+    let all = if repairs.len() > 1 { ", or --decide rest=best" } else { "" };
+    let rest =
+        if can_apply_rest { " With --apply and no decision, krescue recovers only the other partitions." } else { "" };
+    paragraph(out, 0, format!("Choose with --decide PARTITION=OPTION{all}.{rest}"))
 }

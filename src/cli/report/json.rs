@@ -6,29 +6,27 @@ use std::path::Path;
 use serde::Serialize;
 
 use super::line::{
-    Advice, BootFindingLine, FindingLine, LogDirLine, PartitionLine, ProblemLine, ProgressLine, RunLine, SegmentLine,
-    StepLine, SummaryLine, Totals, path, time,
+    AdminPlanLine, FindingLine, FreedLine, LiveSummaryLine, LogDirLine, MovingLine, PartitionLine, PlanTotals,
+    ProblemLine, ProgressLine, RangeLine, RunLine, SegmentLine, StartupFindingLine, StepLine, SummaryAdvice,
+    SummaryLine, path, range_lines, time,
 };
-use super::live::{AdminPlanLine, FreedLine, LiveSummaryLine, MovingLine};
-use super::parts::{Detail, Parts, Report, Summary};
-use super::range_line::{RangeLine, range_lines};
+use super::parts::{PartitionContents, Parts, Report, Summary};
 use crate::disk::{RealStorage, Storage as _};
 use crate::log::Finding;
 use crate::ops::next_step::Proposal;
 use crate::ops::{ErrorCode, Exit, OpError};
 use crate::plan::preflight::Problem;
-use crate::plan::{
-    LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Repair, SegmentSummary, Step, StepAction, Verdict,
-};
+use crate::plan::{DirRepair, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Step, StepAction, Verdict};
 use crate::present::confirm::PlanSummary;
-use crate::present::offline::PartitionState;
-use crate::present::offline::known_ends;
+use crate::present::offline::{PartitionPlanState, known_ends};
+use crate::present::partition_text::decision;
+use crate::present::status::segment_bytes;
 use crate::terms::Offset;
 
 /// One line of JSON output. Its `kind` field is the name of the variant, unless that is renamed.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
-pub(crate) enum Line<'a> {
+pub(crate) enum JsonLine<'a> {
     /// The first line of a run.
     Run(&'a RunLine),
     LogDir(LogDirLine),
@@ -46,7 +44,7 @@ pub(crate) enum Line<'a> {
     Problem(Box<ProblemLine<'a>>),
     /// A problem during a startup.
     #[serde(rename = "finding")]
-    BootFinding(BootFindingLine<'a>),
+    BootFinding(StartupFindingLine<'a>),
     /// The progress of a move that the running broker performs.
     #[serde(rename = "progress")]
     Moving(MovingLine),
@@ -70,11 +68,11 @@ impl<'a> JsonReport<'a> {
     }
 
     /// Prints one line. A progress line is flushed, because the reader is waiting for it.
-    pub(crate) fn line(&mut self, line: &Line<'_>) -> io::Result<()> {
+    pub(crate) fn line(&mut self, line: &JsonLine<'_>) -> io::Result<()> {
         serde_json::to_writer(&mut *self.out, line)?;
         self.out.write_all(b"\n")?;
         match line {
-            Line::Progress(_) => self.out.flush(),
+            JsonLine::Progress(_) => self.out.flush(),
             _ => Ok(()),
         }
     }
@@ -94,14 +92,14 @@ impl<'a> JsonReport<'a> {
 
 impl Report for JsonReport<'_> {
     fn run(&mut self, run: &RunLine) -> io::Result<()> {
-        self.line(&Line::Run(run))
+        self.line(&JsonLine::Run(run))
     }
 
     fn log_dirs(
         &mut self,
         plan: &RecoveryPlan,
         parts: Parts,
-        reached: &dyn Fn(&LogDirPlan, &PartitionPlan) -> PartitionState,
+        reached: &dyn Fn(&LogDirPlan, &PartitionPlan) -> PartitionPlanState,
     ) -> io::Result<()> {
         for dir in &plan.log_dirs {
             if parts != Parts::Partitions {
@@ -124,9 +122,9 @@ impl Report for JsonReport<'_> {
                     self.finding(Some(&dir.path), Some(log), finding)?;
                 }
                 for line in range_lines(dir, log) {
-                    self.line(&Line::Range(Box::new(line)))?;
+                    self.line(&JsonLine::Range(Box::new(line)))?;
                 }
-                if parts == Parts::All(Detail::Segments) {
+                if parts == Parts::All(PartitionContents::Segments) {
                     self.segments(dir, log)?;
                 } else if parts != Parts::Steps || log.verdict.is_applied() {
                     log.steps.iter().try_for_each(|step| self.step(dir, log, step))?;
@@ -138,12 +136,12 @@ impl Report for JsonReport<'_> {
 
     fn finding(&mut self, dir: Option<&Path>, log: Option<&PartitionPlan>, finding: &Finding) -> io::Result<()> {
         let partition = log.map(|log| log.dir_name.as_str());
-        self.line(&Line::Finding(finding_line(dir, partition, finding)))
+        self.line(&JsonLine::Finding(finding_line(dir, partition, finding)))
     }
 
     fn problem(&mut self, problem: &Problem) -> io::Result<()> {
         let finding = finding_line(problem.dir.as_deref(), problem.partition.as_deref(), &problem.finding);
-        self.line(&Line::Problem(Box::new(ProblemLine {
+        self.line(&JsonLine::Problem(Box::new(ProblemLine {
             finding,
             rule: problem.kind,
             at_boot: problem.at_boot,
@@ -158,7 +156,7 @@ impl Report for JsonReport<'_> {
     }
 
     fn summary(&mut self, plan: &RecoveryPlan, summary: &Summary) -> io::Result<()> {
-        self.line(&Line::Summary(SummaryLine {
+        self.line(&JsonLine::Summary(SummaryLine {
             totals: Some(totals(plan)),
             class: plan.class(),
             ..summary_line(summary)
@@ -168,14 +166,14 @@ impl Report for JsonReport<'_> {
 
 impl JsonReport<'_> {
     pub(crate) fn log_dir(&mut self, dir: &LogDirPlan) -> io::Result<()> {
-        self.line(&Line::LogDir(LogDirLine {
+        self.line(&JsonLine::LogDir(LogDirLine {
             dir: path(&dir.path),
             state: dir.stop,
             hand_over: dir.hand_over,
             removes_marker: dir.removes_marker,
             logs: dir.partitions.len() as u64,
             segments: dir.partitions.iter().map(|log| log.segments.len() as u64).sum(),
-            bytes: dir.partitions.iter().map(log_bytes).sum(),
+            bytes: dir.partitions.iter().map(segment_bytes).sum(),
             scan_bytes: dir.partitions.iter().map(|log| log.scan_bytes).sum(),
         }))
     }
@@ -184,7 +182,7 @@ impl JsonReport<'_> {
         &mut self,
         dir: &LogDirPlan,
         log: &PartitionPlan,
-        reached: PartitionState,
+        reached: PartitionPlanState,
     ) -> io::Result<()> {
         let (lost_bytes, lost_records, lost_segments) = match &log.verdict {
             Verdict::Ask(ask) => (ask.lost_bytes, ask.lost_records, ask.lost_segments),
@@ -199,29 +197,29 @@ impl JsonReport<'_> {
         };
         let number = |offset: Option<Offset>| offset.map(|offset| offset.0);
         let [log_start, log_end] = known_ends(log, reached);
-        let is_left = reached != PartitionState::Planned && !log.verdict.is_applied();
+        let is_left = reached != PartitionPlanState::Planned && !log.verdict.is_applied();
         let (topic, partition) = topic_partition(log);
-        self.line(&Line::Partition(Box::new(PartitionLine {
+        self.line(&JsonLine::Partition(Box::new(PartitionLine {
             dir: path(&dir.path),
             dir_name: &log.dir_name,
             topic,
             partition,
             verdict: verdict_name(&log.verdict),
             cause: cause(&log.verdict),
-            decided: crate::present::loss::decision(log),
+            decided: decision(log),
             in_sync_elsewhere: replicas.map(|replicas| replicas.others().collect()),
             in_sync_as_of: replicas.map(|replicas| replicas.as_of.rfc3339()),
             applied: match reached {
-                PartitionState::Planned => None,
-                PartitionState::Finished => Some(true),
-                PartitionState::Unfinished => Some(false),
+                PartitionPlanState::Planned => None,
+                PartitionPlanState::Finished => Some(true),
+                PartitionPlanState::Unfinished => Some(false),
             },
             log_start_offset: number(log_start),
             log_end_offset: number(log_end),
             recovery_point: number(log.recovery_point),
             high_watermark: number(log.high_watermark),
             segments: log.segments.len() as u64,
-            bytes: log_bytes(log),
+            bytes: segment_bytes(log),
             scan_bytes: log.scan_bytes,
             lost_bytes,
             lost_records,
@@ -252,7 +250,7 @@ impl JsonReport<'_> {
         for segment in &log.segments {
             let file = dir.path.join(&log.dir_name).join(format!("{:020}.log", segment.base_offset.0));
             let read = segment.valid_bytes.is_some();
-            self.line(&Line::Segment(SegmentLine {
+            self.line(&JsonLine::Segment(SegmentLine {
                 dir: path(&dir.path),
                 topic,
                 partition,
@@ -273,15 +271,15 @@ impl JsonReport<'_> {
         Ok(())
     }
 
-    pub(crate) fn mend(&mut self, dir: &LogDirPlan, mend: &Repair) -> io::Result<()> {
+    pub(crate) fn mend(&mut self, dir: &LogDirPlan, mend: &DirRepair) -> io::Result<()> {
         let (action, from, to, new_name) = match mend {
-            Repair::Write { text, replaces, .. } => ("write", *replaces, Some(text.len() as u64), None),
-            Repair::SetOwner { .. } => ("set_owner", None, None, None),
-            Repair::RemoveDir { .. } => ("remove_dir", None, None, None),
-            Repair::CreateDir { .. } => ("create_dir", None, None, None),
-            Repair::RenameDir { to, .. } => ("rename_dir", None, None, Some(to.as_str())),
+            DirRepair::Write { text, replaces, .. } => ("write", *replaces, Some(text.len() as u64), None),
+            DirRepair::SetOwner { .. } => ("set_owner", None, None, None),
+            DirRepair::RemoveDir { .. } => ("remove_dir", None, None, None),
+            DirRepair::CreateDir { .. } => ("create_dir", None, None, None),
+            DirRepair::RenameDir { to, .. } => ("rename_dir", None, None, Some(to.as_str())),
         };
-        self.line(&Line::Step(StepLine {
+        self.line(&JsonLine::Step(StepLine {
             dir: path(&dir.path),
             partition: None,
             file: mend.name(),
@@ -289,7 +287,7 @@ impl JsonReport<'_> {
             from,
             to,
             new_name,
-            quarantine: matches!(mend, Repair::Write { .. }),
+            quarantine: matches!(mend, DirRepair::Write { .. }),
             reason: mend.reason(),
         }))
     }
@@ -309,7 +307,7 @@ impl JsonReport<'_> {
             StepAction::MoveDir { to, .. } => ("move_dir", None, None, to.to_str()),
             StepAction::SetOwner { .. } => ("set_owner", None, None, None),
         };
-        self.line(&Line::Step(StepLine {
+        self.line(&JsonLine::Step(StepLine {
             dir: path(&dir.path),
             partition: Some(&log.dir_name),
             file: &step.file,
@@ -325,12 +323,12 @@ impl JsonReport<'_> {
     /// Prints a finding of a partition that has no plan.
     pub(crate) fn log_finding(&mut self, log_dir: &Path, dir_name: &str, finding: &Finding) -> io::Result<()> {
         let line = finding_line(Some(log_dir), Some(dir_name), finding);
-        self.line(&Line::Finding(line))
+        self.line(&JsonLine::Finding(line))
     }
 
     /// Prints a finding about a whole log dir.
     pub(crate) fn dir_finding(&mut self, log_dir: &Path, finding: &Finding) -> io::Result<()> {
-        self.line(&Line::Finding(finding_line(Some(log_dir), None, finding)))
+        self.line(&JsonLine::Finding(finding_line(Some(log_dir), None, finding)))
     }
 
     /// Prints the summary of a check whose answer is a sentence, and no verdict on a start.
@@ -342,14 +340,14 @@ impl JsonReport<'_> {
 
     /// Prints the summary of a run that made no plan.
     pub(crate) fn end(&mut self, summary: &Summary) -> io::Result<()> {
-        self.line(&Line::Summary(summary_line(summary)))
+        self.line(&JsonLine::Summary(summary_line(summary)))
     }
 
     /// Prints the summary of a run that ended with `error`.
     pub(crate) fn end_with_error(&mut self, error: &OpError) -> io::Result<()> {
         let mut summary = Summary::empty();
         if error.exit == Exit::Refused {
-            summary.advice = Advice::of(&Proposal::outside(error).shown, None);
+            summary.advice = SummaryAdvice::of(&Proposal::outside(error).shown, None);
         }
         self.end_with_refusal(error, None, summary)
     }
@@ -362,7 +360,7 @@ impl JsonReport<'_> {
         summary: Summary,
     ) -> io::Result<()> {
         let summary = Summary { exit: error.exit, cause: Some(error.to_string()), ..summary };
-        self.line(&Line::Summary(SummaryLine {
+        self.line(&JsonLine::Summary(SummaryLine {
             error_code: Some(error.code.name()),
             totals: plan.map(totals),
             class: plan.and_then(RecoveryPlan::class),
@@ -403,14 +401,14 @@ fn summary_line(summary: &Summary) -> SummaryLine<'_> {
     }
 }
 
-fn totals(plan: &RecoveryPlan) -> Totals {
+fn totals(plan: &RecoveryPlan) -> PlanTotals {
     let sum = PlanSummary::of(plan);
     let skipped = plan.partitions().filter(|log| matches!(log.verdict, Verdict::Skipped { .. })).count();
     let of_dirs: usize = plan.log_dirs.iter().map(|dir| dir.findings.len()).sum();
     let of_logs: usize = plan.partitions().map(|log| log.findings.len()).sum();
-    Totals {
+    PlanTotals {
         logs: plan.partitions().count() as u64,
-        bytes: plan.partitions().map(log_bytes).sum(),
+        bytes: plan.partitions().map(segment_bytes).sum(),
         scan_bytes: sum.boot_reads,
         steps: applied_steps(plan),
         findings: (of_dirs + of_logs) as u64,
@@ -430,11 +428,6 @@ fn totals(plan: &RecoveryPlan) -> Totals {
 /// Returns how many steps an apply runs.
 fn applied_steps(plan: &RecoveryPlan) -> u64 {
     plan.partitions().filter(|log| log.verdict.is_applied()).map(|log| log.steps.len() as u64).sum()
-}
-
-/// Returns the bytes of a partition's `.log` files.
-pub(crate) fn log_bytes(log: &PartitionPlan) -> u64 {
-    log.segments.iter().map(|segment: &SegmentSummary| segment.bytes).sum()
 }
 
 fn topic_partition(log: &PartitionPlan) -> (Option<&str>, Option<i32>) {

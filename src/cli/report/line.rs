@@ -1,25 +1,33 @@
-//! The JSON lines that several commands print. Scripts rely on the field names, and an unknown value is `null`.
+//! The JSON lines that several commands print, about this host and about the running cluster.
+//!
+//! Scripts rely on the field names, which are documented in `docs/json.md`. An unknown value is `null`.
 
 use std::path::Path;
 
 use serde::Serialize;
 
+use crate::check::health::Writes;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::report::HostReport;
 use crate::check::step::NextStep;
-use crate::check::verdict::StartVerdict;
-use crate::log::{FindingCode, Severity};
+use crate::check::verdict::{Label, StartVerdict};
+use crate::engine::Phase;
+use crate::log::{Correction, Damage, FindingCode, Severity};
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::{ProblemKind, StartupEffect};
+use crate::plan::salvage::{RangeRepair, RestoredMarker, SalvagedRange};
 use crate::plan::saved_scan::SavedScanUse;
-use crate::plan::{Class, GroupBelow, HandOver, OnLoss, StopState};
-use crate::present::diagnosis::DiagnosisFields;
-use crate::present::health::health_headline;
-use crate::present::next_step::NextFields;
+use crate::plan::{
+    AdminChange, AdminPlan, Class, ClusterAction, ClusterPlan, GroupBelow, HandOver, LiveAction, LivePlan, LogDirPlan,
+    MirrorBelow, NothingFreed, OnLoss, PartitionPlan, QuotaChange, Retained, StopState,
+};
+use crate::present::admin::review::action_text;
+use crate::present::broker_verdict::{health_headline, start_headline};
+use crate::present::leaders;
+use crate::present::next_step::{DiagnosisFields, NextFields};
 use crate::present::route::RouteFields;
-use crate::present::start_verdict::start_headline;
 use crate::present::startup::last_stop::LastStop;
-use crate::terms::Timestamp;
+use crate::terms::{Offset, Timestamp};
 
 /// The broker that a command inspects, and the settings that it uses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -143,7 +151,7 @@ pub(crate) struct FindingLine<'a> {
     pub(crate) next: &'a str,
     /// The offsets that a corrupt batch covered; absent from any other finding.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) damage: Option<crate::log::Damage>,
+    pub(crate) damage: Option<Damage>,
 }
 
 /// A finding of `preflight`, with its rule.
@@ -181,7 +189,7 @@ pub(crate) struct StepLine<'a> {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct ProgressLine {
     pub(crate) job: Option<String>,
-    pub(crate) phase: crate::engine::Phase,
+    pub(crate) phase: Phase,
     pub(crate) bytes_done: u64,
     pub(crate) bytes_total: u64,
     pub(crate) logs_done: u64,
@@ -211,14 +219,14 @@ pub(crate) struct SummaryLine<'a> {
     pub(crate) error_code: Option<&'static str>,
     /// Absent where nothing was planned.
     #[serde(flatten)]
-    pub(crate) totals: Option<Totals>,
+    pub(crate) totals: Option<PlanTotals>,
     #[serde(flatten)]
-    pub(crate) advice: &'a Advice,
+    pub(crate) advice: &'a SummaryAdvice,
 }
 
 /// The part of a summary that says where the broker stands and what to do next.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
-pub(crate) struct Advice {
+pub(crate) struct SummaryAdvice {
     /// Whether the broker can be started; `preflight` and `verify` set it.
     #[serde(skip_serializing_if = "Option::is_none")]
     verdict: Option<StartVerdict>,
@@ -252,7 +260,7 @@ pub(crate) struct Advice {
     route: Option<Box<RouteFields>>,
 }
 
-impl Advice {
+impl SummaryAdvice {
     pub(crate) fn of(next: &NextStep, loss: Option<&LossAccount>) -> Self {
         Self { loss_account: loss.cloned(), next: next.fields(), ..Self::default() }
     }
@@ -261,8 +269,8 @@ impl Advice {
         Self {
             last_stop: report.last_stop.clone().map(Box::new),
             health: report.health.as_ref().map(|health| health.label.name()),
-            healthy: report.health.as_ref().map(|health| health.label == crate::check::label::Label::Healthy),
-            writes: report.writes().map(crate::check::health::Writes::name),
+            healthy: report.health.as_ref().map(|health| health.label == Label::Healthy),
+            writes: report.writes().map(Writes::name),
             health_text: report.health.as_ref().map(health_headline),
             diagnoses: report.diagnoses.iter().map(Diagnosis::fields).collect(),
             saved_scan: report.saved_scan.clone(),
@@ -280,7 +288,7 @@ impl Advice {
 
 /// The totals of a plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct Totals {
+pub(crate) struct PlanTotals {
     pub(crate) logs: u64,
     pub(crate) bytes: u64,
     pub(crate) scan_bytes: u64,
@@ -299,19 +307,9 @@ pub(crate) struct Totals {
     pub(crate) freed_bytes: u64,
 }
 
-/// Returns a time as RFC 3339; `None` for Kafka's "none".
-pub(crate) fn time(time: Timestamp) -> Option<String> {
-    (time != Timestamp::NONE).then(|| time.rfc3339())
-}
-
-/// Returns a path as text; bytes that are not UTF-8 become U+FFFD.
-pub(crate) fn path(path: &Path) -> String {
-    path.display().to_string()
-}
-
 /// A problem that Kafka logged during the startup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct BootFindingLine<'a> {
+pub(crate) struct StartupFindingLine<'a> {
     pub(crate) code: &'static str,
     pub(crate) severity: Severity,
     pub(crate) dir: Option<&'a str>,
@@ -323,4 +321,249 @@ pub(crate) struct BootFindingLine<'a> {
     pub(crate) lost_bytes: Option<u64>,
     pub(crate) text: &'a str,
     pub(crate) next: &'a str,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct RangeLine<'a> {
+    dir: String,
+    partition: &'a str,
+    file: &'a str,
+    position: u64,
+    bytes: u64,
+    first_offset: Option<Offset>,
+    last_offset: Option<Offset>,
+    /// `copy`, `correct` or `drop`.
+    repair: &'static str,
+    donor: Option<&'a str>,
+    corrections: &'a [Correction],
+    markers: &'a [RestoredMarker],
+    /// The first and the last offset of each run.
+    lost_offsets: Vec<[Offset; 2]>,
+}
+
+/// Returns a line for each range that the plan of a partition repairs.
+pub(in crate::cli) fn range_lines<'a>(dir: &LogDirPlan, log: &'a PartitionPlan) -> Vec<RangeLine<'a>> {
+    let Some(salvage) = log.verdict.salvage() else {
+        return Vec::new();
+    };
+    let line = |range: &'a SalvagedRange| {
+        let mut line = RangeLine {
+            dir: path(&dir.path),
+            partition: &log.dir_name,
+            file: &range.file,
+            position: range.position,
+            bytes: range.len,
+            first_offset: range.offsets.map(|[first, _]| first),
+            last_offset: range.offsets.map(|[_, last]| last),
+            repair: "drop",
+            donor: None,
+            corrections: &[],
+            markers: &[],
+            lost_offsets: range.lost(salvage.log_start),
+        };
+        match &range.repair {
+            RangeRepair::Copy { donor, .. } => {
+                (line.repair, line.donor) = ("copy", Some(donor.as_str()));
+            }
+            RangeRepair::Correct { corrections } => {
+                (line.repair, line.corrections) = ("correct", corrections.as_slice());
+            }
+            RangeRepair::Drop { markers } => line.markers = markers,
+        }
+        line
+    };
+    salvage.ranges.iter().map(line).collect()
+}
+
+/// The progress of a move to another log dir.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct MovingLine {
+    /// Offsets that are left to copy.
+    pub(crate) moving_left: i64,
+    /// `null` before the second sample, and while the copy is not catching up.
+    pub(crate) moved_in_s: Option<u64>,
+    pub(crate) text: String,
+}
+
+/// A plan for the running cluster. Its fields depend on its format.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(untagged)]
+pub(crate) enum AdminPlanLine<'a> {
+    Live(LivePlanLine<'a>),
+    Cluster(ClusterPlanLine<'a>),
+    /// A quota that changes on further levels.
+    Quota {
+        #[serde(flatten)]
+        line: LivePlanLine<'a>,
+        levels: &'a [QuotaChange],
+    },
+    Topics {
+        plan: &'a str,
+        class: Class,
+        cluster_id: Option<&'a str>,
+        act: &'static str,
+        topics: Vec<LivePlanLine<'a>>,
+        skipped: &'a [String],
+        text: String,
+        notes: &'a [String],
+        kafka_line: String,
+    },
+}
+
+impl<'a> AdminPlanLine<'a> {
+    /// `options` connect Kafka's own tools.
+    pub(crate) fn of(plan: &'a AdminPlan, kafka_line: String, options: &str) -> Self {
+        let line = |part: &'a LivePlan, command: String| LivePlanLine {
+            retained: plan.retained.iter().find(|retained| part.topic() == Some(retained.topic.as_str())),
+            ..LivePlanLine::of(&plan.hash, part, command)
+        };
+        match &plan.change {
+            AdminChange::Live(only) => Self::Live(line(only, kafka_line)),
+            AdminChange::Combined(all) => match all.quota() {
+                Some(quota) => Self::Quota { line: line(quota, kafka_line), levels: &all.quotas },
+                None => Self::Topics {
+                    plan: &plan.hash,
+                    class: plan.class(),
+                    cluster_id: plan.cluster_id(),
+                    act: "topics",
+                    topics: all.parts.iter().map(|part| line(part, part.kafka_command(options))).collect(),
+                    skipped: &all.skipped,
+                    text: action_text(plan),
+                    notes: plan.notes(),
+                    kafka_line,
+                },
+            },
+            AdminChange::Cluster(cluster) => Self::Cluster(ClusterPlanLine::of(&plan.hash, cluster, kafka_line)),
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "unrelated facts")]
+pub(crate) struct LivePlanLine<'a> {
+    pub(crate) plan: &'a str,
+    pub(crate) class: Class,
+    pub(crate) cluster_id: Option<&'a str>,
+    #[serde(flatten)]
+    pub(crate) act: &'a LiveAction,
+    /// The id of the affected topic; `null` if there is none or the brokers do not report it.
+    pub(crate) topic_id: Option<&'a str>,
+    /// Whether the topic was deleted and created again since the change that this plan restores.
+    pub(crate) made_anew: bool,
+    /// The hash of the plan that this one restores.
+    pub(crate) restores: Option<&'a str>,
+    pub(crate) text: String,
+    /// The most that each replica loses; `null` if unknown.
+    pub(crate) lost_bytes: Option<u64>,
+    pub(crate) lost_records: Option<u64>,
+    pub(crate) groups: &'a [GroupBelow],
+    /// Why some consumer groups could not be checked.
+    pub(crate) groups_unasked: &'a [String],
+    pub(crate) notes: &'a [String],
+    pub(crate) mirrors: &'a [MirrorBelow],
+    /// Why some mirrors could not be checked.
+    pub(crate) mirrors_unread: &'a [String],
+    /// Whether the old values are saved, so that `--restore` can set them again.
+    pub(crate) can_be_restored: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) retained: Option<&'a Retained>,
+    /// The equivalent command for Kafka's own tools.
+    pub(crate) kafka_line: String,
+}
+
+impl<'a> LivePlanLine<'a> {
+    pub(crate) fn of(hash: &'a str, plan: &'a LivePlan, kafka_line: String) -> Self {
+        Self {
+            plan: hash,
+            retained: None,
+            class: plan.class(),
+            cluster_id: plan.cluster_id.as_deref(),
+            act: &plan.act,
+            topic_id: plan.topic_id.as_deref(),
+            made_anew: plan.made_anew,
+            restores: plan.restores.as_deref(),
+            text: plan.description(),
+            lost_bytes: plan.loss.bytes,
+            lost_records: plan.loss.records,
+            groups: &plan.groups,
+            groups_unasked: &plan.groups_unasked,
+            notes: &plan.notes,
+            mirrors: &plan.mirrors.below,
+            mirrors_unread: &plan.mirrors.unread,
+            can_be_restored: plan.can_be_restored(),
+            kafka_line,
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct ClusterPlanLine<'a> {
+    plan: &'a str,
+    class: Class,
+    cluster_id: Option<&'a str>,
+    #[serde(flatten)]
+    action: &'a ClusterAction,
+    text: String,
+    notes: &'a [String],
+    kafka_line: String,
+}
+
+impl<'a> ClusterPlanLine<'a> {
+    pub(crate) fn of(hash: &'a str, plan: &'a ClusterPlan, kafka_line: String) -> Self {
+        Self {
+            plan: hash,
+            class: plan.class,
+            cluster_id: plan.cluster_id.as_deref(),
+            action: &plan.action,
+            text: leaders::action_text(plan),
+            notes: &plan.notes,
+            kafka_line,
+        }
+    }
+}
+
+/// The space that a broker has freed in a topic since a change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct FreedLine {
+    pub(crate) topic: String,
+    pub(crate) broker: i32,
+    /// The size of the broker's segments just before the change.
+    pub(crate) before_bytes: u64,
+    /// The size now; `null` if the broker does not answer.
+    pub(crate) bytes: Option<u64>,
+    /// The part of the difference whose files are gone. Data that was appended since the change reduces it.
+    pub(crate) freed_bytes: Option<u64>,
+    /// The most that the plan expected; `null` if it had no estimate.
+    pub(crate) promised_bytes: Option<u64>,
+    /// How far the log start offsets have advanced in total.
+    pub(crate) freed_records: u64,
+    /// The part of the difference that waits for `file.delete.delay.ms`, and until when.
+    pub(crate) pending_bytes: u64,
+    pub(crate) pending_until: Option<String>,
+    /// Why nothing is freed or pending.
+    pub(crate) reason: Option<NothingFreed>,
+}
+
+/// The last line of a change to the running cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct LiveSummaryLine {
+    pub(crate) plan: String,
+    pub(crate) class: Class,
+    pub(crate) exit: u8,
+    /// The stable code of the error, if the apply failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) error_code: Option<&'static str>,
+    pub(crate) cause: Option<String>,
+    #[serde(flatten)]
+    pub(crate) advice: SummaryAdvice,
+}
+
+/// Returns a time as RFC 3339; `None` for Kafka's "none".
+pub(crate) fn time(time: Timestamp) -> Option<String> {
+    (time != Timestamp::NONE).then(|| time.rfc3339())
+}
+
+/// Returns a path as text; bytes that are not UTF-8 become U+FFFD.
+pub(crate) fn path(path: &Path) -> String {
+    path.display().to_string()
 }

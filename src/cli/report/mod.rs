@@ -1,33 +1,27 @@
 //! The output of a command: text for people, JSON lines for programs, and progress on standard error.
 
 pub(super) mod balance;
-mod finding_text;
 pub(super) mod findings;
 mod json;
 mod line;
-mod live;
-pub(super) mod nodes;
 mod parts;
-mod plan;
 mod progress;
-mod range_line;
-pub(super) mod repair_options;
-pub(super) mod route;
 pub(super) mod startup;
 mod text;
-
-pub(super) use crate::present::offline::PartitionState;
-pub(super) use json::{JsonReport, Line};
-pub(super) use line::{Advice, BootFindingLine, ProgressLine, RunLine, path, time};
-pub(super) use live::{AdminPlanLine, FreedLine, LiveSummaryLine, MovingLine};
-pub(super) use parts::{Detail, Parts, Report, Summary, write_plan};
-pub(super) use plan::{MAX_NAMES, write_lines};
-pub(super) use progress::ProgressReport;
-pub(super) use text::TextReport;
 
 use std::io;
 
 use crate::ops::OpError;
+
+pub(super) use crate::present::offline::PartitionPlanState;
+pub(super) use json::{JsonLine, JsonReport};
+pub(super) use line::{
+    AdminPlanLine, FreedLine, LiveSummaryLine, MovingLine, ProgressLine, RunLine, StartupFindingLine, SummaryAdvice,
+    path, time,
+};
+pub(super) use parts::{PartitionContents, Parts, Report, Summary};
+pub(super) use progress::ProgressReport;
+pub(super) use text::{MAX_NAMES, TextReport, write_lines};
 
 /// Lets `f` report as JSON lines or as text.
 pub(super) fn with_report(

@@ -3,12 +3,12 @@
 use std::io;
 use std::path::Path;
 
-use super::line::{Advice, RunLine};
+use super::line::{RunLine, SummaryAdvice};
 use crate::log::Finding;
 use crate::ops::Exit;
 use crate::plan::preflight::Problem;
 use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan};
-use crate::present::offline::PartitionState;
+use crate::present::offline::PartitionPlanState;
 
 /// The result of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub(in crate::cli) struct Summary {
     pub(in crate::cli) freed: Option<u64>,
     /// The reason why the run was refused, failed or stopped.
     pub(in crate::cli) cause: Option<String>,
-    pub(in crate::cli) advice: Advice,
+    pub(in crate::cli) advice: SummaryAdvice,
 }
 
 impl Summary {
@@ -37,7 +37,7 @@ impl Summary {
             job: None,
             freed: None,
             cause: None,
-            advice: Advice::default(),
+            advice: SummaryAdvice::default(),
         }
     }
 }
@@ -51,7 +51,7 @@ pub(in crate::cli) trait Report {
         &mut self,
         plan: &RecoveryPlan,
         parts: Parts,
-        reached: &dyn Fn(&LogDirPlan, &PartitionPlan) -> PartitionState,
+        reached: &dyn Fn(&LogDirPlan, &PartitionPlan) -> PartitionPlanState,
     ) -> io::Result<()>;
     /// Prints a finding of a partition, of a log dir (`log` is `None`) or of the host (`dir` is `None`).
     fn finding(&mut self, dir: Option<&Path>, log: Option<&PartitionPlan>, finding: &Finding) -> io::Result<()>;
@@ -65,7 +65,7 @@ pub(in crate::cli) trait Report {
 
 /// What is printed for a partition after its findings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::cli) enum Detail {
+pub(in crate::cli) enum PartitionContents {
     /// `scan`: its segments.
     Segments,
     /// `recover`: its steps.
@@ -76,19 +76,9 @@ pub(in crate::cli) enum Detail {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::cli) enum Parts {
     /// The log dirs, the partitions, their findings, and their segments or steps.
-    All(Detail),
+    All(PartitionContents),
     /// The part before an apply: the log dirs, the findings, and the steps that will run.
     Steps,
     /// The part after an apply: the final state of each partition.
     Partitions,
-}
-
-/// Prints the log dirs of a plan with their partitions and findings. `reached` returns the state of a partition.
-pub(in crate::cli) fn write_plan(
-    report: &mut dyn Report,
-    plan: &RecoveryPlan,
-    parts: Parts,
-    reached: &dyn Fn(&LogDirPlan, &PartitionPlan) -> PartitionState,
-) -> io::Result<()> {
-    report.log_dirs(plan, parts, reached)
 }

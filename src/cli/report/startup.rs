@@ -6,15 +6,15 @@ use std::io::{self, Write};
 
 use jiff::tz::TimeZone;
 
-use crate::check::crash_loop::{Forecast, OfflineReads, forecast_report};
+use crate::check::crash_loop::{OfflineReads, StartupForecast, forecast_report};
 use crate::cli::output::{self, Style, dim};
-use crate::observe::server_log::{BootPhase, BootProblem};
-use crate::observe::{BootReport, History};
+use crate::observe::server_log::{LoggedProblem, StartupPhase};
+use crate::observe::{StartupHistory, StartupReport};
 use crate::ops::startup::follow::{Update, pipe_hint};
 use crate::present::findings::printable;
-use crate::present::startup::kill_risks::kill_risks;
-use crate::present::startup::status::{self, TroubleText};
-use crate::present::startup::{progress, remedy};
+use crate::present::startup::last_stop::kill_risks;
+use crate::present::startup::progress::{self, TroubleText};
+use crate::present::startup::remedy;
 use crate::present::text::{capitalized, clock, plural, sentence};
 use crate::terms::Timestamp;
 
@@ -28,9 +28,9 @@ const MAX_SIMILAR: u64 = 3;
 /// Prints a startup. It remembers what it has printed, so that only the progress line repeats.
 pub(in crate::cli) struct StartupText {
     zone: TimeZone,
-    history: Option<History>,
+    history: Option<StartupHistory>,
     reads: OfflineReads,
-    forecast: Forecast,
+    forecast: StartupForecast,
     has_first_pass: bool,
     /// Whether the newest verdict has another step than to wait. It is `None` until there is one.
     has_step: Option<bool>,
@@ -46,7 +46,7 @@ impl StartupText {
             zone: TimeZone::system(),
             history: None,
             reads: OfflineReads::default(),
-            forecast: Forecast::default(),
+            forecast: StartupForecast::default(),
             has_first_pass: false,
             has_step: None,
             sources: None,
@@ -96,7 +96,7 @@ impl StartupText {
     }
 
     /// Prints what could kill the broker and what retention will delete, once each.
-    fn risks(&mut self, out: &mut dyn Write, report: &BootReport) -> io::Result<()> {
+    fn risks(&mut self, out: &mut dyn Write, report: &StartupReport) -> io::Result<()> {
         if let Some(history) = &report.history {
             self.history = Some(history.clone());
             for risk in kill_risks(history) {
@@ -112,14 +112,14 @@ impl StartupText {
         }
         if let (Some(pass), false) = (&report.first_pass, self.has_first_pass) {
             self.has_first_pass = true;
-            if let Some(text) = status::first_pass(pass) {
+            if let Some(text) = progress::first_pass(pass) {
                 labelled(out, output::warning("Retention"), sentence(&text))?;
             }
         }
         Ok(())
     }
 
-    fn troubles(&mut self, out: &mut dyn Write, troubles: &[BootProblem]) -> io::Result<()> {
+    fn troubles(&mut self, out: &mut dyn Write, troubles: &[LoggedProblem]) -> io::Result<()> {
         let losses = troubles.iter().filter(|trouble| trouble.is_loss());
         let damaged: HashSet<_> = losses.filter_map(|loss| TroubleText::of(loss).partition).collect();
         let mut harmless: BTreeMap<&str, u64> = BTreeMap::new();
@@ -157,7 +157,7 @@ impl StartupText {
     }
 
     /// Prints the crash loop, the predicted kill and the advice when they first appear or change.
-    fn forecast(&mut self, out: &mut dyn Write, report: &BootReport) -> io::Result<()> {
+    fn forecast(&mut self, out: &mut dyn Write, report: &StartupReport) -> io::Result<()> {
         let history = self.history.as_ref();
         let now = history.map_or_default(|history| forecast_report(report, history, self.reads));
         let before = &self.forecast;
@@ -178,7 +178,7 @@ impl StartupText {
             labelled(out, output::warning("Warning"), text)?;
         }
         // The numbers in the advice change with every poll, so only its first words are compared.
-        let kind = |forecast: &Forecast| Some(forecast.advice.as_ref()?.split([':', ',']).next()?.to_owned());
+        let kind = |forecast: &StartupForecast| Some(forecast.advice.as_ref()?.split([':', ',']).next()?.to_owned());
         if let Some(text) = &now.advice
             && kind(&now) != kind(before)
             && self.has_step != Some(true)
@@ -190,10 +190,10 @@ impl StartupText {
     }
 
     /// Prints the sources of the numbers when they change: all with `--verbose`, or else those with a problem.
-    fn sources(&mut self, out: &mut dyn Write, report: &BootReport) -> io::Result<()> {
+    fn sources(&mut self, out: &mut dyn Write, report: &StartupReport) -> io::Result<()> {
         let (state, text) = if output::verbose() {
-            let state = format!("{:?}", status::source_state(report));
-            (state, status::sources(report, report.at))
+            let state = format!("{:?}", progress::source_state(report));
+            (state, progress::sources(report, report.at))
         } else if report.end.is_some() {
             // The problems of a source only affect the progress, not the outcome.
             return Ok(());
@@ -211,9 +211,9 @@ impl StartupText {
         labelled(out, "Sources", text)
     }
 
-    fn progress(&mut self, out: &mut dyn Write, report: &BootReport) -> io::Result<()> {
+    fn progress(&mut self, out: &mut dyn Write, report: &StartupReport) -> io::Result<()> {
         let mut cells = vec![capitalized(&progress::activity(report))];
-        let is_loading = report.phase == BootPhase::Loading;
+        let is_loading = report.phase == StartupPhase::Loading;
         if is_loading && let Some((done, total)) = progress::fraction(report) {
             cells.push(output::bar(done, total, BAR_CELLS));
         }

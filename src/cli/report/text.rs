@@ -1,19 +1,32 @@
-//! The text form of a report.
+//! The text form of a report: an offline plan and its findings.
+//!
+//! Partitions with a problem are named, and the others are counted.
 
+use std::collections::{HashMap, HashSet};
 use std::io::{self, Write};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::finding_text::{write_at, write_finding};
 use super::line::RunLine;
 use super::parts::{Parts, Report, Summary};
-use super::plan::write_log_dirs;
-use crate::cli::output::Fold;
-use crate::cli::output::{self, detail, paragraph};
+use crate::cli::output::{self, Align, Foldable, Style, Table, detail, dim, group_by, hanging, heading, paragraph};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::Problem;
-use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan};
-use crate::present::offline::PartitionState;
+use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict};
+use crate::present::offline::partition::{planned_text, steps_text};
+use crate::present::offline::{PartitionPlanState, is_changed};
+use crate::present::partition_text::partition_count;
+use crate::present::plan_line::{PlanLine, Tone};
+use crate::present::recovery::{self, severity_label};
+use crate::present::status::shown_totals;
+use crate::present::text::{bytes, capitalized, count, finding_sentence, plural, sentence};
+use crate::terms::Order;
+
+/// The lines of a review that a full page may leave out, unless they are about a loss of valid data.
+const SIDE_LINES: [&str; 5] = ["Diverged", "Retention", "Refetch", "Repairs", "Next startup"];
+
+/// How many names are listed before the rest is counted.
+pub(in crate::cli) const MAX_NAMES: usize = 3;
 
 pub(crate) struct TextReport<'a> {
     out: &'a mut dyn Write,
@@ -46,7 +59,7 @@ impl Report for TextReport<'_> {
         &mut self,
         plan: &RecoveryPlan,
         parts: Parts,
-        _: &dyn Fn(&LogDirPlan, &PartitionPlan) -> PartitionState,
+        _: &dyn Fn(&LogDirPlan, &PartitionPlan) -> PartitionPlanState,
     ) -> io::Result<()> {
         // After an apply, the command prints its result in place of the partitions.
         if parts == Parts::Partitions {
@@ -72,7 +85,7 @@ impl Report for TextReport<'_> {
             return write_finding(self.out, 0, finding);
         }
         let rank = if finding.severity == Severity::Routine { 8 } else { 1 };
-        Fold::Item(rank).write(self.out, |out| write_finding(out, 0, finding))
+        Foldable::Item(rank).write(self.out, |out| write_finding(out, 0, finding))
     }
 
     fn problem(&mut self, problem: &Problem) -> io::Result<()> {
@@ -85,7 +98,7 @@ impl Report for TextReport<'_> {
             Some(line) => Some(format!("{}, line {line}", path.display())),
             None => Some(path.display().to_string()),
         };
-        write_at(self.out, 0, finding, place)
+        write_finding_at(self.out, 0, finding, place)
     }
 
     fn note(&mut self, text: &str) -> io::Result<()> {
@@ -96,4 +109,203 @@ impl Report for TextReport<'_> {
         // Text starts with its answer, so it has no closing line.
         Ok(())
     }
+}
+
+/// Prints each log dir that has something to show, with its findings and its partitions.
+fn write_log_dirs(out: &mut dyn Write, plan: &RecoveryPlan) -> io::Result<()> {
+    // `cleanup` lists what it deletes in a table of its own.
+    if plan.act == PlanKind::CleanUp && plan.undoes.is_none() && !output::verbose() {
+        return write_warnings(out, plan);
+    }
+    for dir in &plan.log_dirs {
+        let mut body = output::TextWriter(Vec::new());
+        write_findings(&mut body, 2, &dir.findings)?;
+        for (index, repair) in dir.mends.iter().enumerate() {
+            let text = format!("{}: {}", capitalized(&recovery::repair(repair)), repair.reason());
+            Foldable::Item(2 * index).write(&mut body, |out| paragraph(out, 2, sentence(&text)))?;
+        }
+        write_partitions(&mut body, plan.act, dir)?;
+        if !body.0.is_empty() || output::verbose() {
+            let is_notable = dir.partitions.iter().any(|log| worst(log) > Severity::Routine);
+            Foldable::Detail(usize::from(!is_notable)).write(out, |out| {
+                writeln!(out)?;
+                paragraph(out, 0, dir_heading(plan, dir))?;
+                out.write_all(&body.0)
+            })?;
+        }
+    }
+    Ok(())
+}
+
+fn write_warnings(out: &mut dyn Write, plan: &RecoveryPlan) -> io::Result<()> {
+    for dir in &plan.log_dirs {
+        write_findings(out, 0, &dir.findings)?;
+    }
+    let mut notable: Vec<_> =
+        plan.partitions().filter(|log| log.verdict.is_unresolved() || worst(log) > Severity::Routine).collect();
+    notable.order_by_cached_key(|log| std::cmp::Reverse((log.verdict.is_unresolved(), worst(log))));
+    for (index, log) in notable.into_iter().enumerate() {
+        Foldable::Item(1 + 4 * index).write(out, |out| {
+            let name = heading(&log.dir_name);
+            if log.verdict.is_unresolved() {
+                paragraph(out, 0, format!("{name}: {}", planned_text(plan.act, log)))?;
+            } else {
+                writeln!(out, "{name}")?;
+            }
+            write_findings(out, 2, &log.findings)
+        })?;
+    }
+    Ok(())
+}
+
+fn dir_heading(plan: &RecoveryPlan, dir: &LogDirPlan) -> String {
+    let path = heading(dir.path.display());
+    if plan.act != PlanKind::Recover || plan.undoes.is_some() {
+        return path.to_string();
+    }
+    let shutdown = match dir.stop {
+        StopState::Clean if dir.is_recovered(plan.kafka_version) => "recovered",
+        StopState::Clean => "clean shutdown",
+        StopState::Unclean => "unclean shutdown",
+    };
+    let (count, size) = shown_totals(dir);
+    let count = plural(count, "partition", "partitions");
+    format!("{path} ({shutdown}, {count}, {})", bytes(size))
+}
+
+fn worst(log: &PartitionPlan) -> Severity {
+    log.findings.iter().map(|finding| finding.severity).max().unwrap_or(Severity::Routine)
+}
+
+fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io::Result<()> {
+    let mut notable = Vec::new();
+    let mut routine = Vec::new();
+    let mut logs: Vec<&PartitionPlan> = dir.partitions.iter().collect();
+    logs.order_by_key(|log| {
+        let lost = log.findings.iter().filter_map(|finding| finding.lost_records).fold(0, u64::saturating_add);
+        std::cmp::Reverse((log.verdict.is_unresolved(), worst(log), lost))
+    });
+    for log in logs {
+        let is_ordinary = matches!(log.verdict, Verdict::Nothing | Verdict::Recover | Verdict::TakeBack);
+        match worst(log) {
+            Severity::Routine if matches!(log.verdict, Verdict::Skipped { .. }) => {}
+            Severity::Routine if is_ordinary => routine.extend(is_changed(log).then_some(log)),
+            _ => notable.push(log),
+        }
+    }
+    // A single partition needs no summary.
+    if output::verbose() || routine.len() == 1 {
+        notable.append(&mut routine);
+    }
+    // Among many partitions, the findings of one stand for those with the same codes.
+    let is_brief = notable.len() > MAX_NAMES && !output::verbose();
+    let mut seen = HashSet::new();
+    for (index, log) in notable.into_iter().enumerate() {
+        let codes: Vec<_> = log.findings.iter().map(|finding| finding.code).collect();
+        let is_repeat = is_brief && !seen.insert(codes);
+        Foldable::Item(4 * index).write(out, |out| {
+            paragraph(out, 2, format!("{}: {}", heading(&log.dir_name), planned_text(act, log)))?;
+            Foldable::Detail(if is_repeat { usize::MAX } else { 0 }).write(out, |out| write_details(out, log))
+        })?;
+    }
+    if routine.is_empty() {
+        return Ok(());
+    }
+    let text = format!(
+        "{} with routine changes (indexes, snapshots and stale files)",
+        heading(partition_count(routine.len()))
+    );
+    Foldable::Detail(0).write(out, |out| paragraph(out, 2, text))
+}
+
+fn write_details(out: &mut dyn Write, log: &PartitionPlan) -> io::Result<()> {
+    let mut findings = log.findings.clone();
+    if matches!(log.verdict, Verdict::Ask(_)) {
+        // Each damaged segment advises choosing a repair. The options are explained once, after the plan.
+        let damaged =
+            findings.iter_mut().filter(|finding| finding.file.is_some() && finding.severity == Severity::Loss);
+        damaged.for_each(|finding| finding.next.clear());
+    }
+    write_findings(out, 4, &findings)?;
+    if is_changed(log) && output::verbose() {
+        hanging(out, "    Steps: ", steps_text([log.steps.as_slice()]))?;
+    }
+    Ok(())
+}
+
+fn write_findings(out: &mut dyn Write, indent: usize, findings: &[Finding]) -> io::Result<()> {
+    // The heading of a log dir says how it was shut down.
+    let is_shown = |finding: &&Finding| {
+        finding.code != FindingCode::UncleanStop && (finding.severity > Severity::Routine || output::verbose())
+    };
+    for (code, group) in group_by(findings.iter().filter(is_shown), |finding| finding.code) {
+        for (index, finding) in group.into_iter().enumerate() {
+            let rank = match code {
+                // These findings do not repeat each other.
+                FindingCode::MetadataLost | FindingCode::FactsMissing | FindingCode::ManualStep => 0,
+                FindingCode::RangeRepaired | FindingCode::RangeDropped | FindingCode::SalvageEffect => index,
+                FindingCode::SegmentDropped | FindingCode::EndBelowHighWatermark => 8 + 10 * index,
+                _ => 10 * index,
+            };
+            Foldable::Item(rank).write(out, |out| write_finding(out, indent, finding))?;
+        }
+    }
+    Ok(())
+}
+
+/// Prints labelled lines as a table.
+pub(in crate::cli) fn write_lines<'a>(
+    out: &mut dyn Write,
+    lines: impl IntoIterator<Item = &'a PlanLine>,
+) -> io::Result<()> {
+    let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
+    let mut seen = HashMap::<&str, usize>::new();
+    let mut label = "";
+    for line in lines {
+        let style = match line.tone {
+            Tone::Plain => Style::Plain,
+            Tone::Good => Style::Good,
+            Tone::Warn => Style::Warning,
+            Tone::Danger => Style::Danger,
+        };
+        table.row(vec![line.label.to_owned(), style.paint(&line.text).to_string()]);
+        if !line.label.is_empty() {
+            label = line.label;
+        }
+        let repeats = seen.entry(label).or_default();
+        if *repeats > 0 {
+            table.fold(Foldable::Item(*repeats - 1));
+        } else if line.tone != Tone::Danger && SIDE_LINES.contains(&label) {
+            table.fold(Foldable::Detail(2));
+        }
+        *repeats += 1;
+    }
+    table.write(out)
+}
+
+/// Prints a finding with its severity, file, code and next step.
+fn write_finding(out: &mut dyn Write, indent: usize, finding: &Finding) -> io::Result<()> {
+    let place = finding.file.as_ref().map(|file| match finding.position {
+        Some(position) => format!("{file}, byte {}", count(position.0)),
+        None => file.clone(),
+    });
+    write_finding_at(out, indent, finding, place)
+}
+
+/// Works like [`write_finding`], and names `place` as the location of the finding.
+fn write_finding_at(out: &mut dyn Write, indent: usize, finding: &Finding, place: Option<String>) -> io::Result<()> {
+    let (style, label) = match finding.severity {
+        _ if finding.code == FindingCode::RangeRepaired => (Style::Good, "Repair"),
+        _ if finding.code == FindingCode::SalvageEffect => (Style::Plain, "Effect"),
+        Severity::Routine => (Style::Plain, "Note"),
+        Severity::Warning => (Style::Warning, severity_label(Severity::Warning)),
+        severe => (Style::Danger, severity_label(severe)),
+    };
+    let code = dim(format!("[{}]", finding.code.name()));
+    let mut lines = vec![format!("{} {code}", finding_sentence(&finding.text))];
+    lines.extend(place.map(|place| format!("In {place}")));
+    if !finding.next.is_empty() {
+        lines.push(format!("Fix: {}", finding.next));
+    }
+    hanging(out, format!("{:indent$}{} ", "", style.paint(format!("{label}:"))), output::lines(lines))
 }

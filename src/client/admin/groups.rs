@@ -1,15 +1,18 @@
 //! Reads consumer groups, their members and their committed offsets (`ListGroups`, `DescribeGroups`,
 //! `ConsumerGroupDescribe`, `FindCoordinator`, `OffsetFetch`).
+//!
+//! It also commits offsets for a group that has no members (`OffsetCommit`), as Kafka's admin client does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use kafka_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use kafka_protocol::messages::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
 use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, DescribeGroupsRequest, FindCoordinatorRequest, FindCoordinatorResponse, GroupId,
-    ListGroupsRequest, OffsetFetchRequest, TopicName,
+    ListGroupsRequest, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -24,7 +27,7 @@ const BATCHED_FETCH_VERSION: i16 = 8;
 /// The first version of `FindCoordinator` that takes a list of keys.
 const BATCHED_LOOKUP_VERSION: i16 = 4;
 /// How long a request is retried while a coordinator moves.
-pub(super) const RETRY_LIMIT: Duration = Duration::from_secs(15);
+const RETRY_LIMIT: Duration = Duration::from_secs(15);
 
 /// A group that a broker coordinates.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,29 +71,6 @@ pub struct Committed {
     pub leader_epoch: Option<LeaderEpoch>,
     /// Free text that the consumer stored with the offset.
     pub metadata: String,
-}
-
-/// Fails on a partition-level error, such as a missing ACL. A deleted partition has no commit and is not an error.
-fn check_partition_error(code: i16, group: &str, topic: &str, partition: i32) -> Result<(), ClientError> {
-    if KafkaError::of(code) == Some(KafkaError::UNKNOWN_TOPIC_OR_PARTITION) {
-        return Ok(());
-    }
-    check_error_code(code, None, || format!("reading the committed offset of group {group} on {topic}-{partition}"))
-}
-
-fn text(text: &str) -> StrBytes {
-    StrBytes::from_string(text.to_owned())
-}
-
-/// Reads the topics from the metadata of a classic consumer: a version, a count, and that many strings.
-fn subscribed_topics(metadata: &[u8]) -> Option<Vec<String>> {
-    let mut cursor = Cursor::new(metadata);
-    cursor.i16().ok()?;
-    let topics = (0..cursor.i32().ok()?).map(|_| {
-        let length = cursor.u16().ok()?;
-        Some(String::from_utf8_lossy(cursor.bytes(length.into()).ok()?).into_owned())
-    });
-    topics.collect()
 }
 
 impl Client {
@@ -313,4 +293,69 @@ impl Client {
         }
         Ok(found)
     }
+
+    /// Commits offsets for a group at its coordinator `id`. The broker creates the group if it does not exist.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the group has members, a partition is unknown, or the client is not authorized.
+    pub(crate) async fn commit(&self, id: i32, group: &str, commits: &[Committed]) -> Result<(), ClientError> {
+        let mut topics: BTreeMap<&str, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
+        for commit in commits {
+            let epoch = commit.leader_epoch.map_or(-1, |epoch| epoch.0);
+            let partition = OffsetCommitRequestPartition::default()
+                .with_partition_index(commit.partition.partition)
+                .with_committed_offset(commit.offset.0)
+                .with_committed_leader_epoch(epoch)
+                .with_committed_metadata(Some(text(&commit.metadata)));
+            topics.entry(&commit.partition.topic).or_default().push(partition);
+        }
+        let build = |version: i16| {
+            let topics = topics.iter().map(|(name, partitions)| {
+                let partitions = partitions.iter().cloned().map(|commit| {
+                    // The leader epoch field exists from version 6.
+                    if version < 6 { commit.with_committed_leader_epoch(-1) } else { commit }
+                });
+                OffsetCommitRequestTopic::default()
+                    .with_name(TopicName(text(name)))
+                    .with_partitions(partitions.collect())
+            });
+            OffsetCommitRequest::default().with_group_id(GroupId(text(group))).with_topics(topics.collect())
+        };
+        let check = |response: &OffsetCommitResponse| {
+            response.topics.iter().try_for_each(|topic| {
+                topic.partitions.iter().try_for_each(|answer| {
+                    check_error_code(answer.error_code, None, || {
+                        let topic = topic.name.as_str();
+                        let partition = answer.partition_index;
+                        format!("committing an offset for group {group} on {topic}-{partition}")
+                    })
+                })
+            })
+        };
+        self.ask_with_retries(Recipient::Broker(id), RETRY_LIMIT, build, check).await.map(|_| ())
+    }
+}
+
+/// Fails on a partition-level error, such as a missing ACL. A deleted partition has no commit and is not an error.
+fn check_partition_error(code: i16, group: &str, topic: &str, partition: i32) -> Result<(), ClientError> {
+    if KafkaError::of(code) == Some(KafkaError::UNKNOWN_TOPIC_OR_PARTITION) {
+        return Ok(());
+    }
+    check_error_code(code, None, || format!("reading the committed offset of group {group} on {topic}-{partition}"))
+}
+
+fn text(text: &str) -> StrBytes {
+    StrBytes::from_string(text.to_owned())
+}
+
+/// Reads the topics from the metadata of a classic consumer: a version, a count, and that many strings.
+fn subscribed_topics(metadata: &[u8]) -> Option<Vec<String>> {
+    let mut cursor = Cursor::new(metadata);
+    cursor.i16().ok()?;
+    let topics = (0..cursor.i32().ok()?).map(|_| {
+        let length = cursor.u16().ok()?;
+        Some(String::from_utf8_lossy(cursor.bytes(length.into()).ok()?).into_owned())
+    });
+    topics.collect()
 }

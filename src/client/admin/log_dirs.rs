@@ -1,9 +1,11 @@
-//! Lists a broker's log dirs and the replicas in them (`DescribeLogDirs`).
+//! Lists a broker's log dirs with their replicas, and moves a replica between them (`DescribeLogDirs`,
+//! `AlterReplicaLogDirs`).
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use kafka_protocol::messages::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use kafka_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
-use kafka_protocol::messages::{DescribeLogDirsRequest, TopicName};
+use kafka_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
 use super::by_topic;
@@ -83,5 +85,26 @@ impl Client {
             }
         });
         Ok(reports.collect())
+    }
+
+    /// Asks broker `id` to start moving its replica of `partition` to the log dir `to`, spelled as in the broker's
+    /// config. Passing the replica's current dir cancels a running move.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the broker rejects the move or does not respond.
+    pub async fn move_replica(&self, id: i32, partition: &TopicPartition, to: &Path) -> Result<(), ClientError> {
+        let path = to.display().to_string();
+        let build = |_| {
+            let topic = AlterReplicaLogDirTopic::default()
+                .with_name(TopicName(StrBytes::from_string(partition.topic.clone())))
+                .with_partitions(vec![partition.partition]);
+            let dir =
+                AlterReplicaLogDir::default().with_path(StrBytes::from_string(path.clone())).with_topics(vec![topic]);
+            AlterReplicaLogDirsRequest::default().with_dirs(vec![dir])
+        };
+        let (response, _) = self.ask(Recipient::Broker(id), build).await?;
+        let mut all = response.results.iter().flat_map(|topic| &topic.partitions);
+        all.try_for_each(|answer| check_error_code(answer.error_code, None, || format!("moving {partition} to {path}")))
     }
 }

@@ -1,24 +1,43 @@
-//! Asks a replica for offsets of its log (`ListOffsets`).
+//! Asks a replica for offsets of its log (`ListOffsets`, `OffsetForLeaderEpoch`).
 //!
 //! From version 1, replica id −2 ("debugging") makes a leader or a follower answer from its own log. Only this id skips
 //! the leader check in `KafkaApis.handleListOffsetRequest`. With −1 only the leader answers, and the latest offset is
 //! the high watermark. krescue never sends an id of 0 or more, because the leader would treat it as that follower.
+//!
+//! A leader also reports the end offsets of leader epochs and, from Kafka 3.9, the last offset that it has copied to
+//! tiered storage.
 
 use std::collections::BTreeMap;
 
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use kafka_protocol::messages::{BrokerId, ListOffsetsRequest, ListOffsetsResponse, TopicName};
+use kafka_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
+use kafka_protocol::messages::{
+    BrokerId, ListOffsetsRequest, ListOffsetsResponse, OffsetForLeaderEpochRequest, TopicName,
+};
 use kafka_protocol::protocol::StrBytes;
 
 use super::by_topic;
 use crate::client::cluster::{Client, Recipient};
 use crate::client::error::{ClientError, KafkaError};
-use crate::terms::{Offset, Timestamp, TopicPartition};
+use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 
+/// Kafka's `DEBUGGING_REPLICA_ID`, for a client that is not a follower.
 const DEBUGGING_REPLICA: i32 = -2;
 const CONSUMER: i32 = -1;
 /// The first version with [`OffsetSpec::Newest`]. An older broker takes its timestamp for a time and returns the first record.
 const NEWEST_SINCE: i16 = 7;
+
+/// The isolation levels of a request.
+const READ_UNCOMMITTED: i8 = 0;
+const READ_COMMITTED: i8 = 1;
+
+/// The most requests that narrow down a search. They find a time in a week to within 40 ms.
+const MAX_BISECTIONS: usize = 24;
+
+/// The timestamp that stands for the last offset in tiered storage.
+const LATEST_TIERED: i64 = -5;
+/// An earlier version would take that value for a real timestamp.
+const LATEST_TIERED_SINCE: i16 = 9;
 
 /// The offset that a `ListOffsets` request asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,10 +78,6 @@ impl OffsetSpec {
     }
 }
 
-/// The isolation levels of a request.
-const READ_UNCOMMITTED: i8 = 0;
-const READ_COMMITTED: i8 = 1;
-
 /// An offset or the broker's error. `Ok(None)` means that the broker has found no record.
 pub(crate) type OffsetResult = Result<Option<Offset>, KafkaError>;
 
@@ -88,9 +103,6 @@ impl FirstSince {
     }
 }
 
-/// The most requests that narrow down a search. They find a time in a week to within 40 ms.
-const MAX_BISECTIONS: usize = 24;
-
 /// The times between which the earliest successful search of one log lies.
 struct Bisection {
     failed: i64,
@@ -102,6 +114,24 @@ impl Bisection {
     fn middle(&self) -> i64 {
         self.latest - (self.latest - self.failed) / 2
     }
+}
+
+/// A query for the end offset of one leader epoch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct EpochRequest {
+    /// The partition, which the queried broker must lead.
+    pub partition: TopicPartition,
+    /// The epoch whose end offset is requested.
+    pub epoch: LeaderEpoch,
+}
+
+/// The leader's response to an [`EpochRequest`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct EpochEnd {
+    /// The leader's largest epoch at or below the requested one, or `None` if it has none.
+    pub epoch: Option<LeaderEpoch>,
+    /// The exclusive end offset of that epoch, or `None` if the leader does not know it.
+    pub end: Option<Offset>,
 }
 
 impl Client {
@@ -128,11 +158,11 @@ impl Client {
                 Some((partition, answer.ok()?.map_or(FirstSince::Unknown, FirstSince::At)))
             })
             .collect();
-        let newest = self.newest(id, &unknown(&found)).await.unwrap_or_default();
+        let newest = self.newest(id, &unknown_partitions(&found)).await.unwrap_or_default();
         found.extend(
             newest.iter().filter(|answer| *answer.1 < time).map(|answer| (answer.0.clone(), FirstSince::AllOlder)),
         );
-        let open = unknown(&found);
+        let open = unknown_partitions(&found);
         let starts = self.offsets(id, OffsetSpec::LogStart, &open).await?;
         let ends = self.offsets(id, OffsetSpec::HighWatermark, &open).await?;
         let mut searches = BTreeMap::new();
@@ -163,7 +193,8 @@ impl Client {
             let partitions: Vec<_> = searches.keys().cloned().collect();
             let middle =
                 |partition: &TopicPartition| OffsetSpec::Since(searches.get(partition).map_or(0, Bisection::middle));
-            let answers = convert(self.list_each(id, CONSUMER, READ_UNCOMMITTED, &partitions, middle).await?);
+            let answers =
+                offsets_by_partition(self.list_each(id, CONSUMER, READ_UNCOMMITTED, &partitions, middle).await?);
             for (partition, answer) in answers {
                 let Some(search) = searches.get_mut(&partition) else { continue };
                 match answer {
@@ -196,7 +227,7 @@ impl Client {
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }
-        self.list(id, special, READ_UNCOMMITTED, partitions).await.map(convert)
+        self.list(id, special, READ_UNCOMMITTED, partitions).await.map(offsets_by_partition)
     }
 
     /// Asks the leader `id` for the offset up to which a `read_committed` consumer can read each of `partitions`.
@@ -205,7 +236,7 @@ impl Client {
         id: i32,
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, OffsetResult>, ClientError> {
-        self.list(id, OffsetSpec::HighWatermark, READ_COMMITTED, partitions).await.map(convert)
+        self.list(id, OffsetSpec::HighWatermark, READ_COMMITTED, partitions).await.map(offsets_by_partition)
     }
 
     /// Returns the largest timestamp of each of `partitions`, from their leader `id`. Empty partitions and partitions
@@ -294,13 +325,98 @@ impl Client {
         let (response, _) = self.ask(Recipient::Broker(id), build).await?;
         Ok(response)
     }
+
+    /// Returns the last uploaded offset of `partitions` from their leader `id`. It omits those without one, and all of
+    /// them if the broker is too old.
+    pub(crate) async fn last_tiered_offsets(
+        &self,
+        id: i32,
+        partitions: &[TopicPartition],
+    ) -> Result<BTreeMap<TopicPartition, Offset>, ClientError> {
+        let build = |version| {
+            let supported = if version >= LATEST_TIERED_SINCE { partitions } else { &[] };
+            let mut request = ListOffsetsRequest::default().with_replica_id(BrokerId(CONSUMER));
+            for (name, numbers) in by_topic(supported) {
+                let mut topic = ListOffsetsTopic::default();
+                topic.name = TopicName(StrBytes::from_string(name.to_owned()));
+                topic.partitions.extend(numbers.into_iter().map(|number| {
+                    let partition = ListOffsetsPartition::default().with_partition_index(number);
+                    partition.with_timestamp(LATEST_TIERED)
+                }));
+                request.topics.push(topic);
+            }
+            request
+        };
+        let (response, _) = self.ask(Recipient::Broker(id), build).await?;
+        let mut found = BTreeMap::new();
+        for topic in response.topics {
+            let answers = topic.partitions.iter();
+            for answer in answers.filter(|answer| answer.error_code == 0 && answer.offset >= 0) {
+                let key = TopicPartition::new(topic.name.to_string(), answer.partition_index);
+                found.insert(key, Offset(answer.offset));
+            }
+        }
+        Ok(found)
+    }
+
+    /// Asks the leader `id` for the end offsets of epochs.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the broker does not respond. Errors for single partitions are returned in the map.
+    pub(crate) async fn epoch_ends(
+        &self,
+        id: i32,
+        questions: &[EpochRequest],
+    ) -> Result<BTreeMap<TopicPartition, Result<EpochEnd, KafkaError>>, ClientError> {
+        if questions.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        let mut topics: BTreeMap<&str, Vec<OffsetForLeaderPartition>> = BTreeMap::new();
+        for question in questions {
+            let partition = OffsetForLeaderPartition::default()
+                .with_partition(question.partition.partition)
+                .with_current_leader_epoch(-1)
+                .with_leader_epoch(question.epoch.0);
+            topics.entry(&question.partition.topic).or_default().push(partition);
+        }
+        let build = |version| {
+            let topics = topics.iter().map(|(name, partitions)| {
+                OffsetForLeaderTopic::default()
+                    .with_topic(TopicName(StrBytes::from_string((*name).to_owned())))
+                    .with_partitions(partitions.clone())
+            });
+            let request = OffsetForLeaderEpochRequest::default().with_topics(topics.collect());
+            // The replica id field exists from version 3.
+            if version < 3 {
+                return request;
+            }
+            request.with_replica_id(BrokerId(DEBUGGING_REPLICA))
+        };
+        let (response, _) = self.ask(Recipient::Broker(id), build).await?;
+        let mut ends = BTreeMap::new();
+        for topic in response.topics {
+            for partition in topic.partitions {
+                let key = TopicPartition::new(topic.topic.to_string(), partition.partition);
+                let answer = match KafkaError::of(partition.error_code) {
+                    Some(error) => Err(error),
+                    None => Ok(EpochEnd {
+                        epoch: Some(LeaderEpoch(partition.leader_epoch)).filter(|epoch| epoch.0 >= 0),
+                        end: Some(Offset(partition.end_offset)).filter(|end| end.0 >= 0),
+                    }),
+                };
+                ends.insert(key, answer);
+            }
+        }
+        Ok(ends)
+    }
 }
 
-fn unknown(found: &BTreeMap<TopicPartition, FirstSince>) -> Vec<TopicPartition> {
+fn unknown_partitions(found: &BTreeMap<TopicPartition, FirstSince>) -> Vec<TopicPartition> {
     found.iter().filter(|answer| *answer.1 == FirstSince::Unknown).map(|answer| answer.0.clone()).collect()
 }
 
-fn convert(response: ListOffsetsResponse) -> BTreeMap<TopicPartition, OffsetResult> {
+fn offsets_by_partition(response: ListOffsetsResponse) -> BTreeMap<TopicPartition, OffsetResult> {
     let mut offsets = BTreeMap::new();
     for topic in response.topics {
         for partition in topic.partitions {

@@ -17,7 +17,7 @@ const MAX_ITERATIONS: u32 = 5_000_000;
 
 /// The purpose of the bytes that [`derive`] returns.
 #[derive(Clone, Copy)]
-pub(super) enum Purpose {
+pub(super) enum DerivationPurpose {
     Key = 1,
     Vector = 2,
     Integrity = 3,
@@ -51,7 +51,7 @@ pub(super) fn decrypt(algorithm: Element<'_>, data: &[u8], password: &str) -> Re
         let hash = &digest::SHA1_FOR_LEGACY_USE_ONLY;
         let count = iterations(count)?;
         let bytes = |purpose, len| derive(hash, password, salt.content, count, purpose, len);
-        cipher(&bytes(Purpose::Key, key_len), &bytes(Purpose::Vector, 8), data)
+        cipher(&bytes(DerivationPurpose::Key, key_len), &bytes(DerivationPurpose::Vector, 8), data)
     };
     // One wrong password in 256 gives valid padding.
     Ok(plain.filter(|plain| {
@@ -129,7 +129,7 @@ pub(super) fn derive(
     password: &str,
     salt: &[u8],
     count: NonZeroU32,
-    purpose: Purpose,
+    purpose: DerivationPurpose,
     len: usize,
 ) -> Vec<u8> {
     let block_len = hash.block_len();

@@ -13,7 +13,7 @@ use ring::hmac;
 use super::StoreError::{self, Damaged};
 use super::asn1::Element;
 use super::certificate::Certificate;
-use super::pbe::{self, Purpose, identified};
+use super::pbe::{self, DerivationPurpose, identified};
 use super::{KeyEntry, ProtectedKey, Store};
 
 const DATA: &str = "1.2.840.113549.1.7.1";
@@ -94,7 +94,7 @@ fn check_integrity(mac: Element<'_>, data: &[u8], password: &str) -> Result<(), 
     let count = count.map_or(Ok(NonZeroU32::MIN), pbe::iterations)?;
     let hash = algorithm.digest_algorithm();
     let len = hash.output_len();
-    let key = pbe::derive(hash, password, salt.content, count, Purpose::Integrity, len);
+    let key = pbe::derive(hash, password, salt.content, count, DerivationPurpose::Integrity, len);
     hmac::verify(&hmac::Key::new(algorithm, &key), data, expected.content).map_err(|_| StoreError::Password)
 }
 

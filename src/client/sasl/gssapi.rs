@@ -171,7 +171,7 @@ impl Keytab {
 }
 
 /// One authentication to one service. It owns its handles.
-pub(super) struct Context {
+pub(super) struct GssContext {
     api: &'static Api,
     user: Handle,
     target: Handle,
@@ -181,9 +181,9 @@ pub(super) struct Context {
 }
 
 // SAFETY: the library's handles are not tied to a thread, and every use goes through `&mut self`.
-unsafe impl Send for Context {}
+unsafe impl Send for GssContext {}
 
-impl Context {
+impl GssContext {
     /// Acquires the credentials of `principal` for the principal `target`. It may wait for the KDC.
     pub(super) fn new(source: &TicketSource, principal: Option<&str>, target: &str) -> Result<Self, String> {
         let api = Api::get()?;
@@ -275,7 +275,7 @@ impl Context {
     }
 }
 
-impl Drop for Context {
+impl Drop for GssContext {
     fn drop(&mut self) {
         // SAFETY: each handle is live or null, which these functions accept, and is not used again.
         unsafe {

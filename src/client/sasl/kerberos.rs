@@ -5,10 +5,9 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use super::Exchange;
-use super::gssapi::{Context, Keytab, TicketSource};
+use super::gssapi::{GssContext, Keytab, TicketSource};
 use super::service_principal::service_principal;
-use super::settings::{Jaas, USE_KAFKAS_TOOLS};
+use super::{Exchange, Jaas, USE_KAFKAS_TOOLS};
 use crate::client::error::ClientError;
 use crate::client::keys::{Keys, shown};
 
@@ -104,7 +103,7 @@ impl Kerberos {
 
     /// Runs [`Self::start`] on a thread of its own, because the library blocks while it waits for the KDC. A runtime
     /// would wait for one of its own blocking tasks when it is dropped.
-    async fn start_in_thread(self, host: String, limit: Duration) -> Result<(Context, Vec<u8>), String> {
+    async fn start_in_thread(self, host: String, limit: Duration) -> Result<(GssContext, Vec<u8>), String> {
         let (sender, receiver) = tokio::sync::oneshot::channel();
         std::thread::Builder::new()
             .name("kerberos".to_owned())
@@ -125,7 +124,7 @@ impl Kerberos {
     }
 
     /// Gets a ticket for the broker on `host`, and returns the context with its first token.
-    fn start(&self, host: &str) -> Result<(Context, Vec<u8>), String> {
+    fn start(&self, host: &str) -> Result<(GssContext, Vec<u8>), String> {
         let target = service_principal(&self.service, host)?;
         // Logins to several brokers share one ticket cache, which only one of them may initialize. So they take turns.
         let mut rejected = REJECTED.lock().unwrap_or_else(PoisonError::into_inner);
@@ -134,7 +133,7 @@ impl Kerberos {
             let key = self.key_of(source);
             let started = match key.as_ref().and_then(|key| rejected.get(key)) {
                 Some(cause) => Err(cause.clone()),
-                None => Context::new(source, self.principal.as_deref(), &target)
+                None => GssContext::new(source, self.principal.as_deref(), &target)
                     .and_then(|mut context| context.step(&[]).map(|token| (context, token))),
             };
             if let (Some(key), Err(cause)) = (key, &started)

@@ -1,13 +1,12 @@
-//! SASL authentication of a new connection.
+//! Authenticates a new connection with SASL, as the `sasl.*` keys and the JAAS configuration say.
 
 mod gssapi;
 mod kerberos;
 mod oauth;
-mod retry;
 mod scram;
 mod service_principal;
-mod settings;
 
+use std::path::Path;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -17,15 +16,25 @@ use kafka_protocol::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
 use kafka_protocol::protocol::StrBytes;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
-pub(crate) use self::gssapi::use_kerberos_config;
 use self::kerberos::Kerberos;
 use self::oauth::OAuth;
 use self::scram::{Hash, Scram};
 use super::config::{Mechanism, Sasl};
 use super::connection::Connection;
 use super::error::{ClientError, KafkaError};
+use super::jaas::{LoginModule, SaslLogin};
+use super::keys::{Keys, SettingsOwner, shown};
+
+pub(crate) use self::gssapi::use_kerberos_config;
 
 const NONCE_LEN: usize = 24;
+
+const MECHANISM_KEY: &str = "sasl.mechanism";
+const INLINE_JAAS: &str = "sasl.jaas.config";
+const JAAS_FILE: &str = "-Djava.security.auth.login.config";
+/// The next step for a login that only a Java plug-in can perform.
+const USE_KAFKAS_TOOLS: &str = "Use another listener, or Kafka's own tools with the same file: \
+     kafka-topics.sh --bootstrap-server HOST:PORT --command-config FILE --describe --under-replicated-partitions";
 
 /// A SASL mechanism with what it needs to log in.
 pub(super) enum Authenticator {
@@ -67,6 +76,30 @@ impl Authenticator {
         }
         tracing::debug!(mechanism, lifetime = ?exchange.lifetime, "SASL authentication succeeded");
         Ok(exchange.lifetime)
+    }
+
+    /// Reads the SASL settings among `keys`.
+    pub(super) fn read(keys: Keys<'_>) -> Result<Self, ClientError> {
+        let (mechanism, class) = match keys.text(MECHANISM_KEY).unwrap_or("GSSAPI") {
+            "PLAIN" => (Mechanism::Plain, "Plain"),
+            "SCRAM-SHA-256" => (Mechanism::ScramSha256, "Scram"),
+            "SCRAM-SHA-512" => (Mechanism::ScramSha512, "Scram"),
+            "GSSAPI" => {
+                return Kerberos::read(keys, &Jaas::find(keys, "Krb5")?).map(Self::Kerberos);
+            }
+            "OAUTHBEARER" => {
+                let oauth = OAuth::read(keys, &Jaas::find(keys, "OAuth")?)?;
+                return Ok(Self::OAuth(Box::new(oauth)));
+            }
+            _ => {
+                let expected =
+                    format!("PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI. {USE_KAFKAS_TOOLS}");
+                return Err(keys.unexpected(MECHANISM_KEY, &expected));
+            }
+        };
+        let jaas = Jaas::find(keys, class)?;
+        let login = SaslLogin::of(&jaas.module).map_err(|cause| jaas.invalid(&cause))?;
+        Ok(Self::Password(Sasl { mechanism, login }))
     }
 }
 
@@ -131,4 +164,75 @@ async fn send_password(exchange: &mut Exchange<'_>, sasl: &Sasl) -> Result<(), C
     let (last, proof) = scram.last(&first).map_err(|cause| exchange.failed(cause))?;
     let answer = exchange.send(last.into_bytes()).await?;
     proof.check(&String::from_utf8_lossy(&answer)).map_err(|cause| exchange.failed(cause))
+}
+
+/// The client's login module, and the setting that it comes from.
+struct Jaas<'a> {
+    module: LoginModule,
+    keys: Keys<'a>,
+    /// The JAAS file, unless the module is in `sasl.jaas.config`.
+    file: Option<&'a str>,
+}
+
+impl<'a> Jaas<'a> {
+    /// Finds the module of the mechanism whose class contains `class`.
+    fn find(keys: Keys<'a>, class: &str) -> Result<Self, ClientError> {
+        if let Some(text) = keys.text(INLINE_JAAS) {
+            let module = LoginModule::parse(text).map_err(|cause| keys.invalid(INLINE_JAAS, cause))?;
+            let file = None;
+            return Ok(Self { module, keys, file });
+        }
+        let Some(file) = keys.text(JAAS_FILE) else {
+            let missing = if keys.1.is_broker() {
+                "is not set for this listener and mechanism, and no JAAS file of the broker is known. Name it"
+            } else {
+                "is not set. Add it, or name a JAAS file"
+            };
+            let cause = format!("{missing}: export KAFKA_OPTS={JAAS_FILE}=FILE");
+            return Err(keys.invalid(INLINE_JAAS, cause));
+        };
+        // A second `=` tells Java to use only this file, and the path may be a URL.
+        let file = file.trim_start_matches('=').trim_start_matches("file:");
+        let bytes = keys.1.read_file(Path::new(file)).map_err(|cause| keys.invalid(JAAS_FILE, cause))?;
+        let read = || {
+            let mut module = module_in_file(&String::from_utf8_lossy(&bytes), class, keys.1)?;
+            module.expand(|name| keys.text(&format!("-D{name}")))?;
+            Ok::<_, String>(module)
+        };
+        let file = Some(file);
+        let module = read().map_err(|cause| invalid(keys, file, &cause))?;
+        Ok(Self { module, keys, file })
+    }
+
+    fn options(&self) -> Keys<'_> {
+        Keys(&self.module.options, self.keys.1)
+    }
+
+    fn invalid(&self, cause: &str) -> ClientError {
+        invalid(self.keys, self.file, cause)
+    }
+}
+
+/// Chooses among the sections and modules of a JAAS file.
+fn module_in_file(text: &str, class: &str, owner: &SettingsOwner) -> Result<LoginModule, String> {
+    let mut modules = match owner {
+        SettingsOwner::Operator => LoginModule::parse_file(text, &["KafkaClient"])?,
+        SettingsOwner::Broker { listener, .. } => {
+            let own = format!("{}.KafkaServer", listener.to_ascii_lowercase());
+            LoginModule::parse_file(text, &[&own, "KafkaServer"])?
+        }
+    };
+    // A broker's section has a module for each mechanism. It sends the first user name, whichever module has it.
+    let takes_first_user = owner.is_broker() && matches!(class, "Plain" | "Scram");
+    let index = modules.iter().position(|module| {
+        if takes_first_user { module.options.get("username").is_some() } else { module.class.contains(class) }
+    });
+    Ok(modules.swap_remove(index.unwrap_or(0)))
+}
+
+fn invalid(keys: Keys<'_>, file: Option<&str>, cause: &str) -> ClientError {
+    match file {
+        Some(file) => keys.invalid(&format!("JAAS file {}", shown(file)), cause),
+        None => keys.invalid(INLINE_JAAS, cause),
+    }
 }

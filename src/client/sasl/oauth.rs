@@ -1,6 +1,7 @@
 //! OAUTHBEARER (RFC 7628), with a token from the client credentials grant, a file or the configuration.
 //!
-//! The settings are those of Kafka's login handler and of Strimzi's.
+//! The settings are those of Kafka's login handler and of Strimzi's. A request to the token endpoint is repeated by the
+//! rules of Kafka's handler.
 
 use std::fmt::Write as _;
 use std::path::PathBuf;
@@ -13,9 +14,7 @@ use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio_rustls::rustls;
 
-use super::Exchange;
-use super::retry::{Failure, Retry};
-use super::settings::{Jaas, USE_KAFKAS_TOOLS};
+use super::{Exchange, Jaas, USE_KAFKAS_TOOLS};
 use crate::client::error::ClientError;
 use crate::client::http::{Url, form_encoded};
 use crate::client::keys::{Keys, SettingsOwner, shown};
@@ -62,7 +61,7 @@ struct Endpoint {
     form: String,
     /// The limit of one request.
     timeout: Duration,
-    retry: Retry,
+    retry: TokenRetry,
 }
 
 impl OAuth {
@@ -193,19 +192,19 @@ impl Endpoint {
             basic: Secret::new(STANDARD.encode(pair)),
             form,
             timeout: limit("sasl.login.connect.timeout.ms")? + limit("sasl.login.read.timeout.ms")?,
-            retry: Retry::read(keys)?,
+            retry: TokenRetry::read(keys)?,
         })
     }
 
     /// Returns a new token and its lifetime, which is zero if the endpoint does not give it.
-    async fn fetch(&self) -> Result<(Secret, Duration), Failure> {
+    async fn fetch(&self) -> Result<(Secret, Duration), TokenFailure> {
         tracing::debug!(endpoint = %self.url, "requesting an OAuth token");
         let authorization = format!("Basic {}", self.basic.expose());
         let request = self.url.post(self.tls.as_ref(), &authorization, &self.form);
         let response = tokio::time::timeout(self.timeout, request).await;
         let late = |_| format!("no answer within {} ms", self.timeout.as_millis());
-        let response = response.map_err(late).map_err(Failure::Temporary)?;
-        let response = response.map_err(|error| Failure::Temporary(error.to_string()))?;
+        let response = response.map_err(late).map_err(TokenFailure::Temporary)?;
+        let response = response.map_err(|error| TokenFailure::Temporary(error.to_string()))?;
         let json: Value = serde_json::from_slice(&response.body).unwrap_or_default();
         let text = |name: &str| json.get(name).and_then(Value::as_str);
         if !matches!(response.status, 200 | 201) {
@@ -213,13 +212,13 @@ impl Endpoint {
             for detail in ["error", "error_description"].into_iter().filter_map(text) {
                 let _ = write!(cause, ": {}", shown(&self.without_secrets(detail)));
             }
-            return Err(Failure::of_status(response.status, cause));
+            return Err(TokenFailure::of_status(response.status, cause));
         }
         if response.body.is_empty() {
-            return Err(Failure::Temporary("the response is empty".to_owned()));
+            return Err(TokenFailure::Temporary("the response is empty".to_owned()));
         }
         let token = text("access_token").or_else(|| text("id_token"));
-        let token = token.ok_or_else(|| Failure::Permanent("the response has no access_token".to_owned()))?;
+        let token = token.ok_or_else(|| TokenFailure::Permanent("the response has no access_token".to_owned()))?;
         let seconds = json.get("expires_in").and_then(Value::as_u64);
         let seconds = seconds.or_else(|| text("expires_in")?.parse().ok());
         Ok((Secret::new(token.trim()), Duration::from_secs(seconds.unwrap_or(0))))
@@ -245,4 +244,69 @@ fn endpoint_tls(keys: Keys<'_>, jaas: &Jaas<'_>) -> Result<Arc<rustls::ClientCon
     read_settings(Keys(&properties, keys.1))
         .and_then(|(config, options)| Ok(rustls_config(&config, &options)?.0))
         .map_err(|error| jaas.invalid(&error.to_string()))
+}
+
+/// The reason why one request for a token failed.
+enum TokenFailure {
+    Temporary(String),
+    Permanent(String),
+}
+
+impl TokenFailure {
+    /// Classifies an HTTP status. Kafka retries every status that it does not know to be permanent.
+    fn of_status(status: u16, cause: String) -> Self {
+        match status {
+            400..=407 | 409..=415 | 501 | 505 => Self::Permanent(cause),
+            _ => Self::Temporary(cause),
+        }
+    }
+}
+
+/// The pauses between the requests for a token.
+struct TokenRetry {
+    /// The first pause. Each further one is twice as long.
+    backoff: Duration,
+    /// The time after which no attempt starts. Despite the setting's name, it does not limit a single pause.
+    window: Duration,
+}
+
+impl TokenRetry {
+    fn read(keys: Keys<'_>) -> Result<Self, ClientError> {
+        let millis = |key, default: u32| {
+            let number = keys.text(key).map_or(Ok(default), str::parse);
+            let number = number.map_err(|_| keys.unexpected(key, "a number of milliseconds"));
+            number.map(|number| Duration::from_millis(number.into()))
+        };
+        Ok(Self {
+            backoff: millis("sasl.login.retry.backoff.ms", 100)?,
+            window: millis("sasl.login.retry.backoff.max.ms", 10_000)?,
+        })
+    }
+
+    /// Returns the first success of `attempt`, or the cause of its last failure.
+    async fn run<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, String>
+    where
+        F: Future<Output = Result<T, TokenFailure>>,
+    {
+        let started = Instant::now();
+        let mut backoff = self.backoff;
+        let mut count = 1;
+        loop {
+            let cause = match attempt().await {
+                Ok(value) => return Ok(value),
+                Err(TokenFailure::Permanent(cause)) => return Err(cause),
+                Err(TokenFailure::Temporary(cause)) => cause,
+            };
+            let pause = backoff.min(self.window.saturating_sub(started.elapsed()));
+            if pause.is_zero() {
+                return Err(match count {
+                    1 => cause,
+                    _ => format!("{cause} (tried {count} times)"),
+                });
+            }
+            tracing::debug!(cause, ?pause, "retrying the token request");
+            tokio::time::sleep(pause).await;
+            (backoff, count) = (backoff.saturating_mul(2), count + 1);
+        }
+    }
 }

@@ -7,7 +7,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ring::{digest, hmac, pbkdf2};
 
-use crate::client::jaas::Login;
+use crate::client::jaas::SaslLogin;
 
 /// The lowest iteration count that Kafka's clients accept.
 const MIN_ITERATIONS: u32 = 4096;
@@ -47,7 +47,7 @@ impl Hash {
 /// The client's side of one exchange, before the server has answered.
 pub(super) struct Scram<'a> {
     hash: Hash,
-    login: &'a Login,
+    login: &'a SaslLogin,
     nonce: String,
 }
 
@@ -59,7 +59,7 @@ pub(super) struct ServerProof {
 
 impl<'a> Scram<'a> {
     /// Starts an exchange. `nonce` must be fresh, printable and free of commas.
-    pub(super) fn new(hash: Hash, login: &'a Login, nonce: String) -> Self {
+    pub(super) fn new(hash: Hash, login: &'a SaslLogin, nonce: String) -> Self {
         Self { hash, login, nonce }
     }
 
@@ -141,8 +141,8 @@ mod tests {
     use super::*;
     use crate::client::secret::Secret;
 
-    fn login() -> Login {
-        Login { username: "user".to_owned(), password: Secret::new("pencil"), token: false }
+    fn login() -> SaslLogin {
+        SaslLogin { username: "user".to_owned(), password: Secret::new("pencil"), token: false }
     }
 
     /// The exchange of RFC 7677, section 3.
@@ -181,7 +181,7 @@ mod tests {
 
     #[test]
     fn separators_in_a_name_are_escaped() {
-        let login = Login { username: "a=b,c".to_owned(), token: true, ..login() };
+        let login = SaslLogin { username: "a=b,c".to_owned(), token: true, ..login() };
         let scram = Scram::new(Hash::Sha256, &login, "n".to_owned());
         assert_eq!(scram.first(), "n,,n=a=3Db=2Cc,r=n,tokenauth=true");
     }

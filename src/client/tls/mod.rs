@@ -1,26 +1,42 @@
-//! Configures rustls from Kafka's `ssl.*` settings.
+//! Configures rustls from Kafka's `ssl.*` settings: opens the stores that they name, and chooses the client's
+//! certificate for mutual TLS.
 
-mod chain;
-mod host_name;
-mod identity;
-mod name_constraints;
-mod policies;
-mod settings;
 mod verify;
 
 use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 
-use tokio_rustls::rustls::pki_types::CertificateDer;
-use tokio_rustls::rustls::{self, AlertDescription, CertificateError};
+use tokio_rustls::rustls::client::ResolvesClientCert;
+use tokio_rustls::rustls::crypto::ring::sign::any_supported_type;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio_rustls::rustls::sign::CertifiedKey;
+use tokio_rustls::rustls::{self, AlertDescription, CertificateError, SignatureScheme, SupportedProtocolVersion};
 
-pub(super) use self::chain::{check_chain, check_dates};
-use self::identity::Identities;
-use self::settings::{StoreSource, TRUST_STORE};
-pub(super) use self::settings::{TlsOptions, read_settings};
 use self::verify::Verifier;
-use super::config::TlsConfig;
+use super::config::{Pem, TlsConfig};
 use super::error::ClientError;
+use super::keys::{Keys, SettingsOwner, shown};
+use super::keystore::certificate::{Certificate, Name};
+use super::keystore::{KeyEntry, Store, StoreError};
+use super::secret::Secret;
+use crate::terms::shell;
+
+pub(super) use verify::{check_chain, check_dates};
+
+const TRUST_STORE: &str = "ssl.truststore";
+const KEY_STORE: &str = "ssl.keystore";
+
+/// The TLS settings that [`TlsConfig`] has no field for.
+#[derive(Clone, Default)]
+pub(super) struct TlsOptions {
+    pub(super) owner: SettingsOwner,
+    trust_store_password: Option<Secret>,
+    key_store_password: Option<Secret>,
+    key_password: Option<Secret>,
+    /// The versions of `ssl.enabled.protocols`, or `None` for all that krescue has.
+    versions: Option<Vec<&'static SupportedProtocolVersion>>,
+}
 
 #[expect(deprecated, reason = "ring has no post-quantum key exchange, and neither has a broker on Java 25")]
 pub(super) fn crypto_provider() -> rustls::crypto::CryptoProvider {
@@ -98,4 +114,234 @@ pub(super) fn explain(error: io::Error) -> io::Error {
         _ => return error,
     };
     io::Error::new(error.kind(), text)
+}
+
+/// Reads the TLS settings among `keys`.
+pub(super) fn read_settings(keys: Keys<'_>) -> Result<(TlsConfig, TlsOptions), ClientError> {
+    let inline = |key| keys.text(key).map(|text| Pem::Text(Secret::new(text)));
+    let file = |key| keys.text(key).map(|path| Pem::File(PathBuf::from(path)));
+    let mut trust = inline("ssl.truststore.certificates").or_else(|| file("ssl.truststore.location"));
+    let mut trust_store_password = keys.secret("ssl.truststore.password");
+    if trust.is_none() {
+        trust = file("-Djavax.net.ssl.trustStore");
+        trust_store_password = keys.secret("-Djavax.net.ssl.trustStorePassword");
+    }
+    let chain = "ssl.keystore.certificate.chain";
+    let key = "ssl.keystore.key";
+    let unpaired = |missing, set| keys.invalid(missing, format!("must be set together with {set}"));
+    let identity = match (inline(chain), inline(key)) {
+        (Some(chain), Some(key)) => Some((chain, key)),
+        (None, None) => file("ssl.keystore.location").map(|file| (file.clone(), file)),
+        (Some(_), None) => return Err(unpaired(key, chain)),
+        (None, Some(_)) => return Err(unpaired(chain, key)),
+    };
+    let config = TlsConfig { trust, identity, check_name: checks_name(keys)? };
+    let options = TlsOptions {
+        owner: keys.1.clone(),
+        trust_store_password,
+        key_store_password: keys.secret("ssl.keystore.password"),
+        key_password: keys.secret("ssl.key.password"),
+        versions: versions(keys)?,
+    };
+    Ok((config, options))
+}
+
+/// Returns whether the host name is checked. An empty value disables the check, and the default is https.
+fn checks_name(keys: Keys<'_>) -> Result<bool, ClientError> {
+    const KEY: &str = "ssl.endpoint.identification.algorithm";
+    match keys.0.get(KEY).map(str::trim) {
+        None => Ok(true),
+        Some("") => Ok(false),
+        Some(name) if name.eq_ignore_ascii_case("https") => Ok(true),
+        Some(_) => Err(keys.unexpected(KEY, "https or an empty value")),
+    }
+}
+
+fn versions(keys: Keys<'_>) -> Result<Option<Vec<&'static SupportedProtocolVersion>>, ClientError> {
+    const KEY: &str = "ssl.enabled.protocols";
+    let Some(list) = keys.text(KEY) else {
+        return Ok(None);
+    };
+    let versions = list.split(',').filter_map(|name| match name.trim() {
+        "TLSv1.2" => Some(&rustls::version::TLS12),
+        "TLSv1.3" => Some(&rustls::version::TLS13),
+        _ => None,
+    });
+    let versions: Vec<_> = versions.collect();
+    if versions.is_empty() {
+        return Err(keys.unexpected(KEY, "a list with TLSv1.2 or TLSv1.3"));
+    }
+    Ok(Some(versions))
+}
+
+/// A store, with the setting that names it.
+#[derive(Clone, Copy)]
+struct StoreSource<'a> {
+    /// [`TRUST_STORE`] or [`KEY_STORE`].
+    prefix: &'static str,
+    content: &'a Pem,
+    password: Option<&'a Secret>,
+    owner: &'a SettingsOwner,
+}
+
+impl StoreSource<'_> {
+    fn open(self) -> Result<Store, ClientError> {
+        let bytes = match self.content {
+            Pem::Text(text) => text.expose().as_bytes().to_vec(),
+            Pem::File(path) => (self.owner.read_file(path))
+                .map_err(|cause| ClientError::Config { key: format!("{}.location", self.prefix), cause })?,
+        };
+        Store::read(&bytes, self.password.map(Secret::expose)).map_err(|error| self.failed(&error))
+    }
+
+    /// Returns the file's path, or words for inline text.
+    fn name(self) -> String {
+        match self.content {
+            Pem::Text(_) => "the inline PEM text".to_owned(),
+            Pem::File(path) => shown(&path.to_string_lossy()),
+        }
+    }
+
+    /// Returns an error that says `problem` about this store.
+    fn invalid(self, problem: &str) -> ClientError {
+        ClientError::Config { key: self.prefix.to_owned(), cause: format!("{} {problem}", self.name()) }
+    }
+
+    fn failed(self, error: &StoreError) -> ClientError {
+        let name = self.name();
+        let file = shell::quote(&name);
+        let store_password = format!("{}.password", self.prefix);
+        let (key, cause) = match error {
+            StoreError::Password if self.password.is_none() => {
+                (store_password, format!("is not set, but {name} is encrypted"))
+            }
+            StoreError::Password => (
+                store_password,
+                format!(
+                    "the password of {name} is wrong, or the file is damaged. Check it with: keytool -list -keystore {file}"
+                ),
+            ),
+            StoreError::KeyPassword => (
+                "ssl.key.password".to_owned(),
+                format!("the password of the private key in {name} is wrong or not set"),
+            ),
+            StoreError::UnknownFormat => {
+                return self.invalid("is not in JKS, PKCS12 or PEM format");
+            }
+            StoreError::Damaged => {
+                return self.invalid("is damaged or incomplete. Copy it again from its source");
+            }
+            StoreError::Unsupported(feature) => {
+                return self.invalid(&format!(
+                    "uses {feature}, which krescue cannot read. Convert a Java store with: \
+                     keytool -importkeystore -srckeystore FILE -destkeystore new.p12 -deststoretype PKCS12. \
+                     Convert a PEM key with: openssl pkcs8 -topk8 -v2 aes256 -in FILE -out new.pem"
+                ));
+            }
+        };
+        ClientError::Config { key, cause }
+    }
+}
+
+/// The usable keys of a key store.
+#[derive(Debug)]
+struct Identities(Vec<Identity>);
+
+#[derive(Debug)]
+struct Identity {
+    key: Arc<CertifiedKey>,
+    subject: String,
+    /// The issuers of the certificates in its chain.
+    issuers: Vec<Name>,
+}
+
+impl Identities {
+    /// Loads the keys of `key`. Inline text takes its certificates from `chain`, and so does a second file.
+    fn load(chain: &Pem, key: &Pem, options: &TlsOptions) -> Result<Self, ClientError> {
+        let source = |content| StoreSource {
+            prefix: KEY_STORE,
+            content,
+            password: options.key_store_password.as_ref(),
+            owner: &options.owner,
+        };
+        let mut entries = source(key).open()?.keys;
+        if !matches!((chain, key), (Pem::File(one), Pem::File(other)) if one == other) {
+            let certificates = source(chain).open()?.into_trusted();
+            for entry in &mut entries {
+                entry.chain.clone_from(&certificates);
+            }
+        }
+        let password = options.key_password.as_ref().or(source(key).password);
+        let mut usable = Vec::new();
+        let mut first_error = None;
+        for entry in entries {
+            match Identity::of(entry, source(key), password) {
+                Ok(identity) => usable.push(identity),
+                Err(error) => first_error = first_error.or(Some(error)),
+            }
+        }
+        match first_error {
+            Some(error) if usable.is_empty() => return Err(error),
+            Some(error) => tracing::warn!("Skipped a key of the key store: {error}"),
+            // Kafka's clients accept such a store too, and connect without a certificate.
+            None if usable.is_empty() => {
+                tracing::warn!("The key store {} has no private key.", source(key).name());
+            }
+            None => {}
+        }
+        Ok(Self(usable))
+    }
+
+    /// Returns the subject of the certificate. Of several, the broker's list of issuers chooses one.
+    fn subject(&self) -> Option<String> {
+        let subjects: Vec<&str> = self.0.iter().map(|key| key.subject.as_str()).collect();
+        (!subjects.is_empty()).then(|| subjects.join(" or "))
+    }
+}
+
+impl Identity {
+    fn of(entry: KeyEntry, source: StoreSource<'_>, password: Option<&Secret>) -> Result<Self, ClientError> {
+        let key = entry.private_key(password.map(Secret::expose));
+        let key = PrivateKeyDer::try_from(key.map_err(|error| source.failed(&error))?).ok();
+        let key = key.and_then(|key| any_supported_type(&key).ok()).ok_or_else(|| {
+            source.invalid(
+                "has a private key that krescue cannot use. It supports RSA with 2048 to 4096 bits, EC with P-256 or P-384, \
+                 and Ed25519, and the key must belong to the certificate",
+            )
+        })?;
+        let chain: Option<Vec<_>> = entry.chain.iter().map(|bytes| Certificate::parse(bytes)).collect();
+        let chain = chain.ok_or_else(|| source.invalid("has a certificate that cannot be read"))?;
+        let own = chain.first();
+        let own = own.ok_or_else(|| source.invalid("has a private key, but no certificate"))?;
+        if key.public_key().is_some_and(|public| public.as_ref() != own.key_info) {
+            return Err(source.invalid(&format!(
+                "has a private key that does not belong to its first certificate ({})",
+                own.subject
+            )));
+        }
+        let subject = own.subject.to_string();
+        let issuers = chain.into_iter().map(|certificate| certificate.issuer).collect();
+        let chain = entry.chain.into_iter().map(CertificateDer::from).collect();
+        Ok(Self { key: Arc::new(CertifiedKey::new(chain, key)), subject, issuers })
+    }
+}
+
+impl ResolvesClientCert for Identities {
+    /// Chooses a certificate from an issuer that the broker trusts. As in Java, no other one is sent, so a broker with
+    /// `ssl.client.auth=requested` accepts the connection.
+    fn resolve(&self, hints: &[&[u8]], schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        let trusted: Vec<Name> = hints.iter().filter_map(|name| Name::parse(name)).collect();
+        let found = self.0.iter().find(|identity| {
+            let is_trusted = identity.issuers.iter().any(|name| trusted.contains(name));
+            (is_trusted || trusted.is_empty()) && identity.key.key.choose_scheme(schemes).is_some()
+        });
+        if found.is_none() {
+            tracing::debug!("the broker trusts no issuer of the key store's certificates");
+        }
+        found.map(|identity| Arc::clone(&identity.key))
+    }
+
+    fn has_certs(&self) -> bool {
+        !self.0.is_empty()
+    }
 }

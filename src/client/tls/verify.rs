@@ -1,19 +1,37 @@
-//! Verifies a server's certificate, its host name and the handshake's signature.
+//! Verifies a server's certificate, its host name and the handshake's signature, as Java does.
 //!
 //! The verifier of rustls is made for public websites. It refuses much that is common on brokers and that Java accepts,
-//! and it ignores key usage. So [`super::chain`] takes its place.
+//! and it ignores key usage. So this module takes its place. `tests/golden/tls/java.tsv` has Java's answers.
+//!
+//! - The host must match the certificate by the rules of Java's HTTPS check.
+//! - A path must lead from the certificate to the trust store (RFC 5280, section 6). It is found by names and
+//!   signatures alone, and validated when it is complete. So a refusal names the fault of a path that does lead to the
+//!   trust store.
+//! - The names of a certificate must meet the name constraints of each authority above it (section 4.2.1.10).
+//! - Like Java, krescue asks for no particular certificate policy (section 6.1). So it only matters whether any policy
+//!   holds for the whole chain, and the lowest level of the RFC's policy tree is enough to know that.
 
+use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use jiff::Timestamp;
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
-use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
+use tokio_rustls::rustls::pki_types::{
+    CertificateDer, ServerName, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer, UnixTime, alg_id,
+};
 use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, SignatureScheme};
 
-use super::chain::{check_chain, check_dates, is_signed_by};
-use super::host_name::check_host;
 use crate::client::keystore::certificate::Certificate;
+use crate::client::keystore::extensions::{ANY_POLICY, GeneralName, ip_address};
+
+/// The most certificates of a path, without the trusted one. Java has the same limit.
+const MAX_PATH_LEN: usize = 10;
+/// The most issuers that are tried. Certificates that sign each other give a huge number of paths.
+const MAX_TRIES: u32 = 100;
+/// The length of an RSA modulus of 2048 bits, in bytes.
+const MIN_RSA_KEY_LEN: usize = 256;
 
 /// The reason why a server's certificate is refused, as a sentence for the user.
 #[derive(Debug, thiserror::Error)]
@@ -104,5 +122,384 @@ impl ServerCertVerifier for Verifier {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.algorithms.supported_schemes()
+    }
+}
+
+/// Checks that the certificate is for `host`.
+///
+/// An IP address must be among the alternative names. The common name counts only if none of them is a DNS name.
+fn check_host(certificate: &Certificate<'_>, host: &str) -> Result<(), String> {
+    let mut names = Vec::new();
+    let mut addresses = Vec::new();
+    for name in &certificate.extensions.names {
+        match name {
+            GeneralName::Dns(name) => names.push(name.clone()),
+            GeneralName::Address(bytes) => addresses.extend(ip_address(bytes)),
+            _ => {}
+        }
+    }
+    if names.is_empty() {
+        names.extend(certificate.subject.common_name().map(str::to_owned));
+    }
+    let is_match = match host.parse() {
+        Ok(address) => addresses.contains(&address),
+        Err(_) => names.iter().any(|name| covers(name, host)),
+    };
+    if is_match {
+        return Ok(());
+    }
+    names.extend(addresses.iter().map(|address| format!("IP address {address}")));
+    let names = if names.is_empty() { "no host".to_owned() } else { names.join(", ") };
+    Err(format!("the certificate is for {names}, not for {host}"))
+}
+
+/// Returns the form in which DNS names are compared.
+fn normalize_dns_name(name: &str) -> String {
+    name.trim_end_matches('.').to_ascii_lowercase()
+}
+
+/// Returns whether `pattern` covers `host`. A `*` stands for any part of the first label.
+fn covers(pattern: &str, host: &str) -> bool {
+    let pattern = normalize_dns_name(pattern);
+    let host = normalize_dns_name(host);
+    let (Some((first, domain)), Some((label, host_domain))) = (pattern.split_once('.'), host.split_once('.')) else {
+        return pattern == host;
+    };
+    let Some((prefix, suffix)) = first.split_once('*') else {
+        return pattern == host;
+    };
+    let rest = label.strip_prefix(prefix);
+    domain == host_domain && rest.is_some_and(|rest| rest.ends_with(suffix))
+}
+
+type Algorithm = &'static dyn SignatureVerificationAlgorithm;
+
+/// Checks that authorities among `sent`, in any order, lead from `server` to one of `trusted`.
+pub(in crate::client) fn check_chain(
+    server: &Certificate<'_>,
+    sent: &[Certificate<'_>],
+    trusted: &[Certificate<'_>],
+    algorithms: &[Algorithm],
+    now: Timestamp,
+) -> Result<(), String> {
+    let mut search = PathSearch { sent, trusted, algorithms, now, tries: 0, first_fault: None };
+    if search.completes(&[server]) {
+        return check_server(server);
+    }
+    Err(search.first_fault.unwrap_or_else(|| {
+        format!(
+            "the certificate of {} is not trusted: no valid chain leads from its issuer ({}) to the trust store",
+            server.subject, server.issuer
+        )
+    }))
+}
+
+struct PathSearch<'a> {
+    sent: &'a [Certificate<'a>],
+    trusted: &'a [Certificate<'a>],
+    algorithms: &'a [Algorithm],
+    now: Timestamp,
+    tries: u32,
+    first_fault: Option<String>,
+}
+
+impl<'a> PathSearch<'a> {
+    /// Returns whether `path`, which starts with the server's certificate, is the start of a valid one.
+    fn completes(&mut self, path: &[&'a Certificate<'a>]) -> bool {
+        if path.len() > MAX_PATH_LEN {
+            return false;
+        }
+        let Some(last) = path.last() else {
+            return false;
+        };
+        for root in self.trusted {
+            if self.may_have_signed(root, last) {
+                match self.validate(path, root) {
+                    Ok(()) => return true,
+                    Err(fault) => drop(self.first_fault.get_or_insert(fault)),
+                }
+            }
+        }
+        self.sent.iter().any(|issuer| {
+            path.iter().all(|certificate| certificate.signed != issuer.signed)
+                && self.may_have_signed(issuer, last)
+                && self.completes(&[path, &[issuer]].concat())
+        })
+    }
+
+    /// Returns whether the signature is valid, or cannot be checked. [`Self::validate`] refuses the second case.
+    fn may_have_signed(&mut self, issuer: &Certificate<'_>, certificate: &Certificate<'_>) -> bool {
+        if self.tries == MAX_TRIES || issuer.subject != certificate.issuer {
+            return false;
+        }
+        self.tries += 1;
+        let signed = certificate.signed;
+        let signature = certificate.signature;
+        is_signed_by(issuer, self.algorithms_of(certificate), signed, signature)
+            || self.check_algorithm(issuer, certificate).is_err()
+    }
+
+    fn algorithms_of(&self, certificate: &Certificate<'_>) -> impl Iterator<Item = Algorithm> {
+        let all = self.algorithms.iter().copied();
+        all.filter(|algorithm| algorithm.signature_alg_id().as_ref() == certificate.signature_algorithm)
+    }
+
+    /// Checks that krescue can verify the signature of `issuer` on `certificate`.
+    fn check_algorithm(&self, issuer: &Certificate<'_>, certificate: &Certificate<'_>) -> Result<(), String> {
+        let is_known_key = |algorithm: &Algorithm| algorithm.public_key_alg_id().as_ref() == issuer.key_algorithm;
+        let is_rsa = issuer.key_algorithm == alg_id::RSA_ENCRYPTION.as_ref();
+        let means = if certificate.signature_algorithm == alg_id::ECDSA_SHA512.as_ref() {
+            "ECDSA and SHA-512"
+        } else if self.algorithms_of(certificate).next().is_none() {
+            "an algorithm such as SHA-1, SHA-224, DSA, Ed448 or a rare variant of RSA-PSS"
+        } else if !self.algorithms.iter().any(is_known_key) {
+            "a key other than RSA, P-256, P-384 and Ed25519"
+        } else if is_rsa && issuer.key.len() < MIN_RSA_KEY_LEN {
+            "an RSA key below 2048 bits"
+        } else {
+            return Ok(());
+        };
+        Err(format!(
+            "the certificate of {} is signed with {means}, which krescue does not support. \
+             Add this certificate itself to the trust store",
+            certificate.subject
+        ))
+    }
+
+    fn validate(&self, path: &[&Certificate<'_>], root: &Certificate<'_>) -> Result<(), String> {
+        let issuers = path.iter().copied().skip(1).chain([root]);
+        for (certificate, issuer) in path.iter().zip(issuers) {
+            self.check_algorithm(issuer, certificate)?;
+            // A root of version 1 cannot say that it is an authority.
+            if issuer.is_version_3 || !std::ptr::eq(issuer, root) {
+                check_issuer(issuer, certificate)?;
+            }
+            check_dates(certificate, self.now)?;
+            check_extensions(certificate)?;
+        }
+        let mut below: Vec<&Certificate<'_>> = Vec::new();
+        for certificate in path {
+            check_limits(certificate, &below)?;
+            // The certificate for an authority's new key does not lengthen the path, and needs no permitted name.
+            if below.is_empty() || !certificate.is_self_issued() {
+                below.push(certificate);
+            }
+        }
+        // Java ignores all limits of a trusted certificate. But its name constraints are why it may be trusted at all.
+        path.first().map_or(Ok(()), |server| check_name_constraints(root, server))?;
+        check_policies(path)
+    }
+}
+
+fn is_signed_by(
+    signer: &Certificate<'_>,
+    algorithms: impl Iterator<Item = Algorithm>,
+    message: &[u8],
+    signature: &[u8],
+) -> bool {
+    algorithms
+        .filter(|algorithm| algorithm.public_key_alg_id().as_ref() == signer.key_algorithm)
+        .any(|algorithm| algorithm.verify_signature(signer.key, message, signature).is_ok())
+}
+
+fn fault(certificate: &Certificate<'_>, problem: &str) -> Result<(), String> {
+    Err(format!("the certificate of {} {problem}", certificate.subject))
+}
+
+pub(in crate::client) fn check_dates(certificate: &Certificate<'_>, now: Timestamp) -> Result<(), String> {
+    if now > certificate.not_after {
+        fault(certificate, &format!("expired at {}", certificate.not_after))
+    } else if now < certificate.not_before {
+        fault(certificate, &format!("is not valid before {}", certificate.not_before))
+    } else {
+        Ok(())
+    }
+}
+
+fn check_server(server: &Certificate<'_>) -> Result<(), String> {
+    // In every key exchange of rustls, the server signs.
+    if !server.extensions.may_sign_handshakes() {
+        fault(server, "is not for TLS: its key usage lacks digitalSignature")
+    } else if !server.extensions.has_server_type() {
+        fault(server, "is not for servers: its Netscape certificate type lacks server")
+    } else {
+        Ok(())
+    }
+}
+
+fn check_issuer(issuer: &Certificate<'_>, certificate: &Certificate<'_>) -> Result<(), String> {
+    let problem = if !issuer.is_version_3 || issuer.extensions.authority.is_none() {
+        "is not a certificate authority"
+    } else if !issuer.extensions.may_sign_certificates() {
+        "has a key usage without keyCertSign"
+    } else {
+        return Ok(());
+    };
+    fault(certificate, &format!("is not trusted: its issuer ({}) {problem}", issuer.subject))
+}
+
+fn check_extensions(certificate: &Certificate<'_>) -> Result<(), String> {
+    if let Some(id) = &certificate.extensions.unevaluated {
+        let problem = format!("has the extension {id}, which krescue can neither check nor ignore");
+        fault(certificate, &problem)
+    } else if certificate.extensions.may_serve_tls() {
+        Ok(())
+    } else {
+        // Unlike in Java, this holds for authorities too, so one that issues client certificates cannot vouch for a broker.
+        fault(certificate, "is not for servers: its extended key usage lacks serverAuth")
+    }
+}
+
+/// Checks the path length and the name constraints of `authority`. `below` starts with the server's certificate.
+fn check_limits(authority: &Certificate<'_>, below: &[&Certificate<'_>]) -> Result<(), String> {
+    let count = u32::try_from(below.len().saturating_sub(1)).unwrap_or(u32::MAX);
+    if let Some(limit) = authority.extensions.authority.filter(|limit| count > *limit) {
+        let problem = format!("has a path length of {limit}, but the number of authorities below it is {count}");
+        return fault(authority, &problem);
+    }
+    below.iter().try_for_each(|certificate| check_name_constraints(authority, certificate))
+}
+
+/// Checks that `authority` permits every name of `certificate`.
+fn check_name_constraints(authority: &Certificate<'_>, certificate: &Certificate<'_>) -> Result<(), String> {
+    for name in names_of(certificate) {
+        let compare = |bases: &[GeneralName], is_exclusion| -> Option<Vec<bool>> {
+            let bases = bases.iter().filter(|base| base.form() == name.form());
+            bases.map(|base| is_within(&name, base, is_exclusion)).collect()
+        };
+        let permitted = compare(&authority.extensions.permitted, false);
+        let excluded = compare(&authority.extensions.excluded, true);
+        let subject = &certificate.subject;
+        let owner = &authority.subject;
+        let Some((permitted, excluded)) = permitted.zip(excluded) else {
+            return Err(format!(
+                "the certificate of {subject} has {name}, which krescue cannot check against the name constraints of \
+                 {owner}. Add the server's own certificate to the trust store"
+            ));
+        };
+        if excluded.contains(&true) || !permitted.is_empty() && !permitted.contains(&true) {
+            return Err(format!(
+                "the certificate of {subject} has {name}, which the name constraints (2.5.29.30) of {owner} do not permit"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the names that constraints apply to. As in Java, a common name that may be a host counts as one, unless an
+/// alternative name has that form.
+fn names_of(certificate: &Certificate<'_>) -> Vec<GeneralName> {
+    let subject = &certificate.subject;
+    let mut names = certificate.extensions.names.clone();
+    if names.is_empty() {
+        names.extend(subject.email_addresses().map(|address| GeneralName::Email(address.to_owned())));
+    }
+    let host = subject.common_name().and_then(|name| match name.parse() {
+        Ok(IpAddr::V4(address)) => Some(GeneralName::Address(address.octets().into())),
+        Ok(IpAddr::V6(address)) => Some(GeneralName::Address(address.octets().into())),
+        Err(_) => {
+            let is_host = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._*".contains(&byte));
+            is_host.then(|| GeneralName::Dns(name.to_owned()))
+        }
+    });
+    let host = host.filter(|host| names.iter().all(|name| name.form() != host.form()));
+    names.extend(host);
+    if !subject.is_empty() {
+        names.push(GeneralName::Directory(subject.clone()));
+    }
+    names
+}
+
+/// Returns whether `name` is in the subtree of `base`, or `None` if that is unknown.
+///
+/// A wildcard is permitted if all of its hosts are, and excluded if one of them is.
+fn is_within(name: &GeneralName, base: &GeneralName, is_exclusion: bool) -> Option<bool> {
+    use GeneralName::{Address, Directory, Dns, Email};
+    Some(match (name, base) {
+        (Directory(name), Directory(base)) => name.starts_with(base),
+        (Dns(name), Dns(base)) => {
+            let name = normalize_dns_name(name);
+            let base = normalize_dns_name(base);
+            let is_below = name
+                .strip_suffix(&base)
+                .is_some_and(|rest| base.is_empty() || base.starts_with('.') || rest.is_empty() || rest.ends_with('.'));
+            is_below || is_exclusion && covers(&name, &base)
+        }
+        (Email(name), Email(base)) => {
+            let name = normalize_dns_name(name);
+            let base = normalize_dns_name(base);
+            name.strip_suffix(&base)
+                .is_some_and(|rest| base.is_empty() || base.starts_with('.') || rest.is_empty() || rest.ends_with('@'))
+        }
+        (Address(name), Address(base)) if matches!(base.len(), 8 | 32) => {
+            let (network, mask) = base.split_at(base.len() / 2);
+            let mut bytes = name.iter().zip(network).zip(mask);
+            name.len() == network.len() && bytes.all(|((one, two), mask)| (one ^ two) & mask == 0)
+        }
+        _ => return None,
+    })
+}
+
+/// Checks the policies of `path`, which leads from the server's certificate to the last one below the trust store.
+fn check_policies(path: &[&Certificate<'_>]) -> Result<(), String> {
+    let mut valid = BTreeSet::from([ANY_POLICY]);
+    // The certificates that may follow until a policy is required, mappings end, and `anyPolicy` ends.
+    let [mut until_required, mut until_no_mapping, mut until_no_any] = [u32::MAX; 3];
+    for (depth, certificate) in path.iter().enumerate().rev() {
+        let policies = &certificate.extensions.policies;
+        let subject = &certificate.subject;
+        if policies.has_critical_qualifier && !valid.is_empty() {
+            return Err(format!(
+                "the certificate of {subject} has a critical policy with a qualifier, which Java refuses too"
+            ));
+        }
+        let is_counted = depth == 0 || !certificate.is_self_issued();
+        let mut own: BTreeSet<&str> = policies.ids.iter().map(String::as_str).collect();
+        let keeps_all = own.remove(ANY_POLICY) && (until_no_any > 0 || !is_counted);
+        own.retain(|id| valid.contains(id) || valid.contains(ANY_POLICY));
+        if keeps_all {
+            own.append(&mut valid);
+        }
+        valid = own;
+        if depth > 0 {
+            let mappings = policies.mappings.iter();
+            let mapped: Vec<&str> = mappings
+                .filter(|(from, _)| until_no_mapping > 0 && valid.contains(from.as_str()))
+                .map(|(_, to)| to.as_str())
+                .collect();
+            valid.retain(|id| policies.mappings.iter().all(|(from, _)| from != id));
+            valid.extend(mapped);
+        }
+        for (left, limit) in [
+            (&mut until_required, policies.require_explicit),
+            (&mut until_no_mapping, policies.inhibit_mapping),
+            (&mut until_no_any, policies.inhibit_any),
+        ] {
+            *left = left.saturating_sub(is_counted.into()).min(limit.unwrap_or(u32::MAX));
+        }
+        if until_required == 0 && valid.is_empty() {
+            return Err(format!(
+                "the chain requires a certificate policy, but none holds for the certificate of {subject}"
+            ));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wildcard_covers_one_label() {
+        for pattern in ["Kafka-1.example.com", "*.example.com", "kafka-*.example.com"] {
+            assert!(covers(pattern, "kafka-1.example.com."), "{pattern}");
+            for host in ["example.com", "a.kafka-1.example.com", "kafka-1.example.org"] {
+                assert!(!covers(pattern, host), "{pattern} {host}");
+            }
+        }
+        assert!(!covers("*", "localhost"));
+        assert!(!covers("ab*ba.example.com", "aba.example.com"));
+        assert!(!covers("kafka.*.com", "kafka.example.com"));
     }
 }

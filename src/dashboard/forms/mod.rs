@@ -1,4 +1,7 @@
-//! The forms and dialogs. Each has one folder with its state, its keys and its view.
+//! The forms and dialogs.
+//!
+//! A small form is one file with its state, its keys and its view. A larger one has a folder that keeps them apart, and
+//! so has a form whose state is needed by a module that its keys use, because one file would be in an import cycle.
 
 pub(crate) mod command;
 mod forecast;

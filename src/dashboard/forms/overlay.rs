@@ -2,16 +2,16 @@
 
 use tui_input::Input;
 
-use super::command::state::CommandLine;
+use super::command::state::CommandInput;
 use super::free_space::state::FreeDialog;
-use super::move_replica::state::MoveForm;
-use super::next_step::state::VersionForm;
+use super::move_replica::MoveForm;
+use super::next_step::VersionForm;
 use super::plan::state::PlanDialog;
 use super::recover::state::RecoverForm;
 use super::route::state::RouteForm;
 use super::service::state::ServiceForm;
-use super::shell_commands::state::CommandsPage;
-use super::truncate::state::TruncateForm;
+use super::shell_commands::CommandsPage;
+use super::truncate::TruncateForm;
 use crate::dashboard::action::MenuItem;
 use crate::dashboard::kit::{Filter, Prompt};
 use crate::dashboard::state::advice::Refused;
@@ -31,7 +31,7 @@ pub(crate) enum Overlay {
         /// The first line shown.
         scroll: usize,
     },
-    Command(CommandLine),
+    Command(CommandInput),
     Filter {
         input: Input,
         /// The filter that Esc restores.

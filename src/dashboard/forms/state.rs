@@ -4,8 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::overlay::Overlay;
-use super::plan::admin_state::CheckedPlan;
-use super::plan::state::Review;
+use super::plan::state::{CheckedChange, Review};
 use super::submission::Submission;
 use crate::check::step::NextStep;
 use crate::dashboard::state::advice::PlanFacts;
@@ -30,7 +29,7 @@ pub struct DialogsView {
     /// For each plan that only later plans block, the one to undo first.
     pub(crate) undo_first: HashMap<String, String>,
     /// The plans for the running cluster that this session has made, by hash.
-    pub(crate) checked_plans: HashMap<String, Arc<CheckedPlan>>,
+    pub(crate) checked_plans: HashMap<String, Arc<CheckedChange>>,
     /// Whether the open plan for the running cluster will be applied as a lasting change.
     pub(crate) is_lasting: bool,
     /// The requested limit with which a volume fits for good. Its plan opens as a lasting change.

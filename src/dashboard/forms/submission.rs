@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::dashboard::query::Rescue;
+use crate::dashboard::query::RescueOrder;
 use crate::dashboard::state::advice::{PlanFacts, RepairChoices};
-use crate::dashboard::state::logs::partition_dir::PartitionDir;
+use crate::dashboard::state::logs::PartitionDir;
 use crate::plan::cleanup::RowName;
 use crate::plan::{HandOver, OnLoss, RecoveryPlan, TruncationTarget};
 use crate::present::cleanup::request::CleanupRequest;
@@ -35,7 +35,7 @@ pub(crate) enum Submission {
     /// Plans a cleanup with rows that are neither stale files nor old segments.
     Cleanup(CleanupSelection),
     /// Plans a salvage, an evacuation or a move with options.
-    Rescue(Rescue),
+    Rescue(RescueOrder),
 }
 
 /// The result of a [`Submission`].

@@ -1,17 +1,12 @@
-//! What all panes and forms share: the cursor, the order and the filter of a table, and text fields.
+//! What all panes and forms share: the cursor, the order and the filter of a table, and typed input.
 
-mod choice;
 pub(crate) mod cursor;
-mod field;
-mod filter;
-mod fold;
-pub(crate) mod prompt;
-mod sort;
+pub(crate) mod input;
+mod rows;
 pub(crate) mod view;
 
-pub(crate) use choice::{NameChoice, matching};
-pub(crate) use field::Field;
-pub(crate) use filter::Filter;
-pub(crate) use fold::{FOLD_KEY, Fold, MIN_FOLDED, fold_line, is_internal, is_minor, minor_label};
-pub(crate) use prompt::Prompt;
-pub(crate) use sort::{Direction, column_named, natural, sort_beside};
+pub(crate) use input::{NameChoice, Prompt, TextField, matching};
+pub(crate) use rows::{
+    Direction, FOLD_KEY, Filter, MIN_FOLDED, RowFold, column_named, fold_line, is_internal, is_minor, minor_label,
+    natural, sort_beside,
+};

@@ -1,33 +1,37 @@
 //! The actions on the running cluster: their commands, their menu rows, and why one is not available.
+//!
+//! In the Mirror pane, they set the groups' offsets on a flow's target, or restore the previous ones.
 
 use crate::dashboard::action::{MenuItem, Operation, PaneId, RISK_IN_PLAN};
-use crate::dashboard::forms::plan::admin_state::TemporaryChange;
+use crate::dashboard::forms::plan::state::TemporaryChange;
 use crate::dashboard::panes::cluster_volumes;
+use crate::dashboard::panes::mirror::state::MirrorRow;
 use crate::dashboard::panes::replicas::state::table::ReplicaPage;
 use crate::dashboard::selection;
-use crate::dashboard::state::{State, Subject};
+use crate::dashboard::state::{ScreenSource, State};
 use crate::observe::cluster::BrokerVolume;
 use crate::plan::{
-    AdminRequest, ChangeRequest, Class, ClusterRequest, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size,
-    parse_time, parse_topic_setting,
+    AdminRequest, ChangeRequest, Class, ClusterRequest, LiveAction, QuotaLimit, RecordsTo, parse_partition, parse_rate,
+    parse_size, parse_time, parse_topic_setting,
 };
 use crate::present::admin::restoring;
-use crate::present::confirm::class_word;
-use crate::present::facts::BackupFacts;
-use crate::present::facts::Presence;
-use crate::present::text::with_period;
+use crate::present::confirm::class_label;
+use crate::present::facts::{BackupFacts, BrokerRunState};
+use crate::present::mirror::{FailoverAction, FailoverRequest};
+use crate::present::text::{sentence, with_period};
 use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::command_line::CommandWord;
+use crate::terms::{CommandLine, Offset, Placeholder, TopicPartition, shell};
 
 /// The selection, in the terms of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct LiveSubject {
-    pub(crate) topic: Option<String>,
-    pub(crate) partition: Option<TopicPartition>,
+struct LiveSubject {
+    topic: Option<String>,
+    partition: Option<TopicPartition>,
     /// The broker that holds the selected replica.
-    pub(crate) broker: Option<i32>,
+    broker: Option<i32>,
     /// Whether that replica is being moved; `None` if that is unknown.
-    pub(super) moves: Option<bool>,
+    moves: Option<bool>,
 }
 
 /// Returns the selection of the pane in front.
@@ -147,7 +151,7 @@ fn delete_records(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, 
             return Err("Expected delete-before N, delete-before-time TIME, free SIZE or consumed.".to_owned());
         }
     };
-    AdminRequest::deletion(&name, to).map_err(|why| crate::present::text::sentence(&why))
+    AdminRequest::deletion(&name, to).map_err(|why| sentence(&why))
 }
 
 /// Returns the partition of a `move` command that names no log dir, if the broker of its replica is known.
@@ -171,7 +175,7 @@ pub(crate) fn is_stopped_here(state: &State) -> bool {
         .world
         .broker
         .as_ref()
-        .is_some_and(|here| here.presence == Presence::Down && here.node_id == subject(state).broker)
+        .is_some_and(|here| here.presence == BrokerRunState::Down && here.node_id == subject(state).broker)
 }
 
 fn move_replica(words: &[&str], subject: LiveSubject, volumes: &[BrokerVolume]) -> Result<AdminRequest, String> {
@@ -266,17 +270,17 @@ pub(crate) fn items(state: &State) -> Vec<MenuItem> {
             'z',
             Operation::AskCommand(line),
             format!("Delete the oldest records of {partition}"),
-            class_word(Some(Class::C)),
+            class_label(Some(Class::C)),
         );
         if let Some(broker) = subject.broker {
             // In the other panes, the menu of a partition has this row.
             if state.view.pane == PaneId::Replicas {
                 let text = format!("Move {partition} to another log dir of broker {broker}");
-                add('m', Operation::AskMove(partition.to_string()), text, class_word(Some(Class::A)));
+                add('m', Operation::AskMove(partition.to_string()), text, class_label(Some(Class::A)));
             }
             let request = AdminRequest::Move { partition: partition.clone(), broker, to: None };
             let text = format!("Cancel the move of {partition} on broker {broker}");
-            add('N', Operation::Change(request.into()), text, class_word(Some(Class::A)));
+            add('N', Operation::Change(request.into()), text, class_label(Some(Class::A)));
         }
     }
     if let Some(partition) = leaderless(state) {
@@ -285,15 +289,15 @@ pub(crate) fn items(state: &State) -> Vec<MenuItem> {
     }
     if let Some(request) = abort_request(state) {
         let text = "Abort the open transaction, if it hangs".to_owned();
-        add('A', Operation::Change(request.into()), text, class_word(Some(Class::C)));
+        add('A', Operation::Change(request.into()), text, class_label(Some(Class::C)));
     }
     if subject.topic.is_none()
         && let Some(broker) = subject.broker
     {
         let text = "Limit the producers with a quota".to_owned();
-        add('Q', Operation::AskCommand("quota ".to_owned()), text, class_word(Some(Class::A)));
+        add('Q', Operation::AskCommand("quota ".to_owned()), text, class_label(Some(Class::A)));
         let text = format!("Cordon a log dir of broker {broker}");
-        add('C', Operation::AskCommand("cordon ".to_owned()), text, class_word(Some(Class::A)));
+        add('C', Operation::AskCommand("cordon ".to_owned()), text, class_label(Some(Class::A)));
     }
     items
 }
@@ -391,7 +395,7 @@ pub(super) fn refusal(state: &State, act: &Operation) -> Option<String> {
     if matches!(act, Operation::AskRetention(_)) && has_retention_form(state) {
         return None;
     }
-    if state.setup.subject == Subject::Recording
+    if state.setup.subject == ScreenSource::Recording
         && matches!(act, Operation::Change(ChangeRequest::Live(_) | ChangeRequest::Topics(_)))
     {
         return Some("Preview only: a recorded broker cannot be changed.".to_owned());
@@ -417,6 +421,55 @@ pub(super) fn refusal(state: &State, act: &Operation) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// Returns the request for the flow that is active in the Mirror pane.
+fn failover_request(state: &State, act: FailoverAction) -> Result<FailoverRequest, String> {
+    let Some(Ok(world)) = &state.shown().mirror else {
+        return Err("the flows have not been read yet: run :failover first".to_owned());
+    };
+    let flow = state.view.mirror.active_flow(world)?;
+    Ok(FailoverRequest { flow, act })
+}
+
+/// Parses the arguments of `:failover`.
+pub(crate) fn parse_failover(words: &[&str], state: &State) -> Result<FailoverRequest, String> {
+    let act = match words {
+        ["set", groups @ ..] => FailoverAction::Set(groups.iter().map(|group| (*group).to_owned()).collect()),
+        ["restore"] => FailoverAction::Restore,
+        _ => return Err("usage: :failover set [GROUP...] or :failover restore".to_owned()),
+    };
+    failover_request(state, act)
+}
+
+/// Returns the items of the Mirror pane's menu, each with its key.
+pub(crate) fn failover_requests(state: &State) -> Vec<(char, FailoverRequest)> {
+    let mut acts = vec![];
+    if let Some(MirrorRow::Group(group, ..)) = state.view.mirror.selected() {
+        acts.push(('s', FailoverAction::Set(vec![group.clone()])));
+    }
+    acts.extend([('a', FailoverAction::Set(vec![])), ('r', FailoverAction::Restore)]);
+    acts.into_iter().filter_map(|(letter, act)| Some((letter, failover_request(state, act).ok()?))).collect()
+}
+
+/// Returns why a failover cannot be planned now. It needs the target only, not this host's own cluster.
+pub(super) fn failover_refusal(state: &State, request: &FailoverRequest) -> Option<String> {
+    let world = &state.world;
+    let target = &request.flow.target;
+    if let Some(work) = &world.live_work {
+        return Some(format!("{} is in progress", work.what));
+    }
+    if !matches!(&world.mirror, Some(Ok(mirror)) if mirror.living.contains(target)) {
+        return Some(format!(
+            "the address of {target} is unknown: run {}",
+            CommandLine::mirror().cluster(CommandWord::pair(target, Placeholder::Address)),
+            target = shell::quote_display(&target)
+        ));
+    }
+    let flow = request.flow.to_string();
+    let of_flow = |kept: &TemporaryChange| matches!(&kept.plan.act, LiveAction::GroupPositions(positions) if positions.flow == flow);
+    (request.act == FailoverAction::Restore && !world.changes.all.iter().any(of_flow))
+        .then(|| "no previous offsets are saved on this host".to_owned())
 }
 
 #[cfg(test)]

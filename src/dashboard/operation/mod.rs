@@ -1,5 +1,4 @@
 //! The operations that the dashboard offers, and why one is not available.
 
 pub(crate) mod admin;
-pub(crate) mod failover;
 pub(crate) mod rules;

@@ -1,23 +1,22 @@
 //! Describes an operation, and decides whether it is available now.
 
-use super::{admin, failover};
-use crate::dashboard::action::{CHANGES_NOTHING, MenuItem, Operation, PaneId, RISK_IN_PLAN, Target};
+use super::admin;
+use crate::dashboard::action::{CHANGES_NOTHING, MenuItem, Operation, OperationTarget, PaneId, RISK_IN_PLAN};
 use crate::dashboard::selection::selected_volume;
-use crate::dashboard::state::logs::row::{LogId, LogRow};
-use crate::dashboard::state::plan_request::Scope;
-use crate::dashboard::state::{State, Subject};
+use crate::dashboard::state::logs::row::{LogId, PartitionRow};
+use crate::dashboard::state::plan_request::PlanScope;
+use crate::dashboard::state::{ScreenSource, State};
 use crate::plan::retention::WhatIfScope;
 use crate::plan::{AdminRequest, ChangeRequest, Class, ClusterRequest, OnLoss, Verdict};
-use crate::present::cleanup::request::{CleanupAsk, Copies, Shorten};
-use crate::present::confirm::class_word;
-use crate::present::facts::Presence;
-use crate::present::offline::compare::OPTIONS;
-use crate::present::offline::options::option_label;
+use crate::present::cleanup::request::{BackupChoice, RequestedCleanup, Shorten};
+use crate::present::confirm::class_label;
+use crate::present::facts::BrokerRunState;
+use crate::present::offline::repair_options::{OPTIONS, option_label};
 use crate::present::review::PlanReview;
 use crate::present::text::{self, with_period};
 
 /// Returns the retention limits that the Segments pane previews, with their scope.
-pub(crate) fn tried(state: &State, copies: Copies) -> Option<Shorten> {
+pub(crate) fn tried(state: &State, copies: BackupChoice) -> Option<Shorten> {
     if state.view.pane != PaneId::Segments {
         return None;
     }
@@ -35,7 +34,7 @@ pub(crate) fn tried(state: &State, copies: Copies) -> Option<Shorten> {
 /// Returns the repair options of a partition, each with the reason why it is not available.
 ///
 /// The check compares them. Until it has, all are listed, and the plan shows whether one works.
-pub(crate) fn repair_choices(state: &State, row: &LogRow) -> Vec<(OnLoss, Option<String>)> {
+pub(crate) fn repair_choices(state: &State, row: &PartitionRow) -> Vec<(OnLoss, Option<String>)> {
     let advice = state.shown().logs.advice().into_iter();
     let mut compared = advice.flat_map(|advice| &advice.repairs);
     if let Some(repairs) = compared.find(|repairs| repairs.dir_name == row.dir_name) {
@@ -57,24 +56,24 @@ pub(crate) fn item(state: &State, letter: char, act: Operation) -> MenuItem {
 fn describe(state: &State, act: &Operation) -> String {
     let world = &state.world;
     let name = |id: &LogId| world.logs.row(*id).map_or("", |row| &row.dir_name);
-    let object = |target: &Target| match target {
-        Target::All => "all log dirs".to_owned(),
-        Target::Dir(dir) => {
+    let object = |target: &OperationTarget| match target {
+        OperationTarget::All => "all log dirs".to_owned(),
+        OperationTarget::Dir(dir) => {
             let dir = world.logs.dirs.get(*dir);
             dir.map_or_else(String::new, |dir| dir.label.clone())
         }
-        Target::Marked => {
+        OperationTarget::Marked => {
             let marked = state.view.table.marks.len() as u64;
             text::plural(marked, "marked partition", "marked partitions")
         }
-        Target::Log(id) => name(id).to_owned(),
+        OperationTarget::Log(id) => name(id).to_owned(),
     };
     match act {
         Operation::Scan => "Scan what Kafka checks at startup".to_owned(),
         Operation::Verify(target) => format!("Verify every segment of {}", object(target)),
         Operation::VerifySkipped => "Verify the batches that the recovery has skipped".to_owned(),
         Operation::Preflight => "Check for startup problems".to_owned(),
-        Operation::Mend => "Fix startup problems".to_owned(),
+        Operation::Fix => "Fix startup problems".to_owned(),
         Operation::RepairMetadata => "Repair the metadata log".to_owned(),
         Operation::Recover(target) => format!("Recover {}", object(target)),
         Operation::Decide(id, option) => format!("{}: {}", name(id), option_label(*option)),
@@ -112,18 +111,18 @@ fn describe(state: &State, act: &Operation) -> String {
     }
 }
 
-fn describe_cleanup(state: &State, ask: &CleanupAsk) -> String {
+fn describe_cleanup(state: &State, ask: &RequestedCleanup) -> String {
     let what = match ask {
-        CleanupAsk::Shorten(of) if of.names.is_empty() => {
+        RequestedCleanup::Shorten(of) if of.names.is_empty() => {
             return format!("Delete from all topics by {}", of.limits);
         }
-        CleanupAsk::Shorten(of) => {
+        RequestedCleanup::Shorten(of) => {
             return format!("Delete from {} by {}", of.names.join(", "), of.limits);
         }
-        CleanupAsk::Leftovers => "stale files",
-        CleanupAsk::Strays => "stray partitions",
-        CleanupAsk::PastRetention(_) => "expired segments",
-        CleanupAsk::Free(_) | CleanupAsk::Marked(_) => "the marked items",
+        RequestedCleanup::Leftovers => "stale files",
+        RequestedCleanup::Strays => "stray partitions",
+        RequestedCleanup::PastRetention(_) => "expired segments",
+        RequestedCleanup::Free(_) | RequestedCleanup::Marked(_) => "the marked items",
     };
     let logs = &state.world.logs;
     let dir = selected_volume(state).and_then(|path| logs.dirs.get(logs.dir_at(&path)?));
@@ -143,9 +142,9 @@ fn risk(state: &State, act: &Operation) -> &'static str {
         | Operation::Report(_) => CHANGES_NOTHING,
         Operation::AskTruncate(_)
         | Operation::Truncate(..)
-        | Operation::CleanUp(CleanupAsk::Strays | CleanupAsk::Shorten(_)) => class_word(Some(Class::C)),
-        Operation::CleanUp(CleanupAsk::Leftovers) | Operation::AskMove(_) => class_word(Some(Class::A)),
-        Operation::CleanUp(CleanupAsk::PastRetention(_)) => class_word(Some(Class::B)),
+        | Operation::CleanUp(RequestedCleanup::Strays | RequestedCleanup::Shorten(_)) => class_label(Some(Class::C)),
+        Operation::CleanUp(RequestedCleanup::Leftovers) | Operation::AskMove(_) => class_label(Some(Class::A)),
+        Operation::CleanUp(RequestedCleanup::PastRetention(_)) => class_label(Some(Class::B)),
         Operation::AskFree
         | Operation::Recover(_)
         | Operation::Decide(..)
@@ -154,7 +153,7 @@ fn risk(state: &State, act: &Operation) -> &'static str {
         | Operation::Failover(_)
         | Operation::AskDonor(_)
         | Operation::Rescue(_)
-        | Operation::Mend
+        | Operation::Fix
         | Operation::ListKept => RISK_IN_PLAN,
         Operation::ShowPlan => {
             let plan = state.world.plan.as_ref();
@@ -179,12 +178,12 @@ pub(crate) fn refusal(state: &State, act: &Operation) -> Option<String> {
         | Operation::AskFree
         | Operation::Balance
         | Operation::CleanUp(_) => busy(state),
-        Operation::Recover(Target::Log(id)) => offline().or_else(|| cannot_recover(world.logs.row(*id)?)),
+        Operation::Recover(OperationTarget::Log(id)) => offline().or_else(|| cannot_recover(world.logs.row(*id)?)),
         Operation::Decide(id, option) => offline().or_else(|| {
             let mut choices = repair_choices(state, world.logs.row(*id)?).into_iter();
             choices.find(|(choice, _)| choice == option)?.1
         }),
-        Operation::Mend
+        Operation::Fix
         | Operation::RepairMetadata
         | Operation::Recover(_)
         | Operation::AskTruncate(_)
@@ -198,12 +197,12 @@ pub(crate) fn refusal(state: &State, act: &Operation) -> Option<String> {
         | Operation::Report(_)
         | Operation::SaveDeleted(_)
         | Operation::Change(ChangeRequest::Cluster(ClusterRequest::ResetGroups(_))) => {
-            (state.setup.subject == Subject::Recording).then(|| "A recording does not hold this.".to_owned())
+            (state.setup.subject == ScreenSource::Recording).then(|| "A recording does not hold this.".to_owned())
         }
         Operation::Change(_) | Operation::AskRetention(_) | Operation::AskMove(_) | Operation::AskCommand(_) => {
             admin::refusal(state, act)
         }
-        Operation::Failover(request) => failover::refusal(state, request),
+        Operation::Failover(request) => admin::failover_refusal(state, request),
         Operation::ShowPlan => {
             let text = "There is no plan yet. Press R, T, W or F to make one.";
             world.plan.is_none().then(|| text.to_owned())
@@ -230,12 +229,12 @@ fn busy(state: &State) -> Option<String> {
 }
 
 /// Returns why the broker's files cannot be changed.
-fn broker_refusal(presence: &Presence) -> Option<String> {
+fn broker_refusal(presence: &BrokerRunState) -> Option<String> {
     let cause = match presence {
-        Presence::Down => return None,
-        Presence::Running { pid: Some(pid) } => format!("The broker is running (pid {pid})."),
-        Presence::Running { pid: None } => "The broker is running.".to_owned(),
-        Presence::Unknown { why } => with_period(&format!("It is unknown whether the broker is running: {why}")),
+        BrokerRunState::Down => return None,
+        BrokerRunState::Running { pid: Some(pid) } => format!("The broker is running (pid {pid})."),
+        BrokerRunState::Running { pid: None } => "The broker is running.".to_owned(),
+        BrokerRunState::Unknown { why } => with_period(&format!("It is unknown whether the broker is running: {why}")),
     };
     Some(format!("{cause} krescue changes its files only while it is stopped."))
 }
@@ -245,7 +244,7 @@ pub(crate) fn cleanup_refusal(state: &State) -> Option<String> {
     refusal(state, &Operation::AskFree)
 }
 
-fn cannot_recover(row: &LogRow) -> Option<String> {
+fn cannot_recover(row: &PartitionRow) -> Option<String> {
     let name = &row.dir_name;
     let text = match row.verdict.as_ref()? {
         Verdict::Refused { cause } => format!("Kafka cannot load {name}: {cause}"),
@@ -260,16 +259,16 @@ fn cannot_recover(row: &LogRow) -> Option<String> {
 }
 
 /// Returns the partitions of `target`.
-pub(crate) fn scope(state: &State, target: &Target) -> Scope {
+pub(crate) fn scope(state: &State, target: &OperationTarget) -> PlanScope {
     let logs = &state.world.logs;
-    let name = |row: &LogRow| Some((logs.dir_of(row)?.path.clone(), row.dir_name.clone()));
-    let named = |wanted: &dyn Fn(&LogRow) -> bool| {
-        Scope::Logs(logs.rows().filter(|row| wanted(row)).filter_map(name).collect())
+    let name = |row: &PartitionRow| Some((logs.dir_of(row)?.path.clone(), row.dir_name.clone()));
+    let named = |wanted: &dyn Fn(&PartitionRow) -> bool| {
+        PlanScope::Logs(logs.rows().filter(|row| wanted(row)).filter_map(name).collect())
     };
     match target {
-        Target::All => Scope::All,
-        Target::Dir(dir) => named(&|row| row.dir == *dir),
-        Target::Marked => named(&|row| state.view.table.marks.contains(&row.id)),
-        Target::Log(id) => named(&|row| row.id == *id),
+        OperationTarget::All => PlanScope::All,
+        OperationTarget::Dir(dir) => named(&|row| row.dir == *dir),
+        OperationTarget::Marked => named(&|row| state.view.table.marks.contains(&row.id)),
+        OperationTarget::Log(id) => named(&|row| row.id == *id),
     }
 }

@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 use super::Dashboard;
 use super::workers::advice::Offered;
 use super::workers::check::{CheckWorker, RunningCheck};
-use super::workers::inspect::{Purpose, with_current_time};
+use super::workers::inspect::{InspectionPurpose, with_current_time};
 use super::workers::message::{CheckMessage, Reported};
 use crate::check::health::Health;
-use crate::check::health::cluster::ClusterBasis;
+use crate::check::health::facts::ClusterBasis;
 use crate::check::report::Stage;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
@@ -28,8 +28,8 @@ use crate::ops::check::Bans;
 use crate::ops::clock::now;
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, ProblemKind};
-use crate::plan::volumes::DirState;
-use crate::present::facts::LogDirFacts;
+use crate::plan::volumes::LogDirState;
+use crate::present::facts::LogDirOverview;
 use crate::route::is_at_risk;
 use crate::terms::Timestamp;
 
@@ -54,7 +54,7 @@ pub(super) struct AutoCheck {
     /// Whether the operator has asked to read what the saved scan covers.
     is_full: bool,
     /// The log dirs without the problems of the check.
-    listing: Vec<LogDirFacts>,
+    listing: Vec<LogDirOverview>,
     /// The problems that the screen lists with those log dirs.
     listed_problems: Option<Vec<Problem>>,
     /// The result of the last scan, until the host may have changed.
@@ -107,7 +107,7 @@ impl Dashboard {
     }
 
     /// Lets the check follow a listing. A scan that is under way continues, because it may have read for hours.
-    pub(super) fn on_listed(&mut self, host: Arc<Host>, listing: Vec<LogDirFacts>) {
+    pub(super) fn on_listed(&mut self, host: Arc<Host>, listing: Vec<LogDirOverview>) {
         let is_wanted = self.check.is_requested || !host.presence.is_running();
         (self.check.listing, self.check.listed_problems) = (listing, None);
         self.check.due = (is_wanted && !self.is_check_scanning()).then_some(host);
@@ -117,7 +117,7 @@ impl Dashboard {
     /// Checks the host again for `:preflight`. While the check is scanning, its next report is the answer.
     pub(super) fn request_check(&mut self) {
         self.check.is_requested = true;
-        self.start_inspection(Purpose::Again);
+        self.start_inspection(InspectionPurpose::Again);
     }
 
     /// Starts the check if it is due and nothing that the operator asked for is running.
@@ -328,13 +328,13 @@ impl Dashboard {
         if has_skipped && self.state.view.pending == Pending::Nothing {
             self.stop_check();
             self.check.is_full = true;
-            self.start_inspection(Purpose::Again);
+            self.start_inspection(InspectionPurpose::Again);
         } else if !is_preparing && self.check.worker.is_none() {
             // Without a plan to show, the operator asked for the scan itself.
             if self.check.scanned.is_some() && self.state.view.pending == Pending::ShowPlan {
                 return false;
             }
-            self.start_inspection(Purpose::Again);
+            self.start_inspection(InspectionPurpose::Again);
         }
         self.check.waiting = Some(request.clone());
         true
@@ -355,7 +355,7 @@ impl Dashboard {
         let rows = world.volumes.iter().flat_map(|facts| &facts.report.rows);
         let needs_step =
             |row| !self.is_broker_down() && pressure(&self.state, row).is_some_and(|pressure| is_at_risk(&pressure));
-        let short = rows.filter(|&row| row.is_exhausted() || row.state == DirState::Offline || needs_step(row));
+        let short = rows.filter(|&row| row.is_exhausted() || row.state == LogDirState::Offline || needs_step(row));
         let short: Vec<_> = short.map(|row| (row.facts.dir.clone(), row.is_exhausted())).collect();
         let is_free = world.running().is_none() && !self.is_inspecting() && self.replay.is_none();
         if short == self.check.short_of_space || !is_free {
@@ -370,7 +370,7 @@ impl Dashboard {
                 None => return,
                 Some(was_full) if was_full != is_full => {
                     self.update(Event::RecheckDue);
-                    self.start_inspection(Purpose::Again);
+                    self.start_inspection(InspectionPurpose::Again);
                 }
                 Some(_) => {}
             }
@@ -388,7 +388,7 @@ impl Dashboard {
 
 /// Adds each problem to its log dir, in place of the listing's less precise finding about the same file.
 /// A problem of the host is added to the first log dir.
-fn add_problems(facts: &mut [LogDirFacts], problems: &[Problem]) {
+fn add_problems(facts: &mut [LogDirOverview], problems: &[Problem]) {
     for problem in problems {
         let mut finding = problem.finding.clone();
 

@@ -1,19 +1,22 @@
 //! Runs the effects that the state asks for.
+//!
+//! One of them changes the session to the broker's own login, which is offered when a broker is opened.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::Dashboard;
+use super::workers::admin::{
+    apply_change, make_checklist, plan_balance, plan_change, plan_failover, send_active_changes,
+};
 use super::workers::advice::error_text;
 use super::workers::bytes::read_bytes;
-use super::workers::cleanup::{Amount, offer};
 use super::workers::cluster::ClusterWatch;
-use super::workers::failover::make_checklist;
-use super::workers::inspect::{Opened, Purpose, with_current_time};
+use super::workers::inspect::{InspectionPurpose, Opened, with_current_time};
 use super::workers::kafka_log::KafkaLogWatch;
-use super::workers::live::{apply_change, list_in_force, plan_balance, plan_change, plan_failover};
 use super::workers::log_view;
-use super::workers::message::spawn_event;
+use super::workers::message::{Message, spawn_event};
+use super::workers::planning::{WantedSpace, offer_cleanup};
 use super::workers::retention::read_retention;
 use super::workers::undo::send_backups;
 use super::workers::volumes::{list_files, read_volumes, sample_volumes};
@@ -23,16 +26,21 @@ use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::route::state::RouteTask;
 use crate::dashboard::kit::view::canvas::to_text;
-use crate::dashboard::query::Question;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::query::Query;
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::dashboard::state::session::BrokerLogin;
 use crate::disk::files;
 use crate::engine::Confirmed;
+use crate::host::connection::{broker_identity, login_offer, uses_broker_login};
 use crate::host::ports::is_dedicated_controller;
 use crate::ops::clock::now;
 use crate::ops::mirror::read_mirror;
 use crate::ops::offline;
 use crate::ops::recording::Recorder;
 use crate::present::recording::Fact;
+use crate::present::text::sentence;
+use crate::settings::{broker_login, broker_login_ban};
+use crate::terms::broker_login::LoginOffer;
 
 impl Effect {
     fn leads_to_change(&self) -> bool {
@@ -44,13 +52,13 @@ impl Effect {
                 | Self::Route(RouteTask::KeepLimits(_) | RouteTask::Save(Some(_)) | RouteTask::PlanOffline(..))
                 | Self::PlanBalance { .. }
                 | Self::PlanFailover(_)
-                | Self::Ask(Question::OfferService(..))
+                | Self::Ask(Query::OfferService(..))
         )
     }
 }
 
 impl Dashboard {
-    /// Runs one effect. Its result returns as news or as an event.
+    /// Runs one effect. Its result returns as a message or as an event.
     pub(super) fn run_effect(&mut self, effect: Effect) {
         if self.replay.is_some() && !affects_only_screen(&effect) {
             return;
@@ -69,12 +77,12 @@ impl Dashboard {
                 }
                 self.find_run();
                 self.find_broker_login();
-                self.start_inspection(Purpose::First);
-                list_in_force(&self.context, &self.messages);
+                self.start_inspection(InspectionPurpose::First);
+                send_active_changes(&self.context, &self.messages);
             }
             Effect::List => {
                 let has_ended = self.job.take_if(|job| !job.runs()).is_some();
-                self.start_inspection(if has_ended { Purpose::AfterJob } else { Purpose::Again });
+                self.start_inspection(if has_ended { InspectionPurpose::AfterJob } else { InspectionPurpose::Again });
             }
             Effect::ReadRetention => self.read_retention(),
             Effect::ReadVolumes => self.read_volumes(),
@@ -93,7 +101,7 @@ impl Dashboard {
             Effect::StopJob { .. } => {
                 let stopped = self.job.as_ref().map(WatchedJob::stop);
                 if let Some(Err(error)) = stopped {
-                    self.tell(Level::Error, error.sentence());
+                    self.tell(NoticeLevel::Error, error.sentence());
                 }
             }
             Effect::ReadBytes { log, file, position } => {
@@ -102,7 +110,7 @@ impl Dashboard {
                     Event::Bytes { log, view }
                 });
             }
-            Effect::WatchCluster(looks) => self.watch_cluster(looks),
+            Effect::WatchCluster(is_watching) => self.watch_cluster(is_watching),
             Effect::AskCluster => {
                 if let Some(cluster) = &self.cluster {
                     cluster.at_once();
@@ -120,7 +128,7 @@ impl Dashboard {
                 make_checklist(context, self.host.as_deref(), request, messages);
             }
             Effect::UseVersion(version) => self.use_version(version),
-            Effect::Ask(question) => self.answer_query(question),
+            Effect::Ask(query) => self.answer_query(query),
             Effect::ReadMirror => self.read_mirror(),
             Effect::Submit(submission) => self.submit(submission),
             Effect::CancelSubmission => self.cancel_submission(),
@@ -145,10 +153,10 @@ impl Dashboard {
     }
 
     /// Starts or pauses the polling of the cluster.
-    pub(super) fn watch_cluster(&mut self, looks: bool) {
+    pub(super) fn watch_cluster(&mut self, is_watching: bool) {
         let candidate = self.candidates.get(self.chosen).cloned();
         let start = || ClusterWatch::start(&self.context, candidate, self.host.as_deref(), &self.messages);
-        self.cluster.get_or_insert_with(start).set(looks);
+        self.cluster.get_or_insert_with(start).set(is_watching);
     }
 
     /// Reads the MirrorMaker 2 sources that were named, or else this broker's log dirs, in a thread.
@@ -163,7 +171,7 @@ impl Dashboard {
     }
 
     /// Shows a notice.
-    pub(super) fn tell(&mut self, level: Level, text: String) {
+    pub(super) fn tell(&mut self, level: NoticeLevel, text: String) {
         self.update(Event::Notice { level, text });
     }
 
@@ -198,11 +206,11 @@ impl Dashboard {
             let cause = "no broker is open".to_owned();
             return self.update(Event::FreeOffer(Err(cause)));
         };
-        let amount = Amount {
+        let amount = WantedSpace {
             bytes: target,
             is_given: matches!(self.state.view.top(), Some(Overlay::FreeSpace(form)) if form.is_given && form.target.is_some()),
         };
-        offer(&self.context, host, dir, amount, &self.messages);
+        offer_cleanup(&self.context, host, dir, amount, &self.messages);
     }
 
     /// Asks the gate and starts the job, in a thread: the gate reads the disk and waits for other brokers.
@@ -238,7 +246,7 @@ impl Dashboard {
             Err(error) => {
                 self.update(Event::ApplyFailed(error_text(&error)));
                 // The gate passed this plan before, so the host has changed, and the next step may have too.
-                self.start_inspection(Purpose::Again);
+                self.start_inspection(InspectionPurpose::Again);
             }
         }
     }
@@ -247,11 +255,11 @@ impl Dashboard {
     pub(super) fn record(&mut self, file: Option<PathBuf>, known: Vec<Fact>) {
         if let Some(recorder) = self.recorder.take() {
             let text = format!("Saved the recording {}.", recorder.path().display());
-            return self.tell(Level::Note, text);
+            return self.tell(NoticeLevel::Note, text);
         }
         let Some(file) = file.or_else(|| self.state_file("recordings", "jsonl")) else {
             let text = "Cannot record: no state dir is writable. Name a file with :record FILE.";
-            return self.tell(Level::Warn, text.to_owned());
+            return self.tell(NoticeLevel::Warn, text.to_owned());
         };
         let log_dirs = self.candidates.get(self.chosen);
         let log_dirs = log_dirs.map_or(Vec::new(), |broker| broker.broker.log_dirs.value.clone());
@@ -262,9 +270,9 @@ impl Dashboard {
                 for fact in known {
                     self.record_fact(fact);
                 }
-                self.tell(Level::Note, text);
+                self.tell(NoticeLevel::Note, text);
             }
-            Err(error) => self.tell(Level::Warn, error.to_string()),
+            Err(error) => self.tell(NoticeLevel::Warn, error.to_string()),
         }
     }
 
@@ -281,7 +289,7 @@ impl Dashboard {
         let written = self.recorder.as_mut().map(|recorder| recorder.take(now(), fact));
         if let Some(Err(error)) = written {
             self.recorder = None;
-            self.tell(Level::Error, format!("The recording stopped: {error}"));
+            self.tell(NoticeLevel::Error, format!("The recording stopped: {error}"));
         }
     }
 
@@ -291,12 +299,12 @@ impl Dashboard {
         let written = place.as_ref().map(|path| files::write(path, text));
         match (place, written) {
             (Some(path), Some(Ok(()))) => {
-                self.tell(Level::Note, format!("Saved the screen as {}.", path.display()));
+                self.tell(NoticeLevel::Note, format!("Saved the screen as {}.", path.display()));
             }
             (Some(path), Some(Err(error))) => {
-                self.tell(Level::Warn, format!("Cannot save the screen as {}: {error}", path.display()));
+                self.tell(NoticeLevel::Warn, format!("Cannot save the screen as {}: {error}", path.display()));
             }
-            _ => self.tell(Level::Warn, "Cannot save the screen: no state dir is writable.".to_owned()),
+            _ => self.tell(NoticeLevel::Warn, "Cannot save the screen: no state dir is writable.".to_owned()),
         }
     }
 
@@ -308,12 +316,77 @@ impl Dashboard {
         let time: String = now().rfc3339().chars().filter(char::is_ascii_alphanumeric).collect();
         Some(dir.join(format!("{time}.{ending}")))
     }
+
+    /// Finds out what the login of the broker that was just opened is to this session.
+    fn find_broker_login(&mut self) {
+        let Some(node) = self.candidates.get(self.chosen) else {
+            return;
+        };
+        self.state.view.broker_login = BrokerLogin::Unused(login_offer(&self.context, node));
+        if uses_broker_login(&self.context) {
+            self.read_broker_login();
+        }
+    }
+
+    pub(super) fn use_broker_login(&mut self) {
+        let refusal = match &self.state.view.broker_login {
+            BrokerLogin::Unused(LoginOffer::Connection | LoginOffer::Permissions) => return self.read_broker_login(),
+            BrokerLogin::InUse(name) => format!("This session uses the broker's login already, as {name}."),
+            BrokerLogin::Unused(LoginOffer::Nothing) if uses_broker_login(&self.context) => {
+                return self.read_broker_login();
+            }
+            BrokerLogin::Unused(LoginOffer::Nothing) => match (broker_login_ban(), &self.context.command_config) {
+                (Some(ban), _) => sentence(&ban),
+                (None, Some(file)) => format!("This session uses the login in {}.", file.display()),
+                (None, None) => "This broker is not known to need a login for its peers.".to_owned(),
+            },
+        };
+        self.tell(NoticeLevel::Warn, refusal);
+    }
+
+    /// Reads the login in a thread, because opening a key store takes time.
+    fn read_broker_login(&self) {
+        let Some(node) = self.candidates.get(self.chosen).cloned() else {
+            return;
+        };
+        let context = Arc::clone(&self.context);
+        let messages = self.messages.clone();
+        std::thread::spawn(move || {
+            let identity = broker_identity(&context, &node).map_err(|error| error_text(&error));
+            // Sending fails only after the dashboard has closed.
+            let _ = messages.send(Message::BrokerLogin(identity));
+        });
+    }
+
+    pub(super) fn on_broker_login(&mut self, identity: Result<Option<String>, String>) {
+        let name = match identity {
+            Ok(Some(name)) => name,
+            Ok(None) => return,
+            Err(text) => return self.tell(NoticeLevel::Error, text),
+        };
+        self.tell(NoticeLevel::Note, format!("This session connects with the broker's login, as {name}."));
+        self.state.view.broker_login = BrokerLogin::InUse(name);
+        if uses_broker_login(&self.context) {
+            return;
+        }
+        broker_login::request();
+        // Everything that has asked the cluster without a login asks again.
+        if let Some(anonymous) = self.cluster.take() {
+            let is_watching = anonymous.is_watching();
+            drop(anonymous);
+            self.watch_cluster(is_watching);
+        }
+        self.changes.diagnosis.due = None;
+        self.stop_check();
+        self.start_inspection(InspectionPurpose::Again);
+        self.update(Event::HostChanged);
+    }
 }
 
 /// Checks whether an effect concerns only the screen, so that it also works in a replay.
 fn affects_only_screen(effect: &Effect) -> bool {
     matches!(
         effect,
-        Effect::Ask(Question::Copy(_)) | Effect::SaveScreen | Effect::DrainInput | Effect::Log { .. } | Effect::Quit
+        Effect::Ask(Query::Copy(_)) | Effect::SaveScreen | Effect::DrainInput | Effect::Log { .. } | Effect::Quit
     )
 }

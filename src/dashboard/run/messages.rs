@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::workers::boot::BootObserver;
-use super::workers::inspect::{Purpose, inspect, poll_presence};
+use super::workers::inspect::{InspectionPurpose, inspect, poll_presence};
 use super::workers::message::Message;
+use super::workers::startup::StartupObserver;
 use super::workers::work::WatchedJob;
 use super::{Dashboard, TICK};
 use crate::check::verdict::StartVerdict;
 use crate::dashboard::event::Event;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::engine::JobId;
-use crate::host::{Host, Presence};
+use crate::host::{Host, HostBrokerState};
 use crate::ops::clock::now;
 
 /// The time between two checks of whether the broker is running.
@@ -35,7 +35,7 @@ pub(super) struct Inspections {
 
 impl Dashboard {
     /// Inspects the broker and lists its log dirs in a thread. For a stopped broker this begins the automatic check.
-    pub(super) fn start_inspection(&mut self, purpose: Purpose) {
+    pub(super) fn start_inspection(&mut self, purpose: InspectionPurpose) {
         // The job that the gate starts would be mistaken for a broker. An inspection follows in any case.
         if self.gate.is_some() {
             return;
@@ -112,7 +112,7 @@ impl Dashboard {
             Event::Verified(verified) => {
                 self.changes.diagnosis.due = None;
                 if verified.bad > 0 {
-                    self.start_inspection(Purpose::Again);
+                    self.start_inspection(InspectionPurpose::Again);
                 }
             }
             _ => {}
@@ -121,12 +121,12 @@ impl Dashboard {
     }
 
     pub(super) fn on_inspected(&mut self, host: Arc<Host>) {
-        if host.presence != Presence::Down {
+        if host.presence != HostBrokerState::Down {
             self.stop_reading();
         }
         let pid = host.presence.pid();
-        if self.boot.as_ref().is_none_or(|boot| !boot.watches(pid)) {
-            self.boot = BootObserver::start(&self.context, &host, self.check.bans.clone(), &self.messages);
+        if self.startup.as_ref().is_none_or(|startup| !startup.watches(pid)) {
+            self.startup = StartupObserver::start(&self.context, &host, self.check.bans.clone(), &self.messages);
         }
         // The state of each log dir comes from these two, so the volumes are read again with the new ones.
         let has_changed =
@@ -143,7 +143,7 @@ impl Dashboard {
 
     /// Stops the scans that began while the broker was stopped. They read at full speed, and their results are void now.
     fn stop_reading(&mut self) {
-        if self.host.as_ref().is_some_and(|host| host.presence == Presence::Down) {
+        if self.host.as_ref().is_some_and(|host| host.presence == HostBrokerState::Down) {
             self.stop_check();
             if let Some(scan) = &self.scan {
                 scan.cancel();
@@ -162,7 +162,7 @@ impl Dashboard {
             }
             Some(Err(error)) => {
                 let text = format!("Job {id} is running, but krescue cannot follow it: {}", error.sentence());
-                self.tell(Level::Error, text);
+                self.tell(NoticeLevel::Error, text);
             }
             None => {}
         }
@@ -193,7 +193,7 @@ impl Dashboard {
     }
 
     /// Inspects the broker again if it started or stopped.
-    pub(super) fn on_presence(&mut self, presence: &Presence) {
+    pub(super) fn on_presence(&mut self, presence: &HostBrokerState) {
         if self.host.as_ref().is_some_and(|host| host.presence == *presence) {
             self.update(Event::Present(now()));
         } else if !self.is_job_running() && !self.is_inspecting() {
@@ -207,6 +207,6 @@ impl Dashboard {
         if self.is_broker_down() {
             self.update(Event::CheckStarted);
         }
-        self.start_inspection(Purpose::Again);
+        self.start_inspection(InspectionPurpose::Again);
     }
 }

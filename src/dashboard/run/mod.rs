@@ -1,23 +1,15 @@
 //! The event loop: it waits, handles what has arrived, and draws at most once a frame.
 
-mod active_changes;
-mod changes;
 mod check;
-mod diagnosis;
 mod effects;
-mod login;
 mod messages;
-mod opening;
-mod query;
+mod refresh;
 mod requests;
-mod route;
-mod sampling;
-mod service;
-mod signals;
 pub(crate) mod terminal;
 mod workers;
 
 use std::io;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -26,34 +18,30 @@ use ratatui::layout::Rect;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, sleep_until};
 
-use self::changes::Changes;
 use self::check::AutoCheck;
 use self::messages::Inspections;
-pub(crate) use self::opening::{Opening, Show, Start};
-use self::sampling::Sampling;
-use self::signals::Signals;
-use self::terminal::Screen;
+use self::refresh::{HostPoll, Sampling};
+use self::terminal::{Screen, Signals, TerminalInput, has_hung_up, spawn_input};
 use self::workers::advice::Offered;
-use self::workers::boot::BootObserver;
 use self::workers::cluster::ClusterWatch;
-use self::workers::input::{Input, has_hung_up, spawn_input};
 use self::workers::kafka_log::KafkaLogWatch;
 use self::workers::message::Message;
-use self::workers::planning::Task;
+use self::workers::planning::WorkerHandle;
 use self::workers::replay::{ReplayClock, spawn_replay};
+use self::workers::startup::StartupObserver;
 use self::workers::work::{RunningGate, RunningScan, WatchedJob};
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::effect::Target;
+use crate::dashboard::effect::LogLineSource;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::panes::replicas;
-use crate::dashboard::screen::root::Root;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::screen::root::{Appearance, Root};
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::plan_request::PlanRequest;
-use crate::dashboard::state::{Setup, State, Subject};
+use crate::dashboard::state::{ScreenSource, Setup, State};
 use crate::dashboard::update::handle;
-use crate::dashboard::verdict::changes::VerdictLog;
-use crate::host::{Candidate, Host};
+use crate::dashboard::verdict::reporting::VerdictLog;
+use crate::host::{BrokerCandidate, Host};
 use crate::ops::Context;
 use crate::ops::clock::now;
 use crate::ops::recording::{Recorder, Recording};
@@ -62,20 +50,59 @@ use crate::plan::HandOver;
 use crate::present::facts::BrokerChoice;
 use crate::terms::Timestamp;
 
-#[cfg(test)]
-#[path = "../../../tests/dashboard/mod.rs"]
-mod tests;
-
 /// How often scans and jobs are polled.
 const TICK: Duration = Duration::from_millis(100);
 /// This long after the last key, a dashboard with nothing to do wakes up only for its clock.
 const IDLE_AFTER: Duration = Duration::from_secs(3);
-/// The longest time spent on news before the loop looks at keys and draws again.
-const NEWS_BUDGET: Duration = Duration::from_millis(20);
+/// The longest time spent on messages before the loop looks at keys and draws again.
+const MESSAGE_BUDGET: Duration = Duration::from_millis(20);
 /// The minimum time between two frames that no key caused.
 const FRAME: Duration = Duration::from_millis(100);
 /// The same for a remote terminal.
 const FRAME_REMOTE: Duration = Duration::from_millis(250);
+
+/// What the dashboard is opened with.
+#[derive(Debug)]
+pub(crate) struct Opening {
+    /// Settings and host.
+    pub context: Context,
+    /// The brokers that were found; several make a chooser.
+    pub candidates: Vec<BrokerCandidate>,
+    /// What else was found while looking for brokers, a sentence each.
+    pub notes: Vec<String>,
+    /// The theme and the character set.
+    pub look: Appearance,
+    /// Whether the terminal is remote, so that frames are sent less often.
+    pub remote: bool,
+    /// The host or the recording to show.
+    pub show: Show,
+}
+
+/// What the dashboard opens on.
+#[derive(Debug)]
+pub(crate) enum Show {
+    Host,
+    /// This host, with the mirror pane in front.
+    Mirror,
+    /// This host; what is seen goes to a new file too.
+    AndRecord(PathBuf),
+    Recording {
+        recording: Recording,
+        /// How many times faster than it happened.
+        speed: u32,
+    },
+}
+
+/// What the dashboard shows first.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Start {
+    /// The pane in front, if not the usual one.
+    pub(crate) pane: Option<PaneId>,
+    /// One line that suggests what to try.
+    pub(crate) hint: Option<String>,
+    /// The line that replaces it once a job has ended.
+    pub(crate) hint_after_job: Option<String>,
+}
 
 /// Shows the dashboard from `start` until it is left; returns the id of a job that still runs.
 ///
@@ -88,7 +115,7 @@ pub(crate) fn run(opening: Opening, start: Start) -> io::Result<Option<String>> 
     runtime.block_on(async {
         let mut screen = Screen::open()?;
         for note in &opening.notes {
-            workers::log_view::log(Target::Krescue, Level::Warn, note);
+            workers::log_view::log(LogLineSource::Krescue, NoticeLevel::Warn, note);
         }
         let mut opening = opening;
         let (mut dashboard, messages) = Dashboard::new(&mut opening);
@@ -114,53 +141,53 @@ pub(crate) fn run(opening: Opening, start: Start) -> io::Result<Option<String>> 
 }
 
 /// Everything that lives as long as the screen.
-pub(super) struct Dashboard {
-    pub(super) context: Arc<Context>,
+struct Dashboard {
+    context: Arc<Context>,
     /// The settings with which the session began.
     first_context: Arc<Context>,
-    pub(super) candidates: Vec<Candidate>,
+    candidates: Vec<BrokerCandidate>,
     /// The index of the open broker among the candidates.
-    pub(super) chosen: usize,
-    pub(super) host: Option<Arc<Host>>,
+    chosen: usize,
+    host: Option<Arc<Host>>,
     inspections: Inspections,
     check: AutoCheck,
-    changes: Changes,
+    changes: HostPoll,
     sampling: Option<Sampling>,
     verdicts: VerdictLog,
     /// The scan for which the broker is being inspected.
     requested: Option<PlanRequest>,
     scan: Option<RunningScan>,
     /// The worker of the requested plan.
-    planning: Option<Task>,
+    planning: Option<WorkerHandle>,
     /// The worker of the open form.
-    form: Option<Task>,
+    form: Option<WorkerHandle>,
     /// The worker that reads records for the viewer.
-    pub(super) reading: Option<Task>,
+    reading: Option<WorkerHandle>,
     /// The worker that reads the keys of a compacted partition.
-    key_reading: Option<Task>,
+    key_reading: Option<WorkerHandle>,
     /// The step that leads on from the newest refusal.
     offered: Option<Box<Offered>>,
     /// The gate, while it checks a confirmed plan.
-    pub(super) gate: Option<RunningGate>,
-    pub(super) job: Option<WatchedJob>,
+    gate: Option<RunningGate>,
+    job: Option<WatchedJob>,
     /// Watches the broker's startup.
-    boot: Option<BootObserver>,
+    startup: Option<StartupObserver>,
     /// Follows the server log while its page is open.
     kafka_log: Option<KafkaLogWatch>,
     /// The recording that is made.
-    pub(super) recorder: Option<Recorder>,
+    recorder: Option<Recorder>,
     /// The clock of the recording that is shown.
-    pub(super) replay: Option<ReplayClock>,
+    replay: Option<ReplayClock>,
     /// Polls the running cluster, once a pane has needed it.
-    pub(super) cluster: Option<ClusterWatch>,
+    cluster: Option<ClusterWatch>,
     /// The log dir failures that were found in server.log so far.
-    pub(super) failures: Arc<Mutex<FailureLog>>,
-    pub(super) messages: UnboundedSender<Message>,
+    failures: Arc<Mutex<FailureLog>>,
+    messages: UnboundedSender<Message>,
     /// The screen as it was drawn last.
-    pub(super) drawn: Buffer,
+    drawn: Buffer,
     /// What the loop is to do next.
-    pub(super) flags: Flags,
-    pub(super) state: State,
+    flags: LoopFlags,
+    state: State,
     root: Root,
     frame: Duration,
     drawn_at: Instant,
@@ -174,21 +201,21 @@ pub(super) struct Dashboard {
 /// What the loop is to do next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "flags that do not depend on each other")]
-pub(super) struct Flags {
+struct LoopFlags {
     /// Draw the screen.
-    pub(super) draw: bool,
+    draw: bool,
     /// Do not wait for the next frame, because the operator waits for this one.
-    pub(super) at_once: bool,
+    at_once: bool,
     /// Throw away input that is there.
-    pub(super) drain: bool,
+    drain: bool,
     /// End.
-    pub(super) quit: bool,
+    quit: bool,
 }
 
 /// What the loop woke up for.
 enum Wake {
-    Input(Option<Input>),
-    News(Option<Box<Message>>),
+    Input(Option<TerminalInput>),
+    Message(Option<Box<Message>>),
     Tick,
     Frame,
     Resize,
@@ -201,7 +228,7 @@ impl Dashboard {
         let sender = messages.clone();
         crate::disk::report_hangs_to(move |text| {
             tracing::warn!(target: "engine", "{text}");
-            let level = Level::Warn;
+            let level = NoticeLevel::Warn;
             let _ = sender.send(Message::Event(Event::Notice { level, text }));
         });
         let (replay, why) = match &opening.show {
@@ -213,7 +240,7 @@ impl Dashboard {
             Show::Host | Show::Mirror | Show::AndRecord(_) => (None, opening.context.forbidden()),
         };
         let setup = Setup {
-            subject: if replay.is_some() { Subject::Recording } else { Subject::Host },
+            subject: if replay.is_some() { ScreenSource::Recording } else { ScreenSource::Host },
             host: opening.context.host.clone(),
             zone: jiff::tz::TimeZone::system(),
             armed: opening.context.settings.allow_write.value && why.is_none(),
@@ -230,7 +257,7 @@ impl Dashboard {
             host: None,
             inspections: Inspections::default(),
             check: AutoCheck::default(),
-            changes: Changes::default(),
+            changes: HostPoll::default(),
             sampling: None,
             verdicts: VerdictLog::default(),
             requested: None,
@@ -242,7 +269,7 @@ impl Dashboard {
             offered: None,
             gate: None,
             job: None,
-            boot: None,
+            startup: None,
             kafka_log: None,
             recorder: None,
             replay,
@@ -250,7 +277,7 @@ impl Dashboard {
             failures: Arc::default(),
             messages,
             drawn: Buffer::empty(Rect::ZERO),
-            flags: Flags::default(),
+            flags: LoopFlags::default(),
             state,
             root: Root::new(opening.look.clone()),
             frame: if opening.remote { FRAME_REMOTE } else { FRAME },
@@ -277,8 +304,9 @@ impl Dashboard {
             Show::Recording { recording, .. } => return self.start_replay(recording),
         }
         // The path of a container's configuration means nothing to the operator who chooses.
-        let container = |candidate: &Candidate| (self.candidates.len() > 1).then(|| candidate.container_name())?;
-        let choice = |candidate: &Candidate| BrokerChoice {
+        let container =
+            |candidate: &BrokerCandidate| (self.candidates.len() > 1).then(|| candidate.container_name())?;
+        let choice = |candidate: &BrokerCandidate| BrokerChoice {
             label: container(candidate).map_or_else(|| candidate.label(), |name| format!("container {name}")),
             source: candidate.found_by.clone(),
             log_dirs: candidate.broker.log_dirs.value.clone(),
@@ -293,7 +321,7 @@ impl Dashboard {
             return;
         };
         if let Some(text) = recording.left_out() {
-            self.tell(Level::Warn, text);
+            self.tell(NoticeLevel::Warn, text);
         }
         if recording.is_of_a_cluster() {
             let action = Action::ShowPane(PaneId::Replicas);
@@ -304,7 +332,7 @@ impl Dashboard {
     }
 
     /// Applies an event to the state and runs its effects.
-    pub(super) fn update(&mut self, event: Event) {
+    fn update(&mut self, event: Event) {
         // The clock causes a frame each second, which is soon enough for the result of a poll.
         let is_poll = matches!(
             event,
@@ -336,7 +364,7 @@ impl Dashboard {
                 wake = signals.recv() => wake,
                 event = input.recv() => Wake::Input(event),
                 () = sleep_until(tick) => Wake::Tick,
-                event = messages.recv() => Wake::News(event.map(Box::new)),
+                event = messages.recv() => Wake::Message(event.map(Box::new)),
                 () = sleep_until(due), if self.flags.draw => Wake::Frame,
             };
             match wake {
@@ -346,9 +374,9 @@ impl Dashboard {
                     self.flags.at_once = true;
                     typed_at = Instant::now();
                 }
-                Wake::News(Some(item)) => self.on_message(*item),
+                Wake::Message(Some(item)) => self.on_message(*item),
                 Wake::Resize => self.flags.draw = true,
-                Wake::News(None) | Wake::Frame => {}
+                Wake::Message(None) | Wake::Frame => {}
                 Wake::Tick => {
                     ticked_at = Instant::now();
                     next_second =
@@ -372,13 +400,13 @@ impl Dashboard {
         is_watching && self.is_idle() && !self.check.is_pending() && !self.is_sampling()
     }
 
-    /// Handles the input and news that are waiting, so that a burst causes one frame.
-    fn drain(&mut self, input: &mut UnboundedReceiver<Input>, messages: &mut UnboundedReceiver<Message>) {
-        let deadline = Instant::now() + NEWS_BUDGET;
+    /// Handles the input and the messages that are waiting, so that a burst causes one frame.
+    fn drain(&mut self, input: &mut UnboundedReceiver<TerminalInput>, messages: &mut UnboundedReceiver<Message>) {
+        let deadline = Instant::now() + MESSAGE_BUDGET;
         loop {
             while let Ok(event) = input.try_recv() {
                 // Keys that were typed before a question appeared must not answer it.
-                if !(self.flags.drain && matches!(event, Input::Key(_) | Input::Mouse(_))) {
+                if !(self.flags.drain && matches!(event, TerminalInput::Key(_) | TerminalInput::Mouse(_))) {
                     self.on_input(&event);
                 }
             }
@@ -394,21 +422,21 @@ impl Dashboard {
         }
     }
 
-    fn on_input(&mut self, input: &Input) {
+    fn on_input(&mut self, input: &TerminalInput) {
         match input {
-            Input::Key(key) => {
+            TerminalInput::Key(key) => {
                 let action = self.root.on_key(&self.state, *key);
                 let at = self.now();
                 self.update(Event::Action { action, at });
             }
-            Input::Mouse(mouse) => {
+            TerminalInput::Mouse(mouse) => {
                 if let Some(event) = self.root.on_mouse(&self.state, *mouse, self.now()) {
                     self.update(event);
                 }
             }
-            Input::Resized => self.flags.draw = true,
+            TerminalInput::Resized => self.flags.draw = true,
             // A job continues without its terminal.
-            Input::Gone => self.flags.quit = true,
+            TerminalInput::Gone => self.flags.quit = true,
         }
     }
 
@@ -483,3 +511,7 @@ impl Drop for Dashboard {
         self.shut_down_check();
     }
 }
+
+#[cfg(test)]
+#[path = "../../../tests/dashboard/mod.rs"]
+mod tests;

@@ -1,32 +1,68 @@
-//! Runs the scans and plans that the operator asks for.
+//! Starts the threads that answer the operator's requests.
+//!
+//! These are scans and plans, the reads of the record viewer and of keys, the `:` commands that show a report, the
+//! tasks of a route, and the start and stop of the broker.
 
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::Dashboard;
-use super::workers::inspect::{Purpose, inspect_for_scan, with_current_time};
-use super::workers::planning::{Asked, Task, Worker};
+use super::workers::advice::error_text;
+use super::workers::inspect::{InspectionPurpose, inspect_for_scan, with_current_time};
+use super::workers::message::{Message, spawn_event};
+use super::workers::planning::{PlanningRequest, PlanningWorker, WorkerHandle, naming_the_broker, partition_of};
+use super::workers::route::{OfflineStep, plan_change, run_service};
 use super::workers::work::RunningScan;
+use super::{Dashboard, terminal};
+use crate::check::outline::OutlineStep;
 use crate::dashboard::event::Event;
+use crate::dashboard::forms::route::state::{RouteEvent, RouteRunEnd, RouteTask};
+use crate::dashboard::forms::service::state::ServiceEvent;
 use crate::dashboard::forms::submission::Submission;
-use crate::dashboard::state::notice::Level;
-use crate::dashboard::state::plan_request::{PlanRequest, Scope};
-use crate::host::Host;
-use crate::ops::Context;
+use crate::dashboard::panes::segments::state::facts::LogKey;
+use crate::dashboard::query::{Query, QueryAnswer, ReportCommand};
+use crate::dashboard::state::logs::PartitionDir;
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
+use crate::engine::CommitReach;
+use crate::host::pod::Pod;
+use crate::host::{BrokerCandidate, Host, HostAccess};
+use crate::ops::admin::pending_limits;
+use crate::ops::check::outline_after_stop;
 use crate::ops::clock::now;
 use crate::ops::listing::broker_facts;
-use crate::ops::next_step::Step;
+use crate::ops::next_step::RequestStep;
+use crate::ops::offline::account::commits_within;
+use crate::ops::offline::global_arguments;
 use crate::ops::offline::request::Request;
+use crate::ops::preflight::stop::check_shutdown;
+use crate::ops::records::PartitionRecords;
+use crate::ops::retention::compaction::KeyReader;
+use crate::ops::service::control;
 use crate::ops::state_dir::with_spare_dir;
-use crate::settings::{Source, Sourced};
+use crate::ops::{Context, OpError};
+use crate::plan::RunRecord;
+use crate::plan::preflight::{StopReport, StopVerdict};
+use crate::present::service::{ServiceAction, ServiceOffer, ServiceOrder};
+use crate::route::run::Consent;
+use crate::settings::{SettingSource, Sourced};
 use crate::terms::KafkaVersion;
+use crate::terms::printable::printable;
 
 const NO_BROKER: &str = "No broker is open.";
+
+/// A longer report keeps its last lines.
+const MAX_REPORT_LINES: usize = 5000;
+
+/// An unfinished run is shown for this many ms. After that, it belongs to another incident.
+const UNFINISHED_RUN_MS: i64 = 6 * 3_600_000;
 
 impl Dashboard {
     /// Makes the plan that `request` asks for. It replaces an earlier request that has no answer yet.
     pub(super) fn plan(&mut self, request: PlanRequest) {
         (self.planning, self.check.waiting) = (None, None);
-        let is_of_host = request.scope == Scope::All && request.undoes.is_none();
+        let is_of_host = request.scope == PlanScope::All && request.undoes.is_none();
         if request.verifies || is_of_host && !self.is_broker_down() {
             self.inspect_for_scan(request);
         } else if !(is_of_host && self.wait_for_check(&request)) {
@@ -35,7 +71,7 @@ impl Dashboard {
     }
 
     pub(super) fn start_planning(&mut self, request: PlanRequest) {
-        self.planning = self.start_worker(Asked::Plan(request), None);
+        self.planning = self.start_worker(PlanningRequest::Plan(request), None);
     }
 
     pub(super) fn cancel_submission(&mut self) {
@@ -57,11 +93,11 @@ impl Dashboard {
             _ => None,
         };
         let step = step.map(|offered| offered.step.clone());
-        self.form = self.start_worker(Asked::Form(request), step);
+        self.form = self.start_worker(PlanningRequest::Form(request), step);
     }
 
     /// Returns the options and the request of a next step, as this session applies it.
-    pub(super) fn for_session(&self, step: Step) -> (Context, Request) {
+    pub(super) fn for_session(&self, step: RequestStep) -> (Context, Request) {
         let mut context = with_current_time(&step.context);
         // A step is chosen as a command of its own, which does not inherit `--read-only`.
         context.settings.policy = self.context.settings.policy.clone();
@@ -72,7 +108,7 @@ impl Dashboard {
         }
     }
 
-    fn start_worker(&mut self, asked: Asked, step: Option<Step>) -> Option<Task> {
+    fn start_worker(&mut self, asked: PlanningRequest, step: Option<RequestStep>) -> Option<WorkerHandle> {
         let Some(opened) = self.opened(self.is_snapshot_current()) else {
             self.update(Event::PlanFailed(NO_BROKER.to_owned()));
             return None;
@@ -81,11 +117,11 @@ impl Dashboard {
             Some((context, request)) => (context, Some(request)),
             None => (with_current_time(&self.context), None),
         };
-        if let Asked::Form(Submission::Rescue(rescue)) = &asked {
+        if let PlanningRequest::Form(Submission::Rescue(rescue)) = &asked {
             context.bootstrap = rescue.bootstrap.clone().or(context.bootstrap);
         }
-        let task = Task::default();
-        let worker = Worker {
+        let task = WorkerHandle::default();
+        let worker = PlanningWorker {
             asked,
             context,
             step,
@@ -102,18 +138,18 @@ impl Dashboard {
     pub(super) fn leave_unusable_state_dir(&mut self) {
         if let Some((context, kept)) = with_spare_dir(&self.context) {
             self.context = Arc::new(context);
-            self.tell(Level::Warn, format!("The state dir is full or read-only. This session keeps {kept}."));
+            self.tell(NoticeLevel::Warn, format!("The state dir is full or read-only. This session keeps {kept}."));
         }
     }
 
     /// Continues as if krescue had been started with `--kafka-version`.
     pub(super) fn use_version(&mut self, version: KafkaVersion) {
         let mut context = Context::clone(&self.context);
-        let source = Source::Flag { name: "--kafka-version" };
+        let source = SettingSource::Flag { name: "--kafka-version" };
         context.settings.kafka_version = Some(Sourced::new(version, source));
         self.context = Arc::new(context);
         self.stop_check();
-        self.start_inspection(Purpose::Again);
+        self.start_inspection(InspectionPurpose::Again);
     }
 
     fn inspect_for_scan(&mut self, request: PlanRequest) {
@@ -174,4 +210,274 @@ impl Dashboard {
             self.stop_check();
         }
     }
+
+    pub(super) fn answer_query(&mut self, query: Query) {
+        match query {
+            Query::Records { id, partition, anchor, grain } => {
+                let open = self.opener(partition);
+                let task = WorkerHandle::default();
+                let stop = Arc::clone(&task.0);
+                self.reading = Some(task);
+                spawn_event(&self.messages, move || {
+                    let window = open().map(|records| records.window(&anchor, grain, &stop).map(Arc::new));
+                    Event::Answered(QueryAnswer::Records(id, window.map_err(|error| error_text(&error))))
+                });
+            }
+            Query::StopReading => self.reading = None,
+            Query::Keys { id, log, is_stopped } => self.read_keys(id, &log, is_stopped),
+            Query::StopKeys => self.key_reading = None,
+            Query::Commits(dir) => self.read_commits(dir),
+            Query::Export(partition, from, file) => {
+                let dirs = self.state.world.logs.dirs.iter();
+                let log_dirs: Vec<_> = dirs.map(|dir| dir.path.clone()).collect();
+                let open = self.opener(partition);
+                spawn_event(&self.messages, move || {
+                    let (level, text) = match open().and_then(|records| records.export(from, &file, &log_dirs)) {
+                        Ok(text) => (NoticeLevel::Note, text),
+                        Err(error) => (NoticeLevel::Error, error_text(&error)),
+                    };
+                    Event::Notice { level, text }
+                });
+            }
+            Query::OfferService(id, action) => self.offer_service(id, action),
+            Query::RunService(order) => self.run_service(order),
+            Query::UseBrokerLogin => self.use_broker_login(),
+            Query::Report(report) => self.run_report(report),
+            Query::Copy(text) => terminal::copy(&text),
+        }
+    }
+
+    fn opener(&self, dir: PartitionDir) -> impl FnOnce() -> Result<PartitionRecords, OpError> + use<> {
+        let context = Arc::clone(&self.context);
+        let is_stopped = self.host.as_ref().is_some_and(|host| host.presence.is_down());
+        move || PartitionRecords::open(&context, (&dir.log_dir, &dir.name), is_stopped)
+    }
+
+    fn read_keys(&mut self, id: u64, (log_dir, name): &LogKey, is_stopped: bool) {
+        let mut logs = self.state.world.retention.iter().flat_map(|facts| &facts.host.logs).map(|log| &log.facts);
+        let Some(log) = logs.find(|log| log.log_dir == *log_dir && log.dir_name == *name).cloned() else {
+            let result = Err("the partition is gone".to_owned());
+            return self.update(Event::Answered(QueryAnswer::Keys(id, result)));
+        };
+        let task = WorkerHandle::default();
+        let stop = Arc::clone(&task.0);
+        self.key_reading = Some(task);
+        let context = Arc::clone(&self.context);
+        let listener = self.messages.clone();
+        spawn_event(&self.messages, move || {
+            let shown = AtomicU64::new(0);
+            let show = |percent| {
+                if shown.swap(percent, Ordering::Relaxed) != percent {
+                    // Sending fails only after the dashboard has closed.
+                    let _ = listener.send(Message::Event(Event::Answered(QueryAnswer::KeysProgress { id, percent })));
+                }
+            };
+            let keys = KeyReader::new(&context, is_stopped, stop).read(&log, &show);
+            Event::Answered(QueryAnswer::Keys(id, keys.map_err(|error| error.to_string())))
+        });
+    }
+
+    fn read_commits(&self, dir: PartitionDir) {
+        let Some((opened, partition)) = self.opened(self.is_snapshot_current()).zip(partition_of(&dir)) else {
+            return;
+        };
+        let context = with_current_time(&self.context);
+        spawn_event(&self.messages, move || {
+            let (mut commits, _) = commits_within(
+                &context,
+                &opened.for_pane(&context),
+                std::slice::from_ref(&partition),
+                CommitReach::All,
+            );
+            let groups = commits.committed.remove(&partition).unwrap_or_default();
+            Event::Answered(QueryAnswer::Commits(dir, groups))
+        });
+    }
+
+    /// Runs the command in a process of its own, so that both front ends show the same text.
+    fn run_report(&self, report: ReportCommand) {
+        let options = match &self.host {
+            Some(host) => global_arguments(&naming_the_broker(&self.context, host)),
+            None => global_arguments(&self.context),
+        };
+        spawn_event(&self.messages, move || {
+            let mut command = Command::new("/proc/self/exe");
+            command.args(options).args(["--color", "never"]).args(&report.arguments);
+            let text = match command.stdin(Stdio::null()).output() {
+                Ok(output) => String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
+                Err(error) => format!("Cannot run the command: {error}"),
+            };
+            let mut lines: Vec<_> = text.lines().map(|line| printable(line).into_owned()).collect();
+            if let Some(hidden @ 1..) = lines.len().checked_sub(MAX_REPORT_LINES) {
+                let command = report.arguments.join(" ");
+                let note = format!("The first {hidden} lines are hidden. To see all, run: krescue {command}");
+                lines.splice(..hidden, [note]);
+            }
+            Event::Answered(QueryAnswer::Report(report, lines))
+        });
+    }
+
+    pub(super) fn run_route_task(&mut self, task: RouteTask) {
+        let context = with_current_time(&self.context);
+        match task {
+            RouteTask::CheckIfIdle => self.check_running_broker(),
+            RouteTask::CheckAgain => self.check_for_route(),
+            RouteTask::Preview => {
+                let Some(host) = self.host.as_ref().map(|host| host.at(&context, HostAccess::DASHBOARD)) else {
+                    return;
+                };
+                let spared = self.state.route().spared.clone();
+                self.spawn_route_event(move || {
+                    RouteEvent::Previewed(outline_after_stop(&host, spared).map_err(|error| error_text(&error)))
+                });
+            }
+            RouteTask::PlanOffline(step, consent) => self.plan_step(*step, *consent),
+            RouteTask::PlanChange { step, consent, request } => {
+                let Some(host) = self.host.clone() else { return };
+                self.spawn_route_event(move || plan_change(&context, &host, &request, &step, &consent));
+            }
+            RouteTask::Service(action, verdict) => {
+                let is_serving = !self.is_broker_down() && !self.state.must_stop();
+                let Some(host) = self.host.clone() else { return };
+                self.spawn_route_event(move || run_service(&context, &host, action, verdict, is_serving));
+            }
+            RouteTask::KeepLimits(limits) => {
+                let kept = self.host.as_ref().map(|host| pending_limits::keep(&context, host, &limits));
+                self.warn_about(kept, "Cannot keep the limit for after the start.");
+            }
+            RouteTask::ForgetLimits(topics) => {
+                let host = if context.forbidden().is_none() { self.host.as_ref() } else { None };
+                let forgotten = host.map(|host| {
+                    topics.iter().try_for_each(|topic| pending_limits::forget(&context, host, topic).map(drop))
+                });
+                self.warn_about(forgotten, "Cannot drop the limit for after the start.");
+            }
+            RouteTask::Save(record) => self.save_run(record.as_ref()),
+            RouteTask::StayOpen => {
+                if let Some(Err(error)) = Pod::of_session().map(Pod::keep_dashboard) {
+                    tracing::warn!(target: "krescue", %error, "Cannot tell the plugin to leave this dashboard open.");
+                }
+            }
+        }
+    }
+
+    fn spawn_route_event(&self, make: impl FnOnce() -> RouteEvent + Send + 'static) {
+        spawn_event(&self.messages, move || Event::Route(make()));
+    }
+
+    fn warn_about(&mut self, result: Option<Result<(), OpError>>, what: &str) {
+        if let Some(Err(error)) = result {
+            self.tell(NoticeLevel::Warn, format!("{what} {}", error_text(&error)));
+        }
+    }
+
+    fn check_for_route(&mut self) {
+        if self.is_broker_down() {
+            self.update(Event::RecheckDue);
+            self.stop_check();
+            self.update(Event::CheckStarted);
+            self.start_inspection(InspectionPurpose::Again);
+        } else {
+            self.discard_check_result();
+            self.check_running_broker();
+        }
+    }
+
+    fn plan_step(&mut self, step: OutlineStep, consent: Consent) {
+        let (Some(opened), Some(advised)) = (self.opened(self.is_snapshot_current()), &self.check.advised) else {
+            let cause = "the step is out of date".to_owned();
+            return self.update(Event::Route(RouteEvent::Ended(RouteRunEnd::Failed(cause))));
+        };
+        let (context, request) = self.for_session(advised.step.clone());
+        let work = OfflineStep { context, request, opened, scan: self.check.scanned.clone(), step, consent };
+        self.spawn_route_event(move || work.run());
+    }
+
+    fn run_dirs(&self) -> Vec<PathBuf> {
+        self.candidates.get(self.chosen).map_or_default(|candidate| candidate.broker.log_dirs.value.clone())
+    }
+
+    /// A session may have left a full state dir. The next dashboard looks there first, so the record goes to both.
+    fn save_run(&self, record: Option<&RunRecord>) {
+        let state_dirs = [&self.context, &self.first_context].map(state_dir_for_run);
+        let dirs = self.run_dirs();
+        for state_dir in state_dirs.into_iter().flatten().collect::<std::collections::BTreeSet<_>>() {
+            let store = pending_limits::store_in(&state_dir);
+            let saved = record.map_or_else(|| store.end_run(&dirs), |record| store.keep_run(&dirs, record));
+            if let Err(error) = saved {
+                tracing::debug!(target: "krescue", "Cannot store that a run is under way: {}", error.sentence());
+            }
+        }
+    }
+
+    /// Checks whether a run was left unfinished, or a limit waits. A running broker is then checked often.
+    pub(super) fn has_route_left(&self, host: &Host) -> bool {
+        self.state.route().end.as_ref().is_some_and(|end| *end != RouteRunEnd::Finished)
+            || pending_limits::limits(&self.context, host).is_ok_and(|limits| !limits.is_empty())
+    }
+
+    /// Shows the run that an earlier dashboard has left unfinished.
+    pub(super) fn find_run(&mut self) {
+        let Some(state_dir) = self.context.settings.state_dir.as_ref().map(|dir| dir.value.clone()) else { return };
+        let record = pending_limits::store_in(&state_dir).run(&self.run_dirs());
+        let Some(record) = record.filter(|record| now().0 - record.at < UNFINISHED_RUN_MS) else { return };
+        self.update(Event::Route(RouteEvent::Found(record)));
+    }
+
+    fn offer_service(&mut self, id: u64, action: ServiceAction) {
+        self.with_broker(self.host.clone(), move |context, host| {
+            let command = host.as_ref().ok().and_then(|host| control::command(host, action));
+            let kills_entry_script = host.as_ref().is_ok_and(|host| host.launch.engine_container().is_some());
+            let checked = host.and_then(|host| control::check(context, &host, action));
+            let refusal = checked.err().map(|error| error_text(&error));
+            ServiceEvent::Offered(id, ServiceOffer { command, kills_entry_script, refusal })
+        });
+        if action == ServiceAction::Stop {
+            // The replicas that are in sync may have changed since the dashboard inspected the broker.
+            self.with_broker(None, move |context, host| {
+                let report = match host {
+                    Ok(host) => check_shutdown(context, &host, None),
+                    Err(error) => {
+                        StopReport { verdict: StopVerdict::Unknown, reason: error_text(&error), problems: Vec::new() }
+                    }
+                };
+                ServiceEvent::StopChecked(id, report)
+            });
+        }
+    }
+
+    fn run_service(&self, order: ServiceOrder) {
+        self.with_broker(self.host.clone(), move |context, host| {
+            let result = host.and_then(|host| control::run(context, &host, &order));
+            ServiceEvent::Ended(order, result.map_err(|error| error_text(&error)))
+        });
+    }
+
+    /// Runs `work` in a thread, with the `known` inspection or else a new one.
+    fn with_broker(
+        &self,
+        known: Option<Arc<Host>>,
+        work: impl FnOnce(&Context, Result<Arc<Host>, OpError>) -> ServiceEvent + Send + 'static,
+    ) {
+        let context = with_current_time(&self.context);
+        let candidate = self.candidates.get(self.chosen).cloned();
+        spawn_event(&self.messages, move || {
+            let host = known.map_or_else(|| inspect_for_service(&context, candidate), Ok);
+            Event::Service(work(&context, host))
+        });
+    }
+}
+
+/// Returns the state dir that keeps the record of a run. A read-only session has none.
+fn state_dir_for_run(context: &Arc<Context>) -> Option<PathBuf> {
+    if context.forbidden().is_some() {
+        return None;
+    }
+    context.settings.state_dir.as_ref().map(|dir| dir.value.clone())
+}
+
+fn inspect_for_service(context: &Context, candidate: Option<BrokerCandidate>) -> Result<Arc<Host>, OpError> {
+    let candidate = candidate.ok_or_else(|| OpError::refused("no broker is open"))?;
+    // The check of a stop needs the metadata log of the running broker.
+    Ok(Arc::new(Host::open_in_any_state(context, candidate, HostAccess::METADATA)?))
 }

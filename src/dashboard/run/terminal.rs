@@ -1,14 +1,20 @@
-//! Puts the terminal into raw mode, and restores it on every exit, including a panic.
+//! The terminal: its raw mode, its keys, and the signals that end or resize the dashboard.
+//!
+//! The terminal is restored on every exit, including a panic.
+//!
+//! Keys are read in a separate thread. A read can block even after a poll reported input, and crossterm loops forever
+//! on a disconnected terminal. Neither may stall the event loop, which draws, watches jobs and handles signals.
 
-use std::io;
-use std::io::{IsTerminal as _, Stdout, Write as _};
+use std::io::{self, IsTerminal as _, Stdout, Write as _};
 use std::mem::ManuallyDrop;
 use std::sync::{Mutex, Once, PoisonError};
 use std::thread::ThreadId;
+use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use crossterm::cursor::{Hide, Show};
+use crossterm::event::{Event, KeyEvent, KeyEventKind, MouseEvent, read};
 use crossterm::execute;
 use crossterm::style::Print;
 use crossterm::terminal::{
@@ -16,16 +22,22 @@ use crossterm::terminal::{
 };
 use ratatui::Terminal;
 use ratatui::backend::CrosstermBackend;
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+
+use super::Wake;
 
 /// Reports buttons and the wheel. crossterm's own command also reports every movement.
 const MOUSE_ON: &str = "\x1b[?1000h\x1b[?1006h";
 const MOUSE_OFF: &str = "\x1b[?1006l\x1b[?1000l";
 
-/// Asks the terminal to put `text` on the clipboard, with OSC 52. A terminal that cannot does not say so.
-pub(crate) fn copy(text: &str) {
-    let mut out = io::stdout();
-    let _ = write!(out, "\x1b]52;c;{}\x07", STANDARD.encode(text)).and_then(|()| out.flush());
-}
+/// The thread that opened the screen, while the terminal is in raw mode.
+static TAKEN: Mutex<Option<ThreadId>> = Mutex::new(None);
+
+/// crossterm spins on a terminal that has hung up, so it gets no more than this for one wait. It also spins
+/// through the last millisecond of each wait, so short ones are costly.
+const KEY_WAIT: Duration = Duration::from_secs(2);
 
 /// The terminal in raw mode on its alternate screen. Dropping this restores the terminal.
 #[derive(Debug)]
@@ -80,8 +92,11 @@ impl Drop for Restore {
     }
 }
 
-/// The thread that opened the screen, while the terminal is in raw mode.
-static TAKEN: Mutex<Option<ThreadId>> = Mutex::new(None);
+/// Asks the terminal to put `text` on the clipboard, with OSC 52. A terminal that cannot does not say so.
+pub(crate) fn copy(text: &str) {
+    let mut out = io::stdout();
+    let _ = write!(out, "\x1b]52;c;{}\x07", STANDARD.encode(text)).and_then(|()| out.flush());
+}
 
 /// Leaves the alternate screen and raw mode. It does nothing if the terminal is already restored.
 fn restore() {
@@ -111,4 +126,94 @@ fn restore_on_panic() {
             before(panic);
         }));
     });
+}
+
+/// An event from the terminal.
+#[derive(Debug)]
+pub(crate) enum TerminalInput {
+    Key(KeyEvent),
+    /// A button or the wheel of the mouse was used.
+    Mouse(MouseEvent),
+    Resized,
+    /// The terminal was disconnected.
+    Gone,
+}
+
+/// Starts to read the terminal. Input waits in the channel until the loop takes it.
+///
+/// # Errors
+///
+/// A thread could not be started.
+pub(crate) fn spawn_input() -> io::Result<UnboundedReceiver<TerminalInput>> {
+    let (sender, receiver) = unbounded_channel();
+    let keys = sender.clone();
+    std::thread::Builder::new().name("krescue-keys".to_owned()).spawn(move || read_keys(&keys))?;
+    std::thread::Builder::new().name("krescue-hang-up".to_owned()).spawn(move || wait_for_hang_up(&sender))?;
+    Ok(receiver)
+}
+
+fn read_keys(to: &UnboundedSender<TerminalInput>) {
+    while !has_hung_up() {
+        let event = match crossterm::event::poll(KEY_WAIT) {
+            Ok(false) => continue,
+            ready => ready.and_then(|_| read()),
+        };
+        let input = match event {
+            Ok(Event::Key(key)) if key.kind != KeyEventKind::Release => TerminalInput::Key(key),
+            Ok(Event::Mouse(mouse)) => TerminalInput::Mouse(mouse),
+            Ok(Event::Resize(..)) => TerminalInput::Resized,
+            Ok(_) => continue,
+            Err(_) => TerminalInput::Gone,
+        };
+        let last = matches!(input, TerminalInput::Gone);
+        if to.send(input).is_err() || last {
+            return;
+        }
+    }
+}
+
+/// Checks whether the terminal is gone.
+pub(crate) fn has_hung_up() -> bool {
+    poll_hang_up(Some(&Timespec::default())) == Ok(true)
+}
+
+fn poll_hang_up(timeout: Option<&Timespec>) -> rustix::io::Result<bool> {
+    let stdin = io::stdin();
+    // No event is requested, so only a hang-up or an error wakes the poll.
+    rustix::io::retry_on_intr(|| poll(&mut [PollFd::new(&stdin, PollFlags::empty())], timeout)).map(|ready| ready > 0)
+}
+
+/// Waits until the terminal is gone, as after a lost connection or a closed window.
+fn wait_for_hang_up(to: &UnboundedSender<TerminalInput>) {
+    if poll_hang_up(None) == Ok(true) {
+        let _ = to.send(TerminalInput::Gone);
+    }
+}
+
+/// The signals that the loop handles. A job is a separate process and outlives them.
+pub(super) struct Signals {
+    resize: Signal,
+    terminate: Signal,
+    hang_up: Signal,
+    interrupt: Signal,
+}
+
+impl Signals {
+    pub(super) fn new() -> io::Result<Self> {
+        Ok(Self {
+            resize: signal(SignalKind::window_change())?,
+            terminate: signal(SignalKind::terminate())?,
+            hang_up: signal(SignalKind::hangup())?,
+            interrupt: signal(SignalKind::interrupt())?,
+        })
+    }
+
+    pub(super) async fn recv(&mut self) -> Wake {
+        tokio::select! {
+            _ = self.resize.recv() => Wake::Resize,
+            _ = self.terminate.recv() => Wake::End,
+            _ = self.hang_up.recv() => Wake::End,
+            _ = self.interrupt.recv() => Wake::End,
+        }
+    }
 }

@@ -1,4 +1,4 @@
-//! The footer: a notice or a hint, and the keys of the pane in front.
+//! Draws the footer: a notice or a hint, and the keys of the pane in front.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -7,12 +7,12 @@ use ratatui::widgets::Widget as _;
 
 use super::mentions::first_key;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::kit::view::drawn::Target;
+use crate::dashboard::kit::view::drawn::ClickTarget;
 use crate::dashboard::kit::view::{KeyHint, NEXT_STEP, Prose, Theme, clickable_keys, key_lines, with_keys};
-use crate::dashboard::panes::kafka_log::failure::has_logged_failure;
-use crate::dashboard::state::{State, Subject};
+use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::verdict::HostVerdict;
-use crate::present::facts::Presence;
+use crate::observe::server_log::StartupEnd;
+use crate::present::facts::BrokerRunState;
 
 /// The keys that follow those of the pane as far as they fit, most useful first.
 const GLOBAL: [KeyHint; 8] = [
@@ -41,7 +41,7 @@ pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
     };
     let clickable = |text: &mut Prose, shown: &str| {
         if let Some(key) = first_key(shown) {
-            text.clickable(Target::Key(key));
+            text.clickable(ClickTarget::Key(key));
         }
     };
     if let Some(notice) = &view.notice {
@@ -81,7 +81,7 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
         optional.insert(
             place,
             match state.world.presence() {
-                Some(Presence::Down) if last_stop.is_none_or(|stop| !stop.series.is_restarting) => {
+                Some(BrokerRunState::Down) if last_stop.is_none_or(|stop| !stop.series.is_restarting) => {
                     KeyHint::new("B", "Start")
                 }
                 _ => KeyHint::new("H", "Stop"),
@@ -116,9 +116,9 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
 fn can_apply(state: &State, key: &str) -> bool {
     let world = &state.world;
     let pane = state.view.pane;
-    let is_live = state.setup.subject == Subject::Host;
+    let is_live = state.setup.subject == ScreenSource::Host;
     let is_host = is_live && world.broker.is_some();
-    let is_stopped = is_host && world.presence() == Some(&Presence::Down);
+    let is_stopped = is_host && world.presence() == Some(&BrokerRunState::Down);
     let advice = world.logs.advice();
     match key {
         "R" => {
@@ -137,4 +137,16 @@ fn can_apply(state: &State, key: &str) -> bool {
         "/" => pane != PaneId::Log || state.view.viewer.is_some(),
         _ => true,
     }
+}
+
+/// Checks whether the broker's last run or startup has ended with an error that still matters.
+fn has_logged_failure(state: &State) -> bool {
+    let world = state.shown();
+    let last_stop = world.logs.last_stop();
+    if !world.logs.has_check() || last_stop.is_some_and(|stop| stop.is_cause_gone) {
+        return false;
+    }
+    let is_down = world.presence() == Some(&BrokerRunState::Down);
+    let has_died = world.boot.as_ref().is_some_and(|boot| matches!(boot.report.end, Some(StartupEnd::Died { .. })));
+    has_died || (is_down || world.logs.crash_loop().is_some()) && last_stop.is_some_and(|stop| stop.is_error)
 }

@@ -1,25 +1,35 @@
 //! Turns keys and clicks into actions, by what the last frame shows.
+//!
+//! In every dialog, `j` and `k` are ↓ and ↑, `q` is Esc, `d` asks for details and `y` says yes. A text field takes one
+//! of these letters only where it can be part of what is typed there.
 
 use crossterm::event::{KeyCode, KeyEvent, MouseButton, MouseEvent, MouseEventKind};
 use ratatui::layout::Position;
 
+use super::keymap;
 use super::root::Root;
-use super::{dialog_keys, keymap};
-use crate::dashboard::action::{Action, PaneId};
+use crate::dashboard::action::{Action, FormKind, PaneId};
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::command;
+use crate::dashboard::forms::free_space::state::{ADD_RECORDS, FreeFocus};
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::kit::cursor;
-use crate::dashboard::kit::view::drawn::{Drawn, DrawnTable, Resort, Target};
+use crate::dashboard::forms::retention::state::FormRow;
+use crate::dashboard::forms::truncate::TruncateField;
+use crate::dashboard::kit::view::drawn::{ClickTarget, Drawn, DrawnTable, Resort};
+use crate::dashboard::kit::{Prompt, TextField, cursor};
 use crate::dashboard::state::State;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::present::confirm::Phrase;
 use crate::terms::Timestamp;
+
+/// The number of rows that a page key moves in a dialog.
+const DIALOG_PAGE: u16 = 10;
 
 impl Root {
     pub fn on_key(&self, state: &State, key: KeyEvent) -> Action {
         let mut drawn = self.drawn.borrow_mut();
         let action = match state.view.top() {
-            Some(overlay) => dialog_keys::on_key(overlay, state, key).map(|action| drawn.page(action, key.code)),
+            Some(overlay) => dialog_key(overlay, state, key).map(|action| drawn.page(action, key.code)),
             None => self.in_pane(state, key, &mut drawn),
         };
         drawn.outdate(action.unwrap_or(Action::Nothing))
@@ -53,38 +63,41 @@ impl Root {
         let cell = Position::new(mouse.column, mouse.row);
         let event = |action| Some(Event::Action { action, at });
         let target = match mouse.kind {
-            MouseEventKind::ScrollUp => Target::Key(KeyCode::Up),
-            MouseEventKind::ScrollDown => Target::Key(KeyCode::Down),
+            MouseEventKind::ScrollUp => ClickTarget::Key(KeyCode::Up),
+            MouseEventKind::ScrollDown => ClickTarget::Key(KeyCode::Down),
             MouseEventKind::Down(MouseButton::Left) => {
                 let target = self.drawn.borrow().target_at(cell)?;
-                let is_harmless = matches!(target, Target::Key(KeyCode::Esc | KeyCode::PageUp | KeyCode::PageDown));
+                let is_harmless =
+                    matches!(target, ClickTarget::Key(KeyCode::Esc | KeyCode::PageUp | KeyCode::PageDown));
                 if state.view.top().is_some_and(Overlay::has_prompt) && !is_harmless {
                     let text = "A click never confirms a plan. Use the keyboard.".to_owned();
-                    return Some(Event::Notice { level: Level::Note, text });
+                    return Some(Event::Notice { level: NoticeLevel::Note, text });
                 }
                 target
             }
             _ => return None,
         };
-        if let Target::Key(key) = target {
+        if let ClickTarget::Key(key) = target {
             return event(self.on_key(state, key.into()));
         }
         let mut drawn = self.drawn.borrow_mut();
         let action = match (target, drawn.table.take()) {
-            (Target::Act(action), _) => action,
-            (Target::Listed(index, name), _) => {
+            (ClickTarget::Act(action), _) => action,
+            (ClickTarget::Listed(index, name), _) => {
                 let pane = drawn.pane_at(state, cell);
                 drawn.targets.clear();
                 return Some(Event::RowClicked { pane, index, name });
             }
-            (Target::Row(0), _) => Action::Enter,
-            (Target::Row(step), _) => Action::MoveBy(step),
-            (Target::Column(index, _), Some(DrawnTable::SelfSorting { .. })) => {
+            (ClickTarget::Row(0), _) => Action::Enter,
+            (ClickTarget::Row(step), _) => Action::MoveBy(step),
+            (ClickTarget::Column(index, _), Some(DrawnTable::SelfSorting { .. })) => {
                 drawn.resorts.push(Resort::By(index));
                 Action::Nothing
             }
-            (Target::Column(index, _), Some(DrawnTable::Ordered(Some(sorted)))) if index == sorted => Action::TurnOrder,
-            (Target::Column(_, title), _) if state.view.viewer.is_none() => {
+            (ClickTarget::Column(index, _), Some(DrawnTable::Ordered(Some(sorted)))) if index == sorted => {
+                Action::TurnOrder
+            }
+            (ClickTarget::Column(_, title), _) if state.view.viewer.is_none() => {
                 command::parse::sort_by_title(state, &title)?
             }
             _ => Action::Nothing,
@@ -98,7 +111,7 @@ impl Drawn {
     fn pane_at(&self, state: &State, cell: Position) -> PaneId {
         let first = self.targets.iter().find(|(area, _)| area.contains(cell));
         match (state.view.pane, first) {
-            (PaneId::Overview, Some((_, Target::Row(step)))) => {
+            (PaneId::Overview, Some((_, ClickTarget::Row(step)))) => {
                 let mut focus = state.view.focus;
                 focus.step(*step);
                 focus.pane()
@@ -150,4 +163,140 @@ impl Drawn {
         let to = order.get(*place).copied().unwrap_or(from);
         Action::MoveBy(to.cast_signed() - from.cast_signed())
     }
+}
+
+/// Returns the action of a key in a dialog.
+fn dialog_key(overlay: &Overlay, state: &State, key: KeyEvent) -> Option<Action> {
+    if keymap::is_interrupt(key) {
+        return Some(Action::Quit);
+    }
+    let letter = if key.modifiers.is_empty() { key.code.as_char() } else { None };
+    let key = match letter.filter(|letter| !is_text(overlay, state, *letter)) {
+        Some('j') => KeyCode::Down.into(),
+        Some('k') => KeyCode::Up.into(),
+        // There is no screen under the choice of a broker.
+        Some('q') if matches!(overlay, Overlay::Chooser { .. }) => return Some(Action::Quit),
+        Some('q') if matches!(overlay, Overlay::Quit) && state.world.busy().is_none() => {
+            return Some(Action::Quit);
+        }
+        Some('q') => KeyCode::Esc.into(),
+        Some(letter @ ('d' | 'y')) => return Some(Action::Choose(letter)),
+        _ => key,
+    };
+    own_key(overlay, key)
+}
+
+/// Checks whether the field that has the focus takes one of the common letters as text.
+fn is_text(overlay: &Overlay, state: &State, letter: char) -> bool {
+    // No value starts with one of the letters. They occur in `1 day`, `2 weeks`, `high-watermark` and `500k`.
+    let in_value = |field: &TextField| match letter {
+        'j' | 'q' => false,
+        'k' => field.is_typed() && field.value().ends_with(['e', 'r']),
+        _ => field.is_typed(),
+    };
+    let in_size = |field: &TextField| {
+        let lacks_unit = !field.value().contains(char::is_alphabetic);
+        in_value(field) || letter == 'k' && field.is_typed() && lacks_unit
+    };
+    let in_name = |field: &TextField| {
+        // Any word of a name finds it.
+        let mut words = state.world.logs.topics().iter().flat_map(|topic| topic.split(['.', '-', '_']));
+        field.is_typed() || words.any(|word| word.starts_with(letter))
+    };
+    match overlay {
+        _ if let Some(prompt) = overlay.prompt() => is_answer(prompt, state, letter),
+        Overlay::Command(_) | Overlay::Filter { .. } => true,
+        Overlay::Help { input, .. } => !input.value().is_empty() || matches!(letter, 'd' | 'y'),
+        Overlay::FreeSpace(form) => form.focus == FreeFocus::Amount && in_size(&form.amount),
+        Overlay::WhatIf if let Some(form) = &state.view.segments.form => match form.focus {
+            FormRow::Scope => in_name(&form.scope_name),
+            FormRow::Time => in_value(&form.time),
+            FormRow::Size => in_size(&form.size),
+            FormRow::Backup => false,
+        },
+        Overlay::Truncate(form) => match form.focus {
+            TruncateField::Partition => in_name(&form.partition),
+            TruncateField::Offset => in_value(&form.offset),
+        },
+        _ => false,
+    }
+}
+
+/// Checks whether a letter starts or continues the answer to a confirmation.
+fn is_answer(prompt: &Prompt, state: &State, letter: char) -> bool {
+    let review = state.view.dialogs.review.as_ref();
+    letter == 'y'
+        || !prompt.input.value().is_empty()
+        || matches!(&prompt.phrase, Phrase::Exactly(phrase) if phrase.starts_with(letter))
+        || review.is_some_and(|review| review.confirmation.begins_with(&letter.to_string()))
+}
+
+fn own_key(overlay: &Overlay, key: KeyEvent) -> Option<Action> {
+    match overlay {
+        Overlay::Command(_) => match key.code {
+            KeyCode::Down => Some(Action::Complete(1)),
+            KeyCode::Up => Some(Action::Complete(-1)),
+            _ => text_key(key),
+        },
+        Overlay::FreeSpace(form) => free_space_key(form.focus, key),
+        Overlay::WhatIf
+        | Overlay::Help { .. }
+        | Overlay::Filter { .. }
+        | Overlay::Truncate(_)
+        | Overlay::Version(_) => text_key(key),
+        _ if overlay.has_prompt() => text_key(key),
+        Overlay::Plan(_) | Overlay::Commands(_) => viewer_key(key),
+        Overlay::Lines { .. } => form_key(key).or_else(|| viewer_key(key)),
+        Overlay::Acts { .. } => form_key(key).or_else(|| list_key(key)),
+        Overlay::Quit if key.code == KeyCode::Char('l') => Some(Action::Choose('l')),
+        _ if overlay.is_form() && key.code == KeyCode::Backspace => Some(Action::Complete(-1)),
+        _ => list_key(key),
+    }
+}
+
+/// Returns the action of a key that opens a form or starts a scan. The menu has its own meaning for `B` and `H`.
+fn form_key(key: KeyEvent) -> Option<Action> {
+    keymap::find(&keymap::FORMS, key, 1).filter(|action| matches!(action, Action::OpenForm(_) | Action::Do(_)))
+}
+
+fn free_space_key(focus: FreeFocus, key: KeyEvent) -> Option<Action> {
+    match key.code {
+        KeyCode::Esc => Some(Action::Back),
+        KeyCode::Char(ADD_RECORDS) => Some(Action::Choose(ADD_RECORDS)),
+        KeyCode::Char('?') => Some(Action::OpenHelp),
+        KeyCode::Char('W') => Some(Action::OpenForm(FormKind::Retention)),
+        KeyCode::Enter | KeyCode::Tab | KeyCode::BackTab => keymap::edit(key),
+        _ if focus == FreeFocus::Amount => text_key(key),
+        KeyCode::Left => Some(Action::Choose('-')),
+        KeyCode::Right => Some(Action::Choose('+')),
+        code => keymap::find(&keymap::MOVES, key, DIALOG_PAGE).or(code.as_char().map(Action::Choose)),
+    }
+}
+
+fn text_key(key: KeyEvent) -> Option<Action> {
+    match key.code {
+        KeyCode::Down | KeyCode::Up | KeyCode::PageDown | KeyCode::PageUp => {
+            keymap::find(&keymap::MOVES, key, DIALOG_PAGE)
+        }
+        _ => keymap::edit(key),
+    }
+}
+
+fn viewer_key(key: KeyEvent) -> Option<Action> {
+    match key.code {
+        KeyCode::Char(':') => Some(Action::OpenCommand),
+        KeyCode::Char('s') => Some(Action::SaveScreen),
+        _ => list_key(key),
+    }
+}
+
+fn list_key(key: KeyEvent) -> Option<Action> {
+    let key = keymap::level_key(key);
+    keymap::find(&keymap::MOVES, key, DIALOG_PAGE).or(match key.code {
+        KeyCode::Esc => Some(Action::Back),
+        KeyCode::Enter => Some(Action::Enter),
+        KeyCode::Char('?') => Some(Action::OpenHelp),
+        KeyCode::Char(letter) => Some(Action::Choose(letter)),
+        _ => None,
+    })
 }

@@ -1,13 +1,13 @@
 //! The key bindings and their descriptions for the help.
 
-use crossterm::event::KeyCode::{BackTab, Char, Down, End, Enter, Esc, Home, PageDown, PageUp, Tab, Up};
-use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use crossterm::event::KeyCode::{self, BackTab, Char, Down, End, Enter, Esc, Home, PageDown, PageUp, Tab, Up};
+use crossterm::event::{KeyEvent, KeyModifiers};
 use tui_input::InputRequest;
 
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
 use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
 use crate::dashboard::kit::FOLD_KEY;
-use crate::dashboard::verdict::details::VERDICT_KEY;
+use crate::dashboard::verdict::reporting::VERDICT_KEY;
 use crate::present::deleted::SAVE_KEY;
 use crate::present::service::ServiceAction;
 use crate::terms::broker_login::LOGIN_KEY;

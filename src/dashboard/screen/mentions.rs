@@ -5,7 +5,7 @@ use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
 use crate::dashboard::kit::view::cells;
-use crate::dashboard::kit::view::drawn::{Target, clickable};
+use crate::dashboard::kit::view::drawn::{ClickTarget, clickable};
 
 /// The word before a key, in lower case.
 const PRESS: [char; 5] = ['p', 'r', 'e', 's', 's'];
@@ -27,7 +27,7 @@ pub(crate) fn record(area: Rect, buf: &Buffer) {
                 && let Some((key, width)) = mention(&letters, at)
             {
                 let place = Rect::new(row.x + cells(at), row.y, cells(width), 1);
-                clickable(place, Target::Key(key));
+                clickable(place, ClickTarget::Key(key));
             }
         }
     }

@@ -1,9 +1,6 @@
 //! The frame around the panes and dialogs, and the keys that they share.
 
-mod banner;
-mod dialog_keys;
-mod dialogs;
-mod footer;
+pub(crate) mod footer;
 mod header;
 mod input;
 pub(crate) mod keymap;

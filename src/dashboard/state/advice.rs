@@ -1,16 +1,16 @@
 //! What the route from a request to a job has worked out: loss accounts, the gate's answers and next steps.
 
 use crate::check::step::NextStep;
-use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
+use crate::plan::loss::{Holders, LossAccount, LossOutlook, Unchecked};
 use crate::plan::{BackupFit, RecoveryPlan};
-use crate::present::offline::options::PartitionRepairs;
+use crate::present::offline::repair_options::PartitionRepairs;
 use crate::route::Planned;
 use crate::terms::Timestamp;
 
 /// The next step for the whole broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub struct Advice {
+pub struct BrokerAdvice {
     pub(crate) step: NextStep,
     /// What it is about, unless it is the step of a running broker's health.
     pub(crate) planned: Planned,
@@ -23,7 +23,7 @@ pub struct Advice {
     pub(crate) at: Timestamp,
 }
 
-impl Advice {
+impl BrokerAdvice {
     /// Returns the step if its key opens a plan or a question.
     pub(crate) fn opens(&self) -> Option<&NextStep> {
         self.can_open.then_some(&self.step)
@@ -71,7 +71,7 @@ impl PlanFacts {
 
     /// Returns what a plan shows by itself.
     pub(crate) fn of_plan(hash: &str, plan: &RecoveryPlan) -> Self {
-        let mut loss = LossAccount::of_plan(plan, Outlook::AfterPlan, &|_| Holders::default());
+        let mut loss = LossAccount::of_plan(plan, LossOutlook::AfterPlan, &|_| Holders::default());
         loss.unchecked.extend([Unchecked::Leader, Unchecked::Retention]);
         Self::of_loss(hash, loss)
     }

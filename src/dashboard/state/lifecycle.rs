@@ -7,11 +7,11 @@ use crate::terms::Timestamp;
 pub struct Lifecycle {
     /// The id that the lock of the log dirs shows.
     pub(crate) pid: Option<u32>,
-    pub(crate) phase: Phase,
+    pub(crate) phase: LifecyclePhase,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Phase {
+pub(crate) enum LifecyclePhase {
     /// The broker's JVM started at this time, and has shown nothing of its startup yet.
     Launching(Timestamp),
     /// Nothing more is known.

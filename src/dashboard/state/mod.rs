@@ -1,29 +1,32 @@
 //! The state of a session. Every screen is drawn from it.
 
 pub(crate) mod advice;
-pub(crate) mod boot;
 pub(crate) mod event_clock;
 pub(crate) mod lifecycle;
-pub(crate) mod login;
 pub(crate) mod logs;
 pub(crate) mod notice;
 pub(crate) mod plan_request;
-mod route;
 pub(crate) mod sample;
 mod sample_age;
 pub(crate) mod session;
+pub(crate) mod startup;
 pub(crate) mod view;
 pub(crate) mod work;
 pub(crate) mod world;
 
 use jiff::tz::TimeZone;
 
-use self::logs::row::LogRow;
+use self::lifecycle::LifecyclePhase;
+use self::logs::row::PartitionRow;
 use self::session::Session;
 use self::view::View;
 use self::world::World;
+use crate::check::health::startup::Hazard;
 use crate::dashboard::action::{Action, PaneId};
+use crate::dashboard::forms::route::state::{ActiveRun, RouteView};
+use crate::plan::LiveAction;
 use crate::present::admin::freeing::Freeing;
+use crate::present::facts::BrokerRunState;
 use crate::terms::Timestamp;
 
 /// The settings with which a session starts.
@@ -38,12 +41,12 @@ pub struct Setup {
     /// The time at which the session starts.
     pub now: Timestamp,
     /// Whether the screen shows a host or a recording.
-    pub subject: Subject,
+    pub subject: ScreenSource,
 }
 
 /// The source of the facts on screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Subject {
+pub enum ScreenSource {
     /// The screen shows the current state of a host.
     Host,
     /// The screen replays a recording.
@@ -83,7 +86,7 @@ impl State {
             session.disarm();
         }
         let mut world = World::default();
-        if setup.subject == Subject::Host {
+        if setup.subject == ScreenSource::Host {
             world.logs.expect_reports();
         }
         Self { now: setup.now, session, world, frozen: None, view: View::default(), setup }
@@ -140,8 +143,51 @@ impl State {
     }
 
     /// Returns the partition that is open or under the cursor.
-    pub(crate) fn selected_log(&self) -> Option<&LogRow> {
+    pub(crate) fn selected_log(&self) -> Option<&PartitionRow> {
         let open = self.view.detail.as_ref().map(|detail| detail.log);
         self.shown().logs.row(open.or(self.view.table.selected())?)
+    }
+
+    pub(crate) fn route(&self) -> &RouteView {
+        &self.view.route
+    }
+
+    /// Returns the run that takes the steps in the operator's place.
+    pub(crate) fn route_run(&self) -> Option<&ActiveRun> {
+        self.route().run.as_ref().filter(|active| !active.is_for_limits)
+    }
+
+    /// Checks whether krescue has set a quota for all producers, and has not lifted it.
+    pub(crate) fn has_temporary_quota(&self) -> bool {
+        let mut changes = self.world.changes.all.iter().filter(|change| !self.world.is_of_another_cluster(change));
+        changes.any(|change| {
+            matches!(change.plan.act, LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. })
+        })
+    }
+
+    /// Checks whether the check may replace its results. It does not under a dialog that rests on them.
+    pub(crate) fn allows_recheck(&self) -> bool {
+        self.view.overlays.is_empty() || self.route_run().is_some()
+    }
+
+    /// Returns why the current startup must not go on.
+    pub(crate) fn startup_hazard(&self) -> Option<&Hazard> {
+        let world = &self.world;
+        let logs = &self.world.logs;
+        if !matches!(world.presence(), Some(BrokerRunState::Running { .. })) {
+            return None;
+        }
+        let check = logs.startup_check()?;
+        if let Some(boot) = world.booting() {
+            return if logs.is_after_own_stop(boot.seen) { check.hazard_at(&boot.report) } else { None };
+        }
+        let LifecyclePhase::Launching(at) = logs.lifecycle()?.phase else { return None };
+        let has_begun = world.boot.as_ref().is_some_and(|boot| boot.seen >= at);
+        if !has_begun && logs.is_after_own_stop(at) { check.hazards.first() } else { None }
+    }
+
+    /// Checks whether the route begins with a stop. No check lasts until then, so a preview stands for it.
+    pub(crate) fn must_stop(&self) -> bool {
+        self.world.logs.crash_loop().is_some() || self.startup_hazard().is_some()
     }
 }

@@ -4,7 +4,7 @@ use crate::terms::Timestamp;
 
 /// The level of a notice or a log line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Level {
+pub enum NoticeLevel {
     /// The message is informational.
     Note,
     /// Something was refused or did not work.
@@ -18,9 +18,9 @@ pub(crate) const NOTICE_MS: i64 = 8_000;
 
 /// A message that is shown for a few seconds.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Notice {
+pub struct FooterNotice {
     /// The severity.
-    pub level: Level,
+    pub level: NoticeLevel,
     pub text: String,
     pub at: Timestamp,
 }

@@ -7,7 +7,7 @@ use crate::present::cleanup::request::CleanupRequest;
 
 /// The partitions that a plan covers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub enum Scope {
+pub enum PlanScope {
     /// All partitions of the broker.
     #[default]
     All,
@@ -16,7 +16,7 @@ pub enum Scope {
     /// The segments that a recovery has skipped. They can only be verified.
     Skipped,
     /// The repairs of the preflight rules. No batch is read.
-    Mends,
+    Fixes,
     /// The recommended repair of the metadata log.
     Metadata,
     /// A cleanup that frees space. No batch is read.
@@ -28,7 +28,7 @@ pub enum Scope {
 /// The parameters of a scan or plan.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PlanRequest {
-    pub scope: Scope,
+    pub scope: PlanScope,
     /// What to do with a partition from which Kafka would delete valid records.
     pub on_loss: OnLoss,
     /// What is written after the recovery: recovery points, or a clean shutdown marker.
@@ -45,7 +45,7 @@ impl PlanRequest {
     /// Returns the choice that follows this request's. Only a recovery of the whole broker can mark a clean shutdown.
     pub(crate) fn next_hand_over(&self) -> HandOver {
         match self.hand_over {
-            HandOver::Verify if self.scope == Scope::All => HandOver::Clean,
+            HandOver::Verify if self.scope == PlanScope::All => HandOver::Clean,
             HandOver::Verify | HandOver::Clean => HandOver::None,
             HandOver::None => HandOver::Verify,
         }

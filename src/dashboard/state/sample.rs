@@ -7,7 +7,7 @@ use crate::dashboard::panes::segments::state::facts::LogKey;
 use crate::dashboard::panes::volumes::state::items::FilesOfLog;
 use crate::plan::sample::LogDirSample;
 use crate::plan::volumes::SpaceFacts;
-use crate::present::crash_cost::CrashCost;
+use crate::present::prescan::CrashCost;
 use crate::terms::Timestamp;
 
 /// One log dir, as it was at one time.

@@ -1,15 +1,16 @@
-//! The write mode of a session.
+//! What a session may do: its write mode, and whether it connects with the login that the broker uses for its peers.
 
 use crate::terms::Timestamp;
+use crate::terms::broker_login::LoginOffer;
 
 /// Write mode ends after this many milliseconds without a key.
 pub(crate) const ARMED_IDLE_MS: i64 = 10 * 60 * 1000;
 
 /// Whether changes are enabled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Mode {
+enum Mode {
     /// The session is read-only.
-    Looking,
+    ReadOnly,
     /// Write mode: a confirmed plan is applied.
     Armed {
         /// When a key was last pressed.
@@ -27,7 +28,7 @@ pub struct Session {
 impl Session {
     /// Returns a read-only session. `forbidden` is the reason why write mode can never be enabled.
     pub fn new(forbidden: Option<String>) -> Self {
-        Self { mode: Mode::Looking, forbidden }
+        Self { mode: Mode::ReadOnly, forbidden }
     }
 
     /// Checks whether write mode is enabled.
@@ -57,7 +58,7 @@ impl Session {
 
     /// Ends write mode.
     pub(crate) fn disarm(&mut self) {
-        self.mode = Mode::Looking;
+        self.mode = Mode::ReadOnly;
     }
 
     /// Makes the session read-only until the program ends.
@@ -85,6 +86,30 @@ impl Session {
     }
 }
 
+/// Whether the session connects with the login that the broker uses for its peers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum BrokerLogin {
+    /// The session does not use it.
+    Unused(LoginOffer),
+    /// The session connects under this name.
+    InUse(String),
+}
+
+impl Default for BrokerLogin {
+    fn default() -> Self {
+        Self::Unused(LoginOffer::Nothing)
+    }
+}
+
+impl BrokerLogin {
+    pub(crate) fn offer(&self) -> LoginOffer {
+        match self {
+            Self::Unused(offer) => *offer,
+            Self::InUse(_) => LoginOffer::Nothing,
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -97,7 +122,7 @@ mod tests {
         session.on_key(Timestamp(ARMED_IDLE_MS - 1));
         assert!(!session.on_tick(Timestamp(ARMED_IDLE_MS)));
         assert!(session.on_tick(Timestamp(2 * ARMED_IDLE_MS)));
-        assert_eq!(session.mode, Mode::Looking);
+        assert_eq!(session.mode, Mode::ReadOnly);
     }
 
     #[test]

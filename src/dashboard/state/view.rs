@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::event_clock::EventClock;
-use super::login::BrokerLogin;
-use super::notice::{Level, Notice};
+use super::notice::{FooterNotice, NoticeLevel};
+use super::session::BrokerLogin;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::state::PlanDialog;
@@ -16,7 +16,7 @@ use crate::dashboard::panes::mirror::state::MirrorView;
 use crate::dashboard::panes::overview::state::Focus;
 use crate::dashboard::panes::records::state::Viewer;
 use crate::dashboard::panes::recovery::state::LogTable;
-use crate::dashboard::panes::recovery::state::detail::Detail;
+use crate::dashboard::panes::recovery::state::detail::PartitionDetail;
 use crate::dashboard::panes::replicas::state::table::ReplicaTable;
 use crate::dashboard::panes::segments::state::SegmentsView;
 use crate::dashboard::panes::volumes::state::VolumesView;
@@ -58,7 +58,7 @@ pub struct View {
     pub table: LogTable,
     pub replicas: ReplicaTable,
     /// The partition that is open in the Recovery pane.
-    pub detail: Option<Detail>,
+    pub detail: Option<PartitionDetail>,
     pub segments: SegmentsView,
     pub volumes: VolumesView,
     /// The whole cluster's log dirs, while that pane shows them.
@@ -66,7 +66,7 @@ pub struct View {
     /// The open dialogs. The last one takes the keys.
     pub(crate) overlays: Vec<Overlay>,
     pub mirror: MirrorView,
-    pub notice: Option<Notice>,
+    pub notice: Option<FooterNotice>,
     /// How the next plan leaves the log dirs after recovery.
     pub hand_over: HandOverChoice,
     /// What happens when the running work ends.
@@ -124,7 +124,7 @@ impl View {
     }
 
     /// Shows a notice.
-    pub(crate) fn tell(&mut self, level: Level, text: impl Into<String>, at: Timestamp) {
-        self.notice = Some(Notice { level, text: text.into(), at });
+    pub(crate) fn tell(&mut self, level: NoticeLevel, text: impl Into<String>, at: Timestamp) {
+        self.notice = Some(FooterNotice { level, text: text.into(), at });
     }
 }

@@ -29,7 +29,7 @@ pub enum WorkKind {
 
 /// The counters at one moment.
 #[derive(Debug, Clone, PartialEq)]
-struct Sample {
+struct WorkSample {
     at: Timestamp,
     /// Bytes read, by log dir.
     bytes: Vec<u64>,
@@ -39,7 +39,7 @@ struct Sample {
 
 /// A scan or a job.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Work {
+pub struct RunningWork {
     pub kind: WorkKind,
     /// When it began, or was first seen.
     pub started: Timestamp,
@@ -51,10 +51,10 @@ pub struct Work {
     pub outcome: Option<JobOutcome>,
     /// The bytes that a cleanup was measured to free.
     pub(crate) freed: Option<u64>,
-    samples: VecDeque<Sample>,
+    samples: VecDeque<WorkSample>,
 }
 
-impl Work {
+impl RunningWork {
     /// Returns work that has just begun.
     pub fn new(kind: WorkKind, started: Timestamp) -> Self {
         Self {
@@ -81,9 +81,12 @@ impl Work {
 
     /// Records the counters that were reported at the time `at`.
     pub(crate) fn on_progress(&mut self, progress: Progress, at: Timestamp) {
-        let sample =
-            Sample { at, bytes: progress.dirs.iter().map(|dir| dir.bytes_done).collect(), steps: progress.steps_done };
-        let same_dirs = |last: &Sample| last.bytes.len() == sample.bytes.len();
+        let sample = WorkSample {
+            at,
+            bytes: progress.dirs.iter().map(|dir| dir.bytes_done).collect(),
+            steps: progress.steps_done,
+        };
+        let same_dirs = |last: &WorkSample| last.bytes.len() == sample.bytes.len();
         if !self.samples.back().is_none_or(same_dirs) {
             self.samples.clear();
         }
@@ -98,7 +101,7 @@ impl Work {
 
     /// Returns the recent bytes per second of one log dir, not counting the time it waited; `None` without enough samples.
     pub(crate) fn dir_rate(&self, dir: usize) -> Option<u64> {
-        let of = |sample: &Sample| sample.bytes.get(dir).copied();
+        let of = |sample: &WorkSample| sample.bytes.get(dir).copied();
         let begun = self.samples.iter().rposition(|sample| of(sample).is_none_or(|bytes| bytes == 0));
         self.slope(begun.unwrap_or(0), of)
     }
@@ -147,7 +150,7 @@ impl Work {
         seconds(left.saturating_mul(1000), rate)
     }
 
-    fn slope(&self, first: usize, of: impl Fn(&Sample) -> Option<u64>) -> Option<u64> {
+    fn slope(&self, first: usize, of: impl Fn(&WorkSample) -> Option<u64>) -> Option<u64> {
         let begin = self.samples.get(first)?;
         let end = self.samples.back()?;
         per_second(of(end)?.saturating_sub(of(begin)?), end.at.0.saturating_sub(begin.at.0))
@@ -185,7 +188,7 @@ mod tests {
 
     #[test]
     fn a_rate_is_unknown_before_the_first_second() {
-        let mut work = Work::new(WorkKind::Scan, Timestamp(0));
+        let mut work = RunningWork::new(WorkKind::Scan, Timestamp(0));
         work.on_progress(progress(&[(0, 100)]), Timestamp(0));
         assert_eq!(work.rate(), None);
         work.on_progress(progress(&[(50, 100)]), Timestamp(500));
@@ -194,7 +197,7 @@ mod tests {
 
     #[test]
     fn the_end_is_that_of_the_slowest_dir() {
-        let mut work = Work::new(WorkKind::Scan, Timestamp(0));
+        let mut work = RunningWork::new(WorkKind::Scan, Timestamp(0));
         work.on_progress(progress(&[(0, 1000), (0, 1000)]), Timestamp(0));
         work.on_progress(progress(&[(100, 1000), (300, 1000)]), Timestamp(1000));
         assert_eq!(work.dir_rate(0), Some(100));
@@ -204,7 +207,7 @@ mod tests {
 
     #[test]
     fn steps_have_an_end_too() {
-        let mut work = Work::new(WorkKind::Scan, Timestamp(0));
+        let mut work = RunningWork::new(WorkKind::Scan, Timestamp(0));
         for (second, steps_done) in [(0, 0), (1, 0), (2, 5), (3, 10)] {
             let progress = Progress { phase: Phase::Applying, steps_done, steps_total: 60, ..Progress::default() };
             work.on_progress(progress, Timestamp(second * 1000));
@@ -214,7 +217,7 @@ mod tests {
 
     #[test]
     fn a_dir_that_waits_for_the_other_has_no_rate() {
-        let mut work = Work::new(WorkKind::Scan, Timestamp(0));
+        let mut work = RunningWork::new(WorkKind::Scan, Timestamp(0));
         work.on_progress(progress(&[(0, 1000), (0, 1000)]), Timestamp(0));
         work.on_progress(progress(&[(500, 1000), (0, 1000)]), Timestamp(1000));
         assert_eq!(work.dir_rate(1), None);
@@ -226,7 +229,7 @@ mod tests {
 
     #[test]
     fn a_rate_forgets_what_is_older_than_its_window() {
-        let mut work = Work::new(WorkKind::Scan, Timestamp(0));
+        let mut work = RunningWork::new(WorkKind::Scan, Timestamp(0));
         for second in 0..=30_i64 {
             let done = if second <= 10 { second.unsigned_abs() * 1000 } else { 10_000 };
             work.on_progress(progress(&[(done, 100_000)]), Timestamp(second * 1000));

@@ -3,22 +3,22 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::boot::Boot;
 use super::logs::Logs;
-use super::logs::row::LogRow;
+use super::logs::row::PartitionRow;
 use super::plan_request::PlanRequest;
-use super::work::Work;
-use crate::check::health::cluster::ClusterHealth;
-use crate::dashboard::forms::plan::admin_state::{ActiveChanges, LiveWork, TemporaryChange};
+use super::startup::WatchedStartup;
+use super::work::RunningWork;
+use crate::check::health::facts::ClusterHealth;
+use crate::dashboard::forms::plan::state::{ActiveChanges, LiveWork, TemporaryChange};
 use crate::dashboard::panes::replicas::state::ClusterView;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::dashboard::panes::volumes;
 use crate::engine::JobOutcome;
-use crate::observe::History;
+use crate::observe::StartupHistory;
 use crate::plan::{HandOver, PartitionPlan, PlanKind, RecoveryPlan};
 use crate::present::admin::freeing::Freeing;
 use crate::present::confirm::PlanSummary;
-use crate::present::facts::{BrokerChoice, BrokerFacts, Presence};
+use crate::present::facts::{BrokerChoice, BrokerFacts, BrokerRunState};
 use crate::present::mirror::MirrorRead;
 use crate::present::offline::has_work;
 use crate::present::volumes::VolumesFacts;
@@ -36,14 +36,14 @@ pub struct ShownPlan {
     /// Why the plan is not stored, so that it cannot be applied.
     pub unstored: Option<String>,
     /// Whether a process used the log dirs during the scan. Such a plan cannot be applied.
-    pub beside: BrokerActivity,
+    pub beside: ActivityDuringRead,
     /// Whether the plan was applied. It cannot be applied twice.
     pub applied: bool,
 }
 
 /// Whether a running broker used the log dirs while they were read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum BrokerActivity {
+pub enum ActivityDuringRead {
     /// No process used the log dirs.
     Nobody,
     /// A broker used the log dirs, or may have.
@@ -59,7 +59,7 @@ impl ShownPlan {
             plan,
             hash,
             unstored: None,
-            beside: BrokerActivity::Nobody,
+            beside: ActivityDuringRead::Nobody,
             made: at,
             applied: true,
         }
@@ -114,7 +114,7 @@ pub struct World {
     /// The newest plan.
     pub plan: Option<ShownPlan>,
     /// The scan or job that runs or ran last.
-    pub work: Option<Work>,
+    pub work: Option<RunningWork>,
     /// The job that ended last.
     pub ended: Option<FinishedJob>,
     /// The job that was killed before this session, if nothing newer ran on these log dirs.
@@ -124,9 +124,9 @@ pub struct World {
     /// The volumes that hold the log dirs.
     pub volumes: Option<Arc<VolumesFacts>>,
     /// The startup that is being watched, or the last one.
-    pub boot: Option<Boot>,
+    pub boot: Option<WatchedStartup>,
     /// The startup history, as read when the broker was last found stopped.
-    pub past_boots: Option<History>,
+    pub past_boots: Option<StartupHistory>,
     pub cluster: ClusterView,
     /// The request to the cluster that is in progress.
     pub live_work: Option<LiveWork>,
@@ -149,32 +149,32 @@ impl World {
     }
 
     /// Returns the startup history if the broker is stopped and a startup has failed.
-    pub(crate) fn failed_boots(&self) -> Option<&History> {
+    pub(crate) fn failed_boots(&self) -> Option<&StartupHistory> {
         let history = self.past_boots.as_ref()?;
         let supervision = &history.supervision;
         let restarts = supervision.unit.as_ref().and_then(|unit| unit.restarts);
         let tells = !history.failed.is_empty() || !supervision.kills.is_empty() || restarts > Some(0);
-        (tells && matches!(self.presence(), Some(Presence::Down))).then_some(history)
+        (tells && matches!(self.presence(), Some(BrokerRunState::Down))).then_some(history)
     }
 
     /// Returns whether the broker runs, as far as that is known.
-    pub(crate) fn presence(&self) -> Option<&Presence> {
+    pub(crate) fn presence(&self) -> Option<&BrokerRunState> {
         self.broker.as_ref().map(|broker| &broker.presence)
     }
 
     /// Checks whether the running broker has taken a log dir offline.
     pub(crate) fn is_offline(&self, dir: &std::path::Path) -> bool {
         let row = (self.volumes.as_ref()).and_then(|facts| volumes::state::row_of(&facts.report, dir));
-        row.is_some_and(|row| row.state == crate::plan::volumes::DirState::Offline)
+        row.is_some_and(|row| row.state == crate::plan::volumes::LogDirState::Offline)
     }
 
     /// Returns the newest plan of a partition.
-    pub(crate) fn planned(&self, row: &LogRow) -> Option<&PartitionPlan> {
+    pub(crate) fn planned(&self, row: &PartitionRow) -> Option<&PartitionPlan> {
         self.logs.planned(row)
     }
 
     /// Returns the startup that is in progress.
-    pub(crate) fn booting(&self) -> Option<&Boot> {
+    pub(crate) fn booting(&self) -> Option<&WatchedStartup> {
         self.boot.as_ref().filter(|boot| boot.goes_on())
     }
 
@@ -184,12 +184,12 @@ impl World {
     }
 
     /// Returns the work if it still runs.
-    pub fn running(&self) -> Option<&Work> {
+    pub fn running(&self) -> Option<&RunningWork> {
         self.work.as_ref().filter(|work| work.runs())
     }
 
     /// Returns the running scan or job that the operator asked for. The automatic check blocks nothing, so it does not count.
-    pub(crate) fn busy(&self) -> Option<&Work> {
+    pub(crate) fn busy(&self) -> Option<&RunningWork> {
         if self.logs.is_check_scanning() { None } else { self.running() }
     }
 }

@@ -1,28 +1,35 @@
-//! Keeps the facts of the verdict current: the automatic check of a stopped broker, and the health of the cluster.
+//! Keeps the facts of the verdict current: the automatic check of a stopped broker, the health of the cluster, and the
+//! beginning and end of a crash loop.
 //!
 //! The check never changes the pane, a dialog or a plan that is on screen.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use super::work::finish_scan;
-use crate::check::health::cluster::ClusterHealth;
 use crate::check::health::diagnosis::{DiagnosisRun, Harm};
+use crate::check::health::facts::ClusterHealth;
 use crate::check::report::{HostReport, Stage};
-use crate::check::verdict::{Impact, StartVerdict};
+use crate::check::step::StepKind;
+use crate::check::verdict::{StartVerdict, StartupImpact};
 use crate::dashboard::action::Action;
-use crate::dashboard::effect::{Effect, Effects, Target};
+use crate::dashboard::effect::{Effect, Effects, LogLineSource};
+use crate::dashboard::forms::route::state::RouteTask;
 use crate::dashboard::forms::{next_step, route};
 use crate::dashboard::panes::{segments, volumes};
 use crate::dashboard::state::State;
-use crate::dashboard::state::advice::Advice;
-use crate::dashboard::state::notice::Level;
-use crate::dashboard::state::work::{Work, WorkKind};
+use crate::dashboard::state::advice::BrokerAdvice;
+use crate::dashboard::state::lifecycle::LifecyclePhase;
+use crate::dashboard::state::logs::CrashLoop;
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::dashboard::state::work::{RunningWork, WorkKind};
+use crate::dashboard::verdict::host::is_before_serving;
 use crate::dashboard::verdict::stopped;
-use crate::dashboard::verdict::wording::{gist, place, sentence};
+use crate::dashboard::verdict::wording::{dir_label, gist, place, sentence};
 use crate::engine::JobOutcome;
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{Problem, freed_threshold};
 use crate::plan::{RecoveryPlan, Verdict};
-use crate::present::facts::{BrokerFacts, Presence};
+use crate::present::facts::{BrokerFacts, BrokerRunState};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::text::plural;
 use crate::terms::Timestamp;
@@ -30,23 +37,30 @@ use crate::terms::Timestamp;
 /// How many preflight problems get a log line. The Recovery pane lists all of them.
 const MAX_LOGGED_PROBLEMS: usize = 10;
 
+/// A crash loop has ended if its broker has stayed down or up for this many ms, and no restart is known to be coming.
+const QUIET_MS: i64 = 8_000;
+/// A broker that fails again within this many ms is in the same loop.
+const PAUSE_MS: i64 = 120_000;
+/// Startups that have failed this often in a row are a loop, if the next one is bound to fail too.
+const MIN_FAILURES: usize = 2;
+
 /// Takes the newest facts about the broker. A start or a stop makes the results of earlier scans outdated.
 pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Effects) {
-    let is_down = broker.presence == Presence::Down;
-    let was_down = state.world.presence().map(|presence| *presence == Presence::Down);
+    let is_down = broker.presence == BrokerRunState::Down;
+    let was_down = state.world.presence().map(|presence| *presence == BrokerRunState::Down);
     // A quick restart can fall between two polls.
     let has_restarted = matches!(
         (state.world.presence(), &broker.presence),
-        (Some(Presence::Running { pid: Some(old) }), Presence::Running { pid: Some(new) }) if old != new
+        (Some(BrokerRunState::Running { pid: Some(old) }), BrokerRunState::Running { pid: Some(new) }) if old != new
     );
     if has_restarted || was_down.is_some_and(|was_down| was_down != is_down) {
         state.world.logs.on_presence_changed();
         let text = match broker.presence {
-            Presence::Down => "The broker stopped.",
-            Presence::Running { .. } => "A process began to use the log dirs.",
-            Presence::Unknown { .. } => "It is no longer known whether the broker is running.",
+            BrokerRunState::Down => "The broker stopped.",
+            BrokerRunState::Running { .. } => "A process began to use the log dirs.",
+            BrokerRunState::Unknown { .. } => "It is no longer known whether the broker is running.",
         };
-        effects.push(log(Target::Krescue, Level::Warn, text.to_owned()));
+        effects.push(log(LogLineSource::Krescue, NoticeLevel::Warn, text.to_owned()));
     }
     state.world.broker = Some(broker);
     if is_down && state.world.logs.sample.take().is_some() {
@@ -63,7 +77,7 @@ pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects
     if is_first || world.health.differs_from(&before) {
         let verb = if is_first { "answers" } else { "changed" };
         let text = format!("The cluster {verb}: {}.", world.health.summary());
-        effects.push(log(Target::Krescue, Level::Note, text));
+        effects.push(log(LogLineSource::Krescue, NoticeLevel::Note, text));
     }
 }
 
@@ -71,8 +85,8 @@ pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects
 pub(super) fn on_diagnosed(state: &mut State, found: DiagnosisRun, effects: &mut Effects) {
     let known = state.world.logs.diagnoses();
     for new in found.diagnoses.iter().filter(|new| known.iter().all(|old| old.step != new.step)) {
-        let level = if new.harm == Harm::Note { Level::Note } else { Level::Warn };
-        effects.push(log(Target::Krescue, level, format!("{} {}", new.reason, new.step_text())));
+        let level = if new.harm == Harm::Note { NoticeLevel::Note } else { NoticeLevel::Warn };
+        effects.push(log(LogLineSource::Krescue, level, format!("{} {}", new.reason, new.step_text())));
     }
     state.world.logs.on_diagnosed(found);
 }
@@ -81,19 +95,19 @@ pub(super) fn on_diagnosed(state: &mut State, found: DiagnosisRun, effects: &mut
 pub(super) fn on_cluster_lost(state: &State, cause: &str, effects: &mut Effects) {
     if state.world.cluster.lost.is_none() {
         let text = format!("No answer from the cluster. {}", sentence(cause));
-        effects.push(log(Target::Krescue, Level::Warn, text));
+        effects.push(log(LogLineSource::Krescue, NoticeLevel::Warn, text));
     }
 }
 
 /// Asking for a new check of a stopped broker dismisses its earlier startup failures.
 pub(super) fn on_action(state: &mut State, action: &Action) {
-    if matches!(action, Action::Refresh) && state.world.presence() == Some(&Presence::Down) {
+    if matches!(action, Action::Refresh) && state.world.presence() == Some(&BrokerRunState::Down) {
         state.world.logs.dismiss_failures(state.now);
     }
 }
 
 pub(super) fn on_recheck_due(state: &mut State) {
-    if state.frozen.is_none() && state.world.presence() == Some(&Presence::Down) {
+    if state.frozen.is_none() && state.world.presence() == Some(&BrokerRunState::Down) {
         let verdict = stopped::of_disk(state);
         state.world.logs.hold_verdict(verdict);
     }
@@ -109,7 +123,7 @@ pub(super) fn on_started(state: &mut State) {
 
 pub(super) fn on_scan_started(state: &mut State, at: Timestamp) {
     state.world.logs.on_check_scan_started(state.session.forbidden().is_some());
-    state.world.work = Some(Work::new(WorkKind::Scan, at));
+    state.world.work = Some(RunningWork::new(WorkKind::Scan, at));
     state.view.table.touch();
 }
 
@@ -124,13 +138,13 @@ pub(super) fn on_stopped(state: &mut State, effects: &mut Effects) {
         state.world.logs.stop_check();
         finish_scan(state, JobOutcome::Stopped);
         let text = "The check was stopped before its end.".to_owned();
-        effects.push(log(Target::Krescue, Level::Note, text));
+        effects.push(log(LogLineSource::Krescue, NoticeLevel::Note, text));
     }
 }
 
 pub(super) fn on_failed(state: &mut State, cause: String, effects: &mut Effects) {
     let text = format!("The check failed. {}", sentence(&cause));
-    effects.push(log(Target::Krescue, Level::Error, text));
+    effects.push(log(LogLineSource::Krescue, NoticeLevel::Error, text));
     state.world.logs.on_check_failed(cause.clone());
     finish_scan(state, JobOutcome::Failed { cause });
 }
@@ -139,17 +153,17 @@ pub(super) fn on_failed(state: &mut State, cause: String, effects: &mut Effects)
 pub(super) fn on_report(
     state: &mut State,
     report: Arc<HostReport>,
-    advice: Option<Arc<Advice>>,
+    advice: Option<Arc<BrokerAdvice>>,
     effects: &mut Effects,
 ) {
-    if report.stage == Stage::Rules && state.world.presence().is_none_or(|presence| *presence == Presence::Down) {
-        let problems = report.problems.iter().filter(|problem| Impact::of(problem) != Impact::Note);
+    if report.stage == Stage::Rules && state.world.presence().is_none_or(|presence| *presence == BrokerRunState::Down) {
+        let problems = report.problems.iter().filter(|problem| StartupImpact::of(problem) != StartupImpact::Note);
         on_rules(state, problems.cloned().collect(), effects);
     }
     state.view.volumes.loads.on_pressures(&report.pressure);
     let outline = report.outline.clone();
     state.world.logs.on_report(report, advice);
-    super::crash_loop::follow(state, effects);
+    follow_crash_loop(state, effects);
     // The route of a crash loop is its preview, and a run shows the step that it is taking.
     let is_in_step = state.route_run().is_some_and(|active| active.phase.step().is_some());
     if outline.is_some() && !state.must_stop() && !is_in_step {
@@ -157,7 +171,7 @@ pub(super) fn on_report(
         route::run::finish_if_settled(state, effects);
     }
     state.view.table.touch();
-    next_step::update::on_advised(state, effects);
+    next_step::on_advised(state, effects);
 }
 
 fn on_rules(state: &mut State, problems: Arc<[Problem]>, effects: &mut Effects) {
@@ -168,7 +182,7 @@ fn on_rules(state: &mut State, problems: Arc<[Problem]>, effects: &mut Effects) 
     // A log dir has left the configuration.
     if measured.any(|row| world.logs.dir_at(&row.facts.dir).is_none()) {
         volumes::update::read(state, effects);
-        segments::reading::read(state, effects);
+        segments::update::read(state, effects);
     }
 }
 
@@ -177,14 +191,14 @@ fn new_problems(before: &[Problem], problems: &[Problem]) -> Vec<Effect> {
     let worst = problems.iter().take(MAX_LOGGED_PROBLEMS);
     let new = worst.filter(|problem| !before.contains(problem));
     new.filter_map(|problem| {
-        let level = match Impact::of(problem) {
-            Impact::Fatal | Impact::DataLoss | Impact::Damage => Level::Error,
-            Impact::Warning | Impact::Unchecked => Level::Warn,
-            Impact::Note => return None,
+        let level = match StartupImpact::of(problem) {
+            StartupImpact::Fatal | StartupImpact::DataLoss | StartupImpact::Damage => NoticeLevel::Error,
+            StartupImpact::Warning | StartupImpact::Unchecked => NoticeLevel::Warn,
+            StartupImpact::Note => return None,
         };
         let text = gist(&problem.finding);
         let place = place(problem).map_or_else(String::new, |place| format!("{place}: "));
-        Some(log(Target::Finding, level, format!("{place}{text}")))
+        Some(log(LogLineSource::Finding, level, format!("{place}{text}")))
     })
     .collect()
 }
@@ -195,12 +209,126 @@ fn summary(state: &State, plan: &RecoveryPlan) -> Effect {
     let scanned = plan.partitions().filter(|log| !matches!(log.verdict, Verdict::Skipped { .. }));
     let text = format!("Checked {}: {}.", plural(scanned.count() as u64, "partition", "partitions"), verdict.label());
     let level = match verdict {
-        StartVerdict::SafeToStart => Level::Note,
-        StartVerdict::StartWithCare | StartVerdict::DoNotStart => Level::Warn,
+        StartVerdict::SafeToStart => NoticeLevel::Note,
+        StartVerdict::StartWithCare | StartVerdict::DoNotStart => NoticeLevel::Warn,
     };
-    log(Target::Krescue, level, text)
+    log(LogLineSource::Krescue, level, text)
 }
 
-fn log(target: Target, level: Level, text: String) -> Effect {
+fn log(target: LogLineSource, level: NoticeLevel, text: String) -> Effect {
     Effect::Log { target, level, text }
+}
+
+/// Decides whether a crash loop has begun or ended for the screen.
+pub(super) fn follow_crash_loop(state: &mut State, effects: &mut Effects) {
+    if !state.world.logs.has_check() {
+        return;
+    }
+    if let Some(LifecyclePhase::Launching(at)) = state.world.logs.lifecycle().map(|lifecycle| lifecycle.phase) {
+        state.world.logs.on_launch(at);
+    }
+    let known = state.world.logs.crash_loop().cloned();
+    let current = match (sign_of_loop(state), known.clone()) {
+        // The first words stay. Those of a startup and of a stopped broker differ, although the cause is the same.
+        (Some(seen), Some(known)) => Some(CrashLoop { seen_at: seen.seen_at, stop: known.stop.or(seen.stop), ..known }),
+        (Some(seen), None) => Some(seen),
+        (None, Some(known)) => still_looping(state, known),
+        (None, None) => resumed(state),
+    };
+    let has_begun = known.is_none() && current.is_some();
+    let has_ended = known.is_some() && current.is_none();
+    state.world.logs.set_crash_loop(current);
+    if has_ended && state.world.presence() != Some(&BrokerRunState::Down) {
+        state.world.logs.pause_crash_loop(known);
+    }
+    if has_begun {
+        // The notice of the last failure would repeat the verdict.
+        state.view.notice.take_if(|notice| notice.level == NoticeLevel::Error);
+    } else if has_ended && state.world.presence() == Some(&BrokerRunState::Down) {
+        // The last check may have had no outline, because its step was the stop.
+        if state.world.logs.report().is_some_and(|report| report.outline.is_none() && report.next.is_some()) {
+            effects.push(Effect::Route(RouteTask::CheckAgain));
+        }
+        state.view.route.outline = state.world.logs.report().and_then(|report| report.outline.clone());
+    }
+    route::open::follow_preview(state, effects);
+}
+
+/// Returns the loop that the newest check of the stopped or the starting broker shows.
+fn sign_of_loop(state: &State) -> Option<CrashLoop> {
+    let world = &state.world;
+    let logs = &state.world.logs;
+    if let Some(advice) = logs.advice().filter(|advice| logs.is_after_own_stop(advice.at))
+        && let StepKind::EndCrashLoop(stop) = &advice.step.kind
+    {
+        let cause = if logs.crash_loop().is_none() { stopped::cause_of_loop(state) } else { String::new() };
+        let is_forbidden = logs.start_verdict() == Some(StartVerdict::DoNotStart);
+        return Some(CrashLoop { cause, is_forbidden, stop: stop.clone(), seen_at: advice.at });
+    }
+    let Some(boot) = world.booting().filter(|boot| logs.is_after_own_stop(boot.seen)) else {
+        return quick_failures(state);
+    };
+    if boot.history.failed.len().max(logs.seen_failures()) < MIN_FAILURES {
+        return None;
+    }
+    // A startup may fail before its check has ended.
+    let hazard = state.startup_hazard();
+    let cause = match full_dir(state) {
+        Some(dir) if hazard.is_some() || logs.seen_failures() >= MIN_FAILURES => {
+            format!("Log dir {} is full.", dir_label(world, dir))
+        }
+        _ => hazard?.reason.clone(),
+    };
+    let stop = logs.startup_check().and_then(|check| check.stop_command.clone());
+    Some(CrashLoop { cause, is_forbidden: hazard.is_some(), stop, seen_at: state.now })
+}
+
+/// Returns the loop of startups that fail on a full volume so soon that none is seen in progress.
+fn quick_failures(state: &State) -> Option<CrashLoop> {
+    let world = &state.world;
+    let LifecyclePhase::Launching(at) = world.logs.lifecycle()?.phase else { return None };
+    if world.logs.seen_launches() <= MIN_FAILURES || state.now.0 - at.0 >= QUIET_MS {
+        return None;
+    }
+    let cause = format!("Log dir {} is full.", dir_label(world, full_dir(state)?));
+    Some(CrashLoop { cause, is_forbidden: false, stop: None, seen_at: at })
+}
+
+/// Returns a log dir that has no more room than a failed startup frees by itself.
+fn full_dir(state: &State) -> Option<&Path> {
+    let mut dirs = state.world.volumes.iter().flat_map(|facts| &facts.report.rows).map(|row| &row.facts);
+    let full = dirs.find(|facts| facts.space.is_some_and(|space| space.free < freed_threshold(space.total)))?;
+    Some(&full.dir)
+}
+
+/// Returns the last loop if its broker has served for a moment, and is down again on a volume that is still full.
+fn resumed(state: &State) -> Option<CrashLoop> {
+    let world = &state.world;
+    let paused = world.logs.paused_crash_loop()?;
+    let is_recent = state.now.0 - paused.seen_at.0 < PAUSE_MS;
+    if world.presence() != Some(&BrokerRunState::Down) || !is_recent || full_dir(state).is_none() {
+        return None;
+    }
+    Some(CrashLoop { seen_at: state.now, ..paused.clone() })
+}
+
+/// Returns the loop unless its cause is gone, or its broker has stayed down or up.
+fn still_looping(state: &State, known: CrashLoop) -> Option<CrashLoop> {
+    let world = &state.world;
+    let logs = &state.world.logs;
+    let is_quiet = state.now.0 - known.seen_at.0 >= QUIET_MS;
+    if world.presence() == Some(&BrokerRunState::Down) {
+        let is_cured =
+            known.is_forbidden && logs.start_verdict().is_some_and(|verdict| verdict != StartVerdict::DoNotStart);
+        let has_step = logs.advice().is_some();
+        return if has_step && (is_quiet || is_cured) { None } else { Some(known) };
+    }
+    let may_succeed = known.is_forbidden && logs.startup_check().is_some_and(|check| check.hazards.is_empty());
+    if world.booting().is_some() && may_succeed {
+        return None;
+    }
+    if is_before_serving(state) {
+        return Some(CrashLoop { seen_at: state.now, ..known });
+    }
+    (!is_quiet).then_some(known)
 }

@@ -1,14 +1,14 @@
 //! The small changes of the state that many panes and forms make.
 
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::{Effect, Effects, Target};
+use crate::dashboard::effect::{Effect, Effects, LogLineSource};
 use crate::dashboard::forms::command;
-use crate::dashboard::forms::command::state::CommandLine;
+use crate::dashboard::forms::command::state::CommandInput;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::Filter;
 use crate::dashboard::panes::cluster_volumes;
-use crate::dashboard::query::Question;
-use crate::dashboard::state::notice::{Level, NOTICE_MS};
+use crate::dashboard::query::Query;
+use crate::dashboard::state::notice::{NOTICE_MS, NoticeLevel};
 use crate::dashboard::state::{Frozen, State};
 
 /// Checks whether the pane in front shows answers of the cluster.
@@ -26,9 +26,9 @@ pub(super) fn expire_notice(state: &mut State) {
 }
 
 /// Shows a notice and writes it to the log.
-pub(crate) fn notify(state: &mut State, effects: &mut Effects, level: Level, text: &str) {
+pub(crate) fn notify(state: &mut State, effects: &mut Effects, level: NoticeLevel, text: &str) {
     state.view.tell(level, text, state.now);
-    effects.push(Effect::Log { target: Target::Krescue, level, text: text.to_owned() });
+    effects.push(Effect::Log { target: LogLineSource::Krescue, level, text: text.to_owned() });
 }
 
 pub(super) fn open_help(state: &mut State) {
@@ -41,13 +41,13 @@ pub(crate) fn save_screen(state: &mut State, effects: &mut Effects) {
         return effects.push(Effect::SaveScreen);
     }
     let text = "A saved screen never holds records. Press E in the viewer to export them.";
-    state.view.tell(Level::Warn, text, state.now);
+    state.view.tell(NoticeLevel::Warn, text, state.now);
 }
 
 /// Opens the command line.
 pub(crate) fn open_command(state: &mut State) {
     let candidates = command::parse::complete("", state);
-    let line = CommandLine { candidates, ..CommandLine::default() };
+    let line = CommandInput { candidates, ..CommandInput::default() };
     state.view.overlays.push(Overlay::Command(line));
 }
 
@@ -122,9 +122,9 @@ pub(super) fn toggle_mouse(state: &mut State) {
     } else {
         "The mouse is on."
     };
-    state.view.tell(Level::Note, text, state.now);
+    state.view.tell(NoticeLevel::Note, text, state.now);
 }
 
-pub(crate) fn ask(question: Question, effects: &mut Effects) {
+pub(crate) fn ask(question: Query, effects: &mut Effects) {
     effects.push(Effect::Ask(question));
 }

@@ -1,25 +1,27 @@
-//! Dispatches an action to the open dialog, to the pane in front, or to the keys that all panes share.
+//! Dispatches the action of a key or a click to the pane in front, or handles it if all panes share it.
 
-use super::common::{filter, freeze, open_command, open_help, quit, save_screen, set_filter, toggle_mouse};
-use super::{common, operations, reports, sorting};
+use super::common::{self, filter, freeze, open_command, open_help, quit, save_screen, set_filter, toggle_mouse};
+use super::operations;
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::{free_space, menu, next_step, plan, retention, service, shell_commands, truncate};
-use crate::dashboard::kit::cursor;
-use crate::dashboard::panes::volumes::state::items::UsageKey;
+use crate::dashboard::kit::{cursor, sort_beside};
+use crate::dashboard::panes::recovery::state::column::LogColumn;
+use crate::dashboard::panes::segments::state::facts::{HostKey, key as log_key};
+use crate::dashboard::panes::volumes::state::items::{UsageKey, VolumeSort};
 use crate::dashboard::panes::{kafka_log, mirror, overview, records, recovery, replicas, segments, volumes};
-use crate::dashboard::query::Question;
+use crate::dashboard::query::Query;
 use crate::dashboard::recording::known;
 use crate::dashboard::selection;
 use crate::dashboard::state::State;
-use crate::dashboard::state::notice::Level;
-use crate::dashboard::verdict::details::details;
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::dashboard::verdict::reporting::details;
 use crate::present::records::Grain;
 
 /// Handles an action without regard to open dialogs.
 pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects) {
-    let is_handled = records::keys::on_action(state, &action, effects)
+    let is_handled = records::update::on_action(state, &action, effects)
         || match state.view.pane {
             _ if state.view.viewer.is_some() => false,
             PaneId::Overview => overview::update::on_action(state, &action),
@@ -38,8 +40,8 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::ShowRecords => records::update::open_selected(state, effects),
         Action::Service(action) => service::update::open_service(state, action, effects),
         Action::ShowVerdict => state.view.overlays.push(details(state)),
-        Action::SaveDeleted => reports::save_deleted(state, Vec::new(), effects),
-        Action::UseBrokerLogin => effects.push(Effect::Ask(Question::UseBrokerLogin)),
+        Action::SaveDeleted => operations::save_deleted(state, Vec::new(), effects),
+        Action::UseBrokerLogin => effects.push(Effect::Ask(Query::UseBrokerLogin)),
         Action::ToggleMouse => toggle_mouse(state),
         Action::Nothing | Action::Edit(_) | Action::Complete(_) | Action::Choose(_) => {}
         Action::ShowPane(pane) => show(state, pane, effects),
@@ -55,7 +57,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::SetScale(scale) => state.view.segments.scale = scale,
         Action::OpenWhatIf => open_form(state, FormKind::Retention, effects),
         Action::OpenForm(kind) => open_form(state, kind, effects),
-        Action::ShowFreed => plan::admin_update::show_freed(state, effects),
+        Action::ShowFreed => plan::update::show_freed(state, effects),
         Action::JumpTo(topic)
             if selection::find_log(&topic, state).is_none() && state.world.logs.topics().contains(&topic) =>
         {
@@ -72,13 +74,13 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         | Action::SortVolumes { .. }
         | Action::SortMirror(_)
         | Action::NextScope
-        | Action::TurnOrder => sorting::on_action(state, &action),
+        | Action::TurnOrder => sort_table(state, &action),
         Action::SetFilter(text) => set_filter(state, &text),
         Action::OpenFilter => open_filter(state, effects),
         Action::OpenCommand => open_command(state),
         Action::OpenHelp => open_help(state),
-        Action::OpenActs => state.view.overlays.push(menu::items::dialog(state)),
-        Action::OpenLines => shell_commands::update::open_commands(state, shell_commands::text::lines(state), effects),
+        Action::OpenActs => state.view.overlays.push(menu::dialog(state)),
+        Action::OpenLines => shell_commands::open_commands(state, shell_commands::lines(state), effects),
         Action::OpenSettings => segments::update::open_settings(state),
         Action::ClusterVolumes => volumes::update::toggle_cluster(state),
         Action::Refresh if common::shows_cluster(state) && state.view.pane != PaneId::Overview => {
@@ -104,7 +106,7 @@ fn refresh(state: &mut State, effects: &mut Effects) {
     effects.push(Effect::List);
     let pane = state.view.pane;
     if matches!(pane, PaneId::Segments | PaneId::Overview) {
-        segments::reading::read(state, effects);
+        segments::update::read(state, effects);
     }
     if matches!(pane, PaneId::Volumes | PaneId::Overview) {
         volumes::update::read(state, effects);
@@ -124,17 +126,17 @@ fn open_form(state: &mut State, kind: FormKind, effects: &mut Effects) {
         PaneId::Overview | PaneId::Mirror | PaneId::Log | PaneId::KafkaLog => None,
     };
     match kind {
-        FormKind::Recover => next_step::update::open_recover(state, partition, effects),
-        FormKind::FirstStep => next_step::update::open_first_step(state, partition, effects),
+        FormKind::Recover => next_step::open_recover(state, partition, effects),
+        FormKind::FirstStep => next_step::open_first_step(state, partition, effects),
         FormKind::Truncate => {
             // On the row of a topic, the form lists its partitions.
             let of_topic = selection::selected_topic(state).map(|topic| format!("{topic}-"));
-            truncate::update::open_truncate(state, of_topic.or(partition), effects);
+            truncate::open_truncate(state, of_topic.or(partition), effects);
         }
         FormKind::Retention => retention::update::open_form(state, partition, None, effects),
         FormKind::FreeSpace => free_space::update::open(state, None, None, effects),
-        FormKind::AcceptLoss => next_step::update::open_accept_loss(state, effects),
-        FormKind::Evacuate => next_step::update::open_evacuation(state, effects),
+        FormKind::AcceptLoss => next_step::open_accept_loss(state, effects),
+        FormKind::Evacuate => next_step::open_evacuation(state, effects),
         FormKind::ElectAll => replicas::update::elect_all(state, effects),
         FormKind::Undo => operations::on_operation(state, Operation::ListKept, effects),
     }
@@ -148,7 +150,7 @@ fn open_filter(state: &mut State, effects: &mut Effects) {
     match state.view.pane {
         PaneId::Log => {
             let text = "The log has no text filter. Press v to choose the levels.";
-            return state.view.tell(Level::Note, text, state.now);
+            return state.view.tell(NoticeLevel::Note, text, state.now);
         }
         PaneId::Recovery => state.view.detail = None,
         PaneId::Segments => state.view.segments.open = None,
@@ -158,7 +160,7 @@ fn open_filter(state: &mut State, effects: &mut Effects) {
     state.view.overlays.push(Overlay::Filter { input: tui_input::Input::default(), before });
 }
 
-pub(super) fn show(state: &mut State, pane: PaneId, effects: &mut Effects) {
+fn show(state: &mut State, pane: PaneId, effects: &mut Effects) {
     if pane == PaneId::KafkaLog {
         return kafka_log::update::open(state, effects);
     }
@@ -176,7 +178,7 @@ pub(super) fn show(state: &mut State, pane: PaneId, effects: &mut Effects) {
     state.view.focus.set(pane);
     state.view.pane = pane;
     match pane {
-        PaneId::Segments => segments::reading::read_if_missing(state, effects),
+        PaneId::Segments => segments::update::read_if_missing(state, effects),
         PaneId::Volumes => volumes::update::read_if_missing(state, effects),
         _ => {}
     }
@@ -228,5 +230,76 @@ fn back(state: &mut State) {
         PaneId::Mirror if view.mirror.back() => {}
         PaneId::Overview => {}
         _ => view.pane = PaneId::Overview,
+    }
+}
+
+/// Sorts the table of the pane in front.
+fn sort_table(state: &mut State, action: &Action) {
+    let pane = state.view.pane;
+    let table = &mut state.view.table;
+    let replicas = &mut state.view.replicas;
+    let volumes = &mut state.view.volumes;
+    let mirror = &mut state.view.mirror;
+    match (action, pane) {
+        (Action::SortBeside(step), PaneId::Volumes) => volumes.sort_beside(*step),
+        (Action::SortBeside(step), PaneId::Mirror) => mirror.sort_beside(*step),
+        (Action::SortBeside(step), PaneId::Replicas) => replicas.sort_beside(*step),
+        (Action::SortBeside(step), _) => {
+            (table.sort, table.direction) = sort_beside(&LogColumn::ALL, table.sort, *step);
+        }
+        (Action::SortBy { column, direction }, _) => {
+            (table.sort, table.direction) = (*column, *direction);
+        }
+        (Action::SortReplicas { column, direction }, _) => {
+            (replicas.sort, replicas.direction) = (*column, *direction);
+        }
+        (&Action::SortVolumes { column, direction }, _) => {
+            *volumes.sort_mut() = VolumeSort { column, direction };
+        }
+        (&Action::SortMirror(sort), _) => mirror.sort_by(sort),
+        (Action::NextScope, _) => replicas.scope = replicas.scope.next(),
+        (Action::TurnOrder, PaneId::Volumes) => {
+            let sort = volumes.sort_mut();
+            sort.direction = sort.direction.turned();
+        }
+        (Action::TurnOrder, PaneId::Mirror) => mirror.turn(),
+        (Action::TurnOrder, PaneId::Replicas) => replicas.direction = replicas.direction.turned(),
+        (Action::TurnOrder, _) => table.direction = table.direction.turned(),
+        _ => {}
+    }
+    table.touch();
+    replicas.touch();
+    volumes.touch();
+}
+
+/// Shows `pane` with the cursor on a row, which had this index and name in the clicked table.
+pub(super) fn on_row_clicked(state: &mut State, pane: PaneId, index: usize, name: &str, effects: &mut Effects) {
+    let is_overview = state.view.pane == PaneId::Overview;
+    show(state, pane, effects);
+    if is_overview {
+        set_filter(state, "");
+    }
+    let log = selection::find_log(name, state);
+    let world = state.frozen.as_ref().map_or(&state.world, |frozen| &frozen.world);
+    let view = &mut state.view;
+    match pane {
+        PaneId::Recovery if let Some(log) = log => {
+            view.detail = None;
+            view.table.select(log);
+        }
+        PaneId::Segments if let Some(facts) = &world.retention => {
+            let log = facts.host.logs.iter().find(|log| log.facts.dir_name == name);
+            let key = match log {
+                Some(log) if world.logs.topics().iter().all(|topic| topic != name) => HostKey::Log(log_key(log)),
+                _ => HostKey::Topic(name.to_owned()),
+            };
+            view.segments.select(facts, key);
+        }
+        PaneId::Volumes if let Some(facts) = &world.volumes => {
+            view.cluster_volumes = None;
+            view.volumes.select_named(&facts.report, name);
+        }
+        PaneId::Replicas => view.replicas.select_listed(&world.cluster, is_overview, index, name),
+        _ => {}
     }
 }

@@ -1,17 +1,12 @@
 //! Passes each event to the pane or the form that handles it.
 
-mod boot;
 mod check;
-mod clicks;
 pub(crate) mod common;
-mod crash_loop;
-mod forms;
 mod keys;
 mod operations;
 mod overlays;
-mod reports;
 pub(crate) mod sample;
-mod sorting;
+mod startup;
 mod work;
 
 use self::common::{expire_notice, notify, shows_cluster};
@@ -25,9 +20,9 @@ use crate::dashboard::panes::recovery::state::detail::BytesView;
 use crate::dashboard::panes::{kafka_log, mirror, records, recovery, replicas, segments, volumes};
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::row::LogId;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::present::admin::ResultLine;
-use crate::present::facts::{BrokerChoice, LogDirFacts, Presence};
+use crate::present::facts::{BrokerChoice, BrokerRunState, LogDirOverview};
 use crate::terms::Timestamp;
 
 /// Applies one event to the state, and returns the effects that the event loop must run.
@@ -42,7 +37,7 @@ pub fn handle(state: &mut State, event: Event) -> Vec<Effect> {
     }
     records::update::after_event(state, &mut effects);
     kafka_log::update::after_event(state, &mut effects);
-    forms::after_event(state, &mut effects);
+    overlays::after_event(state, &mut effects);
     let is_watching = watches_cluster(state);
     if is_watching != was_watching {
         effects.push(Effect::WatchCluster(is_watching));
@@ -65,15 +60,15 @@ fn dispatch(state: &mut State, event: Event, effects: &mut Effects) {
         Event::Listed(listing) => on_listed(state, &listing, effects),
         Event::ListFailed(cause) => list_failed(state, cause, effects),
         Event::Bytes { log, view } => on_bytes(state, log, view),
-        Event::Retention(read) => segments::reading::on_read(state, read, effects),
+        Event::Retention(read) => segments::update::on_read(state, read, effects),
         Event::Volumes(read) => {
             volumes::update::on_read(state, read, effects);
             free_space::update::start_if_waiting(state, effects);
         }
         Event::Files { dir, name, files } => volumes::update::on_files(state, dir, name, files),
         Event::FreeOffer(offer) => free_space::update::on_offer(state, offer, effects),
-        Event::Kept(items) => undo::update::show_applied_plans(state, items, effects),
-        Event::Boot(report) => boot::on_report(state, *report, effects),
+        Event::Kept(items) => undo::show_applied_plans(state, items, effects),
+        Event::Boot(report) => startup::on_report(state, *report, effects),
         Event::PastBoots(history) => state.world.past_boots = Some(*history),
         Event::Cluster(facts) => {
             check::on_cluster_sample(state, &facts, effects);
@@ -105,7 +100,7 @@ fn dispatch(state: &mut State, event: Event, effects: &mut Effects) {
         Event::VolumesPast(past) => volumes::update::on_past(state, past),
         Event::Pressures(all) => state.view.volumes.loads.on_walked(&all),
         Event::RowClicked { pane, index, name } => {
-            clicks::on_row(state, pane, index, &name, effects);
+            keys::on_row_clicked(state, pane, index, &name, effects);
         }
         Event::HostChanged => {
             state.view.segments.last_read.is_outdated = true;
@@ -119,23 +114,23 @@ fn dispatch(state: &mut State, event: Event, effects: &mut Effects) {
         Event::GateStarted => state.world.logs.set_at_gate(true),
         Event::PlanFacts(facts) => dialogs.facts = Some(facts),
         Event::PlanProgress { done, total } => dialogs.progress = Some((done, total)),
-        Event::PlanRefused(refused) => forms::on_refused(state, refused, effects),
+        Event::PlanRefused(refused) => overlays::on_refused(state, refused, effects),
         Event::AppliedTitles(titles) => dialogs.applied_titles = titles,
         Event::UndoOrder(order) => dialogs.undo_first = order,
-        Event::ChangePlanned(checked) => plan::admin_update::show(state, &checked, effects),
-        Event::ChangeNotPlanned(cause) => plan::admin_update::on_plan_failed(state, &cause, effects),
+        Event::ChangePlanned(checked) => plan::update::show_admin_plan(state, &checked, effects),
+        Event::ChangeNotPlanned(cause) => plan::update::on_plan_failed(state, &cause, effects),
         Event::ChangeEnded { hash, result } => on_change_ended(state, &hash, result, effects),
         Event::Route(event) => route::run::on_event(state, event, effects),
-        Event::ChangeFreed(freeing, brokers) => plan::admin_update::on_freed(state, *freeing, brokers, effects),
-        Event::ChangesListed(changes) => plan::admin_update::on_active_changes(state, changes),
+        Event::ChangeFreed(freeing, brokers) => plan::update::on_freed(state, *freeing, brokers, effects),
+        Event::ChangesListed(changes) => plan::update::on_active_changes(state, changes),
         Event::Checklist(request, lines) => mirror::update::show_checklist(state, &request, lines),
         Event::Service(event) => service::update::on_service(state, event, effects),
-        Event::Answered(answer) => reports::on_answer(state, answer),
+        Event::Answered(answer) => operations::on_answer(state, answer),
         Event::CleanupCandidates(candidates) => free_space::update::on_candidates(state, candidates),
         Event::CleanupAlternatives(offer) => free_space::update::on_alternatives(state, *offer),
         Event::FreeFacts(facts) => free_space::update::on_facts(state, *facts, effects),
         Event::BackupPlace(place) => state.view.segments.backup_place = Some(place),
-        Event::FormAnswered(submission, result) => forms::on_result(state, submission, *result, effects),
+        Event::FormAnswered(submission, result) => overlays::on_form_result(state, submission, *result, effects),
         Event::StoredUsage(samples) => volumes::update::on_stored_usage(state, samples),
         Event::SpaceMeasured { at, dirs } => volumes::update::on_space(state, at, &dirs),
         Event::Reclaimable(bytes) => volumes::update::on_reclaimable(state, bytes),
@@ -160,7 +155,7 @@ fn on_action(state: &mut State, action: Action, at: Timestamp, effects: &mut Eff
 
 fn on_change_ended(state: &mut State, hash: &str, result: Result<Vec<ResultLine>, String>, effects: &mut Effects) {
     let failure = result.as_ref().err().cloned();
-    plan::admin_update::on_applied(state, hash, result, effects);
+    plan::update::on_applied(state, hash, result, effects);
     route::run::on_applied(state, hash, failure.as_deref(), effects);
 }
 
@@ -174,13 +169,13 @@ fn on_found(state: &mut State, choices: Vec<BrokerChoice>, effects: &mut Effects
     }
 }
 
-fn on_listed(state: &mut State, listing: &[LogDirFacts], effects: &mut Effects) {
+fn on_listed(state: &mut State, listing: &[LogDirOverview], effects: &mut Effects) {
     state.world.logs.on_listed(listing);
     state.world.listed = Some(state.now);
     state.world.list_error = None;
     sample::join_rows(state);
     volumes::update::read_if_missing(state, effects);
-    segments::reading::on_listed(state, effects);
+    segments::update::on_listed(state, effects);
 }
 
 fn on_bytes(state: &mut State, log: LogId, view: BytesView) {
@@ -194,7 +189,8 @@ fn on_bytes(state: &mut State, log: LogId, view: BytesView) {
 
 /// Checks whether the cluster must be polled. The verdict depends on it in every pane.
 fn watches_cluster(state: &State) -> bool {
-    let is_judged = |presence: &Presence| state.world.logs.has_check() || matches!(presence, Presence::Running { .. });
+    let is_judged =
+        |presence: &BrokerRunState| state.world.logs.has_check() || matches!(presence, BrokerRunState::Running { .. });
     shows_cluster(state) || state.world.presence().is_some_and(is_judged)
 }
 
@@ -203,24 +199,24 @@ fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     state.now = now;
     if state.session.on_tick(now) {
         let text = "The session is read-only again after 10 minutes without a key press.";
-        notify(state, effects, Level::Note, text);
+        notify(state, effects, NoticeLevel::Note, text);
     }
     free_space::update::start_if_waiting(state, effects);
     volumes::update::on_tick(state, now, effects);
     retention::update::drop_stale_form(state);
-    crash_loop::follow(state, effects);
+    check::follow_crash_loop(state, effects);
     route::run::advance(state, effects);
-    segments::reading::on_tick(state, now, effects);
+    segments::update::on_tick(state, now, effects);
     // The result of a job waits for a key, however long the next check takes.
     let world = &state.world;
     let notice = state.view.notice.as_ref();
     let is_result = notice.zip(world.ended.as_ref()).is_some_and(|(notice, job)| notice.at == job.at);
-    if !is_result || world.presence() != Some(&Presence::Down) {
+    if !is_result || world.presence() != Some(&BrokerRunState::Down) {
         expire_notice(state);
     }
 }
 
 fn list_failed(state: &mut State, cause: String, effects: &mut Effects) {
-    notify(state, effects, Level::Error, &cause);
+    notify(state, effects, NoticeLevel::Error, &cause);
     state.world.list_error = Some(cause);
 }

@@ -1,65 +1,66 @@
-//! Starts actions. An action that changes files only opens a plan; the plan dialog applies it.
+//! Starts the operations and the reports that the operator asks for, and passes on the answers to queries.
+//!
+//! An operation that changes files only opens a plan; the plan dialog applies it.
 
-use super::common::notify;
-use super::reports;
-use crate::dashboard::action::{Action, FormKind, Operation, PaneId, Target};
+use super::common::{ask, notify};
+use crate::dashboard::action::{Action, FormKind, Operation, OperationTarget, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
-use crate::dashboard::forms::command::state::CommandLine;
+use crate::dashboard::forms::command::state::CommandInput;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::plan::request;
-use crate::dashboard::forms::plan::request::{
-    clean_up, is_planned, plan, recovery_request, request_without_hand_over, send,
+use crate::dashboard::forms::plan::open::{
+    self, clean_up, is_planned, plan, recovery_request, request_without_hand_over, send,
 };
 use crate::dashboard::forms::submission::Submission;
 use crate::dashboard::forms::{command, free_space, move_replica, plan, recover, truncate};
-use crate::dashboard::panes::records;
-use crate::dashboard::state::State;
-use crate::dashboard::state::logs::row::{Choice, LogId};
-use crate::dashboard::state::notice::Level;
-use crate::dashboard::state::plan_request::{PlanRequest, Scope};
+use crate::dashboard::panes::{records, segments};
+use crate::dashboard::query::{Query, QueryAnswer, ReportCommand, ReportKind};
+use crate::dashboard::state::logs::row::{DecisionState, LogId};
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
 use crate::dashboard::state::view::{HandOverChoice, Pending};
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::ShownPlan;
+use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::{operation, selection};
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::{
     AdminRequest, ChangeRequest, ClusterRequest, HandOver, PlanKind, StopState, TruncationTarget, parse_partition,
 };
-use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
-use crate::present::facts::Presence;
+use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup};
+use crate::present::facts::BrokerRunState;
 use crate::present::offline::effect::startup_text;
 use crate::terms::shell;
 
 /// Starts an action, or reports why it is not available.
 pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effects) {
     if let Some(why) = operation::rules::refusal(state, &act) {
-        notify(state, effects, Level::Warn, &why);
+        notify(state, effects, NoticeLevel::Warn, &why);
         return;
     }
     match act {
         Operation::Scan => {
-            let request = recovery_request(state, Scope::All);
+            let request = recovery_request(state, PlanScope::All);
             scan(state, request, effects);
         }
         Operation::Verify(target) => verify(state, &target, effects),
         Operation::VerifySkipped => {
             state.view.pane = PaneId::Recovery;
-            request::verify_skipped(state, effects);
+            open::verify_skipped(state, effects);
         }
         Operation::Preflight => {
             state.view.pane = PaneId::Recovery;
             let text = "Checking for problems that would stop startup.";
-            notify(state, effects, Level::Note, text);
+            notify(state, effects, NoticeLevel::Note, text);
             effects.push(Effect::Preflight);
         }
-        Operation::Mend => plan(state, request_without_hand_over(Scope::Mends), effects),
+        Operation::Fix => plan(state, request_without_hand_over(PlanScope::Fixes), effects),
         Operation::RepairMetadata => {
-            plan(state, request_without_hand_over(Scope::Metadata), effects);
+            plan(state, request_without_hand_over(PlanScope::Metadata), effects);
         }
         Operation::Recover(target) => recover(state, &target, effects),
         Operation::Decide(id, on_loss) => {
             let request = PlanRequest {
-                scope: operation::rules::scope(state, &Target::Log(id)),
+                scope: operation::rules::scope(state, &OperationTarget::Log(id)),
                 on_loss,
                 hand_over: state.view.hand_over.unless_clean(),
                 ..PlanRequest::default()
@@ -70,14 +71,14 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
         Operation::AskFree => free_space::update::open(state, None, None, effects),
         Operation::CleanUp(ask) => {
             let copies = match &ask {
-                CleanupAsk::Shorten(of) => of.copies,
-                _ => Copies::Kept,
+                RequestedCleanup::Shorten(of) => of.copies,
+                _ => BackupChoice::Kept,
             };
             let on = selection::selected_volume(state);
             clean_up(state, CleanupRequest { ask, on, copies }, effects);
         }
         Operation::Change(request) => plan_change(state, request, effects),
-        Operation::Failover(request) => request::ask_brokers(state, Effect::PlanFailover(request), effects),
+        Operation::Failover(request) => open::ask_brokers(state, Effect::PlanFailover(request), effects),
         Operation::AskRetention(_) if operation::admin::has_retention_form(state) => {
             state.follow_with(Action::OpenForm(FormKind::Retention));
         }
@@ -85,46 +86,46 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
         Operation::AskMove(name) => ask_move(state, &name),
         Operation::AskDonor(name) => begin_command(state, format!("salvage {} --from ", shell::quote(&name))),
         Operation::AskCommand(start) => begin_command(state, start),
-        Operation::Rescue(rescue) => request::submit(state, Submission::Rescue(rescue), effects),
+        Operation::Rescue(rescue) => open::submit(state, Submission::Rescue(rescue), effects),
         Operation::Records(partition, place) => records::update::open_at(state, partition, &place, effects),
         Operation::Export(partition, from) => records::update::open_export(state, partition, from, effects),
-        Operation::Report(report) => reports::open(state, report, effects),
-        Operation::SaveDeleted(arguments) => reports::save_deleted(state, arguments, effects),
+        Operation::Report(report) => open_report(state, report, effects),
+        Operation::SaveDeleted(arguments) => save_deleted(state, arguments, effects),
         Operation::ListKept => {
             state.view.pending = Pending::ShowKept;
             let text = "Reading the applied plans…";
-            state.view.tell(Level::Note, text, state.now);
+            state.view.tell(NoticeLevel::Note, text, state.now);
             effects.push(Effect::ListKept);
         }
         Operation::Undo(plan) => undo(state, plan, effects),
         Operation::AskTruncate(id) => {
             let name = state.world.logs.row(id).map(|row| row.dir_name.clone());
-            truncate::update::open_truncate(state, name, effects);
+            truncate::open_truncate(state, name, effects);
         }
         Operation::Truncate(id, to) => truncate(state, id, to, effects),
         Operation::Leave(id) => postpone(state, id, effects),
-        Operation::ShowPlan => plan::open::open_offline(state, effects),
+        Operation::ShowPlan => open::open_offline(state, effects),
         Operation::Stop => stop(state, effects),
         Operation::Arm => plan::update::enable_by_command(state, effects),
         Operation::Disarm => {
             state.session.disarm();
-            notify(state, effects, Level::Note, "This session is read-only again.");
+            notify(state, effects, NoticeLevel::Note, "This session is read-only again.");
         }
         Operation::ReadOnly => {
             state.session.forbid("this session was locked with :read-only");
             let text = "This session stays read-only until you quit krescue.";
-            notify(state, effects, Level::Note, text);
+            notify(state, effects, NoticeLevel::Note, text);
         }
     }
 }
 
 /// Plans a balance. A running broker moves the replicas itself, and krescue moves those of a stopped one.
 fn balance(state: &mut State, effects: &mut Effects) {
-    if matches!(state.world.presence(), Some(Presence::Down)) {
-        return plan(state, request_without_hand_over(Scope::Balance), effects);
+    if matches!(state.world.presence(), Some(BrokerRunState::Down)) {
+        return plan(state, request_without_hand_over(PlanScope::Balance), effects);
     }
     let Some(broker) = state.world.broker.as_ref().and_then(|broker| broker.node_id) else {
-        return notify(state, effects, Level::Warn, "The id of this broker is unknown.");
+        return notify(state, effects, NoticeLevel::Warn, "The id of this broker is unknown.");
     };
     let tolerance = DEFAULT_TOLERANCE;
     let request = AdminRequest::Balance { broker, tolerance };
@@ -135,50 +136,50 @@ fn plan_change(state: &mut State, request: ChangeRequest, effects: &mut Effects)
     if matches!(request, ChangeRequest::Cluster(ClusterRequest::ResetGroups(_))) {
         state.view.due_reports.remove("groups");
     }
-    request::plan_change(state, request, effects);
+    open::plan_change(state, request, effects);
 }
 
 /// Opens the form of a move. If the replica is unknown, the command line asks instead.
 fn ask_move(state: &mut State, dir_name: &str) {
     match (parse_partition(dir_name), operation::admin::selected_broker(state)) {
-        (Ok(partition), Some(broker)) => move_replica::update::open(state, partition, broker),
+        (Ok(partition), Some(broker)) => move_replica::open(state, partition, broker),
         _ => begin_command(state, format!("move {dir_name} to ")),
     }
 }
 
 /// Opens the command line with the start of a command.
 fn begin_command(state: &mut State, line: String) {
-    state.view.overlays.push(Overlay::Command(CommandLine {
+    state.view.overlays.push(Overlay::Command(CommandInput {
         candidates: command::parse::complete(&line, state),
         input: tui_input::Input::new(line),
-        ..CommandLine::default()
+        ..CommandInput::default()
     }));
 }
 
 fn postpone(state: &mut State, id: LogId, effects: &mut Effects) {
     if let Some(row) = state.world.logs.row_mut(id) {
-        row.choice = Choice::Leave;
+        row.choice = DecisionState::Leave;
         let text = format!("{} stays undecided. Kafka would still delete records from it at startup.", row.dir_name);
-        notify(state, effects, Level::Note, &text);
+        notify(state, effects, NoticeLevel::Note, &text);
     }
     state.view.table.touch();
 }
 
 /// Returns the partitions of `target`, or reports that there are none.
-fn scope(state: &mut State, target: &Target, effects: &mut Effects) -> Option<Scope> {
+fn scope(state: &mut State, target: &OperationTarget, effects: &mut Effects) -> Option<PlanScope> {
     let scope = operation::rules::scope(state, target);
-    if !matches!(&scope, Scope::Logs(logs) if logs.is_empty()) {
+    if !matches!(&scope, PlanScope::Logs(logs) if logs.is_empty()) {
         return Some(scope);
     }
     let text = match target {
-        Target::Marked => "No partition is marked. Press Space in the Recovery pane to mark one.",
+        OperationTarget::Marked => "No partition is marked. Press Space in the Recovery pane to mark one.",
         _ => "That log dir has no partitions.",
     };
-    notify(state, effects, Level::Warn, text);
+    notify(state, effects, NoticeLevel::Warn, text);
     None
 }
 
-fn verify(state: &mut State, target: &Target, effects: &mut Effects) {
+fn verify(state: &mut State, target: &OperationTarget, effects: &mut Effects) {
     if let Some(scope) = scope(state, target, effects) {
         let request = PlanRequest { verifies: true, ..request_without_hand_over(scope) };
         scan(state, request, effects);
@@ -190,7 +191,7 @@ fn truncate(state: &mut State, id: LogId, to: TruncationTarget, effects: &mut Ef
     let logs = &state.world.logs;
     let stop = logs.row(id).and_then(|row| logs.dir_of(row)?.stop);
     let request = PlanRequest {
-        scope: operation::rules::scope(state, &Target::Log(id)),
+        scope: operation::rules::scope(state, &OperationTarget::Log(id)),
         hand_over: match stop {
             Some(StopState::Clean) => HandOver::Clean,
             _ => state.view.hand_over.unless_clean(),
@@ -203,7 +204,7 @@ fn truncate(state: &mut State, id: LogId, to: TruncationTarget, effects: &mut Ef
 
 /// Plans the undo of an applied plan.
 fn undo(state: &mut State, hash: String, effects: &mut Effects) {
-    let request = PlanRequest { undoes: Some(hash), ..request_without_hand_over(Scope::All) };
+    let request = PlanRequest { undoes: Some(hash), ..request_without_hand_over(PlanScope::All) };
     plan(state, request, effects);
 }
 
@@ -213,18 +214,18 @@ pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut
     let is_recovery = |shown: &&ShownPlan| matches!(shown.plan.act, PlanKind::Recover | PlanKind::Truncate);
     let Some(shown) = state.world.plan.as_ref().filter(is_recovery).cloned() else {
         let text = format!("Set for the next recovery. {}", startup_text(hand_over));
-        notify(state, effects, Level::Note, &text);
+        notify(state, effects, NoticeLevel::Note, &text);
         return;
     };
     let refusal = if shown.request.undoes.is_some() {
         Some("An undo restores the checkpoints as they were, so there is nothing to choose.".to_owned())
-    } else if hand_over == HandOver::Clean && shown.request.scope != Scope::All {
+    } else if hand_over == HandOver::Clean && shown.request.scope != PlanScope::All {
         Some("Only a recovery of the whole broker can mark a clean shutdown. Type :recover for that.".to_owned())
     } else {
-        operation::rules::refusal(state, &Operation::Recover(Target::All))
+        operation::rules::refusal(state, &Operation::Recover(OperationTarget::All))
     };
     if let Some(text) = refusal {
-        notify(state, effects, Level::Warn, &text);
+        notify(state, effects, NoticeLevel::Warn, &text);
     } else if let Some(request) = state.view.dialogs.request_of(&shown.hash).cloned() {
         recover::update::plan_choices_again(state, request, effects);
     } else {
@@ -233,13 +234,13 @@ pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut
     }
 }
 
-fn recover(state: &mut State, target: &Target, effects: &mut Effects) {
+fn recover(state: &mut State, target: &OperationTarget, effects: &mut Effects) {
     let Some(scope) = scope(state, target, effects) else {
         return;
     };
     let request = recovery_request(state, scope);
     if is_planned(state, &request) {
-        plan::open::open_offline(state, effects);
+        open::open_offline(state, effects);
     } else {
         plan(state, request, effects);
     }
@@ -256,7 +257,7 @@ fn scan(state: &mut State, request: PlanRequest, effects: &mut Effects) {
 /// Shows the plan that was requested, or passes it to the recovery form that waits for it.
 pub(super) fn show_plan(state: &mut State, effects: &mut Effects) {
     if !recover::update::on_scanned(state, effects) {
-        plan::open::open_offline(state, effects);
+        open::open_offline(state, effects);
     }
 }
 
@@ -270,5 +271,49 @@ pub(super) fn stop(state: &mut State, effects: &mut Effects) {
         WorkKind::Scan | WorkKind::Verify | WorkKind::Preflight => Effect::CancelPlan,
         WorkKind::Apply { job, .. } => Effect::StopJob { job: job.clone() },
     });
-    state.view.tell(Level::Note, "Stopping…", state.now);
+    state.view.tell(NoticeLevel::Note, "Stopping…", state.now);
+}
+
+fn open_report(state: &mut State, report: ReportCommand, effects: &mut Effects) {
+    state.view.due_reports.remove(report.kind.command());
+    state.view.overlays.push(Overlay::Lines {
+        title: report.kind.title().to_owned(),
+        lines: vec!["Reading…".to_owned()],
+        scroll: 0,
+    });
+    ask(Query::Report(report), effects);
+}
+
+/// Saves deleted segments. It asks nothing, because it only adds files to the quarantine and seconds count.
+pub(super) fn save_deleted(state: &mut State, mut arguments: Vec<String>, effects: &mut Effects) {
+    let is_recording = state.setup.subject == ScreenSource::Recording;
+    let refusal = is_recording.then(|| "A recording has no files to save.".to_owned());
+    if let Some(text) = refusal.or_else(|| state.session.refusal()) {
+        return state.view.tell(NoticeLevel::Warn, text, state.now);
+    }
+    arguments.insert(0, "save".to_owned());
+    open_report(state, ReportCommand::new(ReportKind::SaveDeleted, arguments), effects);
+}
+
+pub(super) fn on_answer(state: &mut State, answer: QueryAnswer) {
+    match answer {
+        QueryAnswer::Records(id, window) => records::update::on_window(state, id, window),
+        QueryAnswer::KeysProgress { id, percent } => segments::update::on_key_progress(state, id, percent),
+        QueryAnswer::Keys(id, result) => segments::update::on_key_result(state, id, result),
+        QueryAnswer::Commits(partition, commits) => {
+            let viewer = state.view.viewer.as_mut();
+            if let Some(viewer) = viewer.filter(|viewer| viewer.partition == partition) {
+                viewer.commits = commits;
+            }
+        }
+        QueryAnswer::Report(report, output) => {
+            for overlay in &mut state.view.overlays {
+                if let Overlay::Lines { title, lines, .. } = overlay
+                    && title == report.kind.title()
+                {
+                    lines.clone_from(&output);
+                }
+            }
+        }
+    }
 }

@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use crate::dashboard::state::State;
 use crate::dashboard::state::sample::HostSample;
-use crate::plan::volumes::{DirState, VolumeFacts, VolumeReport};
-use crate::present::facts::Presence;
+use crate::plan::volumes::{LogDirState, VolumeFacts, VolumeReport};
+use crate::present::facts::BrokerRunState;
 
 pub(super) fn on_sample(state: &mut State, sample: HostSample) {
-    if state.world.presence().is_none_or(|presence| *presence == Presence::Down) {
+    if state.world.presence().is_none_or(|presence| *presence == BrokerRunState::Down) {
         return;
     }
     if let Some(shown) = &mut state.view.volumes.files
@@ -61,7 +61,7 @@ pub(crate) fn join_volumes(state: &mut State) {
     let view = &mut state.view.volumes;
     let of = |dirs: Vec<VolumeFacts>| VolumeReport::of(dirs, &[], report.at, report.full_at);
     let dirs = report.rows.iter_mut().map(|row| {
-        if matches!(row.state, DirState::Missing | DirState::Unknown) {
+        if matches!(row.state, LogDirState::Missing | LogDirState::Unknown) {
             return row.facts.clone();
         }
         let Some(dir) = sample.dir(&row.facts.dir) else {

@@ -1,34 +1,42 @@
-//! Chooses the verdict that fits the broker's state.
+//! Chooses the verdict that fits the broker's state, and adds what it says about a crash loop, a route and a change of
+//! retention.
 
 use super::wording::sentence;
-use super::{HostVerdict, jobs, recorded, route, running, step, stopped};
+use super::{HostVerdict, jobs, running, step, stopped};
 use crate::check::health::diagnosis::Harm;
-use crate::check::label::{CheckProgress, Label};
-use crate::dashboard::state::lifecycle::Phase;
-use crate::dashboard::state::{State, Subject};
+use crate::check::verdict::{CheckProgress, Label, Urgency};
+use crate::dashboard::forms::route::state::RunPhase;
+use crate::dashboard::forms::service::state::STOP_KEY;
+use crate::dashboard::state::lifecycle::LifecyclePhase;
+use crate::dashboard::state::logs::CrashLoop;
+use crate::dashboard::state::{ScreenSource, State};
 use crate::observe::container_engine::StartPhase;
 use crate::plan::StopState;
+use crate::plan::budget::VolumeBudget;
 use crate::plan::preflight::METADATA_LOG_DIR;
-use crate::present::facts::Presence;
+use crate::present::facts::BrokerRunState;
+use crate::present::next_step::stop_now;
 use crate::present::startup::last_stop::LastStop;
-use crate::present::text::{age, plural};
-use crate::present::urgency::Urgency;
+use crate::present::text::{age, duration, plural};
 
 /// The age in ms from which the verdict gives the age of the scan, and of the cluster's answer.
 const OLD_SCAN_MS: i64 = 600_000;
 const OLD_SAMPLE_MS: i64 = 60_000;
 
+/// The banner says how many steps there are if they are at least this many.
+const MIN_COUNTED_STEPS: usize = 3;
+
 impl HostVerdict {
     pub(crate) fn of(state: &State) -> Self {
-        route::with_route(state, Self::without_run(state))
+        with_route(state, Self::without_run(state))
     }
 
     /// Returns the verdict with the step that the operator would take without a run.
     fn without_run(state: &State) -> Self {
         if let Some(found) = state.shown().logs.crash_loop() {
-            return route::of_crash_loop(state, found);
+            return of_crash_loop(state, found);
         }
-        let verdict = route::with_countdown(state, Self::of_facts(state));
+        let verdict = with_countdown(state, Self::of_facts(state));
 
         if let Some((reason, (key, step))) = note(state) {
             // A step without a key holds a command, which the header must not shorten.
@@ -57,10 +65,10 @@ impl HostVerdict {
         }
         match world.presence() {
             None => without_broker(state),
-            Some(Presence::Down) if !world.logs.has_check() => recorded::verdict(state),
-            Some(Presence::Down) => stopped::verdict(state),
-            Some(Presence::Running { .. }) => running::verdict(state),
-            Some(Presence::Unknown { why }) => stopped::maybe_running(state, why),
+            Some(BrokerRunState::Down) if !world.logs.has_check() => stopped::recorded_verdict(state),
+            Some(BrokerRunState::Down) => stopped::verdict(state),
+            Some(BrokerRunState::Running { .. }) => running::verdict(state),
+            Some(BrokerRunState::Unknown { why }) => stopped::maybe_running(state, why),
         }
     }
 }
@@ -69,7 +77,7 @@ impl HostVerdict {
 fn note(state: &State) -> Option<(&str, &(Option<char>, String))> {
     let world = state.shown();
     let all = match world.presence()? {
-        Presence::Running { .. } => world.logs.diagnoses(),
+        BrokerRunState::Running { .. } => world.logs.diagnoses(),
         _ => world.logs.report()?.diagnoses.as_slice(),
     };
     let mut notes = all.iter().filter(|diagnosis| diagnosis.harm == Harm::Note);
@@ -79,11 +87,11 @@ fn note(state: &State) -> Option<(&str, &(Option<char>, String))> {
 /// Gives the age of the facts that the verdict rests on, if they are old.
 fn old_facts(state: &State) -> Option<String> {
     let world = state.shown();
-    if state.setup.subject == Subject::Recording || world.running().is_some() {
+    if state.setup.subject == ScreenSource::Recording || world.running().is_some() {
         return None;
     }
     let (what, at, limit) = match world.presence()? {
-        Presence::Down => ("The partitions were read", world.logs.checked_at()?, OLD_SCAN_MS),
+        BrokerRunState::Down => ("The partitions were read", world.logs.checked_at()?, OLD_SCAN_MS),
         _ if world.cluster.lost.is_some() => return None,
         _ => ("The cluster last answered", world.cluster.facts.as_ref()?.at, OLD_SAMPLE_MS),
     };
@@ -122,13 +130,15 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
     let phase = running::phase(state);
     let (text, urgency) = match world.presence()? {
         _ if world.logs.crash_loop().is_some() => ("RESTARTING", Urgency::Danger),
-        Presence::Down if let Some(start) = world.logs.last_stop().and_then(|stop| stop.series.pending.as_ref()) => {
+        BrokerRunState::Down
+            if let Some(start) = world.logs.last_stop().and_then(|stop| stop.series.pending.as_ref()) =>
+        {
             match start.phase {
                 StartPhase::EntryScript => ("STARTING (entry script)", Urgency::Busy),
                 StartPhase::Restarting => ("RESTARTING", Urgency::Danger),
             }
         }
-        Presence::Down => {
+        BrokerRunState::Down => {
             // A new disk has no marker, but no partition to recover either.
             let is_new = |dir: usize| world.logs.rows().all(|row| row.dir != dir);
             let stops = || {
@@ -154,11 +164,11 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
                 ("STOPPED", Urgency::Work)
             }
         }
-        _ if matches!(phase, Some(Phase::Stopping(_))) => ("STOPPING", Urgency::Busy),
-        _ if matches!(phase, Some(Phase::OtherKrescue(_))) => ("STOPPED", Urgency::Work),
+        _ if matches!(phase, Some(LifecyclePhase::Stopping(_))) => ("STOPPING", Urgency::Busy),
+        _ if matches!(phase, Some(LifecyclePhase::OtherKrescue(_))) => ("STOPPED", Urgency::Work),
         _ if phase.is_some() || world.booting().is_some() => ("STARTING", Urgency::Busy),
-        Presence::Unknown { .. } => ("STATE UNKNOWN", Urgency::Work),
-        Presence::Running { .. } => running::broker_state(world),
+        BrokerRunState::Unknown { .. } => ("STATE UNKNOWN", Urgency::Work),
+        BrokerRunState::Running { .. } => running::broker_state(world),
     };
     Some((text.to_owned(), urgency))
 }
@@ -166,8 +176,84 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
 /// Checks whether the broker is stopped or has not finished its startup.
 pub(crate) fn is_before_serving(state: &State) -> bool {
     let world = state.shown();
-    world.presence() == Some(&Presence::Down)
+    world.presence() == Some(&BrokerRunState::Down)
         || world.booting().is_some()
-        || matches!(running::phase(state), Some(Phase::Launching(_)))
+        || matches!(running::phase(state), Some(LifecyclePhase::Launching(_)))
         || running::has_failed_to_start(world)
+}
+
+fn of_crash_loop(state: &State, found: &CrashLoop) -> HostVerdict {
+    let verdict = HostVerdict::new(Label::CrashLoop, "The broker keeps restarting.");
+    let verdict = if found.cause.is_empty() { verdict } else { verdict.after(&found.cause) };
+    if state.can_start_and_stop() {
+        verdict
+            .with_words(format!("press R to see the way back, or press {STOP_KEY} to stop the broker now."), Some('R'))
+    } else {
+        verdict
+            .with_words(format!("press R to see the way back. First {}", stop_now(found.stop.as_deref(), None)), None)
+    }
+}
+
+/// Names the run in place of the step that it takes, or says that the step begins a longer route.
+fn with_route(state: &State, verdict: HostVerdict) -> HostVerdict {
+    let route = state.route();
+    let left = route.current().map_or(0, |outline| outline.listed().count());
+    if let Some(active) = state.route_run() {
+        if active.awaited.is_some() || matches!(active.phase, RunPhase::Waiting) && verdict.key != Some('R') {
+            return verdict;
+        }
+        return verdict.with_words("wait for the run, or press R to watch it.", Some('R'));
+    }
+    let is_current = state.world.logs.advice().is_some() && state.world.logs.crash_loop().is_none();
+    if !is_current || left < MIN_COUNTED_STEPS || !route.current().is_some_and(|outline| outline.has_several_steps()) {
+        return verdict;
+    }
+    let aside = match verdict.key {
+        Some('R') => format!("That is step 1 of {left}."),
+        Some(_) => format!("R shows all {left} steps."),
+        // The step may end with a command.
+        None => return verdict,
+    };
+    HostVerdict { aside, ..verdict }
+}
+
+/// Adds the time until Kafka has acted on the newest lower limit.
+fn with_countdown(state: &State, verdict: HostVerdict) -> HostVerdict {
+    match countdown(state) {
+        Some(text) => verdict.before(&text),
+        None => verdict,
+    }
+}
+
+fn countdown(state: &State) -> Option<String> {
+    let world = state.shown();
+    if !matches!(world.presence(), Some(BrokerRunState::Running { .. })) {
+        return None;
+    }
+    let limits =
+        world.changes.all.iter().filter(|change| change.plan.frees().is_some() && !world.is_of_another_cluster(change));
+    let change = limits.max_by_key(|change| change.since)?;
+    let freeing = world.freeing.iter().find(|freeing| *freeing.plan == change.plan);
+    let left = |ms: u64| {
+        let passed = u64::try_from(state.now.0 - change.since.0).unwrap_or(0);
+        ms.checked_sub(passed).filter(|left| *left > 0).map(|left| duration(left.div_ceil(1000)))
+    };
+    if let Some(freeing) = freeing {
+        let so_far = &freeing.so_far;
+        if freeing.stays.is_some() {
+            return None;
+        }
+        let every_ms = so_far.every_ms?;
+        return match left(every_ms) {
+            Some(time) if change.plan.act.cleaner_wait_ms().is_some() => {
+                Some(format!("The log cleaner begins within {time}."))
+            }
+            Some(time) => Some(format!("Kafka checks retention within {time}.")),
+            None => left(every_ms + so_far.delay_ms?).map(|time| format!("Kafka deletes the files within {time}.")),
+        };
+    }
+    // Another session has made the change, or its plan deletes nothing yet.
+    let pressure = world.logs.report()?.pressure.iter().find(|pressure| pressure.is_tight())?;
+    let time = left(VolumeBudget::of(pressure).retention_delay_s() * 1000)?;
+    Some(format!("Kafka acts on the new limit within {time}."))
 }

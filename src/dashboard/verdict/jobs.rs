@@ -2,13 +2,12 @@
 
 use super::HostVerdict;
 use super::wording::{sentence, work_progress};
-use crate::check::label::Label;
+use crate::check::verdict::{Label, Urgency};
 use crate::dashboard::state::State;
 use crate::dashboard::state::world::{FinishedJob, KilledJob, World};
 use crate::engine::{JobOutcome, Phase};
 use crate::plan::{PlanKind, StopState};
-use crate::present::facts::Presence;
-use crate::present::urgency::Urgency;
+use crate::present::facts::BrokerRunState;
 
 /// Returns the verdict while a job is running.
 pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
@@ -32,7 +31,7 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
         Some((work, _)) => format!("krescue is {action}{}.", work_progress(work)),
     };
     let label =
-        Label::during_job(plan.map(|shown| &**shown), matches!(world.presence(), Some(Presence::Running { .. })));
+        Label::during_job(plan.map(|shown| &**shown), matches!(world.presence(), Some(BrokerRunState::Running { .. })));
     Some(HostVerdict::new(label, reason).with_words("wait for the job.", None).with_urgency(Urgency::Busy))
 }
 

@@ -2,25 +2,19 @@
 //!
 //! It is computed in every frame, so it reads only sums that are kept when the facts change.
 
-pub(crate) mod changes;
-pub(crate) mod details;
 pub(crate) mod host;
 pub(crate) mod jobs;
-pub(crate) mod recorded;
-mod route;
+pub(crate) mod reporting;
 mod running;
-pub(crate) mod starting;
 mod step;
 pub(crate) mod stopped;
 pub(crate) mod wording;
 
 use std::mem::{Discriminant, discriminant};
 
-use crate::check::health::{HealthCause, PartitionState, Writes};
-use crate::check::label::Label;
-use crate::check::verdict::{Assessment, StartCause};
+use crate::check::health::{HealthCause, WorstPartitions, Writes};
+use crate::check::verdict::{Label, StartAssessment, StartCause, Urgency};
 use crate::log::FindingCode;
-use crate::present::urgency::Urgency;
 
 /// How far the automatic check of a stopped broker is.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -42,7 +36,7 @@ pub(crate) struct HostVerdict {
     /// One of a fixed set of labels, such as `DO NOT START`.
     pub(crate) label: &'static str,
     pub(crate) kind: Label,
-    pub(crate) cause: Option<CauseKind>,
+    pub(crate) cause: Option<VerdictCauseKind>,
     pub(crate) urgency: Urgency,
     /// Whether the partitions of a running broker take writes.
     pub(crate) writes: Writes,
@@ -127,15 +121,15 @@ pub(crate) struct StartText {
 
 /// The cause of a verdict, without its numbers and names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum CauseKind {
+pub(crate) enum VerdictCauseKind {
     Start(Discriminant<StartCause>, Option<FindingCode>),
     Health(Discriminant<HealthCause>),
     Diagnosed(&'static str),
-    Partitions(Discriminant<HealthCause>, Discriminant<PartitionState>),
+    Partitions(Discriminant<HealthCause>, Discriminant<WorstPartitions>),
 }
 
-impl CauseKind {
-    pub(super) fn of_start(assessment: &Assessment) -> Self {
+impl VerdictCauseKind {
+    pub(super) fn of_start(assessment: &StartAssessment) -> Self {
         Self::Start(discriminant(&assessment.cause), assessment.problem.as_ref().map(|problem| problem.finding.code))
     }
 

@@ -1,31 +1,30 @@
 //! Gives the rules of a starting or running broker the dashboard's newest samples, and words their verdict.
 
 use super::wording::dir_label;
-use super::{CauseKind, CheckStage, HostVerdict};
-use crate::check::health::cluster::{ClusterHealth, Membership};
+use super::{CheckStage, HostVerdict, VerdictCauseKind};
 use crate::check::health::controller::NodeKind;
 use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::facts::{ClusterHealth, Membership};
 use crate::check::health::{
-    ClusterAnswer, DirSample, EmergencySetting, HEALTH_SOURCES, HealthCause, HealthFacts, MAX_LAUNCH_MS, ProcessPhase,
-    Startup,
+    ClusterAnswer, DirSample, EmergencySetting, HEALTH_SOURCES, HealthCause, HealthFacts, MAX_LAUNCH_MS,
+    OngoingStartup, ProcessPhase,
 };
 use crate::check::judge_process;
-use crate::check::label::Label;
 use crate::check::step::{NextStep, StepKind};
+use crate::check::verdict::{Label, Urgency};
 use crate::dashboard::panes::replicas::scope::local_broker;
 use crate::dashboard::panes::volumes::text::pressure;
-use crate::dashboard::state::boot::Boot;
-use crate::dashboard::state::lifecycle::Phase;
+use crate::dashboard::state::lifecycle::LifecyclePhase;
+use crate::dashboard::state::startup::WatchedStartup;
 use crate::dashboard::state::world::World;
-use crate::dashboard::state::{State, Subject};
+use crate::dashboard::state::{ScreenSource, State};
 use crate::observe::CatchUp;
-use crate::observe::server_log::BootEnd;
+use crate::observe::server_log::StartupEnd;
 use crate::plan::preflight::CheckSources;
-use crate::present::admin::report::readable_description;
-use crate::present::facts::Presence;
-use crate::present::health::{health_sentences, statement};
+use crate::present::admin::readable_description;
+use crate::present::broker_verdict::{health_sentences, statement};
+use crate::present::facts::BrokerRunState;
 use crate::present::text::{clock, recent_age, sentence};
-use crate::present::urgency::Urgency;
 use crate::route::{Planned, health_first};
 use crate::terms::Timestamp;
 
@@ -35,18 +34,18 @@ const ANSWER_MS: i64 = 15_000;
 const SLOW_STOP_MS: i64 = 300_000;
 
 /// Returns the phase that was last reported for the process that holds the log dirs now.
-fn reported_phase(world: &World) -> Option<Phase> {
+fn reported_phase(world: &World) -> Option<LifecyclePhase> {
     let seen = world.logs.lifecycle()?;
-    (world.presence() == Some(&Presence::Running { pid: seen.pid })).then_some(seen.phase)
+    (world.presence() == Some(&BrokerRunState::Running { pid: seen.pid })).then_some(seen.phase)
 }
 
 /// Checks whether the startup of that process has failed. The process then lives for some more seconds.
 pub(super) fn has_failed_to_start(world: &World) -> bool {
-    let failed = world.boot.as_ref().filter(|startup| matches!(startup.report.end, Some(BootEnd::Died { .. })));
+    let failed = world.boot.as_ref().filter(|startup| matches!(startup.report.end, Some(StartupEnd::Died { .. })));
     failed.is_some_and(|boot| match reported_phase(world) {
-        Some(Phase::Launching(at)) => boot.seen >= at,
-        Some(Phase::Stopping(_)) => true,
-        Some(Phase::Running | Phase::OtherKrescue(_)) | None => false,
+        Some(LifecyclePhase::Launching(at)) => boot.seen >= at,
+        Some(LifecyclePhase::Stopping(_)) => true,
+        Some(LifecyclePhase::Running | LifecyclePhase::OtherKrescue(_)) | None => false,
     })
 }
 
@@ -54,21 +53,21 @@ pub(super) fn has_failed_to_start(world: &World) -> bool {
 fn recovering_pid(world: &World) -> Option<u32> {
     world.boot.as_ref().filter(|boot| boot.report.was_stopped_in_recovery())?;
     match world.presence()? {
-        Presence::Running { pid } => *pid,
-        Presence::Down | Presence::Unknown { .. } => None,
+        BrokerRunState::Running { pid } => *pid,
+        BrokerRunState::Down | BrokerRunState::Unknown { .. } => None,
     }
 }
 
 /// Returns the phase of the process that holds the log dirs now.
-pub(super) fn phase(state: &State) -> Option<Phase> {
+pub(super) fn phase(state: &State) -> Option<LifecyclePhase> {
     let world = state.shown();
     let phase = reported_phase(world)?;
     let is_over = match phase {
-        Phase::Launching(at) => {
+        LifecyclePhase::Launching(at) => {
             state.now.0 - at.0 > MAX_LAUNCH_MS || world.boot.as_ref().is_some_and(|startup| startup.seen >= at)
         }
-        Phase::Running => true,
-        Phase::Stopping(_) | Phase::OtherKrescue(_) => false,
+        LifecyclePhase::Running => true,
+        LifecyclePhase::Stopping(_) | LifecyclePhase::OtherKrescue(_) => false,
     };
     (!is_over).then_some(phase)
 }
@@ -101,7 +100,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     let facts = samples(state);
     let health = judge_process(&facts, world.logs.report().map(|report| report.problems.as_slice()));
     let mut verdict = HostVerdict::of_sentences(health.label, health_sentences(&health, &state.setup.zone));
-    verdict.cause = Some(CauseKind::of_health(&health.cause));
+    verdict.cause = Some(VerdictCauseKind::of_health(&health.cause));
     verdict.writes = health.writes;
     if matches!(health.cause, HealthCause::EmergencySetting { .. }) && health.startup_losses == 0 {
         verdict.brief = statement(&health.cause, &state.setup.zone);
@@ -121,16 +120,16 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
         (_, None) => verdict.with_step(state, step.unwrap_or(&NextStep::NOTHING)),
     };
     let verdict = verdict.with_urgency(health.urgency);
-    let is_unrecorded = state.setup.subject == Subject::Recording && verdict.is(Label::Checking);
+    let is_unrecorded = state.setup.subject == ScreenSource::Recording && verdict.is(Label::Checking);
     if health.label == Label::Stopping
-        && let Some(Phase::Stopping(at)) = phase(state)
+        && let Some(LifecyclePhase::Stopping(at)) = phase(state)
     {
         let time = clock(at, &state.setup.zone);
         let ago = recent_age(at, state.now);
         let slow = (state.now.0 - at.0 > SLOW_STOP_MS).then_some(Urgency::Work);
         let verdict = verdict.with_urgency(slow.unwrap_or(health.urgency));
         verdict.before(&format!("krescue first saw that at {time}, {ago}."))
-    } else if is_unrecorded && world.boot.as_ref().is_some_and(Boot::is_up) {
+    } else if is_unrecorded && world.boot.as_ref().is_some_and(WatchedStartup::is_up) {
         let reason = "Kafka has started. The recording holds no answer from the cluster.";
         HostVerdict::new(Label::Started, reason)
     } else if is_unrecorded {
@@ -171,7 +170,7 @@ fn node_kind(world: &World) -> NodeKind {
 fn samples(state: &State) -> HealthFacts<'_> {
     let world = state.shown();
     let phase = phase(state);
-    let is_current = |startup: &&Boot| phase.is_none() && (startup.is_up() || startup.goes_on());
+    let is_current = |startup: &&WatchedStartup| phase.is_none() && (startup.is_up() || startup.goes_on());
     let boot = world.boot.as_ref().filter(is_current);
     // No broker answers while the only one is starting.
     let asked_at = Timestamp(state.now.0 - ANSWER_MS);
@@ -194,15 +193,15 @@ fn samples(state: &State) -> HealthFacts<'_> {
     HealthFacts {
         node_kind: node_kind(world),
         phase: match phase {
-            Some(Phase::Launching(_)) => ProcessPhase::Launching,
-            Some(Phase::Stopping(_)) if has_failed_to_start(world) => ProcessPhase::Failing,
-            Some(Phase::Stopping(_)) => {
+            Some(LifecyclePhase::Launching(_)) => ProcessPhase::Launching,
+            Some(LifecyclePhase::Stopping(_)) if has_failed_to_start(world) => ProcessPhase::Failing,
+            Some(LifecyclePhase::Stopping(_)) => {
                 recovering_pid(world).map_or(ProcessPhase::Stopping, ProcessPhase::StoppingInRecovery)
             }
-            Some(Phase::OtherKrescue(pid)) => ProcessPhase::OtherKrescue(pid),
-            Some(Phase::Running) | None => ProcessPhase::Running,
+            Some(LifecyclePhase::OtherKrescue(pid)) => ProcessPhase::OtherKrescue(pid),
+            Some(LifecyclePhase::Running) | None => ProcessPhase::Running,
         },
-        startup: world.booting().map(|startup| Startup {
+        startup: world.booting().map(|startup| OngoingStartup {
             report: &startup.report,
             history: &startup.history,
             problems: &startup.once.troubles,
@@ -210,7 +209,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
             now: state.now,
         }),
         check: world.logs.startup_check(),
-        startup_losses: boot.map_or(0, Boot::losses),
+        startup_losses: boot.map_or(0, WatchedStartup::losses),
         dirs: dirs.collect(),
         is_projecting: state.view.volumes.loads.is_awaited,
         cluster: match health(world) {

@@ -5,7 +5,7 @@ use crate::check::step::{ClusterStep, HostStep, NextStep, RestartCause, SpaceSte
 use crate::check::verdict::StartVerdict;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
-use crate::dashboard::state::{State, Subject};
+use crate::dashboard::state::{ScreenSource, State};
 use crate::plan::ClusterRequest;
 use crate::plan::loss::Unchecked;
 use crate::present::next_step::{consumers_text, replica_purpose, replica_task, startup_task, stop_now};
@@ -33,7 +33,7 @@ pub(super) fn advised(state: &State) -> Option<&NextStep> {
 /// A step that leads to a pane has other words while that pane is open.
 fn with_key(state: &State, step: &NextStep) -> Words {
     const WATCH_REPLAY: &str = "watch the replay.";
-    let is_replay = state.setup.subject == Subject::Recording;
+    let is_replay = state.setup.subject == ScreenSource::Recording;
     let has_service = state.can_start_and_stop();
     let open = |pane: PaneId, purpose: &str, then: &str| {
         if state.view.pane == pane { (then.to_owned(), Some(pane.digit())) } else { press(pane.digit(), purpose) }

@@ -1,28 +1,36 @@
 //! Words the verdict on a stopped broker. It is that of `preflight`, and so is its next step.
+//!
+//! The failed startups that the dashboard has watched are added to it. A recording holds no report, so there the rows
+//! of the partitions stand in for a scan, and the listing for the preflight rules.
 
 use super::step::{advised, start_command};
 use super::wording::{dir_label, gist, place, sentence, work_progress};
-use super::{CauseKind, CheckStage, HostVerdict, StartText, jobs, starting};
-use crate::check::label::{CheckProgress, Label};
-use crate::check::report::{HostReport, Stage, StartRisk};
+use super::{CheckStage, HostVerdict, StartText, VerdictCauseKind, jobs};
+use crate::check::crash_loop::{crash_loop_of, failures_in_a_row};
+use crate::check::report::{BrokerState, HostReport, Stage, StartRisk};
 use crate::check::step::{NextStep, StepKind};
-use crate::check::verdict::{Impact, StartCause, StartVerdict};
+use crate::check::verdict::{CheckProgress, Label, START_SOURCES, StartCause, StartVerdict, StartupImpact};
+use crate::check::{CheckFacts, judge};
+use crate::dashboard::action::PaneId;
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::World;
-use crate::dashboard::state::{State, Subject};
+use crate::dashboard::state::{ScreenSource, State};
+use crate::engine::JobOutcome;
 use crate::log::FindingCode;
 use crate::plan::loss::{LossEntry, Unchecked};
-use crate::plan::preflight::{ProblemKind, StartupEffect};
-use crate::present::health::state_text;
+use crate::plan::preflight::{CheckSource, CheckSources, Problem, ProblemKind, SourceState, StartupEffect};
+use crate::present::broker_verdict::{
+    disk_damage_text, named_cause, start_statements, state_text, unread_transactions_statement,
+};
 use crate::present::prescan::{skipped_text, unused_text};
-use crate::present::pressure::{cause_text, filled_text};
-use crate::present::start_verdict::{named_cause, start_statements, unread_transactions_statement};
-use crate::present::text::{bytes, finding_sentence};
-use crate::terms::rights;
+use crate::present::startup::progress::ended_by;
+use crate::present::text::{bytes, finding_sentence, recent_age};
+use crate::present::volumes::{cause_text, filled_text};
+use crate::terms::{Timestamp, rights};
 
 pub(super) fn verdict(state: &State) -> HostVerdict {
-    starting::with_failures(state, jobs::with_last_job(state, of_disk(state)))
+    with_failed_startups(state, jobs::with_last_job(state, of_disk(state)))
 }
 
 /// Returns the verdict when it is unknown whether a broker uses the log dirs. No batch is read then.
@@ -122,7 +130,7 @@ fn assessed(state: &State, (report, text): (&HostReport, &StartText)) -> HostVer
 }
 
 fn of_report(world: &World, (report, text): (&HostReport, &StartText)) -> HostVerdict {
-    let fatal = report.assessment.problem.as_ref().filter(|problem| Impact::of(problem) == Impact::Fatal);
+    let fatal = report.assessment.problem.as_ref().filter(|problem| StartupImpact::of(problem) == StartupImpact::Fatal);
     let brief = match fatal
         .filter(|problem| problem.finding.code == FindingCode::NoSpace)
         .and_then(|problem| problem.dir.as_ref())
@@ -140,9 +148,9 @@ fn of_report(world: &World, (report, text): (&HostReport, &StartText)) -> HostVe
     };
     HostVerdict {
         brief,
-        cause: Some(CauseKind::of_start(&report.assessment)),
+        cause: Some(VerdictCauseKind::of_start(&report.assessment)),
         has_more_problems: fatal.is_some()
-            && report.problems.iter().any(|problem| Impact::of(problem) == Impact::DataLoss),
+            && report.problems.iter().any(|problem| StartupImpact::of(problem) == StartupImpact::DataLoss),
         ..HostVerdict::of_sentences(
             Label::of_check(Some(report.assessment.verdict), CheckProgress::Done),
             text.sentences.clone(),
@@ -162,10 +170,10 @@ impl StartText {
             account.unchecked.contains(&Unchecked::LostWrites) || account.entries.iter().any(LossEntry::is_data_loss)
         });
         let problem = report.assessment.problem.as_ref();
-        let shown = match problem.map(|problem| (problem.kind, Impact::of(problem))) {
-            Some((_, Impact::Fatal)) if problem.and_then(named_cause).is_some() => 1,
-            Some((ProblemKind::Log, Impact::DataLoss)) => 1,
-            Some((_, Impact::Fatal | Impact::DataLoss)) => 2,
+        let shown = match problem.map(|problem| (problem.kind, StartupImpact::of(problem))) {
+            Some((_, StartupImpact::Fatal)) if problem.and_then(named_cause).is_some() => 1,
+            Some((ProblemKind::Log, StartupImpact::DataLoss)) => 1,
+            Some((_, StartupImpact::Fatal | StartupImpact::DataLoss)) => 2,
             Some(_) => 2 + usize::from(has_loss),
             None => 1 + usize::from(has_loss),
         };
@@ -194,12 +202,12 @@ fn problem_text(logs: &Logs, report: &HostReport) -> Option<String> {
     let is_refetched =
         |name: &String| logs.start_loss().is_some_and(|account| account.refetched_partitions().contains(name));
     let text = finding_sentence(problem.finding.statement());
-    match (problem.kind, Impact::of(problem), place(problem)) {
-        (ProblemKind::Log, Impact::DataLoss | Impact::Damage, _) | (ProblemKind::LastStop, ..) => None,
-        (_, Impact::DataLoss, _) if is_in_account => None,
-        (ProblemKind::Log, Impact::Warning, _) if problem.partition.as_ref().is_some_and(is_refetched) => None,
+    match (problem.kind, StartupImpact::of(problem), place(problem)) {
+        (ProblemKind::Log, StartupImpact::DataLoss | StartupImpact::Damage, _) | (ProblemKind::LastStop, ..) => None,
+        (_, StartupImpact::DataLoss, _) if is_in_account => None,
+        (ProblemKind::Log, StartupImpact::Warning, _) if problem.partition.as_ref().is_some_and(is_refetched) => None,
         (ProblemKind::Refills | ProblemKind::CleanerCopy, ..) => Some(problem.finding.text.clone()),
-        (_, Impact::Warning, Some(place)) => Some(format!("{place}: {text}")),
+        (_, StartupImpact::Warning, Some(place)) => Some(format!("{place}: {text}")),
         _ => Some(text),
     }
 }
@@ -227,7 +235,7 @@ fn filled_volume(report: &HostReport) -> Option<String> {
 fn second_problem(report: &HostReport) -> Option<String> {
     let first = report.assessment.problem.as_ref()?;
     let second = report.problems.iter().find(|problem| {
-        Impact::of(problem) == Impact::Fatal
+        StartupImpact::of(problem) == StartupImpact::Fatal
             && problem.kind != ProblemKind::Log
             && problem.finding.code != first.finding.code
     })?;
@@ -244,7 +252,7 @@ pub(crate) fn progress(state: &State) -> Option<String> {
     {
         return Some(work_progress(work));
     }
-    let is_due = state.setup.subject == Subject::Host || world.listed.is_none();
+    let is_due = state.setup.subject == ScreenSource::Host || world.listed.is_none();
     let is_complete = world.logs.report().is_some_and(|report| report.stage == Stage::Complete);
     (is_due && !is_complete && *world.logs.check_stage() == CheckStage::Preparing).then(String::new)
 }
@@ -277,4 +285,107 @@ fn with_next_step(state: &State, verdict: HostVerdict) -> HostVerdict {
         _ => StepKind::Start(None),
     };
     verdict.with_step(state, &kind.into())
+}
+
+/// Adds the failed startups that the dashboard has watched.
+///
+/// A report keeps its label and its step. The failures are named until their cause is gone, a job has repaired
+/// something or the operator asks for a new check.
+fn with_failed_startups(state: &State, disk: HostVerdict) -> HostVerdict {
+    let Some((label, reason)) = startup_failure(state) else {
+        return disk;
+    };
+    let last_stop = state.shown().logs.last_stop();
+    let is_blocked = disk.is(Label::DO_NOT_START);
+    // Only the watch knows of a kill by the kernel, but the report has any error that was logged.
+    let is_reported = last_stop.is_some_and(|stop| stop.brief.is_some() && (stop.is_error || is_blocked));
+    match label {
+        Label::CrashLoop => disk.after("The broker is in a crash loop."),
+        _ if is_reported => disk,
+        _ if is_blocked => disk.after("The last startup failed."),
+        _ => disk.after(&reason),
+    }
+}
+
+/// Returns how the watched startups have failed, unless that is settled.
+fn startup_failure(state: &State) -> Option<(Label, String)> {
+    let world = state.shown();
+    if world.logs.last_stop().is_some_and(|stop| stop.is_cause_gone) {
+        return None;
+    }
+    let repaired =
+        world.ended.as_ref().filter(|ended| matches!(ended.outcome, JobOutcome::Done | JobOutcome::DoneButLeft { .. }));
+    let settled_at: Option<Timestamp> = repaired.map(|ended| ended.at).max(world.logs.failures_dismissed_at());
+    let Some(boot) = world.boot.as_ref().filter(|boot| !boot.is_up()) else {
+        if settled_at.is_some() {
+            return None;
+        }
+        let history = world.failed_boots()?;
+        return Some((Label::CrashLoop, sentence(&failures_in_a_row(history)?)));
+    };
+    if settled_at.is_some_and(|at| at >= boot.report.at) {
+        return None;
+    }
+    if let Some(text) = crash_loop_of(&boot.report, &boot.history) {
+        return Some((Label::CrashLoop, sentence(&text)));
+    }
+    let text = ended_by(boot.report.end.as_ref()?, boot.report.kernel_kill.as_ref());
+    Some((Label::StartupFailed, format!("{} That was {}.", sentence(&text), recent_age(boot.report.at, state.now))))
+}
+
+/// Judges the rows of a recording as `preflight` judges a scan.
+pub(crate) fn recorded_report(logs: &Logs) -> HostReport {
+    let mut problems = Vec::new();
+    if !logs.is_listing_outdated() {
+        for dir in &logs.dirs {
+            problems.extend(dir.findings.iter().map(|finding| Problem::of_finding(finding, Some(&dir.path))));
+        }
+    }
+    problems.extend(logs.row_problems(&problems));
+    let unread = SourceState::missing("The check has not covered every partition.", "");
+    let facts = CheckFacts {
+        stage: Stage::Complete,
+        broker: BrokerState::Stopped,
+        by_rules: problems,
+        sources: CheckSources::read(START_SOURCES).with(CheckSource::Batches, unread),
+        ..CheckFacts::default()
+    };
+    judge(&facts, None)
+}
+
+/// Returns the verdict in a recording. Its report covers neither the volumes nor the failed startups, so each of them
+/// can decide the verdict.
+pub(super) fn recorded_verdict(state: &State) -> HostVerdict {
+    let verdict = of_rows(state);
+    match startup_failure(state) {
+        Some((label, reason)) if !verdict.is(Label::DO_NOT_START) => {
+            HostVerdict::new(label, reason).with_step(state, &StepKind::CheckAgain { has_cause: true }.into())
+        }
+        _ => with_failed_startups(state, verdict),
+    }
+}
+
+fn of_rows(state: &State) -> HostVerdict {
+    let logs = &state.shown().logs;
+    if logs.start_verdict() == Some(StartVerdict::DoNotStart) {
+        return of_disk(state);
+    }
+    if let Some(reason) = full_volume(state.shown()) {
+        return HostVerdict::new(Label::DO_NOT_START, reason)
+            .with_step(state, &StepKind::FreeSpace { is_served: false }.into());
+    }
+    if progress(state).is_some() || logs.dirs.is_empty() {
+        return of_disk(state);
+    }
+    let damage = logs.damage_in_rows().map(|damage| sentence(&disk_damage_text(damage)));
+    let reason = damage.unwrap_or_else(|| "A recording holds no complete check of the host.".to_owned());
+    let step = if state.view.pane == PaneId::Recovery { "" } else { "press 2 to see what was recorded." };
+    HostVerdict::new(Label::START_WITH_CARE, reason).with_words(step, Some(PaneId::Recovery.digit()))
+}
+
+/// Without the preflight rules, the measured space decides.
+fn full_volume(world: &World) -> Option<String> {
+    let row = world.volumes.as_ref()?.report.rows.iter().find(|row| row.is_exhausted())?;
+    let free = row.facts.space.map_or_default(|space| format!(" ({} free)", bytes(space.free)));
+    Some(format!("{} is full{free}. Kafka needs free space to start.", dir_label(world, &row.facts.dir)))
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::dashboard::state::work::Work;
+use crate::dashboard::state::work::RunningWork;
 use crate::dashboard::state::world::World;
 use crate::engine::Phase;
 use crate::log::Finding;
@@ -63,7 +63,7 @@ fn replace_path(text: &str, path: &str, label: &str) -> String {
 }
 
 /// Formats the progress of a scan or a job.
-pub(super) fn work_progress(work: &Work) -> String {
+pub(super) fn work_progress(work: &RunningWork) -> String {
     let (done, total) = match work.progress.phase {
         Phase::Scanning if work.progress.bytes().1 > 0 => work.progress.bytes(),
         Phase::Listing | Phase::Scanning => work.progress.logs(),

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::disk::{DiskError, EntryKind, FileStat, Listed, Ownership, Piece, ReadAt, Storage};
+use crate::disk::{CopyRange, DiskEntryKind, DiskError, FileStat, ListedEntry, Ownership, ReadAt, Storage};
 
 /// With more changed files and directories than this, one sync of each volume is faster.
 const MAX_PATHS: usize = 256;
@@ -32,8 +32,10 @@ impl<'a> ChangedFiles<'a> {
         {
             for entry in self.storage.list(&dir)? {
                 match entry.stat.kind {
-                    EntryKind::File => self.note(&dir.join(entry.name)),
-                    EntryKind::Dir if dir == log_dir && entry.name != "lost+found" => dirs.push(dir.join(entry.name)),
+                    DiskEntryKind::File => self.note(&dir.join(entry.name)),
+                    DiskEntryKind::Dir if dir == log_dir && entry.name != "lost+found" => {
+                        dirs.push(dir.join(entry.name));
+                    }
                     _ => {}
                 }
             }
@@ -90,11 +92,11 @@ impl<'a> ChangedFiles<'a> {
 }
 
 impl Storage for ChangedFiles<'_> {
-    fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
+    fn list(&self, dir: &Path) -> Result<Vec<ListedEntry>, DiskError> {
         self.storage.list(dir)
     }
 
-    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
         self.storage.list_sparing(dir, spares)
     }
 
@@ -114,7 +116,7 @@ impl Storage for ChangedFiles<'_> {
         self.changed(to, self.storage.copy_range(from, position, len, to))
     }
 
-    fn copy_into(&self, from: &Path, piece: Piece, to: &Path) -> Result<(), DiskError> {
+    fn copy_into(&self, from: &Path, piece: CopyRange, to: &Path) -> Result<(), DiskError> {
         self.changed(to, self.storage.copy_into(from, piece, to))
     }
 

@@ -1,40 +1,47 @@
 //! The checks before the first step: no other process uses the files, nothing changed since planning, and there is
 //! enough space and permission for every write.
+//!
+//! [`check_obstacles`] runs the checks that need no lock, so that a plan can be refused before anybody confirms it. The
+//! errors of the permission checks are messages for the operator.
 
 use std::collections::{BTreeMap, HashMap};
+use std::io;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use nix::unistd::geteuid;
+use rustix::fs::{Access, access};
+
 use super::changed_files::ChangedFiles;
-use super::dir_progress::check_resumed_dir;
 use super::evacuation::{check_targets, lock_targets};
-use super::log_progress::{AppliedSteps, Identity, StepMatcher};
-use super::permission::{check_dir_permissions, check_log_permissions};
 use super::relocation::is_moved_name;
-use super::repair::{check_repairs, is_new_name};
+use super::repair::{check_repairs, entry_path, is_new_name};
+use super::resume::{AppliedSteps, StampStrictness, StepMatcher, check_resumed_dir};
+use super::run::is_failed_dir;
 use super::space::{JobPlaces, check_space};
 use super::stamps::{check_log_dir, check_names, check_partition};
-use super::unchanged::is_failed_dir;
 use crate::disk::{
-    LockError, LockState, LogDirListing, LogDirLock, NamedBy, NewOwner, Storage, Volume, is_log_dir, lock_state,
-    not_a_log_dir_text, users_in, writers_in,
+    LockError, LockState, LogDirListing, LogDirLock, NamedBy, NewOwner, RealStorage, Storage, Volume, files,
+    is_log_dir, lock_state, map_while_waiting, may_give_to_group, not_a_log_dir_text, users_in, writers_in,
 };
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::backup::quarantine::plan_folder;
-use crate::engine::job::job_spec::JobSpec;
-use crate::engine::job::volumes::Volumes;
+use crate::engine::job::spec::JobSpec;
+use crate::engine::job::worker_pool::Volumes;
 use crate::engine::read::dir_facts::stamps;
-use crate::engine::store::plan_scan::check_scan;
-use crate::engine::store::plan_store::StoredPlan;
-use crate::plan::{DirUndo, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Step, StepAction, Verdict};
-use crate::terms::CommandLine;
+use crate::engine::store::plan_store::{StoredPlan, check_scan};
+use crate::plan::{
+    DirUndo, FileOwner, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Step, StepAction, Verdict,
+};
+use crate::terms::{CommandLine, rights};
 
 /// The device of each existing partition directory that has steps, by log dir and directory name.
 pub(in crate::engine) type Devices<'a> = HashMap<(&'a Path, &'a str), u64>;
 
 /// A plan that passed all checks. The log dirs stay locked until this is dropped.
 #[derive(Debug)]
-pub(in crate::engine) struct CheckedPlan {
+pub(in crate::engine) struct LockedPlan {
     /// Warnings for the operator.
     pub(in crate::engine) notes: Vec<String>,
     /// The plan's log dirs by volume.
@@ -48,7 +55,7 @@ pub(in crate::engine) struct CheckedPlan {
     _locks: Vec<LogDirLock>,
 }
 
-impl CheckedPlan {
+impl LockedPlan {
     /// Checks whether an interrupted run of this plan already applied steps.
     pub(in crate::engine) fn is_resumed(&self) -> bool {
         !self.resumed.is_empty()
@@ -68,7 +75,7 @@ pub(in crate::engine) fn check_and_lock(
     stored: &StoredPlan,
     spec: &JobSpec,
     owner: NewOwner,
-) -> Result<CheckedPlan, String> {
+) -> Result<LockedPlan, String> {
     let plan = &stored.plan;
     let mut notes = Vec::new();
     let (mut all, quarantine) = check_places(state_dir, plan, &spec.also_locked)?;
@@ -83,7 +90,7 @@ pub(in crate::engine) fn check_and_lock(
         let is_resumed = journal.is_some_and(|journal| journal.is_interrupted());
         check_space(storage, plan, places, &Devices::new()).map_err(|obstacle| obstacle.text)?;
         check_targets(storage, evacuation).map_err(|obstacle| obstacle.text)?;
-        return Ok(CheckedPlan {
+        return Ok(LockedPlan {
             _locks: lock_targets(storage, evacuation, &all, is_resumed, owner)?,
             notes,
             volumes: Volumes::of(std::iter::empty(), None),
@@ -138,7 +145,7 @@ pub(in crate::engine) fn check_and_lock(
     check_space(storage, plan, places, &devices).map_err(|obstacle| obstacle.text)?;
     let sync_paths = sync_paths(storage, plan, &devices, &volumes, quarantine.as_deref())?;
     let quarantine = quarantine.map(|root| plan_folder(&root, &stored.hash));
-    Ok(CheckedPlan {
+    Ok(LockedPlan {
         resumed: resumed.into_inner().unwrap_or_else(PoisonError::into_inner),
         notes,
         volumes: by_volume,
@@ -160,7 +167,7 @@ pub(in crate::engine) fn is_changed(dir: &LogDirPlan) -> bool {
 }
 
 /// Refuses a plan that changes a directory which is not provably a log dir.
-pub(super) fn check_log_dirs(storage: &dyn Storage, plan: &RecoveryPlan, named_by: NamedBy) -> Result<(), String> {
+fn check_log_dirs(storage: &dyn Storage, plan: &RecoveryPlan, named_by: NamedBy) -> Result<(), String> {
     let changed: Vec<&LogDirPlan> = match plan.evacuation() {
         // The source is only read, and a target may be an empty directory that the plan formats.
         Some(evacuation) => evacuation.others.iter().filter(|dir| dir.arrival.is_none()).collect(),
@@ -185,7 +192,7 @@ pub(super) fn needs_lock(storage: &dyn Storage, dir: &Path, changed: &[PathBuf])
 
 /// Checks that the state dir and the quarantine are outside the log dirs. Returns all log dirs and the quarantine's
 /// absolute path.
-pub(super) fn check_places(
+fn check_places(
     state_dir: &Path,
     plan: &RecoveryPlan,
     also_locked: &[PathBuf],
@@ -371,8 +378,14 @@ pub(super) fn applied_steps(
     // A moved partition stays unchanged until its copy is in place.
     let may_be_done = unchanged.is_err() || matches!(plan.verdict, Verdict::Move(_));
     let done = if interrupted.is_some() && has_steps && may_be_done {
-        let steps =
-            StepMatcher { storage, dir: path, plan, backups: None, final_stamps: None, identity: Identity::Same };
+        let steps = StepMatcher {
+            storage,
+            dir: path,
+            plan,
+            backups: None,
+            final_stamps: None,
+            identity: StampStrictness::Same,
+        };
         steps.done().inspect(|done| {
             tracing::debug!(
                 target: "engine",
@@ -463,4 +476,211 @@ fn sync_paths(
         paths.entry(stat.device).or_insert_with(|| quarantine.to_owned());
     }
     Ok(paths)
+}
+
+/// A reason why a job would refuse a plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ApplyObstacle {
+    /// The cause and its remedy, in lower case and without a final period.
+    pub(crate) text: String,
+    pub(crate) shortage: Option<Shortage>,
+}
+
+/// The space that a volume lacks.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Shortage {
+    /// A path on the volume.
+    pub(crate) path: PathBuf,
+    pub(crate) bytes: u64,
+}
+
+impl From<String> for ApplyObstacle {
+    fn from(text: String) -> Self {
+        Self { text, shortage: None }
+    }
+}
+
+/// Checks the locations, the mounts, the permissions and the space that `plan` needs. It changes no log dir.
+pub(crate) fn check_obstacles(
+    state_dir: &Path,
+    plan: &RecoveryPlan,
+    also_locked: &[PathBuf],
+    named_by: NamedBy,
+) -> Result<(), ApplyObstacle> {
+    check_log_dirs(&RealStorage, plan, named_by)?;
+    let (_, quarantine) = check_places(state_dir, plan, also_locked)?;
+    let places = JobPlaces { state_dir, quarantine: quarantine.as_deref(), is_started: false };
+    if let Some(evacuation) = plan.evacuation() {
+        check_space(&RealStorage, plan, places, &Devices::new())?;
+        return check_targets(&RealStorage, evacuation);
+    }
+    let mut devices = Devices::new();
+    for dir in &plan.log_dirs {
+        check_volume(dir, Volume::of(&dir.path).ok().as_ref(), &mut Vec::new())?;
+        check_dir_permissions(dir)?;
+        let logs: Vec<_> =
+            dir.partitions.iter().filter(|log| log.verdict.is_applied() && !log.steps.is_empty()).collect();
+        let checked = map_while_waiting(&logs, |log| {
+            let path = dir.path.join(&log.dir_name);
+            let device = RealStorage.stat(&path).ok()?.device;
+            let steps: Vec<&Step> = log.steps.iter().collect();
+            let permitted = check_log_permissions(&RealStorage, &dir.path, &log.dir_name, &steps);
+            // Only the job can tell a partition that changed from one that an interrupted run has partly applied.
+            // The trial of a recovery has no stamps to compare.
+            let is_unchanged = || {
+                log.verdict == Verdict::Recover && log.stamps.is_empty()
+                    || check_partition(&RealStorage, &path, &log.stamps).is_ok()
+            };
+            let refusal = match permitted {
+                Err(refusal) if is_unchanged() => Some(refusal),
+                _ => None,
+            };
+            Some((log.dir_name.as_str(), device, refusal))
+        });
+        for (dir_name, device, refusal) in checked.into_iter().flatten() {
+            refusal.map_or(Ok(()), Err)?;
+            devices.insert((dir.path.as_path(), dir_name), device);
+        }
+    }
+    check_space(&RealStorage, plan, places, &devices)
+}
+
+/// Checks that a log dir's top-level files can be changed.
+fn check_dir_permissions(dir: &LogDirPlan) -> Result<(), String> {
+    if !is_changed(dir) {
+        return Ok(());
+    }
+    check_dir_writable(&dir.path)?;
+    check_new_file_owner(&dir.path, &dir.path.join("new"))
+}
+
+/// Checks that a partition's steps are permitted.
+fn check_log_permissions(storage: &dyn Storage, log_dir: &Path, dir_name: &str, steps: &[&Step]) -> Result<(), String> {
+    let dir = log_dir.join(dir_name);
+    // Changing an owner or a mode, or removing the directory itself, needs no write permission on it.
+    let changes_names = |step: &&Step| !matches!(step.action, StepAction::SetOwner { .. } | StepAction::RemoveDir);
+    if steps.iter().any(changes_names) {
+        check_dir_writable(&dir)?;
+    }
+    let mut creates = false;
+    // A file that an earlier step renames still has its old name at this point.
+    let mut old_names: BTreeMap<&str, PathBuf> = BTreeMap::new();
+    for step in steps {
+        let path = old_names.get(step.file.as_str()).cloned().unwrap_or_else(|| dir.join(&step.file));
+        match &step.action {
+            StepAction::SetLen { .. } => check_access(&path, Access::WRITE_OK)?,
+            StepAction::Write { replaces: None, .. }
+            | StepAction::CopyPart { replaces: None, .. }
+            | StepAction::Allocate { replaces: None, .. } => creates = true,
+            StepAction::Append { kept, .. } => {
+                check_access(&path, Access::WRITE_OK)?;
+                check_chown(&path, kept.owner.uid, kept.owner.gid)?;
+            }
+            StepAction::Restore { kept, replaces } => {
+                if replaces.is_some() {
+                    check_not_immutable(&path)?;
+                }
+                check_chown(&path, kept.owner.uid, kept.owner.gid)?;
+            }
+            StepAction::Write { .. } | StepAction::CopyPart { .. } | StepAction::Allocate { .. } => {
+                check_not_immutable(&path)?;
+                check_new_file_owner(log_dir, &path)?;
+            }
+            StepAction::Remove { .. } => check_not_immutable(&path)?,
+            StepAction::CopyOut { to, .. } => {
+                check_access(&path, Access::READ_OK)?;
+                let stat = storage.stat(&path).map_err(|error| error.message())?;
+                check_chown(&to.join(&step.file), stat.uid, stat.gid)?;
+            }
+            StepAction::MoveDir { from, to } => {
+                for parent in [from, to].into_iter().filter_map(|path| path.parent()) {
+                    check_dir_writable(parent)?;
+                }
+            }
+            StepAction::RemoveDir => check_dir_writable(log_dir)?,
+            StepAction::SetOwner { to, .. } => check_set_owner(&entry_path(&dir, &step.file), to)?,
+            StepAction::Rename { to } => {
+                check_not_immutable(&path)?;
+                old_names.insert(to, path);
+            }
+        }
+    }
+    if creates {
+        check_new_file_owner(log_dir, &dir.join("new"))?;
+    }
+    Ok(())
+}
+
+pub(super) fn check_dir_writable(dir: &Path) -> Result<(), String> {
+    check_access(dir, Access::WRITE_OK | Access::EXEC_OK)
+}
+
+fn check_access(path: &Path, wanted: Access) -> Result<(), String> {
+    files::check_access(path, wanted).map_err(|error| refusal(path, &error))
+}
+
+/// Checks for an immutable flag or a read-only mount. Otherwise only the directory's permissions decide about removal.
+fn check_not_immutable(path: &Path) -> Result<(), String> {
+    match access(path, Access::WRITE_OK) {
+        Err(error @ (rustix::io::Errno::PERM | rustix::io::Errno::ROFS)) if !path.is_symlink() => {
+            Err(refusal(path, &error.into()))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Checks that a new file at `path` can be given its required owner and group.
+fn check_new_file_owner(log_dir: &Path, path: &Path) -> Result<(), String> {
+    if geteuid().is_root() {
+        return Ok(());
+    }
+    let owner = NewOwner::default().of_file(log_dir, path).map_err(|error| error.message())?;
+    check_chown(path.ancestors().find(|ancestor| ancestor.exists()).unwrap_or(path), owner.uid, owner.gid)
+}
+
+/// Checks that the current user can give a file to `uid` and `gid`.
+pub(super) fn check_chown(path: &Path, uid: u32, gid: u32) -> Result<(), String> {
+    let user = geteuid();
+    if user.is_root() {
+        return Ok(());
+    }
+    if uid == user.as_raw() && may_give_to_group(gid) {
+        return Ok(());
+    }
+    Err(format!(
+        "{} must be owned by user {uid} and group {gid}, but user {user} cannot change its owner: \
+         run as that user or as root",
+        path.display()
+    ))
+}
+
+/// Checks that the owner of `path` can be changed. Symbolic links are refused.
+pub(in crate::engine) fn check_set_owner(path: &Path, to: &FileOwner) -> Result<(), String> {
+    if std::fs::symlink_metadata(path).is_ok_and(|stat| stat.is_symlink()) {
+        return Err(format!("{} is a symbolic link: check its target and change the owner manually", path.display()));
+    }
+    check_not_immutable(path)?;
+    files::check_attributes(path).map_err(|error| refusal(path, &error))?;
+    check_chown(path, to.uid, to.gid)?;
+    match std::fs::metadata(path).map(|metadata| metadata.uid()) {
+        Ok(owner) if ![0, owner].contains(&geteuid().as_raw()) => Err(format!(
+            "only root can change {}, which belongs to user {owner}: run as root, or in a rescue pod with --user 0",
+            path.display()
+        )),
+        _ => Ok(()),
+    }
+}
+
+fn refusal(path: &Path, error: &io::Error) -> String {
+    let hint = match error.raw_os_error() {
+        // The refusal of a link has its own next step.
+        None => return format!("{} cannot be changed: {error}", path.display()),
+        Some(nix::libc::EPERM) => "check its attributes with lsattr",
+        Some(nix::libc::EROFS) => "remount the volume read-write",
+        _ => rights::by_user(
+            "run as the broker's user or as root",
+            "check the disk and its mount, or run as the broker's user",
+        ),
+    };
+    format!("{} cannot be changed: {error}; {hint}", path.display())
 }

@@ -5,8 +5,8 @@
 
 use std::path::Path;
 
-use super::apply_log::ApplyShared;
 use super::checks::is_changed;
+use super::partition::ApplyShared;
 use super::repair::apply_repair;
 use crate::disk::{DiskError, LogDirListing, Ownership, Storage};
 use crate::engine::EngineError;
@@ -14,7 +14,7 @@ use crate::engine::backup::journal::{CheckpointBackup, DirBackups, Journal, Jour
 use crate::engine::backup::quarantine::{QuarantineDir, RemovedRange, restore_to_temp, verify_backup, with_suffix};
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::dir_facts::stamps;
-use crate::engine::read::file_stamp::stamp;
+use crate::engine::read::file_metadata::stamp;
 use crate::format::file_name::{
     CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT,
     RECOVERY_POINT_CHECKPOINT,
@@ -22,7 +22,8 @@ use crate::format::file_name::{
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::plan::loss::edited_at;
 use crate::plan::{
-    CheckpointEntry, Content, HandOver, LogDirPlan, MovedCheckpoints, Quarantine, Repair, SavedFile, Step, StepAction,
+    CheckpointEntry, DirRepair, HandOver, LogDirPlan, MovedCheckpoints, Quarantine, SavedFile, Step, StepAction,
+    StepContent,
 };
 
 /// Backs up the marker and the checkpoints that the apply will delete or replace. The originals do not change.
@@ -68,11 +69,11 @@ pub(in crate::engine) fn back_up_dir_files(
 }
 
 /// Returns the name and content of every checkpoint write. A truncation may write the recovery points twice.
-pub(in crate::engine) fn written_checkpoints(plan: &LogDirPlan) -> Vec<(String, Content)> {
+pub(in crate::engine) fn written_checkpoints(plan: &LogDirPlan) -> Vec<(String, StepContent)> {
     let lowered = plan.lowered.as_ref();
     let points = lowered.and_then(|lowered| lowered.recovery_points.as_ref());
     let points = points.map(|points| {
-        let content = Content::new(encode(points));
+        let content = StepContent::new(encode(points));
         (RECOVERY_POINT_CHECKPOINT.to_owned(), content)
     });
     let mut all = checkpoints(plan);
@@ -82,7 +83,7 @@ pub(in crate::engine) fn written_checkpoints(plan: &LogDirPlan) -> Vec<(String, 
 }
 
 /// Returns the name and content of each checkpoint that a move writes.
-fn moved_checkpoints(moved: &MovedCheckpoints) -> impl Iterator<Item = (String, Content)> {
+fn moved_checkpoints(moved: &MovedCheckpoints) -> impl Iterator<Item = (String, StepContent)> {
     [
         (RECOVERY_POINT_CHECKPOINT, &moved.recovery_points),
         (LOG_START_CHECKPOINT, &moved.log_starts),
@@ -92,12 +93,12 @@ fn moved_checkpoints(moved: &MovedCheckpoints) -> impl Iterator<Item = (String, 
     .into_iter()
     .filter_map(|(name, entries)| {
         let entries = entries.as_ref()?;
-        Some((name.to_owned(), Content::new(encode(entries))))
+        Some((name.to_owned(), StepContent::new(encode(entries))))
     })
 }
 
 /// Returns the name and final content of each checkpoint that the apply writes.
-fn checkpoints(plan: &LogDirPlan) -> Vec<(String, Content)> {
+fn checkpoints(plan: &LogDirPlan) -> Vec<(String, StepContent)> {
     let lowered = plan.lowered.as_ref();
     let handed_over = if plan.hand_over == HandOver::None { None } else { plan.recovery_points.as_ref() };
     let points = handed_over.or_else(|| lowered?.recovery_points.as_ref());
@@ -108,9 +109,9 @@ fn checkpoints(plan: &LogDirPlan) -> Vec<(String, Content)> {
         (LOG_START_CHECKPOINT, plan.log_starts.as_ref()),
     ]
     .into_iter()
-    .filter_map(|(name, entries)| Some((name.to_owned(), Content::new(encode(entries?)))))
+    .filter_map(|(name, entries)| Some((name.to_owned(), StepContent::new(encode(entries?)))))
     .chain(plan.mends.iter().filter_map(|repair| match repair {
-        Repair::Write { file, text, .. } => Some((file.clone(), Content::new(text.clone().into_bytes()))),
+        DirRepair::Write { file, text, .. } => Some((file.clone(), StepContent::new(text.clone().into_bytes()))),
         _ => None,
     }))
     .chain(plan.departure.iter().flat_map(moved_checkpoints))
@@ -279,7 +280,7 @@ pub(in crate::engine) fn begin_arrival(shared: &ApplyShared<'_>, plan: &LogDirPl
 
 /// Removes the temporary checkpoint files of a killed run.
 fn remove_temp_checkpoints(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(), DiskError> {
-    let repaired = plan.mends.iter().map(Repair::name);
+    let repaired = plan.mends.iter().map(DirRepair::name);
     for name in [RECOVERY_POINT_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, CLEANER_CHECKPOINT, LOG_START_CHECKPOINT]
         .into_iter()
         .chain(repaired)

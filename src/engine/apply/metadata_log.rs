@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use crate::disk::{DiskError, EntryKind, NewOwner, Storage};
+use crate::disk::{DiskEntryKind, DiskError, NewOwner, Storage};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::format::file_name::META_PROPERTIES;
@@ -87,7 +87,7 @@ impl<'a> MetadataLog<'a> {
         let removals = steps.filter(|step| matches!(step.action, StepAction::Remove { .. }));
         let removed: BTreeSet<&str> = removals.map(|step| step.file.as_str()).collect();
         for entry in self.storage.list(&self.dir)? {
-            if entry.stat.kind != EntryKind::File || is_own_file(&entry.name) {
+            if entry.stat.kind != DiskEntryKind::File || is_own_file(&entry.name) {
                 continue;
             }
             let from = self.dir.join(&entry.name);

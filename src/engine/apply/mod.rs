@@ -8,30 +8,19 @@
 //! link to a directory. Copies keep their owner, mode, holes and ACLs. A program loses its set-user-id and set-group-id
 //! bits.
 
-pub(in crate::engine) mod apply_log;
 mod changed_files;
 pub(in crate::engine) mod checks;
-mod compaction;
+mod cleanup;
+pub(in crate::engine) mod compaction;
 pub(in crate::engine) mod dir_files;
-pub(in crate::engine) mod dir_progress;
 mod evacuation;
-mod interrupted;
-mod journaled;
-mod log_backup;
-pub(in crate::engine) mod log_failure;
-pub(in crate::engine) mod log_progress;
+pub(in crate::engine) mod failure;
 pub(in crate::engine) mod metadata_log;
-mod meter;
-pub(in crate::engine) mod obstacles;
-pub(in crate::engine) mod permission;
-mod pieces;
-pub(in crate::engine) mod recheck;
+pub(in crate::engine) mod partition;
 pub(in crate::engine) mod relocation;
 pub(in crate::engine) mod repair;
+pub(in crate::engine) mod resume;
 pub(crate) mod run;
 pub(in crate::engine) mod salvage;
-pub(in crate::engine) mod segment_swap;
 pub(in crate::engine) mod space;
-pub(in crate::engine) mod staging_dir;
 pub(in crate::engine) mod stamps;
-pub(in crate::engine) mod unchanged;

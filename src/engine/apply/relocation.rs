@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-use super::apply_log::ApplyShared;
-use super::log_failure::ApplyFailure;
+use super::failure::ApplyFailure;
+use super::partition::ApplyShared;
 use super::stamps::{StampError, changed, check_partition};
-use crate::disk::{DiskAction, DiskError, EntryKind, FileStat, Ownership, Piece, Storage};
+use crate::disk::{CopyRange, DiskAction, DiskEntryKind, DiskError, FileStat, Ownership, Storage};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_bytes::same_bytes;
@@ -38,7 +38,7 @@ pub(in crate::engine) fn begin_copy(
     let names: BTreeSet<&str> = copied.map(|step| step.file.as_str()).collect();
     for entry in storage.list(copy)? {
         let name = entry.name.strip_suffix(TEMP_SUFFIX).unwrap_or(&entry.name);
-        if entry.stat.kind == EntryKind::File && !names.contains(name) {
+        if entry.stat.kind == DiskEntryKind::File && !names.contains(name) {
             storage.remove(&copy.join(&entry.name))?;
         }
     }
@@ -101,7 +101,7 @@ fn copy_and_compare(
                 return Err(ApplyFailure::Stopped);
             }
             let len = (end - at).min(COPY_CHUNK_BYTES);
-            let piece = Piece { from: at, len, to: at };
+            let piece = CopyRange { from: at, len, to: at };
             storage.copy_into(source, piece, temp)?;
             at += len;
             count(at - position);

@@ -4,12 +4,12 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::log_progress::has_owner;
-use super::permission::check_set_owner;
+use super::checks::check_set_owner;
+use super::resume::has_owner;
 use crate::disk::{BrokerUser, DiskError, Storage};
 use crate::engine::EngineError;
-use crate::engine::read::file_owner::ownership;
-use crate::plan::{LogDirPlan, PlanKind, RecoveryPlan, Repair, StepAction};
+use crate::engine::read::file_metadata::ownership;
+use crate::plan::{DirRepair, LogDirPlan, PlanKind, RecoveryPlan, StepAction};
 
 /// Joins `name` to `dir`. For `.` it returns `dir` without a trailing component, so that a symbolic link is still
 /// detected.
@@ -23,7 +23,7 @@ pub(super) fn corrected_owner(plan: &RecoveryPlan) -> Option<BrokerUser> {
         return None;
     }
     let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.mends).filter_map(|repair| match repair {
-        Repair::SetOwner { to, .. } => Some((to.uid, to.gid)),
+        DirRepair::SetOwner { to, .. } => Some((to.uid, to.gid)),
         _ => None,
     });
     let of_logs = plan.partitions().flat_map(|log| &log.steps).filter_map(|step| match &step.action {
@@ -37,27 +37,27 @@ pub(super) fn corrected_owner(plan: &RecoveryPlan) -> Option<BrokerUser> {
 pub(in crate::engine) fn apply_repair(
     storage: &dyn Storage,
     log_dir: &Path,
-    repair: &Repair,
+    repair: &DirRepair,
 ) -> Result<(), EngineError> {
     let path = entry_path(log_dir, repair.name());
     match repair {
         // Files are written together with the checkpoints, where their old content is backed up.
-        Repair::Write { .. } => return Ok(()),
-        Repair::SetOwner { to, .. } => {
+        DirRepair::Write { .. } => return Ok(()),
+        DirRepair::SetOwner { to, .. } => {
             storage.set_owner(&path, &ownership(to))?;
             storage.sync_file(&path)?;
         }
-        Repair::RemoveDir { .. } => match storage.remove_dir(&path) {
+        DirRepair::RemoveDir { .. } => match storage.remove_dir(&path) {
             Err(error) if !error.is_not_found() => return Err(error.into()),
             _ => {}
         },
-        Repair::CreateDir { owner, .. } => {
+        DirRepair::CreateDir { owner, .. } => {
             storage.create_dir(&path)?;
             storage.set_owner(&path, &ownership(owner))?;
         }
         // An interrupted run renamed it, and may have given the old name to another directory.
-        Repair::RenameDir { to, .. } if storage.stat(&log_dir.join(to)).is_ok() => {}
-        Repair::RenameDir { to, .. } => match storage.rename(&path, &log_dir.join(to)) {
+        DirRepair::RenameDir { to, .. } if storage.stat(&log_dir.join(to)).is_ok() => {}
+        DirRepair::RenameDir { to, .. } => match storage.rename(&path, &log_dir.join(to)) {
             Err(error) if !error.is_not_found() => return Err(error.into()),
             _ => {}
         },
@@ -70,11 +70,11 @@ pub(in crate::engine) fn apply_repair(
 pub(in crate::engine) fn applied_repairs<'a>(
     storage: &'a dyn Storage,
     dir: &'a LogDirPlan,
-) -> impl Iterator<Item = &'a Repair> {
+) -> impl Iterator<Item = &'a DirRepair> {
     dir.mends.iter().filter(|repair| is_done(storage, dir, repair).unwrap_or(false))
 }
 
-fn is_done(storage: &dyn Storage, dir: &LogDirPlan, repair: &Repair) -> Result<bool, DiskError> {
+fn is_done(storage: &dyn Storage, dir: &LogDirPlan, repair: &DirRepair) -> Result<bool, DiskError> {
     let stat_if_exists = |name: &str| match storage.stat(&entry_path(&dir.path, name)) {
         Ok(stat) => Ok(Some(stat)),
         Err(error) if error.is_not_found() => Ok(None),
@@ -82,11 +82,11 @@ fn is_done(storage: &dyn Storage, dir: &LogDirPlan, repair: &Repair) -> Result<b
     };
     let now = stat_if_exists(repair.name())?;
     Ok(match repair {
-        Repair::Write { .. } => false,
-        Repair::SetOwner { to, .. } => now.is_some_and(|now| has_owner(&now, to)),
-        Repair::RemoveDir { .. } => now.is_none(),
-        Repair::CreateDir { .. } => now.is_some(),
-        Repair::RenameDir { name, to, .. } => {
+        DirRepair::Write { .. } => false,
+        DirRepair::SetOwner { to, .. } => now.is_some_and(|now| has_owner(&now, to)),
+        DirRepair::RemoveDir { .. } => now.is_none(),
+        DirRepair::CreateDir { .. } => now.is_some(),
+        DirRepair::RenameDir { name, to, .. } => {
             stat_if_exists(to)?.is_some() && (now.is_none() || renames(dir).any(|(_, refilled)| refilled == name))
         }
     })
@@ -96,7 +96,7 @@ fn is_done(storage: &dyn Storage, dir: &LogDirPlan, repair: &Repair) -> Result<b
 fn renames(dir: &LogDirPlan) -> impl Iterator<Item = (&str, &str)> {
     let undo = dir.undo.iter().flat_map(|undo| &undo.mends);
     dir.mends.iter().chain(undo).filter_map(|repair| match repair {
-        Repair::RenameDir { name, to, .. } => Some((name.as_str(), to.as_str())),
+        DirRepair::RenameDir { name, to, .. } => Some((name.as_str(), to.as_str())),
         _ => None,
     })
 }
@@ -117,18 +117,18 @@ pub(in crate::engine) fn check_repairs(storage: &dyn Storage, dir: &LogDirPlan) 
         let changed = |how: &str| Err(format!("{} {how} since the plan was made: create a new plan", path.display()));
         let now = storage.stat(&path);
         match repair {
-            Repair::Write { .. } | Repair::CreateDir { .. } => {}
-            Repair::SetOwner { from, to, .. } => match now {
+            DirRepair::Write { .. } | DirRepair::CreateDir { .. } => {}
+            DirRepair::SetOwner { from, to, .. } => match now {
                 Ok(now) if has_owner(&now, from) => check_set_owner(&path, to)?,
                 Ok(_) => return changed("changed owner or mode"),
                 Err(_) => return changed("vanished"),
             },
-            Repair::RemoveDir { .. } => match storage.list(&path) {
+            DirRepair::RemoveDir { .. } => match storage.list(&path) {
                 Ok(names) if names.is_empty() => {}
                 Ok(_) => return changed("was written to"),
                 Err(error) => return Err(error.message()),
             },
-            Repair::RenameDir { to, .. } => {
+            DirRepair::RenameDir { to, .. } => {
                 now.map_err(|error| error.message())?;
                 let target = dir.path.join(to);
                 match storage.stat(&target) {

@@ -5,7 +5,9 @@
 //! 3. Apply the steps, partitions in parallel, with a sync wherever order matters and at the end.
 //! 4. Write the checkpoints and the clean shutdown markers.
 //!
-//! A cleanup alternates between 2 and 3; see [`Pieces`]. Its [`Compactions`] follow its other steps.
+//! A cleanup alternates between 2 and 3; see [`CleanupPieces`]. Its [`Compactions`] follow its other steps.
+//!
+//! The start and the outcome are recorded in the journal of the apply, and in that of the plan that it undoes.
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -14,34 +16,32 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use super::apply_log::{ApplyShared, PartitionApply, writes_late};
 use super::changed_files::ChangedFiles;
-use super::checks::{CheckedPlan, check_and_lock};
+use super::checks::{LockedPlan, check_and_lock};
+use super::cleanup::CleanupPieces;
 use super::compaction::Compactions;
 use super::dir_files::{
     back_up_dir_files, begin_arrival, begin_truncation, check_dir_undo, empty_marker, finish_log_dir, revert_dir_files,
 };
-use super::journaled::journaled;
-use super::log_failure::ApplyFailure;
+use super::failure::ApplyFailure;
 use super::metadata_log::MetadataLog;
-use super::pieces::Pieces;
+use super::partition::{ApplyShared, PARTITIONS_PER_STAGING_DIR, PartitionApply, assign_staging_dirs, writes_late};
 use super::repair::corrected_owner;
-use super::staging_dir::{PARTITIONS_PER_STAGING_DIR, assign_staging_dirs};
-use super::unchanged::unchanged_count;
-use crate::disk::{BrokerUser, NewOwner, Storage};
-use crate::engine::audit::job_audit::Audit;
-use crate::engine::backup::kept_plans::purge_planned;
+use crate::disk::{BrokerUser, DiskError, NewOwner, Storage};
+use crate::engine::audit::Audit;
+use crate::engine::backup::catalog::purge_planned;
+use crate::engine::backup::journal::{Journal, JournalLine};
 use crate::engine::backup::quarantine::QuarantineDir;
 use crate::engine::diagnostics::{log_apply_end, log_apply_start, short_hash};
 use crate::engine::job::context::JobContext;
-use crate::engine::job::job_spec::{Confirmed, JobSpec};
-use crate::engine::job::volumes::Reads;
-use crate::engine::job::worker_pool::Work;
+use crate::engine::job::spec::Confirmed;
+use crate::engine::job::worker_pool::{ReadSize, WorkerTask};
+use crate::engine::planning::dir_plan::needs_kafka_recovery;
 use crate::engine::planning::plan_job::panic_text;
-use crate::engine::store::plan_store::{PlanStore, StoredPlan};
+use crate::engine::store::plan_store::PlanStore;
 use crate::engine::store::scans::{Trims, discard_after_job};
 use crate::engine::store::skipped_store::SkippedStore;
-use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
+use crate::engine::{JobEvent, JobOutcome, JobSpec, LogState, Phase, StoredPlan};
 use crate::plan::{HandOver, LogDirPlan, PartitionPlan, PlanKind, Policy, PolicyRequest, RecoveryPlan, Verdict};
 use crate::terms::CommandLine;
 
@@ -177,7 +177,7 @@ pub(super) type LogSlot<'a> = (usize, &'a PartitionPlan, Mutex<PartitionApply<'a
 
 impl<'a> ApplyJob<'a> {
     /// Applies the checked plan. `ready` holds the locks until this returns.
-    fn run(&self, ready: &CheckedPlan) -> JobOutcome {
+    fn run(&self, ready: &LockedPlan) -> JobOutcome {
         let incomplete = match self.plan().evacuation() {
             Some(plan) => super::evacuation::evacuate(&self.shared, self.audit, plan),
             None => self.run_phases(ready).map(|()| 0),
@@ -206,7 +206,7 @@ impl<'a> ApplyJob<'a> {
         &self.shared.stored.plan
     }
 
-    fn run_phases(&self, ready: &CheckedPlan) -> Result<(), ApplyFailure> {
+    fn run_phases(&self, ready: &LockedPlan) -> Result<(), ApplyFailure> {
         let context = self.shared.context;
         let slots = self.slots(ready);
         let steps = slots.iter().map(|(_, _, log)| lock(log).steps_left());
@@ -218,7 +218,7 @@ impl<'a> ApplyJob<'a> {
         }
         let deletes = slots.iter().any(|(_, plan, _)| writes_late(plan));
         let mut pieces = (deletes || self.plan().has_move() && self.plan().act == PlanKind::CleanUp)
-            .then(|| Pieces::new(self, &slots));
+            .then(|| CleanupPieces::new(self, &slots));
         let done = self.prepare(&slots, ready).and_then(|()| {
             let by = (&self.spec.who, self.spec.started_at);
             purge_planned(self.state_dir, self.plan(), by)?;
@@ -270,7 +270,7 @@ impl<'a> ApplyJob<'a> {
     }
 
     /// Writes and syncs the backups and the temporary files. Kafka's files do not change.
-    fn prepare(&self, slots: &[LogSlot<'a>], ready: &CheckedPlan) -> Result<(), ApplyFailure> {
+    fn prepare(&self, slots: &[LogSlot<'a>], ready: &LockedPlan) -> Result<(), ApplyFailure> {
         let storage = self.shared.storage;
         let journal = self.shared.journal;
         for dir in &self.plan().log_dirs {
@@ -291,8 +291,8 @@ impl<'a> ApplyJob<'a> {
     fn execute(
         &self,
         slots: &[LogSlot<'a>],
-        pieces: Option<&mut Pieces<'_, 'a>>,
-        ready: &CheckedPlan,
+        pieces: Option<&mut CleanupPieces<'_, 'a>>,
+        ready: &LockedPlan,
     ) -> Result<(), ApplyFailure> {
         let mut waiting: Vec<&LogSlot<'a>> = slots.iter().collect();
         let storage = self.shared.storage;
@@ -320,7 +320,7 @@ impl<'a> ApplyJob<'a> {
     }
 
     /// Runs the next stage of each of these partitions.
-    pub(super) fn run_stage(&self, slots: &[&LogSlot<'a>], ready: &CheckedPlan) -> Result<(), ApplyFailure> {
+    pub(super) fn run_stage(&self, slots: &[&LogSlot<'a>], ready: &LockedPlan) -> Result<(), ApplyFailure> {
         self.in_parallel(slots, ready, |dir, log, plan| {
             if log.audit_record().is_empty() {
                 self.emit_state(dir, plan, LogState::Applying);
@@ -335,7 +335,7 @@ impl<'a> ApplyJob<'a> {
     }
 
     /// Returns the partitions that have steps, and emits the final state of the others.
-    fn slots(&self, ready: &CheckedPlan) -> Vec<LogSlot<'a>> {
+    fn slots(&self, ready: &LockedPlan) -> Vec<LogSlot<'a>> {
         let mut slots = Vec::new();
         for (index, dir) in self.plan().log_dirs.iter().enumerate() {
             let counters = self.shared.context.dir(index);
@@ -369,7 +369,7 @@ impl<'a> ApplyJob<'a> {
     pub(super) fn in_parallel(
         &self,
         slots: &[&LogSlot<'a>],
-        ready: &CheckedPlan,
+        ready: &LockedPlan,
         work: impl Fn(&'a LogDirPlan, &mut PartitionApply<'a>, &'a PartitionPlan) -> Result<(), ApplyFailure> + Sync,
     ) -> Result<(), ApplyFailure> {
         let threads = self.spec.threads.and_then(NonZeroUsize::new).map_or_else(crate::disk::cores, NonZeroUsize::get);
@@ -377,7 +377,7 @@ impl<'a> ApplyJob<'a> {
         let by_dir = slots.chunk_by(|a, b| a.0 == b.0);
         let shares: Vec<_> = by_dir.flat_map(|logs| logs.chunks(per_share)).collect();
         let firsts = shares.iter().filter_map(|share| share.first());
-        let pool = ready.volumes.worker_pool::<()>(firsts.map(|(dir, _, _)| (*dir, Reads::Long)));
+        let pool = ready.volumes.worker_pool::<()>(firsts.map(|(dir, _, _)| (*dir, ReadSize::Long)));
         let failure: Mutex<Option<ApplyFailure>> = Mutex::new(None);
         let fail = |error| {
             pool.stop();
@@ -392,7 +392,7 @@ impl<'a> ApplyJob<'a> {
         let run_worker = |request_sync: SyncSender<()>| {
             let _span = span.enter();
             while let Some((task, _permit)) = pool.next() {
-                let Work::Log(number) = task else { continue };
+                let WorkerTask::Log(number) = task else { continue };
                 let share = shares.get(number).copied().unwrap_or_default().iter();
                 for (dir, plan, log) in share.take_while(|_| lock(&failure).is_none()) {
                     let Some(dir) = self.plan().log_dirs.get(*dir) else {
@@ -431,7 +431,7 @@ impl<'a> ApplyJob<'a> {
     }
 
     /// Makes the changes so far durable, in the log dirs and in the quarantine.
-    pub(super) fn sync(&self, ready: &CheckedPlan) -> Result<(), ApplyFailure> {
+    pub(super) fn sync(&self, ready: &LockedPlan) -> Result<(), ApplyFailure> {
         let started = Instant::now();
         self.changed.sync(ready.sync_paths.values())?;
         tracing::debug!(target: "engine", elapsed = ?started.elapsed(), "Synced the changes");
@@ -456,7 +456,7 @@ impl<'a> ApplyJob<'a> {
 }
 
 /// Returns the paths of the plan's log dirs.
-pub(in crate::engine) fn paths(plan: &RecoveryPlan) -> impl Iterator<Item = &Path> {
+fn paths(plan: &RecoveryPlan) -> impl Iterator<Item = &Path> {
     plan.log_dirs.iter().map(|dir| dir.path.as_path())
 }
 
@@ -466,6 +466,71 @@ fn count(counter: &std::sync::atomic::AtomicU64) {
 
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Writes the journal's first line, calls `run`, and records its outcome.
+fn journaled(
+    state_dir: &Path,
+    ready: &LockedPlan,
+    stored: &StoredPlan,
+    spec: &JobSpec,
+    run: impl FnOnce(&Journal) -> JobOutcome,
+) -> JobOutcome {
+    let journal = match Journal::begin(state_dir, stored, spec, ready.quarantine.as_deref()) {
+        Ok(journal) => journal,
+        Err(error) => {
+            let cause = format!("cannot write the journal: {}", error.message());
+            return JobOutcome::Refused { cause };
+        }
+    };
+    let at = spec.started_at;
+    let record_undo = |line: &dyn Fn(String) -> JournalLine| -> Result<(), DiskError> {
+        let Some(undone) = &stored.plan.undoes else {
+            return Ok(());
+        };
+        let journal = Journal::append_to(state_dir, undone)?;
+        journal.write(&line(stored.hash.clone()))?;
+        journal.sync()
+    };
+    if let Err(error) = record_undo(&|by| JournalLine::Undoing { by, at }) {
+        let cause = format!("cannot write the journal: {}", error.message());
+        return JobOutcome::Refused { cause };
+    }
+    let outcome = run(&journal);
+    let ended = || -> Result<(), DiskError> {
+        journal.write(&JournalLine::End { outcome: outcome.clone() })?;
+        journal.sync()?;
+        match outcome {
+            JobOutcome::Done | JobOutcome::DoneButLeft { .. } => record_undo(&|by| JournalLine::Undone { by, at }),
+            _ => Ok(()),
+        }
+    };
+    match ended() {
+        Ok(()) => outcome,
+        Err(error) => JobOutcome::Failed { cause: format!("journal: {}", error.message()) },
+    }
+}
+
+/// Counts the requested partitions that stay unchanged. A log dir that could not be listed counts as one.
+fn unchanged_count(plan: &RecoveryPlan) -> u64 {
+    let in_dir = |dir: &LogDirPlan| {
+        if is_failed_dir(dir) {
+            return 1;
+        }
+        // An unselected partition counts too if it prevented the requested clean shutdown marker.
+        let lacks_marker = plan.hand_over == HandOver::Clean && dir.hand_over == HandOver::Verify;
+        let logs = dir.partitions.iter();
+        let left = logs.filter(|log| log.verdict.is_unresolved() || lacks_marker && needs_kafka_recovery(log));
+        left.count()
+    };
+    plan.log_dirs.iter().map(in_dir).sum::<usize>() as u64
+}
+
+/// Checks whether planning found no log dir to read there.
+pub(crate) fn is_failed_dir(dir: &LogDirPlan) -> bool {
+    dir.partitions.is_empty()
+        && dir.stamps.is_empty()
+        && dir.findings.iter().any(|finding| finding.code == crate::log::FindingCode::LogDir)
 }
 
 #[cfg(test)]

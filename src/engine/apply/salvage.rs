@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use super::apply_log::ApplyShared;
-use super::log_failure::ApplyFailure;
-use crate::disk::{DiskAction, DiskError, Ownership, Piece, Storage};
+use super::failure::ApplyFailure;
+use super::partition::ApplyShared;
+use crate::disk::{CopyRange, DiskAction, DiskError, Ownership, Storage};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::gaps::pages;
@@ -14,14 +14,14 @@ use crate::format::checksum::crc32c;
 use crate::format::zeros::are_zeros;
 use crate::log::{SegmentSource as _, valid_at};
 use crate::plan::PartitionPlan;
-use crate::plan::salvage::{Part, Rewrite, SalvagedRange};
+use crate::plan::salvage::{Rewrite, RewritePart, SalvagedRange};
 
 /// The new segment is this much younger than the old one. Retention can depend on its age, and a resumed job or an undo
 /// must be able to tell two files of equal length apart.
 const LATER_NS: i64 = 1_000_000_000;
 
 /// Returns the new contents of `file`, if the plan salvages it.
-pub(super) fn rewrite_of<'a>(plan: &'a PartitionPlan, file: &str) -> Option<&'a Rewrite> {
+fn rewrite_of<'a>(plan: &'a PartitionPlan, file: &str) -> Option<&'a Rewrite> {
     plan.verdict.salvage()?.rewrite_of(file)
 }
 
@@ -40,7 +40,7 @@ fn without_bad_sectors<'a>(
     len: u64,
 ) -> PatchedStorage<'a> {
     let damaged = rewrite.filter(|rewrite| !rewrite.unreadable.is_empty());
-    let file = damaged.map(|rewrite| (path.to_owned(), Part::keeping(0..len, &rewrite.unreadable)));
+    let file = damaged.map(|rewrite| (path.to_owned(), RewritePart::keeping(0..len, &rewrite.unreadable)));
     PatchedStorage { inner: storage, files: file.into_iter().collect(), contents: None }
 }
 
@@ -75,11 +75,11 @@ fn write_repaired(
         if shared.context.is_cancelled() {
             return Err(ApplyFailure::Stopped);
         }
-        let piece = |from| Piece { from, len: part.size().min(len - to), to };
+        let piece = |from| CopyRange { from, len: part.size().min(len - to), to };
         match part {
-            Part::Kept { position, .. } => storage.copy_into(path, piece(*position), temp)?,
-            Part::Zeros { .. } => storage.set_len(temp, to + piece(0).len)?,
-            Part::New(content) => {
+            RewritePart::Kept { position, .. } => storage.copy_into(path, piece(*position), temp)?,
+            RewritePart::Zeros { .. } => storage.set_len(temp, to + piece(0).len)?,
+            RewritePart::New(content) => {
                 let bytes = shared.stored.content(content)?;
                 let owner = Ownership::of(temp).map_err(DiskError::of(DiskAction::Stat, temp))?;
                 let source = with_suffix(path, &format!(".part{TEMP_SUFFIX}"));

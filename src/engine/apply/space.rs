@@ -1,16 +1,17 @@
 //! Checks that every volume has enough space and inodes for what an apply writes before it frees anything.
+//!
+//! That includes what the job writes to the state dir: its journal, its audit entries and its events. These are
+//! estimated from above. Each constant for them is the size of a JSON record without its paths, names and texts.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use super::apply_log::writes_late;
-use super::checks::Devices;
+use super::checks::{ApplyObstacle, Devices, Shortage};
 use super::dir_files::written_checkpoints;
-use super::obstacles::{Obstacle, Shortage};
+use super::partition::writes_late;
 use crate::disk::{RealStorage, Storage, VolumeSpace, pool_of};
 use crate::engine::backup::quarantine::with_suffix;
-use crate::engine::job::record_sizes::{JOB_BYTES, LOG_DIR_BYTES, partition_bytes};
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_bytes::{data_ranges, is_zeros};
 use crate::engine::store::scans::ScanFolder;
@@ -18,8 +19,8 @@ use crate::format::file_name::CLEAN_SHUTDOWN_MARKER;
 use crate::format::quantity::size_text;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{
-    BackupFit, Content, HandOver, Headroom, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Repair,
-    SavedFile, SpaceLimit, Step, StepAction, Verdict,
+    BackupFit, BackupHeadroom, DirRepair, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan,
+    SavedFile, SpaceLimit, Step, StepAction, StepContent, Verdict,
 };
 
 /// The small files and directories that starting a job creates, and those that the job itself creates.
@@ -28,6 +29,23 @@ const NAMES_IN_JOB: u64 = 3;
 /// The entries of an index have no gaps, so this many zeros show that none follows.
 const INDEX_PROBE: u64 = 64;
 const USUAL_BLOCK: u64 = 4096;
+
+/// The records of a job apart from those of its log dirs and partitions, and the last block of each file.
+const JOB_BYTES: u64 = 16 << 10;
+/// The records of a log dir and of its checkpoints.
+const LOG_DIR_BYTES: u64 = 8 << 10;
+
+const EVENT_BYTES: usize = 80;
+/// An audit entry with the user and the session, and the start of two journal lines.
+const PARTITION_BYTES: usize = 700;
+const LOSS_ENTRY_BYTES: usize = 400;
+const AUDIT_STEP_BYTES: usize = 170;
+/// A backup in the journal, with a security label.
+const SAVED_FILE_BYTES: usize = 330;
+/// The plan's hash, the stamp and the range in the path of a backup.
+const BACKUP_NAME_BYTES: usize = 120;
+/// A stamp, with the name of a segment's file.
+const STAMP_BYTES: usize = 110;
 
 /// The places outside the log dirs where a job writes.
 #[derive(Debug, Clone, Copy)]
@@ -76,7 +94,7 @@ pub(super) fn check_space(
     plan: &RecoveryPlan,
     places: JobPlaces<'_>,
     devices: &Devices<'_>,
-) -> Result<(), Obstacle> {
+) -> Result<(), ApplyObstacle> {
     let mut needs = match plan.evacuation() {
         // An evacuation checks its targets itself.
         Some(_) => BTreeMap::new(),
@@ -106,7 +124,7 @@ pub(super) fn check_space(
         sum.for_records += part.for_records;
     }
     pools.values().try_for_each(check)?;
-    Ok(super::compaction::check_room(plan, places.state_dir)?)
+    Ok(super::compaction::check_compaction_space(plan, places.state_dir)?)
 }
 
 /// Compares what a job writes to the volume of `quarantine` with its free space. Returns `None` if that cannot be read.
@@ -135,7 +153,7 @@ pub(crate) fn backup_on_volume(plan: &RecoveryPlan, quarantine: &Path, state_dir
             free += ScanFolder::open(state_dir).map_or(0, |scans| scans.used_bytes());
         }
     }
-    Some(BackupFit { needed, room: Headroom { limit: SpaceLimit::Volume, bytes: free, is_measured: true } })
+    Some(BackupFit { needed, room: BackupHeadroom { limit: SpaceLimit::Volume, bytes: free, is_measured: true } })
 }
 
 /// Returns the size of the backup and the job's records, for a limit that counts a hard link like a copy.
@@ -230,7 +248,7 @@ fn needs_of(
     Ok(needs)
 }
 
-fn check(needs: &VolumeNeeds) -> Result<(), Obstacle> {
+fn check(needs: &VolumeNeeds) -> Result<(), ApplyObstacle> {
     if needs.files.is_empty() && needs.names == 0 {
         return Ok(());
     }
@@ -265,7 +283,7 @@ fn check(needs: &VolumeNeeds) -> Result<(), Obstacle> {
             size_text(bytes)
         );
         let shortage = Some(Shortage { path: needs.path.clone(), bytes: bytes - space.free });
-        return Err(Obstacle { text, shortage });
+        return Err(ApplyObstacle { text, shortage });
     }
     let inodes = needs.files.len() as u64 + needs.names;
     if let Some(free) = space.free_inodes
@@ -320,7 +338,7 @@ fn files_of_dir(
     storage: &dyn Storage,
     dir: &LogDirPlan,
     device: u64,
-    own: &[(String, Content)],
+    own: &[(String, StepContent)],
 ) -> impl Iterator<Item = u64> {
     // A cleanup and a move write the checkpoints after they have freed space, so a full volume must not block them.
     let frees = frees_space(dir);
@@ -345,12 +363,12 @@ fn frees_space(dir: &LogDirPlan) -> bool {
 fn names_of_dir(dir: &LogDirPlan) -> u64 {
     let undo = dir.undo.iter().flat_map(|undo| &undo.mends);
     let repairs = dir.mends.iter().chain(undo);
-    repairs.filter(|repair| matches!(repair, Repair::CreateDir { .. })).count() as u64
+    repairs.filter(|repair| matches!(repair, DirRepair::CreateDir { .. })).count() as u64
 }
 
 /// Returns the backup size of each top-level file that is replaced, or 0 for a hard link. `is_same` is set if the
 /// quarantine is on the log dir's volume. `own` holds its checkpoints.
-fn dir_backup_sizes(dir: &LogDirPlan, is_same: bool, own: &[(String, Content)]) -> Vec<u64> {
+fn dir_backup_sizes(dir: &LogDirPlan, is_same: bool, own: &[(String, StepContent)]) -> Vec<u64> {
     let len = |name: &str| {
         let found = std::fs::metadata(dir.path.join(name));
         found.ok().map(|found| found.len())
@@ -424,6 +442,35 @@ pub(super) fn existing_ancestor(path: &Path) -> PathBuf {
     path.ancestors().find(|path| path.exists()).unwrap_or(Path::new("/")).to_owned()
 }
 
+/// Returns the size of the records of one partition.
+fn partition_bytes(log_dir: &Path, log: &PartitionPlan, quarantine: Option<&Path>) -> u64 {
+    let place = log_dir.as_os_str().len() + log.dir_name.len();
+    let verdict = serde_json::to_vec(&log.verdict).map_or(0, |json| json.len());
+    let state_event = EVENT_BYTES + place + verdict;
+    if !log.verdict.is_applied() || log.steps.is_empty() {
+        return state_event as u64;
+    }
+    let of_step = |step: &Step| {
+        let backup = quarantine.map_or(0, |root| match step.action {
+            StepAction::Write { replaces: None, .. } | StepAction::Allocate { replaces: None, .. } => STAMP_BYTES,
+            _ => SAVED_FILE_BYTES + 2 * (root.as_os_str().len() + place + step.file.len() + BACKUP_NAME_BYTES),
+        });
+        EVENT_BYTES + AUDIT_STEP_BYTES + place + 2 * step.file.len() + step.reason.len() + backup
+    };
+    // A cleanup begins a journal line for each stage.
+    let stages = log.steps.iter().filter(|step| step.after_sync || step.quarantine == Quarantine::Keep);
+    let lines = match (&log.verdict, quarantine) {
+        (Verdict::Delete(_), Some(_)) => stages.count() * (EVENT_BYTES + place),
+        _ => 0,
+    };
+    let steps: usize = log.steps.iter().map(of_step).sum();
+    // A trial plan has no stamps. A segment has up to four files.
+    let files = log.stamps.len().max(4 * log.segments.len());
+    let stamps = quarantine.map_or(0, |_| files * STAMP_BYTES);
+    let losses = 1 + log.verdict.salvage().map_or(0, |salvage| salvage.lost_offsets().len());
+    (2 * state_event + PARTITION_BYTES + 4 * place + steps + lines + stamps + losses * LOSS_ENTRY_BYTES) as u64
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -465,7 +512,7 @@ mod tests {
         let plan = plan_of(LogDirPlan {
             log_starts: Some(entries("t")),
             removes_marker: true,
-            mends: vec![Repair::Write {
+            mends: vec![DirRepair::Write {
                 file: "meta.properties".to_owned(),
                 text: "version=1\n".to_owned(),
                 replaces: None,

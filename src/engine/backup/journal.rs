@@ -13,7 +13,7 @@ use std::sync::{Mutex, PoisonError};
 use serde::{Deserialize, Serialize};
 
 use crate::disk::{DiskAction, DiskError, files};
-use crate::engine::job::job_spec::{JobSpec, Who};
+use crate::engine::job::spec::{JobSpec, Who};
 use crate::engine::store::plan_store::{create_dirs, sync_dir, write_synced};
 use crate::engine::{EngineError, JobOutcome, StoredPlan};
 use crate::plan::{FileStamp, SavedFile};

@@ -2,6 +2,10 @@
 //!
 //! A backup's name has the original's inode and modification time, so that a rerun finds the backups of a killed run.
 //! Regenerable zeros are not stored; the journal records their length.
+//!
+//! A file that has bad sectors is kept itself, because no copy of it can be complete. It gets a second name at the top
+//! of its log dir, where Kafka ignores it. A disk may read it again later. Until then the name also keeps the file
+//! system from giving the bad sectors to another file.
 
 use std::path::{Path, PathBuf};
 
@@ -9,11 +13,14 @@ use crate::disk::{DiskAction, DiskError, Ownership, Storage, files};
 use crate::engine::EngineError;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_bytes::{hash_range, hole_at_end, is_zeros};
-use crate::engine::read::file_owner::{file_owner, ownership};
+use crate::engine::read::file_metadata::{file_owner, ownership};
 use crate::plan::{FileStamp, Quarantine, SavedFile};
 
 /// Hard-linked files above this size are not hashed, because the link keeps the original bytes.
 const MAX_HASHED_LINK: u64 = 64 << 20;
+
+/// The start of the second name of a file with bad sectors.
+const ORIGINAL_PREFIX: &str = ".krescue-original-";
 
 /// The byte range that a step removes from a file.
 #[derive(Debug, Clone, Copy)]
@@ -51,6 +58,16 @@ pub(in crate::engine) struct RangeBackup {
     /// The SHA-256 of the range in lower-case hex. It is `None` for regenerable zeros, for a large hard-linked file,
     /// and for an index that ends in a hole.
     pub(in crate::engine) sha256: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum BackupMethod {
+    Linked,
+    Copied,
+    /// The range is all zeros and is stored as a sparse file.
+    Hole,
+    /// The range is the zeros at the end of a preallocated index. Only its length is recorded.
+    Nothing,
 }
 
 /// The quarantine of one apply. Without a root, removed bytes are only hashed.
@@ -174,16 +191,44 @@ impl QuarantineDir<'_> {
         self.storage.rename(&temp, target)?;
         Ok(taken)
     }
-}
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum BackupMethod {
-    Linked,
-    Copied,
-    /// The range is all zeros and is stored as a sparse file.
-    Hole,
-    /// The range is the zeros at the end of a preallocated index. Only its length is recorded.
-    Nothing,
+    /// Backs up a range of a file in `log_dir`. If the file has a bad sector and is replaced whole, it is kept instead.
+    pub(in crate::engine) fn back_up_or_keep(
+        &self,
+        cut: RemovedRange<'_>,
+        log_dir: &Path,
+    ) -> Result<RangeBackup, DiskError> {
+        match self.back_up(cut) {
+            Err(error) if !cut.in_place && self.is_lasting(&error, cut.path) => self.keep(cut, log_dir),
+            backup => backup,
+        }
+    }
+
+    /// Checks whether `error` is a bad sector of `path` that a second read finds too.
+    fn is_lasting(&self, error: &DiskError, path: &Path) -> bool {
+        let position = error.position.map_or(0, |position| position.0);
+        error.is_bad_sector()
+            && error.path == path
+            && (self.storage.open(path)).is_ok_and(|file| file.fill(&mut vec![0; 1 << 20], position).is_err())
+    }
+
+    fn keep(&self, cut: RemovedRange<'_>, log_dir: &Path) -> Result<RangeBackup, DiskError> {
+        let stamp = cut.stamp;
+        let path: PathBuf = log_dir.join(format!("{ORIGINAL_PREFIX}{}-{}", stamp.inode, stamp.name));
+        if !self.storage.stat(&path).is_ok_and(|stat| stat.inode == stamp.inode) {
+            self.storage.link(cut.path, &path)?;
+        }
+        let owner = Ownership::of(cut.path).map_err(DiskError::of(DiskAction::Stat, cut.path))?;
+        let file = SavedFile {
+            path: Some(path.clone()),
+            len: stamp.len,
+            hole: 0,
+            sha256: None,
+            mtime_ns: stamp.mtime_ns,
+            owner: file_owner(&owner),
+        };
+        Ok(RangeBackup { file: self.root.map(|_| file), path: Some(path), sha256: None })
+    }
 }
 
 /// Creates `to` from `len` bytes of `from`, starting at `position`. The last `hole` bytes become a hole.
@@ -279,6 +324,12 @@ pub(in crate::engine) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);
     PathBuf::from(name)
+}
+
+/// Checks whether `path` is the second name of a file with bad sectors.
+pub(in crate::engine) fn is_original(path: &Path) -> bool {
+    let name = path.file_name().and_then(|name| name.to_str());
+    name.is_some_and(|name| name.starts_with(ORIGINAL_PREFIX))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
-use crate::disk::{DiskError, Listed, ReadOptions, SegmentBytes, Storage, WindowBuffer};
+use crate::disk::{DiskError, ListedEntry, ReadOptions, SegmentBytes, Storage, WindowBuffer};
 use crate::format::batch::{HEADER_UP_TO_MAGIC, frame};
 use crate::format::compression::DecompressError;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
@@ -31,7 +31,7 @@ pub(crate) enum CompactionError {
 
 /// Reads one partition dir.
 #[derive(Clone, Copy)]
-pub(crate) struct LogReader<'a> {
+pub(crate) struct CompactionReader<'a> {
     pub(crate) storage: &'a dyn Storage,
     pub(crate) dir: &'a Path,
     pub(crate) options: ReadOptions<'a>,
@@ -85,10 +85,10 @@ impl LogFile {
 /// What a visitor of batches returns.
 pub(super) type Visited = Result<ControlFlow<()>, CompactionError>;
 
-impl LogReader<'_> {
+impl CompactionReader<'_> {
     /// Returns the segments, oldest first.
     pub(in crate::engine) fn log_files(&self) -> Result<Vec<LogFile>, CompactionError> {
-        let log_file = |file: &Listed| match PartitionFile::parse(&file.name) {
+        let log_file = |file: &ListedEntry| match PartitionFile::parse(&file.name) {
             PartitionFile::Segment { offset, kind: FileKind::Log } => Some(LogFile {
                 path: self.dir.join(segment_file_name(offset, FileKind::Log)),
                 base_offset: offset,

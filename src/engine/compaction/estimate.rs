@@ -1,14 +1,19 @@
-//! Measures what the compaction of a partition frees, without writing anything.
+//! Measures a compacted partition without writing anything: what its compaction frees, and how its bytes divide by what
+//! their keys show.
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use super::batches::{CompactionError, LogReader};
-use super::survey::{ReadBounds, ReadGoal, Survey, SurveyedSegment};
-use crate::disk::Listed;
-use crate::engine::read::file_stamp::stamps_of;
+use super::batches::{CompactionError, CompactionReader};
+use super::survey::{CompactionSurvey, ReadBounds, ReadGoal, SurveyedSegment};
+use crate::disk::ListedEntry;
+use crate::engine::read::file_metadata::stamps_of;
+use crate::format::record::RecordError;
+use crate::format::record_batch::Batch;
 use crate::log::SegmentLimits;
+use crate::log::compaction::for_each_record;
 use crate::plan::FileStamp;
 use crate::plan::cleanup::{Compaction, SegmentRewrite};
 use crate::terms::{Offset, Timestamp};
@@ -42,7 +47,7 @@ impl Measured {
 
 /// Returns the compaction of as many of the oldest segments as `goal` needs.
 pub(crate) fn estimate_compaction(
-    reader: &LogReader<'_>,
+    reader: &CompactionReader<'_>,
     bounds: ReadBounds,
     goal: ReadGoal,
     limits: SegmentLimits,
@@ -57,7 +62,7 @@ pub(crate) fn estimate_compaction(
     }
     let mut estimated = goal;
     loop {
-        let survey = Survey::for_compaction(reader, bounds, estimated)?;
+        let survey = CompactionSurvey::for_compaction(reader, bounds, estimated)?;
         let compaction = measure(reader, &survey, limits)?;
         let is_in_vain = ReadGoal::in_vain(compaction.read_bytes, compaction.freed()) >= goal.max_in_vain;
         // The survey has judged by the number of records, and the removed ones may be the small ones.
@@ -76,14 +81,18 @@ pub(crate) fn estimate_compaction(
 }
 
 /// Returns for each segment in `dir` how many bytes at its start an earlier estimate has found to be overwritten.
-pub(in crate::engine) fn overwritten_heads(dir: &Path, listed: &[Listed]) -> BTreeMap<Offset, u64> {
+pub(in crate::engine) fn overwritten_heads(dir: &Path, listed: &[ListedEntry]) -> BTreeMap<Offset, u64> {
     let cache = MEASURED.lock().unwrap_or_else(PoisonError::into_inner);
     let mut of_dir = cache.range((dir.to_owned(), Offset(i64::MIN))..=(dir.to_owned(), Offset(i64::MAX)));
     let current = of_dir.rfind(|(_, measured)| measured.stamps == stamps_of(listed));
     current.map_or_default(|(_, measured)| measured.removed_heads.clone())
 }
 
-fn measure(reader: &LogReader<'_>, survey: &Survey, limits: SegmentLimits) -> Result<Compaction, CompactionError> {
+fn measure(
+    reader: &CompactionReader<'_>,
+    survey: &CompactionSurvey,
+    limits: SegmentLimits,
+) -> Result<Compaction, CompactionError> {
     let mut rewrites = Vec::new();
     for segment in survey.segments.iter().filter(|segment| survey.removed_from(segment) > 0) {
         rewrites.push(SegmentRewrite {
@@ -102,4 +111,89 @@ fn measure(reader: &LogReader<'_>, survey: &Survey, limits: SegmentLimits) -> Re
         is_partial: survey.is_cut_short,
         limits,
     })
+}
+
+/// Some records, and their share of the bytes of their batches.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct RecordShare {
+    pub(crate) records: u64,
+    pub(crate) bytes: u64,
+}
+
+/// What the `.log` files of a partition hold. The parts add up to their size.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct KeyUsage {
+    /// The newest value of each key, and the records without a key.
+    pub(crate) live: RecordShare,
+    /// The records whose key has a later value or tombstone.
+    pub(crate) overwritten: RecordShare,
+    /// The tombstones that are the newest record of their key.
+    pub(crate) deleted: RecordShare,
+    pub(crate) aborted: RecordShare,
+    /// The bytes of transaction markers and empty batches.
+    pub(crate) marker_bytes: u64,
+    /// The bytes from the first open transaction on, and beyond the most records that one read covers.
+    pub(crate) undecided_bytes: u64,
+}
+
+/// Reads the partition at least twice: once for the keys, and once for the sizes.
+pub(crate) fn read_key_usage(reader: &CompactionReader<'_>) -> Result<KeyUsage, CompactionError> {
+    let survey = CompactionSurvey::read(reader, ReadBounds::WHOLE_LOG, ReadGoal::EVERYTHING)?;
+    let mut usage = KeyUsage::default();
+    for segment in &survey.segments {
+        let mut next_record = segment.records.start;
+        let decided = reader.walk(&segment.file, 0, |position, batch| {
+            if batch.header().next_offset() > survey.horizon {
+                return Ok(ControlFlow::Break(()));
+            }
+            let numbers = survey.numbers(batch.header(), next_record);
+            next_record = numbers.end;
+            if numbers.is_empty() {
+                usage.marker_bytes += batch.header().size();
+            } else {
+                usage.add(&survey, batch, numbers.start).map_err(|error| segment.file.undecodable(position, &error))?;
+            }
+            Ok(ControlFlow::Continue(()))
+        })?;
+        usage.undecided_bytes += segment.file.len - decided;
+    }
+    let last_read = survey.segments.last().map(|segment| segment.file.base_offset);
+    let unread = reader.log_files()?.into_iter().filter(|file| Some(file.base_offset) > last_read);
+    usage.undecided_bytes += unread.map(|file| file.len).sum::<u64>();
+    Ok(usage)
+}
+
+impl KeyUsage {
+    /// Divides a batch among its records in proportion to their uncompressed sizes.
+    fn add(&mut self, survey: &CompactionSurvey, batch: &Batch<'_>, first: u32) -> Result<(), RecordError> {
+        let mut plain = Self::default();
+        let is_aborted = survey.history.is_aborted(batch.header());
+        for_each_record(batch, first, |number, record, bytes| {
+            let share = if is_aborted {
+                &mut plain.aborted
+            } else if survey.removed.contains(number) {
+                &mut plain.overwritten
+            } else if record.key.is_some() && record.value.is_none() {
+                &mut plain.deleted
+            } else {
+                &mut plain.live
+            };
+            share.records += 1;
+            share.bytes += bytes.len() as u64;
+        })?;
+        let mut size_left = batch.header().size();
+        let mut plain_left: u64 = plain.shares().iter().map(|share| share.bytes).sum();
+        for (sum, share) in self.shares().into_iter().zip(plain.shares()) {
+            let bytes = (size_left * share.bytes).checked_div(plain_left).unwrap_or(0);
+            sum.records += share.records;
+            sum.bytes += bytes;
+            size_left -= bytes;
+            plain_left -= share.bytes;
+        }
+        Ok(())
+    }
+
+    fn shares(&mut self) -> [&mut RecordShare; 4] {
+        [&mut self.live, &mut self.overwritten, &mut self.deleted, &mut self.aborted]
+    }
 }

@@ -13,15 +13,12 @@
 
 mod batches;
 mod estimate;
-mod key_queue;
 mod survey;
 mod survivors;
-mod usage;
 
-pub(crate) use batches::{CompactionError, LogReader};
-pub(crate) use estimate::estimate_compaction;
+pub(crate) use batches::{CompactionError, CompactionReader};
 pub(in crate::engine) use estimate::overwritten_heads;
-pub(in crate::engine) use survey::Survey;
+pub(crate) use estimate::{estimate_compaction, read_key_usage};
+pub(in crate::engine) use survey::CompactionSurvey;
 pub(crate) use survey::{ReadBounds, ReadGoal};
 pub(in crate::engine) use survivors::{PieceWriter, Survivors, check_batches};
-pub(crate) use usage::read_key_usage;

@@ -1,12 +1,14 @@
 //! Decides for each record of a partition whether it is removed.
 //!
 //! One pass reads the segments from the oldest on. The keys of a transaction wait until its marker has been read, and
-//! the keys that did not fit into the table take further passes.
+//! the keys that did not fit into the table take further passes. A second thread looks up the keys, while the first one
+//! reads and decodes the next batches.
 
 use std::ops::{ControlFlow, Range};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::batches::{CompactionError, LogFile, LogReader};
-use super::key_queue::KeyQueue;
+use super::batches::{CompactionError, CompactionReader, LogFile};
+use crate::disk::spawn_without_signals;
 use crate::format::record_batch::{Batch, BatchHeader};
 use crate::log::compaction::{NewestKeys, ProducerHistory, RecordSet, for_each_record};
 use crate::terms::{Offset, Timestamp};
@@ -17,6 +19,9 @@ const MAX_RECORDS: u32 = 1 << 28;
 const MARK_INTERVAL: u64 = 1 << 20;
 /// With a limit on the bytes that are read in vain, each removable byte pays for reading this many.
 const READ_PER_REMOVED_BYTE: u64 = 4;
+
+/// A chunk of keys is passed to the second thread at about this size in memory. Looking it up takes far longer than starting a thread.
+const CHUNK_BYTES: usize = 2 << 20;
 
 /// The part of a log whose records may replace older ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,20 +72,20 @@ pub(in crate::engine) struct SurveyedSegment {
     /// The number of its overwritten or aborted records that stay for searches by time.
     pub(super) kept_for_time: u32,
     /// Some places that only data records precede, each with the base offset of its batch.
-    marks: Vec<(Place, Offset)>,
+    marks: Vec<(SurveyPosition, Offset)>,
 }
 
 /// The batches with records that have the largest timestamp of a segment.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct NewestBatches {
     pub(super) timestamp: Timestamp,
-    pub(super) first: Place,
-    pub(super) last: Place,
+    pub(super) first: SurveyPosition,
+    pub(super) last: SurveyPosition,
 }
 
 /// The records that can be removed from the oldest segments of a log.
 #[derive(Debug)]
-pub(in crate::engine) struct Survey {
+pub(in crate::engine) struct CompactionSurvey {
     pub(in crate::engine) segments: Vec<SurveyedSegment>,
     /// The offset after the last batch that was taken into account.
     pub(super) end: Offset,
@@ -93,21 +98,25 @@ pub(in crate::engine) struct Survey {
 
 /// A place in the surveyed segments.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct SurveyPosition {
     segment: usize,
     pub(super) position: u64,
     /// The number of the first data record from there on.
     pub(super) record: u32,
 }
 
-impl Survey {
+impl CompactionSurvey {
     /// Finds all overwritten and aborted records. A compaction uses [`Self::for_compaction`].
-    pub(super) fn read(reader: &LogReader<'_>, bounds: ReadBounds, goal: ReadGoal) -> Result<Self, CompactionError> {
+    pub(super) fn read(
+        reader: &CompactionReader<'_>,
+        bounds: ReadBounds,
+        goal: ReadGoal,
+    ) -> Result<Self, CompactionError> {
         Self::read_with(reader, bounds, goal, NewestKeys::default())
     }
 
     fn read_with(
-        reader: &LogReader<'_>,
+        reader: &CompactionReader<'_>,
         bounds: ReadBounds,
         goal: ReadGoal,
         keys: NewestKeys,
@@ -119,8 +128,8 @@ impl Survey {
             end: Offset::ZERO,
             records: 0,
             history: ProducerHistory::default(),
-            decisions: Decisions { keys: KeyQueue::new(keys), first: 0, last_batch: None },
-            undecided: Place::default(),
+            decisions: KeyPass { keys: KeyQueue::new(keys), first: 0, last_batch: None },
+            undecided: SurveyPosition::default(),
         };
         let mut bytes_read = 0;
         let mut is_cut_short = false;
@@ -155,8 +164,8 @@ impl Survey {
     }
 
     /// Returns a place in `segment` before which nothing survives, so that no later pass needs those bytes.
-    pub(super) fn removed_until(&self, segment: &SurveyedSegment) -> Option<Place> {
-        let is_all_removed = |(place, offset): &(Place, Offset)| {
+    pub(super) fn removed_until(&self, segment: &SurveyedSegment) -> Option<SurveyPosition> {
+        let is_all_removed = |(place, offset): &(SurveyPosition, Offset)| {
             self.removed.count(segment.records.start..place.record) == place.record - segment.records.start
                 && !self.history.keeps_batch_in(segment.file.base_offset..*offset)
         };
@@ -174,20 +183,22 @@ fn data_records(header: &BatchHeader) -> u32 {
     if header.attributes.is_control() { 0 } else { header.records_count.unsigned_abs() }
 }
 
+/// The state of a [`CompactionSurvey`] while it reads.
 struct Surveyor<'a> {
-    reader: &'a LogReader<'a>,
+    reader: &'a CompactionReader<'a>,
     /// Its end is lowered to the first batch that is beyond the bounds.
     bounds: ReadBounds,
     segments: Vec<SurveyedSegment>,
     end: Offset,
     records: u32,
     history: ProducerHistory,
-    decisions: Decisions,
+    decisions: KeyPass,
     /// The first batch whose keys this pass has not seen.
-    undecided: Place,
+    undecided: SurveyPosition,
 }
 
-struct Decisions {
+/// One pass over the keys of the surveyed segments.
+struct KeyPass {
     keys: KeyQueue,
     /// The record at which this pass begins.
     first: u32,
@@ -195,7 +206,7 @@ struct Decisions {
     last_batch: Option<Offset>,
 }
 
-impl Decisions {
+impl KeyPass {
     /// Takes a batch before the horizon, which is at `place` in `file`. Returns the place after it.
     #[inline]
     fn add(
@@ -203,11 +214,11 @@ impl Decisions {
         batch: &Batch<'_>,
         history: &ProducerHistory,
         file: &LogFile,
-        place: Place,
-    ) -> Result<Place, CompactionError> {
+        place: SurveyPosition,
+    ) -> Result<SurveyPosition, CompactionError> {
         let header = batch.header();
         let numbers = place.record..place.record.saturating_add(data_records(header));
-        let after = Place { position: place.position + header.size(), record: numbers.end, ..place };
+        let after = SurveyPosition { position: place.position + header.size(), record: numbers.end, ..place };
         self.last_batch = Some(header.base_offset);
         if numbers.is_empty() || numbers.end <= self.first {
             return Ok(after);
@@ -253,7 +264,7 @@ impl Surveyor<'_> {
             let header = batch.header();
             let records = data_records(header);
             log_end = header.next_offset();
-            let place = Place { segment, position, record: self.records };
+            let place = SurveyPosition { segment, position, record: self.records };
             if position >= next_mark && !has_other_bytes {
                 marks.push((place, header.base_offset));
                 next_mark = position + MARK_INTERVAL;
@@ -317,7 +328,7 @@ impl Surveyor<'_> {
             if self.undecided.record != segment.records.end {
                 return Err(segment.file.changed());
             }
-            self.undecided = Place { segment: self.undecided.segment + 1, position: 0, ..self.undecided };
+            self.undecided = SurveyPosition { segment: self.undecided.segment + 1, position: 0, ..self.undecided };
         }
         Ok(())
     }
@@ -331,9 +342,105 @@ impl Surveyor<'_> {
             let segment = self.segments.partition_point(|segment| segment.records.end <= first);
             let record = self.segments.get(segment).map_or(first, |segment| segment.records.start);
             self.decisions.first = first;
-            self.undecided = Place { segment, position: 0, record };
+            self.undecided = SurveyPosition { segment, position: 0, record };
             self.decide_until_horizon()?;
         }
+    }
+}
+
+/// Records in the order in which they were read.
+#[derive(Default)]
+struct KeyChunk {
+    /// The keys, one after the other.
+    keys: Vec<u8>,
+    /// The number of each record, and the length of its key.
+    records: Vec<(u32, usize)>,
+    aborted: Vec<Range<u32>>,
+}
+
+impl KeyChunk {
+    fn is_full(&self) -> bool {
+        self.keys.len() + size_of_val(&*self.records) + size_of_val(&*self.aborted) >= CHUNK_BYTES
+    }
+}
+
+/// What the keys have shown so far.
+struct KeyTable {
+    keys: NewestKeys,
+    removed: RecordSet,
+    waiting: KeyChunk,
+}
+
+impl KeyTable {
+    /// Locks the table, and looks up the chunk that waits. Whichever thread comes first does that, so the order holds.
+    fn up_to_date(table: &Mutex<Self>) -> MutexGuard<'_, Self> {
+        let mut table = table.lock().unwrap_or_else(PoisonError::into_inner);
+        table.look_up_waiting();
+        table
+    }
+
+    fn look_up_waiting(&mut self) {
+        self.waiting.aborted.drain(..).flatten().for_each(|number| self.removed.insert(number));
+        let mut rest = self.waiting.keys.as_slice();
+        for (number, len) in self.waiting.records.drain(..) {
+            let key;
+            (key, rest) = rest.split_at(len);
+            // An earlier pass has found a later record for each key that it has removed.
+            if !self.removed.contains(number) {
+                self.keys.add(key, number, &mut self.removed);
+            }
+        }
+        self.keys.flush(&mut self.removed);
+        self.waiting.keys.clear();
+    }
+
+    /// Returns the record at which another pass must begin, if some keys did not fit.
+    fn end_pass(&mut self) -> Option<u32> {
+        self.keys.end_pass(&mut self.removed)
+    }
+}
+
+/// Takes the records of a pass in their order.
+struct KeyQueue {
+    table: Arc<Mutex<KeyTable>>,
+    next: KeyChunk,
+}
+
+impl KeyQueue {
+    fn new(keys: NewestKeys) -> Self {
+        let table = KeyTable { keys, removed: RecordSet::default(), waiting: KeyChunk::default() };
+        Self { table: Arc::new(Mutex::new(table)), next: KeyChunk::default() }
+    }
+
+    #[inline]
+    fn add(&mut self, key: &[u8], number: u32) {
+        self.next.keys.extend_from_slice(key);
+        self.next.records.push((number, key.len()));
+        if self.next.is_full() {
+            self.hand_over();
+        }
+    }
+
+    fn add_aborted(&mut self, numbers: Range<u32>) {
+        self.next.aborted.push(numbers);
+        if self.next.is_full() {
+            self.hand_over();
+        }
+    }
+
+    /// Returns the table with all records that were added.
+    fn table(&mut self) -> MutexGuard<'_, KeyTable> {
+        let mut table = KeyTable::up_to_date(&self.table);
+        std::mem::swap(&mut table.waiting, &mut self.next);
+        table.look_up_waiting();
+        table
+    }
+
+    fn hand_over(&mut self) {
+        std::mem::swap(&mut KeyTable::up_to_date(&self.table).waiting, &mut self.next);
+        let table = Arc::clone(&self.table);
+        // Without the thread, the next call looks the chunk up.
+        let _ = spawn_without_signals("krescue-keys", move || drop(KeyTable::up_to_date(&table)));
     }
 }
 
@@ -372,11 +479,28 @@ mod tests {
             let pace = ReadRateLimiter::unlimited();
             let counter = AtomicU64::new(0);
             let options = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
-            let reader = LogReader { storage: &RealStorage, dir: dir.path(), options, is_wanted: &|| true };
+            let reader = CompactionReader { storage: &RealStorage, dir: dir.path(), options, is_wanted: &|| true };
             let keys = NewestKeys::with_max_keys(max_keys);
-            let survey = Survey::read_with(&reader, ReadBounds::WHOLE_LOG, ReadGoal::EVERYTHING, keys).unwrap();
+            let survey =
+                CompactionSurvey::read_with(&reader, ReadBounds::WHOLE_LOG, ReadGoal::EVERYTHING, keys).unwrap();
             assert_eq!((survey.removed.count(0..130), survey.removed.len()), (130, 130), "{max_keys}");
             assert!(passes.contains(&counter.into_inner().div_ceil(size)), "{max_keys}");
         }
+    }
+
+    #[test]
+    fn the_order_of_the_records_holds_across_chunks() {
+        const RECORDS: u32 = 40_000;
+        let mut queue = KeyQueue::new(NewestKeys::default());
+        for number in 0..RECORDS {
+            let key = (number % 100).to_be_bytes().repeat(100);
+            queue.add(&key, number);
+        }
+        queue.add_aborted(RECORDS..RECORDS + 5);
+        assert!(RECORDS as usize * 400 > 5 * CHUNK_BYTES);
+        let removed = &queue.table().removed;
+        assert_eq!(removed.count(0..RECORDS - 100), RECORDS - 100);
+        assert_eq!(removed.count(RECORDS - 100..RECORDS), 0);
+        assert_eq!(removed.count(RECORDS..RECORDS + 10), 5);
     }
 }

@@ -3,8 +3,8 @@
 use std::ops::ControlFlow;
 use std::path::Path;
 
-use super::batches::{CompactionError, LogFile, LogReader};
-use super::survey::{Place, ReadBounds, ReadGoal, Survey, SurveyedSegment};
+use super::batches::{CompactionError, CompactionReader, LogFile};
+use super::survey::{CompactionSurvey, ReadBounds, ReadGoal, SurveyPosition, SurveyedSegment};
 use crate::disk::{DiskError, ReadOptions, Storage};
 use crate::format::file_name::DirName;
 use crate::format::record_batch::BatchHeader;
@@ -42,7 +42,12 @@ impl<'a, 'w> NewSegment<'a, 'w> {
     }
 
     /// Ends the segment with what follows the intact batches of `file`. The recovery decides about a torn batch.
-    fn finish(mut self, reader: &LogReader<'_>, file: &LogFile, valid_len: u64) -> Result<Survivors, CompactionError> {
+    fn finish(
+        mut self,
+        reader: &CompactionReader<'_>,
+        file: &LogFile,
+        valid_len: u64,
+    ) -> Result<Survivors, CompactionError> {
         self.add_bytes(&reader.torn_tail(file, valid_len)?)?;
         self.flush()?;
         let (index, time_index) = self.indexes.finish().map_err(|_| file.damaged_at(0))?;
@@ -82,10 +87,10 @@ impl<'a, 'w> NewSegment<'a, 'w> {
     }
 }
 
-impl Survey {
+impl CompactionSurvey {
     /// Finds the records that a compaction removes.
     pub(in crate::engine) fn for_compaction(
-        reader: &LogReader<'_>,
+        reader: &CompactionReader<'_>,
         bounds: ReadBounds,
         goal: ReadGoal,
     ) -> Result<Self, CompactionError> {
@@ -109,7 +114,7 @@ impl Survey {
     /// Returns the last record with the largest timestamp of `segment`, if all such records are removed.
     fn record_for_time(
         &self,
-        reader: &LogReader<'_>,
+        reader: &CompactionReader<'_>,
         segment: &SurveyedSegment,
     ) -> Result<Option<u32>, CompactionError> {
         let Some(newest) = segment.newest else {
@@ -126,10 +131,10 @@ impl Survey {
     /// Returns the newest record of the batches with `timestamp` from `start` on, unless one that is as new stays.
     fn removed_newest(
         &self,
-        reader: &LogReader<'_>,
+        reader: &CompactionReader<'_>,
         segment: &SurveyedSegment,
         timestamp: Timestamp,
-        start: Place,
+        start: SurveyPosition,
     ) -> Result<Option<u32>, CompactionError> {
         if self.removed.count(start.record..segment.records.end) == 0 {
             return Ok(None);
@@ -171,7 +176,7 @@ impl Survey {
     /// Reads `segment` again, and passes its survivors to `write`. Without one, they are only measured.
     pub(in crate::engine) fn survivors(
         &self,
-        reader: &LogReader<'_>,
+        reader: &CompactionReader<'_>,
         segment: &SurveyedSegment,
         limits: SegmentLimits,
         write: Option<&mut PieceWriter<'_>>,
@@ -220,7 +225,7 @@ pub(in crate::engine) fn check_batches(
     let file =
         LogFile { path: path.to_owned(), base_offset, next_base: None, len: stat.len, allocated: stat.allocated };
     let options = ReadOptions::unlimited(false);
-    let reader = LogReader { storage, dir: path.parent().unwrap_or(path), options, is_wanted: &|| true };
+    let reader = CompactionReader { storage, dir: path.parent().unwrap_or(path), options, is_wanted: &|| true };
     let mut new = NewSegment::new(&file, limits, None);
     let valid_len = reader.walk(&file, 0, |_, batch| {
         new.add_batch(batch.bytes())?;

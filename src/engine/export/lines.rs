@@ -9,10 +9,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::ExportedRecord;
-use crate::cluster::secrets::is_harmless_record;
 use crate::format::file_name::METADATA_TOPIC;
 use crate::format::harmless::HIDDEN;
 use crate::format::record_batch::TimestampType;
+use crate::metadata::secrets::is_harmless_record;
 use crate::terms::TopicPartition;
 use crate::terms::printable::is_unprintable;
 

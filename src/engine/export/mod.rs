@@ -1,10 +1,8 @@
 //! Streams the records of a partition from its files, past any damage.
 
-mod as_listed;
-mod browse;
-mod files;
 mod lines;
 mod reader;
+mod source;
 mod transactions;
 
 use std::io;
@@ -14,18 +12,19 @@ use std::path::{Path, PathBuf};
 use foldhash::HashSet;
 use serde::Serialize;
 
-use self::as_listed::AsListed;
-pub(crate) use self::files::{ExportCheckpoints, ExportSource};
-pub(crate) use self::lines::RecordLines;
-pub(crate) use self::reader::Part;
-use self::reader::Reader;
-pub(in crate::engine) use self::transactions::markers_path;
-use self::transactions::{Excluded, Lookahead, Uncommitted, is_transactional_data};
+use self::reader::ExportReader;
+use self::source::AsListed;
+use self::transactions::{Lookahead, Uncommitted, UncommittedBatches, is_transactional_data};
 use crate::disk::{DiskError, DiskView as _, ReadRateLimiter, Storage};
 use crate::format::legacy_message::{LegacyHeader, MessageSet};
 use crate::format::record::{Record, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType};
 use crate::terms::{Offset, Timestamp, limits};
+
+pub(crate) use self::lines::RecordLines;
+pub(crate) use self::reader::ExportPart;
+pub(in crate::engine) use self::transactions::markers_path;
+pub(crate) use source::{ExportCheckpoints, ExportSource};
 
 /// Which transactions are exported, as with a consumer's `isolation.level`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -180,9 +179,9 @@ impl ExportSource {
         sink: &mut dyn ExportSink,
     ) -> io::Result<ExportCounts> {
         let counts = ExportCounts { above_high_watermark: self.high_watermark.map(|_| 0), ..ExportCounts::default() };
-        let mut tally = Tally { reported: HashSet::default(), counts };
+        let mut tally = ExportTally { reported: HashSet::default(), counts };
         let mut rest = self.export_listed(storage, limiter, filter, sink, &mut tally)?;
-        while let Some(Rest { source, filter }) = rest {
+        while let Some(RemainingExport { source, filter }) = rest {
             rest = source.export_listed(storage, limiter, &filter, sink, &mut tally)?;
         }
         Ok(tally.counts)
@@ -195,11 +194,11 @@ impl ExportSource {
         limiter: &ReadRateLimiter,
         filter: &ExportFilter,
         sink: &mut dyn ExportSink,
-        tally: &mut Tally,
-    ) -> io::Result<Option<Rest>> {
+        tally: &mut ExportTally,
+    ) -> io::Result<Option<RemainingExport>> {
         let listed = &AsListed::new(storage, &self.files);
         let first = self.wanted_pieces(filter).start;
-        let mut reader = Reader::new(listed, limiter, self, first);
+        let mut reader = ExportReader::new(listed, limiter, self, first);
         let log_start = if filter.below_log_start { None } else { self.log_start };
         let mut export = Export {
             source: self,
@@ -222,14 +221,14 @@ impl ExportSource {
 }
 
 /// What an export has counted and reported so far.
-struct Tally {
+struct ExportTally {
     /// The ends of the transactions that were reported as skipped.
     reported: HashSet<Offset>,
     counts: ExportCounts,
 }
 
 /// What is left to export from a new listing.
-struct Rest {
+struct RemainingExport {
     source: ExportSource,
     filter: ExportFilter,
 }
@@ -242,19 +241,19 @@ struct Export<'a> {
     sink: &'a mut dyn ExportSink,
     log_start: Offset,
     lookahead: Lookahead<'a>,
-    tally: &'a mut Tally,
-    rest: Option<Rest>,
+    tally: &'a mut ExportTally,
+    rest: Option<RemainingExport>,
 }
 
 impl Export<'_> {
-    fn take(&mut self, piece: usize, part: Part<'_>) -> io::Result<ControlFlow<()>> {
+    fn take(&mut self, piece: usize, part: ExportPart<'_>) -> io::Result<ControlFlow<()>> {
         let (undecodable, position, bytes) = match part {
-            Part::Batch { header, .. } if header.base_offset >= self.filter.offsets.end => {
+            ExportPart::Batch { header, .. } if header.base_offset >= self.filter.offsets.end => {
                 return Ok(ControlFlow::Break(()));
             }
-            Part::Batch { header, position, bytes } => (self.batch(piece, header, bytes)?, position, bytes),
-            Part::Legacy { header, position, bytes } => (self.message(header, bytes)?, position, bytes),
-            Part::Lost { skipped, .. } => {
+            ExportPart::Batch { header, position, bytes } => (self.batch(piece, header, bytes)?, position, bytes),
+            ExportPart::Legacy { header, position, bytes } => (self.message(header, bytes)?, position, bytes),
+            ExportPart::Lost { skipped, .. } => {
                 if skipped.reason == SkipReason::Unreadable
                     && skipped.first_offset.is_some_and(|offset| self.moves_on(offset))
                 {
@@ -263,8 +262,8 @@ impl Export<'_> {
                 self.skip(&skipped);
                 return Ok(ControlFlow::Continue(()));
             }
-            Part::Gap => return Ok(ControlFlow::Continue(())),
-            Part::Progress(bytes) => {
+            ExportPart::Gap => return Ok(ControlFlow::Continue(())),
+            ExportPart::Progress(bytes) => {
                 self.sink.progress(bytes);
                 return Ok(ControlFlow::Continue(()));
             }
@@ -289,7 +288,8 @@ impl Export<'_> {
         let again = self.source.listed_again(self.listed.base());
         let again = again.filter(|source| source.pieces.first().is_some_and(|piece| piece.base_offset <= start));
         let offsets = start.max(self.filter.offsets.start)..self.filter.offsets.end;
-        self.rest = again.map(|source| Rest { source, filter: ExportFilter { offsets, ..self.filter.clone() } });
+        self.rest =
+            again.map(|source| RemainingExport { source, filter: ExportFilter { offsets, ..self.filter.clone() } });
         self.rest.is_some()
     }
 
@@ -389,7 +389,7 @@ impl Export<'_> {
     }
 
     /// Counts a record that is not committed. Unless its transaction was aborted, that is reported once.
-    fn exclude(&mut self, header: &BatchHeader, excluded: &Excluded) {
+    fn exclude(&mut self, header: &BatchHeader, excluded: &UncommittedBatches) {
         let (count, reason) = match excluded.why {
             Uncommitted::Aborted => (&mut self.tally.counts.aborted_records, None),
             Uncommitted::Open => (&mut self.tally.counts.open_records, Some(SkipReason::OpenTransaction)),

@@ -4,8 +4,7 @@ use std::io;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use super::browse::entry_before;
-use super::files::{ExportSource, Piece, PieceKind};
+use super::source::{ExportPiece, ExportSource, PieceKind, entry_before};
 use super::{ExportFilter, Isolation, SkipReason, Skipped};
 use crate::disk::{DiskAction, DiskError, ReadRateLimiter, Storage};
 use crate::engine::read::evidence::{is_deleting_before, missing_start, was_compacted};
@@ -14,7 +13,8 @@ use crate::format::legacy_message::LegacyHeader;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 use crate::format::zeros::are_zeros;
 use crate::log::{
-    BatchWalk, DamagedRange, Defect, Doubt, Found, SegmentContext, SegmentSource as _, shows_compaction, valid_at,
+    BatchWalk, DamagedRange, Defect, RangeDoubt, SegmentContext, SegmentPart, SegmentSource as _, shows_compaction,
+    valid_at,
 };
 use crate::terms::Offset;
 
@@ -23,8 +23,8 @@ const STEP: u64 = 256 << 10;
 /// The size of a transaction marker in bytes.
 const MARKER_LEN: u64 = 78;
 
-/// What a [`Reader`] finds.
-pub(crate) enum Part<'a> {
+/// What a [`ExportReader`] finds.
+pub(crate) enum ExportPart<'a> {
     Batch {
         header: &'a BatchHeader,
         position: u64,
@@ -49,7 +49,7 @@ pub(crate) enum Part<'a> {
 }
 
 /// Receives each part. It breaks to stop reading, and fails if the output cannot be written.
-pub(super) type Visit<'v> = dyn FnMut(Part<'_>) -> io::Result<ControlFlow<()>> + 'v;
+pub(super) type Visit<'v> = dyn FnMut(ExportPart<'_>) -> io::Result<ControlFlow<()>> + 'v;
 
 /// Why a piece was not read to its end.
 enum Stop {
@@ -63,14 +63,14 @@ impl From<DiskError> for Stop {
     }
 }
 
-fn pass(visit: &mut Visit<'_>, part: Part<'_>) -> Result<(), Stop> {
+fn pass(visit: &mut Visit<'_>, part: ExportPart<'_>) -> Result<(), Stop> {
     match visit(part) {
         Ok(ControlFlow::Continue(())) => Ok(()),
         other => Err(Stop::Visitor(other.map(drop))),
     }
 }
 
-pub(super) struct Reader<'a> {
+pub(super) struct ExportReader<'a> {
     pub(super) storage: &'a dyn Storage,
     limiter: &'a ReadRateLimiter,
     pub(super) source: &'a ExportSource,
@@ -89,7 +89,7 @@ pub(super) struct Reader<'a> {
     pub(super) seek: Option<Offset>,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> ExportReader<'a> {
     /// Starts at the piece with the index `first`.
     pub(super) fn new(
         storage: &'a dyn Storage,
@@ -150,34 +150,34 @@ impl<'a> Reader<'a> {
                     next_offset: next_base,
                     ..Skipped::unreadable(&error)
                 };
-                visit(Part::Lost { skipped, may_hide_marker: true })
+                visit(ExportPart::Lost { skipped, may_hide_marker: true })
             }
         }
     }
 
     /// Returns the loss of the offsets from the last batch up to `end`, if there are any.
-    fn missing_before(&self, end: Offset) -> Option<Part<'static>> {
+    fn missing_before(&self, end: Offset) -> Option<ExportPart<'static>> {
         let first = self.next_offset.filter(|first| *first < end)?;
-        Some(Part::Lost {
+        Some(ExportPart::Lost {
             skipped: Skipped::offsets(SkipReason::Missing, Some(first), Some(end)),
             may_hide_marker: true,
         })
     }
 
     /// Returns the loss of the offsets after the last piece, or of all if there is no piece.
-    fn missing_end(&self) -> Option<Part<'static>> {
+    fn missing_end(&self) -> Option<ExportPart<'static>> {
         let source = self.source;
         let start = source.log_start.max(source.leftovers.first().copied());
         let end = if source.has_segments() { self.next_offset? } else { start.unwrap_or_default() };
         let checkpointed = source.high_watermark.max(source.recovery_point);
-        self.log.continued_after(end).then(|| Part::Lost {
+        self.log.continued_after(end).then(|| ExportPart::Lost {
             skipped: Skipped::offsets(SkipReason::Missing, Some(end), checkpointed.filter(|offset| *offset > end)),
             may_hide_marker: true,
         })
     }
 
     /// Reports the offsets that are missing before a piece.
-    fn start_piece(&mut self, piece: &Piece, visit: &mut Visit<'_>) -> Result<(), Stop> {
+    fn start_piece(&mut self, piece: &ExportPiece, visit: &mut Visit<'_>) -> Result<(), Stop> {
         let missing = self.missing_before(piece.base_offset);
         if missing.is_some() && self.is_dense && self.overlapping == 0 {
             let ExportSource { dir, pieces, .. } = self.source;
@@ -185,9 +185,9 @@ impl<'a> Reader<'a> {
             self.is_dense = !was_compacted(self.storage, dir, &segments, piece.base_offset);
         }
         match missing {
-            _ if !piece.has_start() => pass(visit, Part::Gap)?,
+            _ if !piece.has_start() => pass(visit, ExportPart::Gap)?,
             Some(lost) if self.is_dense => pass(visit, lost)?,
-            Some(_) if piece.kind == PieceKind::Backup(0) => pass(visit, Part::Gap)?,
+            Some(_) if piece.kind == PieceKind::Backup(0) => pass(visit, ExportPart::Gap)?,
             _ => {}
         }
         self.missing_start(piece).map_or(Ok(()), |lost| pass(visit, lost))
@@ -214,7 +214,7 @@ impl<'a> Reader<'a> {
                     filter.isolation == Isolation::ReadUncommitted || !header.attributes.is_transactional();
                 if is_decided && header.base_offset < filter.offsets.end {
                     let bytes = file.read(position, header.size());
-                    pass(visit, Part::Batch { header, position, bytes })?;
+                    pass(visit, ExportPart::Batch { header, position, bytes })?;
                 }
                 position += header.size();
             }
@@ -222,7 +222,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    fn read(&mut self, piece: &Piece, next_base: Option<Offset>, visit: &mut Visit<'_>) -> Result<(), Stop> {
+    fn read(&mut self, piece: &ExportPiece, next_base: Option<Offset>, visit: &mut Visit<'_>) -> Result<(), Stop> {
         let seek = self.seek.take();
         let already_read = if self.overlapping > 0 { self.next_offset } else { None };
         let is_new = |last_offset: Offset| already_read.is_none_or(|next| last_offset >= next);
@@ -246,30 +246,30 @@ impl<'a> Reader<'a> {
         if let Some((position, base)) = seek.and_then(|offset| entry_before(&segment, &mut file, offset)) {
             walk.resume(position, base);
             (reported, self.next_offset) = (position, Some(base));
-            pass(visit, Part::Gap)?;
+            pass(visit, ExportPart::Gap)?;
         }
         while let Some(found) = walk.next(&mut file) {
             file.check()?;
             let end = match found {
-                Found::Batch { position, header } => {
+                SegmentPart::Batch { position, header } => {
                     let bytes = file.read(position, header.size());
                     if bytes.len() as u64 == header.size() && is_new(header.last_offset()) {
                         self.advance(&header);
                         let header = &header;
-                        pass(visit, Part::Batch { header, position, bytes })?;
+                        pass(visit, ExportPart::Batch { header, position, bytes })?;
                     }
                     position + header.size()
                 }
-                Found::Legacy { position, size } => {
+                SegmentPart::Legacy { position, size } => {
                     let bytes = file.read(position, size);
                     if let Some(header) = &LegacyHeader::decode(bytes).filter(|header| is_new(header.offset)) {
                         // The header of a compressed message does not show how many offsets it covers.
                         self.next_offset = Some(header.offset.plus(1));
-                        pass(visit, Part::Legacy { header, position, bytes })?;
+                        pass(visit, ExportPart::Legacy { header, position, bytes })?;
                     }
                     position + size
                 }
-                Found::Damaged(range) => {
+                SegmentPart::Damaged(range) => {
                     if let Some(lost) = self.damaged(piece, &segment, &mut file, &range) {
                         pass(visit, lost)?;
                     }
@@ -280,7 +280,7 @@ impl<'a> Reader<'a> {
             file.check()?;
             if end - reported >= STEP || end == piece.len {
                 self.limiter.acquire(end - reported);
-                pass(visit, Part::Progress(end - reported))?;
+                pass(visit, ExportPart::Progress(end - reported))?;
                 reported = end;
             }
         }
@@ -301,7 +301,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the loss of the offsets before `piece`, if that is the first segment of a broker's log.
-    fn missing_start(&self, piece: &Piece) -> Option<Part<'static>> {
+    fn missing_start(&self, piece: &ExportPiece) -> Option<ExportPart<'static>> {
         let source = self.source;
         if self.next != 1 || self.overlapping > 0 || source.high_watermark.is_none() {
             return None;
@@ -312,7 +312,7 @@ impl<'a> Reader<'a> {
         let gap = missing_start(&self.log, piece.base_offset, log_start, epochs_may_lag)?;
         // Kafka checkpoints the log start offset of every tiered partition.
         let cause = source.log_start.map(|_| "they may be in tiered storage".to_owned());
-        Some(Part::Lost {
+        Some(ExportPart::Lost {
             skipped: Skipped { cause, ..Skipped::offsets(SkipReason::Missing, Some(gap.from), Some(gap.to)) },
             may_hide_marker: false,
         })
@@ -328,11 +328,11 @@ impl<'a> Reader<'a> {
     /// Describes a damaged range. Returns `None` for the zeros at the end of a preallocated segment.
     fn damaged(
         &mut self,
-        piece: &Piece,
+        piece: &ExportPiece,
         segment: &SegmentContext,
         file: &mut SegmentFile,
         range: &DamagedRange,
-    ) -> Option<Part<'static>> {
+    ) -> Option<ExportPart<'static>> {
         let is_last = self.next == self.source.pieces.len();
         let is_torn = is_last && piece.has_start() && range.is_torn_tail(segment);
         let loses_no_offset = range.resume_offset == Some(range.first_offset);
@@ -358,11 +358,11 @@ impl<'a> Reader<'a> {
         } else if has_intact && self.misfits.is_some() {
             Some("its intact batches are exported with the offsets in their headers, those of transactions only with read_uncommitted".to_owned())
         } else if is_readable {
-            range.doubt.map(Doubt::readings)
+            range.doubt.map(RangeDoubt::readings)
         } else {
             Some("the disk has unreadable sectors here".to_owned())
         };
-        Some(Part::Lost {
+        Some(ExportPart::Lost {
             skipped: Skipped {
                 file: Some(piece.path.clone()),
                 position: Some(range.position),

@@ -12,9 +12,8 @@ use std::path::{Path, PathBuf};
 
 use foldhash::{HashMap, HashSet};
 
-use super::as_listed::AsListed;
-use super::files::{Piece, PieceKind};
-use super::reader::{Part, Reader};
+use super::reader::{ExportPart, ExportReader};
+use super::source::{AsListed, ExportPiece, PieceKind};
 use super::{ExportSink, ExportSource};
 use crate::disk::{ReadRateLimiter, Storage};
 use crate::engine::backup::quarantine::with_suffix;
@@ -41,41 +40,41 @@ pub(super) enum Uncommitted {
 
 /// Batches of one producer that are not committed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Excluded {
+pub(super) struct UncommittedBatches {
     pub(super) offsets: Range<Offset>,
     pub(super) why: Uncommitted,
 }
 
 #[derive(Debug, Default)]
-struct Producer {
+struct ProducerOutcomes {
     /// The offsets since the producer's last marker, and the number of losses before them.
     pending: Option<(Range<Offset>, u64)>,
     /// The outcome of every batch below this offset is known.
     decided: Offset,
     /// In ascending order. Committed transactions take no memory.
-    excluded: VecDeque<Excluded>,
+    excluded: VecDeque<UncommittedBatches>,
 }
 
-impl Producer {
+impl ProducerOutcomes {
     /// Ends the pending batches. `None` commits them. If something was lost after them, the outcome is unknown.
     fn settle(&mut self, why: Option<Uncommitted>, losses: u64) {
         if let Some((offsets, losses_before)) = self.pending.take() {
             self.decided = offsets.end;
             let why = if losses == losses_before { why } else { Some(Uncommitted::Unknown) };
-            self.excluded.extend(why.map(|why| Excluded { offsets, why }));
+            self.excluded.extend(why.map(|why| UncommittedBatches { offsets, why }));
         }
     }
 }
 
 /// The state of the producers in what was read ahead.
 #[derive(Debug, Default)]
-struct Producers {
-    by_id: HashMap<ProducerId, Producer>,
+struct LookaheadProducers {
+    by_id: HashMap<ProducerId, ProducerOutcomes>,
     /// The number of losses so far that may hide a marker.
     losses: u64,
 }
 
-impl Producers {
+impl LookaheadProducers {
     fn take(&mut self, header: &BatchHeader, bytes: &[u8]) {
         if !is_marker(header) && !is_transactional_data(header) {
             return;
@@ -111,14 +110,14 @@ pub(super) fn is_transactional_data(header: &BatchHeader) -> bool {
 
 /// A second reader of the partition. It reads only as far as is needed, and nothing if there are no transactions.
 pub(super) struct Lookahead<'a> {
-    reader: Reader<'a>,
-    producers: Producers,
+    reader: ExportReader<'a>,
+    producers: LookaheadProducers,
     has_ended: bool,
 }
 
 impl<'a> Lookahead<'a> {
-    pub(super) fn new(reader: Reader<'a>) -> Self {
-        Self { reader, producers: Producers::default(), has_ended: false }
+    pub(super) fn new(reader: ExportReader<'a>) -> Self {
+        Self { reader, producers: LookaheadProducers::default(), has_ended: false }
     }
 
     /// Returns why a batch of the piece with the index `piece` is not committed, or `None` if it is. Batches must be
@@ -128,14 +127,14 @@ impl<'a> Lookahead<'a> {
         piece: usize,
         header: &BatchHeader,
         sink: &mut dyn ExportSink,
-    ) -> io::Result<Option<Excluded>> {
+    ) -> io::Result<Option<UncommittedBatches>> {
         if self.reader.next < piece {
             *self = Self::new(self.reader.fork(piece));
         }
         let offset = header.base_offset;
         loop {
             let producer = self.producers.by_id.get_mut(&header.producer_id);
-            if let Some(Producer { excluded, .. }) = producer.filter(|producer| producer.decided > offset) {
+            if let Some(ProducerOutcomes { excluded, .. }) = producer.filter(|producer| producer.decided > offset) {
                 while excluded.pop_front_if(|transaction| transaction.offsets.end <= offset).is_some() {}
                 return Ok(excluded.front().filter(|transaction| transaction.offsets.contains(&offset)).cloned());
             }
@@ -143,7 +142,7 @@ impl<'a> Lookahead<'a> {
                 // The second read did not find this batch, so the file has changed.
                 let offsets = offset..header.next_offset();
                 let why = Uncommitted::Unknown;
-                return Ok(Some(Excluded { offsets, why }));
+                return Ok(Some(UncommittedBatches { offsets, why }));
             }
             self.read_next(&mut || sink.progress(0))?;
         }
@@ -155,11 +154,11 @@ impl<'a> Lookahead<'a> {
         let producers = &mut self.producers;
         let flow = self.reader.read_next(&mut |part| {
             match part {
-                Part::Batch { header, bytes, .. } => producers.take(header, bytes),
-                Part::Lost { may_hide_marker, .. } => producers.losses += u64::from(may_hide_marker),
-                Part::Gap => producers.losses += 1,
-                Part::Progress(_) => on_progress(),
-                Part::Legacy { .. } => {}
+                ExportPart::Batch { header, bytes, .. } => producers.take(header, bytes),
+                ExportPart::Lost { may_hide_marker, .. } => producers.losses += u64::from(may_hide_marker),
+                ExportPart::Gap => producers.losses += 1,
+                ExportPart::Progress(_) => on_progress(),
+                ExportPart::Legacy { .. } => {}
             }
             Ok(ControlFlow::Continue(()))
         })?;
@@ -178,7 +177,7 @@ impl<'a> Lookahead<'a> {
     }
 
     /// Ends the transactions whose markers were saved with `piece`. The log went on, so no other one counts as open.
-    fn take_saved_markers(&mut self, piece: &Piece) {
+    fn take_saved_markers(&mut self, piece: &ExportPiece) {
         let path = markers_path(&self.reader.source.dir, piece.base_offset);
         let markers = match read_whole(self.reader.storage, &path, limits::PRODUCER_SNAPSHOT.bytes()) {
             Err(error) if error.is_not_found() => return,
@@ -211,7 +210,7 @@ impl ExportSource {
         is_saved: impl Fn(Offset) -> bool,
     ) -> io::Result<Vec<(Offset, Vec<u8>)>> {
         let storage = &AsListed::new(storage, &self.files);
-        let reader = Reader::new(storage, limiter, self, 0);
+        let reader = ExportReader::new(storage, limiter, self, 0);
         let mut found = Vec::new();
         let mut end = 0;
         for run in self.pieces.chunk_by(|a, b| is_saved(a.base_offset) == is_saved(b.base_offset)) {
@@ -230,7 +229,7 @@ impl ExportSource {
 
 /// Returns the producers with an open transaction before the piece `end`, which begins at `offset`. The batches are
 /// read only if the snapshot does not tell.
-fn open_producers(reader: Reader<'_>, end: usize, offset: Offset) -> io::Result<HashSet<ProducerId>> {
+fn open_producers(reader: ExportReader<'_>, end: usize, offset: Offset) -> io::Result<HashSet<ProducerId>> {
     let pieces = reader.source.pieces.get(reader.next..end).unwrap_or_default();
     let is_small = pieces.iter().map(|piece| piece.len).sum::<u64>() <= MAX_BYTES_TO_CONFIRM;
     let path = reader.source.dir.join(segment_file_name(offset, FileKind::Snapshot));
@@ -250,15 +249,15 @@ fn open_producers(reader: Reader<'_>, end: usize, offset: Offset) -> io::Result<
 }
 
 /// Returns the next marker of each producer in `open`, up to the first damage that may hide one.
-fn next_markers(mut reader: Reader<'_>, mut open: HashSet<ProducerId>) -> io::Result<Vec<u8>> {
+fn next_markers(mut reader: ExportReader<'_>, mut open: HashSet<ProducerId>) -> io::Result<Vec<u8>> {
     let mut markers = Vec::new();
     while !open.is_empty() {
         let flow = reader.read_next(&mut |part| {
             match part {
-                Part::Batch { header, bytes, .. } if is_marker(header) && open.remove(&header.producer_id) => {
+                ExportPart::Batch { header, bytes, .. } if is_marker(header) && open.remove(&header.producer_id) => {
                     markers.extend_from_slice(bytes);
                 }
-                Part::Lost { may_hide_marker: true, .. } | Part::Gap => open.clear(),
+                ExportPart::Lost { may_hide_marker: true, .. } | ExportPart::Gap => open.clear(),
                 _ => {}
             }
             Ok(if open.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })

@@ -13,9 +13,8 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
 use serde::Deserialize;
 
-use super::job_dir::{JobDir, jobs_dir};
-use super::job_spec::{JobId, JobSpec};
-use super::progress_file::read_progress;
+use super::folder::{JobDir, jobs_dir, read_progress};
+use super::spec::{JobId, JobSpec};
 use crate::disk::{BrokerUser, DiskAction, DiskError, changes_forbidden, files};
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::store::plan_store::StoredPlan;
@@ -63,7 +62,7 @@ pub struct BriefEvent {
 
 /// A job's updates since the previous poll.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Tail<E = JobEvent> {
+pub struct JobUpdates<E = JobEvent> {
     /// New events, oldest first.
     pub events: Vec<E>,
     /// The current counters, if they can be read.
@@ -108,12 +107,12 @@ impl JobHandle {
     }
 
     /// Returns the updates since the last call, without blocking.
-    pub fn tail(&mut self) -> Result<Tail, EngineError> {
+    pub fn tail(&mut self) -> Result<JobUpdates, EngineError> {
         self.tail_of(|line| serde_json::from_slice(line))
     }
 
     /// Like [`Self::tail`], but parses only the fields that a progress display needs, and only the tag of a step event.
-    pub fn brief_tail(&mut self) -> Result<Tail<BriefEvent>, EngineError> {
+    pub fn brief_tail(&mut self) -> Result<JobUpdates<BriefEvent>, EngineError> {
         self.tail_of(|line| {
             // Step events are the most frequent and the longest lines.
             let is_step = line.starts_with(br#"{"event":"step","#);
@@ -154,7 +153,7 @@ impl JobHandle {
         }
     }
 
-    fn tail_of<E>(&mut self, decode: Decode<E>) -> Result<Tail<E>, EngineError> {
+    fn tail_of<E>(&mut self, decode: Decode<E>) -> Result<JobUpdates<E>, EngineError> {
         // Read the state first: if the job has ended, its last events are then in the file.
         let state = self.state();
         let events = match self.new_events(decode) {
@@ -165,7 +164,7 @@ impl JobHandle {
             }
             events => events?,
         };
-        Ok(Tail { events, progress: read_progress(&self.dir.file("progress")), state })
+        Ok(JobUpdates { events, progress: read_progress(&self.dir.file("progress")), state })
     }
 
     fn new_events<E>(&mut self, decode: Decode<E>) -> Result<Vec<E>, EngineError> {

@@ -1,10 +1,22 @@
 //! Distributes partitions and segment scans over worker threads.
 //!
-//! Each queue has a fixed number of permits, so that a spinning disk has only one long read. One worker drives a
-//! partition from start to end, and queues the segments that it will need next for idle workers to scan.
+//! [`Volumes`] decides the number of threads, and how many of them may read from each volume. Each queue has a fixed
+//! number of permits, so that a spinning disk has only one long read. One worker drives a partition from start to end,
+//! and queues the segments that it will need next for idle workers to scan.
 
 use std::collections::VecDeque;
+use std::num::NonZeroUsize;
+use std::panic::resume_unwind;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+
+use crate::disk::{MAX_WAITING, Volume, cores, run_workers};
+
+/// The default number of long reads on a device that does not rotate: one for each core, within these bounds. Each holds
+/// the indexes of its segment in memory.
+const MIN_PER_DEVICE: usize = 4;
+const MAX_PER_DEVICE: usize = 8;
+/// The default limit on the threads of all volumes.
+const MAX_THREADS: usize = 2 * MAX_WAITING;
 
 /// The queues that the workers share. `L` is a partition to drive, and `S` is a segment scan that a driver queued.
 #[derive(Debug)]
@@ -32,7 +44,7 @@ struct VolumeQueue<L, S> {
 
 /// A worker's next task.
 #[derive(Debug)]
-pub(in crate::engine) enum Work<L, S> {
+pub(in crate::engine) enum WorkerTask<L, S> {
     /// Process one partition from start to end.
     Log(L),
     /// Scan a segment of another worker's partition.
@@ -66,19 +78,19 @@ impl<L, S> WorkerPool<L, S> {
     }
 
     /// Returns how many workers the queued partitions can keep busy.
-    pub(in crate::engine) fn permits(&self) -> usize {
+    fn permits(&self) -> usize {
         self.lock().volumes.iter().filter(|queue| !queue.logs.is_empty()).map(|queue| queue.permits).sum()
     }
 
     /// Waits for a task. Returns `None` once all work is done or [`Self::stop`] was called.
-    pub(in crate::engine) fn next(&self) -> Option<(Work<L, S>, Permit<'_, L, S>)> {
+    pub(in crate::engine) fn next(&self) -> Option<(WorkerTask<L, S>, Permit<'_, L, S>)> {
         let mut state = self.lock();
         loop {
             if state.stopped {
                 return None;
             }
             if let Some((work, volume)) = state.pick() {
-                let drives = matches!(work, Work::Log(_));
+                let drives = matches!(work, WorkerTask::Log(_));
                 state.drivers += usize::from(drives);
                 let place = Permit { pool: self, volume, drives };
                 return Some((work, place));
@@ -153,7 +165,7 @@ impl<L, S> WorkerPool<L, S> {
 
 impl<L, S> PoolState<L, S> {
     /// Picks a task from the volume with the fewest readers. Scans come first, so that few partitions are open at once.
-    fn pick(&mut self) -> Option<(Work<L, S>, usize)> {
+    fn pick(&mut self) -> Option<(WorkerTask<L, S>, usize)> {
         let (volume, queue) = self
             .volumes
             .iter_mut()
@@ -161,8 +173,8 @@ impl<L, S> PoolState<L, S> {
             .filter(|(_, queue)| queue.taken < queue.permits)
             .filter(|(_, queue)| !(queue.logs.is_empty() && queue.scans.is_empty()))
             .min_by_key(|(_, queue)| queue.taken)?;
-        let scan = queue.scans.pop_front().map(Work::Scan);
-        let work = scan.or_else(|| queue.logs.pop_front().map(Work::Log))?;
+        let scan = queue.scans.pop_front().map(WorkerTask::Scan);
+        let work = scan.or_else(|| queue.logs.pop_front().map(WorkerTask::Log))?;
         queue.taken += 1;
         Some((work, volume))
     }
@@ -191,6 +203,115 @@ impl<L, S> Drop for Permit<'_, L, S> {
     }
 }
 
+/// How much a task reads. Each volume has a queue for either kind.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::engine) enum ReadSize {
+    /// The disk's throughput sets its time.
+    Long,
+    /// The disk's latency sets its time.
+    Small,
+}
+
+impl ReadSize {
+    pub(in crate::engine) fn of(bytes: u64) -> Self {
+        if bytes > 1 << 20 { Self::Long } else { Self::Small }
+    }
+}
+
+/// The volumes of the log dirs, and how many readers each may have.
+#[derive(Debug)]
+pub(in crate::engine) struct Volumes {
+    /// The index of each log dir's volume.
+    of_dir: Vec<usize>,
+    /// The number of long reads on each volume.
+    permits: Vec<usize>,
+    /// The number of threads that the operator has chosen.
+    threads: Option<usize>,
+}
+
+impl Volumes {
+    /// Groups log dirs by volume. A log dir on an unknown volume forms its own group.
+    pub(in crate::engine) fn of<'a>(
+        dirs: impl Iterator<Item = Option<&'a Volume>>,
+        threads: Option<NonZeroUsize>,
+    ) -> Self {
+        let mut devices: Vec<u64> = Vec::new();
+        let mut volumes = Self { of_dir: Vec::new(), permits: Vec::new(), threads: threads.map(NonZeroUsize::get) };
+        let parallel = volumes.threads.unwrap_or_else(|| cores().clamp(MIN_PER_DEVICE, MAX_PER_DEVICE));
+        for (volume, unknown) in dirs.zip((0..u64::MAX).rev()) {
+            let device = volume.map_or(unknown, |volume| volume.device);
+            let known = devices.iter().position(|other| *other == device);
+            volumes.of_dir.push(known.unwrap_or(devices.len()));
+            if known.is_none() {
+                devices.push(device);
+                let is_rotational = volume.and_then(|volume| volume.rotational) == Some(true);
+                volumes.permits.push(if is_rotational { 1 } else { parallel });
+            }
+        }
+        volumes
+    }
+
+    /// Returns how many segments of a partition in this queue other workers may read ahead.
+    pub(in crate::engine) fn ahead(&self, queue: usize) -> usize {
+        self.permits.get(queue).filter(|readers| **readers > 1).map_or(0, |readers| 2 * readers)
+    }
+
+    /// Returns the work queues of the indexes of `tasks`, each of which has the index of its log dir.
+    pub(in crate::engine) fn worker_pool<S>(
+        &self,
+        tasks: impl Iterator<Item = (usize, ReadSize)>,
+    ) -> WorkerPool<usize, S> {
+        let small = self.permits.iter().map(|_| self.threads.unwrap_or(MAX_WAITING));
+        let mut queues: Vec<_> =
+            self.permits.iter().copied().chain(small).map(|permits| (permits, Vec::new())).collect();
+        for (number, (dir, reads)) in tasks.enumerate() {
+            let first = if reads == ReadSize::Small { self.permits.len() } else { 0 };
+            if let Some((_, queue)) = self.of_dir.get(dir).and_then(|volume| queues.get_mut(first + volume)) {
+                queue.push(number);
+            }
+        }
+        for (permits, queue) in queues.iter_mut().skip(self.permits.len()) {
+            *permits = queue.len().min(*permits);
+        }
+        WorkerPool::new(queues)
+    }
+
+    /// Calls `work` on as many threads as the tasks of `pool` have use for.
+    pub(in crate::engine) fn run<S>(
+        &self,
+        pool: &WorkerPool<usize, S>,
+        work: &(dyn Fn() + Sync),
+    ) -> std::thread::Result<()> {
+        run_workers(self.threads.unwrap_or_else(cores), pool.permits().min(self.threads.unwrap_or(MAX_THREADS)), work)
+    }
+
+    /// Calls `work`, which makes only small reads, with each partition's index in parallel. After a failure no new work
+    /// starts, and the error with the lowest index is returned.
+    pub(in crate::engine) fn for_each_log<E: Send>(
+        &self,
+        dirs_of_logs: &[usize],
+        work: impl Fn(usize) -> Result<(), E> + Sync,
+    ) -> Result<(), E> {
+        let pool = self.worker_pool::<()>(dirs_of_logs.iter().map(|dir| (*dir, ReadSize::Small)));
+        let failure: Mutex<Option<(usize, E)>> = Mutex::new(None);
+        let run_worker = || {
+            while let Some((task, _permit)) = pool.next() {
+                let WorkerTask::Log(number) = task else { continue };
+                if let Err(error) = work(number) {
+                    pool.stop();
+                    let mut failure = failure.lock().unwrap_or_else(PoisonError::into_inner);
+                    if failure.as_ref().is_none_or(|(other, _)| number < *other) {
+                        *failure = Some((number, error));
+                    }
+                }
+            }
+        };
+        self.run(&pool, &run_worker).unwrap_or_else(|panic| resume_unwind(panic));
+        let failure = failure.into_inner().unwrap_or_else(PoisonError::into_inner);
+        failure.map_or(Ok(()), |(_, error)| Err(error))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
@@ -212,7 +333,7 @@ mod tests {
                         assert!(now <= [1, 3][volume]);
                         most.fetch_max(now, Ordering::SeqCst);
                         std::thread::yield_now();
-                        if let Work::Log(_) = work {
+                        if let WorkerTask::Log(_) = work {
                             driven.fetch_add(1, Ordering::SeqCst);
                         }
                         reading[volume].fetch_sub(1, Ordering::SeqCst);
@@ -232,7 +353,7 @@ mod tests {
                 scope.spawn(|| {
                     while let Some((work, place)) = crew.next() {
                         match work {
-                            Work::Log(_) => {
+                            WorkerTask::Log(_) => {
                                 for scan in 1..=10 {
                                     crew.queue_scan(place.volume(), scan);
                                 }
@@ -243,7 +364,7 @@ mod tests {
                                 }
                                 crew.wait_for(|| (scanned.load(Ordering::SeqCst) == 10).then_some(()));
                             }
-                            Work::Scan(_) => {
+                            WorkerTask::Scan(_) => {
                                 scanned.fetch_add(1, Ordering::SeqCst);
                                 crew.notify();
                             }
@@ -260,5 +381,18 @@ mod tests {
         let crew: WorkerPool<usize, usize> = WorkerPool::new([(1, vec![1, 2, 3])]);
         crew.stop();
         assert!(crew.next().is_none());
+    }
+
+    #[test]
+    fn a_rotating_disk_has_one_long_read_and_many_small_ones() {
+        let here = Volume::of(std::path::Path::new(".")).unwrap();
+        for (rotational, threads, expected) in
+            [(true, 0, [1, 32]), (true, 20, [1, 20]), (false, 20, [20, 20]), (false, 1, [1, 1])]
+        {
+            let volume = Volume { rotational: Some(rotational), ..here.clone() };
+            let volumes = Volumes::of([Some(&volume); 2].into_iter(), NonZeroUsize::new(threads));
+            let permits = |reads| volumes.worker_pool::<()>((0..100).map(|task| (task % 2, reads))).permits();
+            assert_eq!([ReadSize::Long, ReadSize::Small].map(permits), expected);
+        }
     }
 }

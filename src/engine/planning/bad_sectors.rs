@@ -3,13 +3,13 @@
 use super::log_damage::ScannedDamage;
 use super::log_driver::LogDriver;
 use super::log_target::LogTarget;
-use super::salvage::plan_salvage;
-use super::salvage::spec::SalvageSpec;
 use super::scan_cache::ScanCache;
 use crate::disk::{DiskError, Storage, WindowBuffer};
 use crate::engine::EngineError;
 use crate::engine::read::gaps::{WithGaps, read_through};
-use crate::engine::read::log_reader::LogReader;
+use crate::engine::read::log_reader::SegmentReader;
+use crate::engine::salvage::plan_salvage;
+use crate::engine::salvage::spec::SalvageSpec;
 use crate::format::file_name::{FileKind, META_PROPERTIES, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::PartitionPlan;
@@ -28,7 +28,7 @@ pub(crate) fn is_unreadable_index(finding: &Finding) -> bool {
 }
 
 /// Reads the indexes and snapshots of a partition, and gives each one with a bad sector a finding.
-pub(super) fn check_indexes(storage: &dyn Storage, target: &LogTarget, plan: &mut PartitionPlan) {
+pub(in crate::engine) fn check_indexes(storage: &dyn Storage, target: &LogTarget, plan: &mut PartitionPlan) {
     let names = target.entries.iter().map(|file| &file.stamp.name);
     for name in names.filter(|name| is_rebuildable(name)) {
         let path = target.path().join(name);
@@ -49,7 +49,7 @@ pub(super) fn check_indexes(storage: &dyn Storage, target: &LogTarget, plan: &mu
 }
 
 /// Plans a salvage. In a copy from a failing disk, the ranges that could not be read count as bad sectors.
-pub(super) fn salvage_with_gaps(
+pub(in crate::engine) fn salvage_with_gaps(
     driver: &LogDriver<'_>,
     spec: &SalvageSpec,
     damage: &mut ScannedDamage,
@@ -70,7 +70,7 @@ pub(super) fn salvage_with_gaps(
         Ok(None) => return plan_salvage(driver, &spec, damage, buffer),
         Err(error) => return Ok(damage.give_up(target, error.file_error())),
     };
-    let reader = LogReader { storage: &storage, scans: None, ..*driver.reader };
+    let reader = SegmentReader { storage: &storage, scans: None, ..*driver.reader };
     // Earlier scans saw zeros in the gaps, which can be in any segment.
     let cache = ScanCache::default().of(target);
     damage.suspect(target.segments.first().map(|(base, _)| *base));

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 
 use super::log_target::LogTarget;
-use super::plan_spec::{BrokerActivity, PlanSpec};
+use super::plan_spec::{LogDirUse, PlanSpec};
 use crate::disk::SubDir;
 use crate::engine::AcknowledgedCut;
-use crate::engine::job::volumes::Reads;
+use crate::engine::job::worker_pool::ReadSize;
 use crate::engine::read::dir_facts::DirFacts;
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity, UsageKind};
@@ -56,7 +56,7 @@ pub(in crate::engine) fn discover_partitions(spec: &PlanSpec, dirs: &[DirReading
     gathered
 }
 
-pub(super) fn facts_of(dirs: &[DirReading]) -> impl Iterator<Item = (usize, &DirFacts)> {
+pub(in crate::engine) fn facts_of(dirs: &[DirReading]) -> impl Iterator<Item = (usize, &DirFacts)> {
     dirs.iter().enumerate().filter_map(|(index, dir)| match dir {
         DirReading::Facts(facts) => Some((index, facts.as_ref())),
         DirReading::Failed(_) => None,
@@ -118,7 +118,7 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
         broker_user: facts.broker_user.clone(),
         is_denied: false,
         scan_estimate: 0,
-        reads: Reads::Small,
+        reads: ReadSize::Small,
         shortcuts: Vec::new(),
         verified_bases: spec.verified_bases.get(&facts.path.join(&sub_dir.name)).cloned(),
     }
@@ -133,7 +133,7 @@ fn settle(
     places: &Locations,
 ) -> Option<(Verdict, Option<Finding>)> {
     // A running broker may be ending a move. The startup rules tell that from a duplicate.
-    if spec.beside == BrokerActivity::Nobody
+    if spec.beside == LogDirUse::Nobody
         && let Some(others) = places.get(&(target.dir_index, target.dir_name.clone()))
     {
         return Some(duplicate(spec, target, others));

@@ -17,15 +17,15 @@ use crate::disk::{ReadRateLimiter, RealStorage, Storage, WindowBuffer};
 use crate::engine::job::context::JobContext;
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::read::gaps::read_through;
-use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
-use crate::engine::store::contents::Contents;
+use crate::engine::read::log_reader::{ReadFailure, ReadSource, SegmentReader};
+use crate::engine::store::contents::PlanContents;
 use crate::engine::store::plan_store::{DraftPlan, PlanStore};
 use crate::engine::{EngineError, JobEvent};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::log::{Finding, FindingCode, RebuiltIndex, ScanStop, Severity};
 use crate::plan::{
-    Content, EntryKind, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, SegmentSummary, Step,
-    StepAction, Verdict,
+    EntryKind, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, SegmentSummary, Step,
+    StepAction, StepContent, Verdict,
 };
 use crate::terms::{CommandLine, FileError, Offset, Order};
 
@@ -50,10 +50,10 @@ pub(crate) struct WrongIndex {
 pub(crate) fn plan_indexes(spec: &PlanSpec, wrong: &BTreeSet<WrongIndex>) -> Result<DraftPlan, EngineError> {
     let storage = &RealStorage;
     let context = JobContext::new(&spec.log_dirs, Box::new(|_: JobEvent| ()));
-    let contents = Contents::new(spec.state_dir.as_deref().map(PlanStore::new));
+    let contents = PlanContents::new(spec.state_dir.as_deref().map(PlanStore::new));
     let pace = ReadRateLimiter::unlimited();
     let reader =
-        LogReader { storage, context: &context, contents: &contents, pace: &pace, is_live: false, scans: None };
+        SegmentReader { storage, context: &context, contents: &contents, pace: &pace, is_live: false, scans: None };
     let dirs: Vec<DirReading> = spec.log_dirs.iter().map(|path| read_dir(storage, path)).collect();
     let Discovered { targets, settled } = discover_partitions(spec, &dirs);
     let mut by_dir: Vec<Vec<PartitionPlan>> = dirs.iter().map(|_| Vec::new()).collect();
@@ -144,7 +144,7 @@ fn files_of(wrong: &BTreeSet<WrongIndex>, target: &LogTarget) -> BTreeSet<String
 }
 
 fn plan_rebuild(
-    reader: &LogReader<'_>,
+    reader: &SegmentReader<'_>,
     target: &LogTarget,
     files: &BTreeSet<String>,
 ) -> Result<PartitionPlan, EngineError> {
@@ -240,18 +240,18 @@ fn removal_steps(
     })
 }
 
-fn content(index: RebuiltIndex) -> Content {
+fn content(index: RebuiltIndex) -> StepContent {
     match index {
-        RebuiltIndex::Stored { len, sha256 } => Content { len, sha256, bytes: None },
-        RebuiltIndex::Bytes(bytes) => Content::new(bytes),
+        RebuiltIndex::Stored { len, sha256 } => StepContent { len, sha256, bytes: None },
+        RebuiltIndex::Bytes(bytes) => StepContent::new(bytes),
         // This cannot occur, because the scan does not compare with the index on disk.
-        RebuiltIndex::OnDisk { .. } => Content::new(Vec::new()),
+        RebuiltIndex::OnDisk { .. } => StepContent::new(Vec::new()),
     }
 }
 
 /// Returns a segment's rebuilt offset index and time index; `None` if the scan stops before the end of the file.
 fn scan(
-    reader: &LogReader<'_>,
+    reader: &SegmentReader<'_>,
     target: &LogTarget,
     base_offset: Offset,
     len: u64,
@@ -259,7 +259,7 @@ fn scan(
 ) -> Result<Option<[RebuiltIndex; 2]>, ReadFailure> {
     let request = target.scan_of(base_offset, len);
     let dir = target.path();
-    let source = Source { dir: &dir, counter: &AtomicU64::new(0), abandoned: &AtomicBool::new(false) };
+    let source = ReadSource { dir: &dir, counter: &AtomicU64::new(0), abandoned: &AtomicBool::new(false) };
     let scan = reader.scan(source, &request, None, buffer)?;
     let is_whole = scan.stop == ScanStop::EndOfFile;
     Ok(is_whole.then_some([scan.offset_index, scan.time_index]))

@@ -1,27 +1,36 @@
 //! Drives one partition's recovery state machine, and performs the reads that it requests.
+//!
+//! The scan of a segment comes from the cache, from other workers that read ahead, or from the disk.
 
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 
 use super::log_damage::{ReadFor, ScannedDamage};
-use super::log_scans::{Depth, PlanPool, ScansAhead};
 use super::log_target::LogTarget;
 use super::log_verify;
 use super::plan_spec::Reading;
-use super::scan_cache::{PartitionCache, ScanKey};
+use super::scan_cache::{PartitionCache, ScanKey, lock};
 use crate::disk::WindowBuffer;
+use crate::engine::job::worker_pool::WorkerPool;
 use crate::engine::read::dir_facts::read_whole;
-use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
+use crate::engine::read::log_reader::{ReadFailure, ReadSource, SegmentReader};
+use crate::engine::read::process_crash::SkippableSegment;
 use crate::engine::read::segment_file::SegmentFile;
 use crate::engine::{EngineError, JobEvent};
-use crate::log::{Finding, FindingCode, OffsetIndexSearch, Replayed, ScanStop, SegmentScan, Severity, may_correct};
+use crate::log::{
+    Finding, FindingCode, FullReadReason, OffsetIndexSearch, ReplayedEvents, ScanStop, SegmentScan, Severity, Shortcut,
+    may_correct,
+};
 use crate::plan::PartitionPlan;
 use crate::plan::recovery::{Need, Recovery, ReplayRequest, ScanRequest};
-use crate::plan::salvage::{Part, Salvage};
-use crate::terms::limits;
+use crate::plan::salvage::{RewritePart, Salvage};
+use crate::terms::{FileError, Offset, limits};
 
 /// Plans one partition.
 pub(in crate::engine) struct LogDriver<'a> {
-    pub(in crate::engine) reader: &'a LogReader<'a>,
+    pub(in crate::engine) reader: &'a SegmentReader<'a>,
     pub(in crate::engine) target: &'a LogTarget,
     pub(in crate::engine) pool: &'a PlanPool,
     /// The index of the partition's volume in the work queue.
@@ -29,9 +38,9 @@ pub(in crate::engine) struct LogDriver<'a> {
     /// How many later segments are queued for other workers; 0 disables read-ahead.
     pub(in crate::engine) ahead: usize,
     pub(in crate::engine) reading: Reading,
-    pub(super) cache: &'a PartitionCache,
+    pub(in crate::engine) cache: &'a PartitionCache,
     /// The salvage whose result `reader` shows in place of the files on disk.
-    pub(super) salvaged: Option<&'a Salvage>,
+    pub(in crate::engine) salvaged: Option<&'a Salvage>,
 }
 
 impl LogDriver<'_> {
@@ -46,7 +55,7 @@ impl LogDriver<'_> {
         let wanted = AtomicBool::new(false);
         let counters = self.reader.context.dir(self.target.dir_index);
         let source =
-            Source { dir: &dir, counter: counters.map_or(&unknown, |dir| &dir.bytes_done), abandoned: &wanted };
+            ReadSource { dir: &dir, counter: counters.map_or(&unknown, |dir| &dir.bytes_done), abandoned: &wanted };
         let mut plan = match self.recover(source, damage, buffer) {
             Ok(plan) => plan,
             Err(failure) => {
@@ -57,7 +66,7 @@ impl LogDriver<'_> {
         if self.reading == Reading::Everything {
             self.read_the_rest(source, &mut plan, damage, buffer)?;
         } else {
-            let source = Source { counter: &unknown, ..source };
+            let source = ReadSource { counter: &unknown, ..source };
             self.check_log_end(source, &plan, damage, buffer)?;
         }
         Ok(plan)
@@ -68,7 +77,7 @@ impl LogDriver<'_> {
     /// After a clean stop, Kafka takes the log end offset from the last batch's header and checks nothing.
     fn check_log_end(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         plan: &PartitionPlan,
         damage: &mut ScannedDamage,
         buffer: &mut WindowBuffer,
@@ -85,7 +94,7 @@ impl LogDriver<'_> {
             return Ok(());
         };
         let request = self.target.scan_of(base, len);
-        let mut scans = ScansAhead::new(self, Depth::Batches);
+        let mut scans = ScansAhead::new(self, ScanDepth::Batches);
         match scans.scan(std::slice::from_ref(&request), source, buffer) {
             Ok(scan) => damage.add(self.target, &request, &scan, ReadFor::Verification),
             Err(ReadFailure::Cancelled) => return Err(EngineError::Cancelled),
@@ -98,12 +107,12 @@ impl LogDriver<'_> {
     /// Verifies the segments that startup would not read.
     fn read_the_rest(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         plan: &mut PartitionPlan,
         damage: &mut ScannedDamage,
         buffer: &mut WindowBuffer,
     ) -> Result<(), EngineError> {
-        let mut ahead = ScansAhead::new(self, Depth::Batches);
+        let mut ahead = ScansAhead::new(self, ScanDepth::Batches);
         let requests = log_verify::requests(self.target, plan);
         let mut rest = requests.as_slice();
         let mut epochs = None;
@@ -132,10 +141,10 @@ impl LogDriver<'_> {
 
     fn replay(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &ReplayRequest,
         buffer: &mut WindowBuffer,
-    ) -> Result<Replayed, ReadFailure> {
+    ) -> Result<ReplayedEvents, ReadFailure> {
         if self.salvaged.is_some_and(|salvaged| salvaged.rewrite_of(&request.log.file).is_some()) {
             return self.reader.replay(source, request, buffer);
         }
@@ -156,10 +165,10 @@ impl LogDriver<'_> {
     /// Answers the replay of a whole, intact segment with its scan, which is stored for the recovery and for later runs.
     fn replay_by_scan(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &ReplayRequest,
         buffer: &mut WindowBuffer,
-    ) -> Result<Option<Replayed>, ReadFailure> {
+    ) -> Result<Option<ReplayedEvents>, ReadFailure> {
         let whole = self.target.scan_of(request.from.offset, request.log.len);
         let is_whole =
             whole.log == request.log && request.from.position.0 == 0 && self.target.inputs.truncation.is_none();
@@ -180,19 +189,19 @@ impl LogDriver<'_> {
         // Kafka looks for the end through the index, and fails if that is wrong.
         let search = |from| self.reader.replay(source, &ReplayRequest { from, ..request.clone() }, buffer);
         let fatal = request.to.map(search).transpose()?.and_then(|replay| replay.fatal);
-        Ok(Some(Replayed { events, fatal }))
+        Ok(Some(ReplayedEvents { events, fatal }))
     }
 
     /// Scans a segment that `reader` shows as `parts`, unless that was done before. Its indexes are not compared.
-    pub(super) fn scan_repaired(
+    pub(in crate::engine) fn scan_repaired(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &ScanRequest,
-        parts: &[Part],
+        parts: &[RewritePart],
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
         let key = ScanKey::Repaired {
-            parts: parts.iter().map(Part::without_bytes).collect(),
+            parts: parts.iter().map(RewritePart::without_bytes).collect(),
             len: request.log.len,
             limits: request.limits,
         };
@@ -207,7 +216,7 @@ impl LogDriver<'_> {
     /// Checks whether a segment ends in acknowledged records that neither a correction nor a running replica restores.
     fn is_tail_beyond_repair(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &ScanRequest,
         scan: &SegmentScan,
     ) -> Result<bool, ReadFailure> {
@@ -253,14 +262,14 @@ impl LogDriver<'_> {
 
     fn recover(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         damage: &mut ScannedDamage,
         buffer: &mut WindowBuffer,
     ) -> Result<PartitionPlan, ReadFailure> {
         let target = self.target;
-        let mut ahead = ScansAhead::new(self, Depth::Rebuild);
+        let mut ahead = ScansAhead::new(self, ScanDepth::Rebuild);
         // The total has only the scans, which the listing shows in advance.
-        let unplanned = Source { counter: &AtomicU64::new(0), ..source };
+        let unplanned = ReadSource { counter: &AtomicU64::new(0), ..source };
         let mut recovery = Recovery::new(target.dir_name.clone(), target.entries.clone(), target.inputs.clone())
             .tiered(target.is_tiered)
             .protecting_acknowledged(target.protects_acknowledged)
@@ -319,5 +328,208 @@ impl LogDriver<'_> {
                 Need::Done => return Ok(recovery.finish_plan()),
             }
         }
+    }
+}
+
+/// The work queue for planning: partition indexes, and scans that any worker may run.
+pub(in crate::engine) type PlanPool = WorkerPool<usize, Arc<ScanTask>>;
+
+/// The results that a scan must produce.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ScanDepth {
+    /// Check the batches and rebuild the indexes as Kafka would.
+    Rebuild,
+    /// Only check the batches.
+    Batches,
+}
+
+impl ScanDepth {
+    fn scan(
+        self,
+        reader: &SegmentReader<'_>,
+        source: ReadSource<'_>,
+        request: &ScanRequest,
+        shortcut: Option<&Result<SkippableSegment, FullReadReason>>,
+        buffer: &mut WindowBuffer,
+    ) -> Result<SegmentScan, ReadFailure> {
+        match self {
+            Self::Rebuild => reader.scan(source, request, shortcut, buffer),
+            Self::Batches => reader.scan_batches(source, request, buffer),
+        }
+    }
+}
+
+/// A queued scan of a segment that a partition's driver will need soon.
+#[derive(Debug)]
+pub(in crate::engine) struct ScanTask {
+    dir: PathBuf,
+    dir_index: usize,
+    request: ScanRequest,
+    shortcut: Option<Result<SkippableSegment, FullReadReason>>,
+    depth: ScanDepth,
+    abandoned: Arc<AtomicBool>,
+    result: Mutex<Option<Result<SegmentScan, ReadFailure>>>,
+}
+
+impl ScanTask {
+    /// Runs the scan and stores the result for the driver that queued it.
+    pub(in crate::engine) fn run(&self, reader: &SegmentReader<'_>, buffer: &mut WindowBuffer) {
+        // A scan that panics must not leave its driver waiting.
+        let mut guard = ResultGuard {
+            task: self,
+            result: Some(Err(ReadFailure::Unreadable(FileError::other("the scan of a segment crashed")))),
+        };
+        let unknown = AtomicU64::new(0);
+        let counters = reader.context.dir(self.dir_index);
+        let source = ReadSource {
+            dir: &self.dir,
+            counter: counters.map_or(&unknown, |dir| &dir.bytes_done),
+            abandoned: &self.abandoned,
+        };
+        guard.result = Some(self.depth.scan(reader, source, &self.request, self.shortcut.as_ref(), buffer));
+    }
+
+    fn take_result(&self) -> Option<Result<SegmentScan, ReadFailure>> {
+        lock(&self.result).take()
+    }
+}
+
+struct ResultGuard<'a> {
+    task: &'a ScanTask,
+    result: Option<Result<SegmentScan, ReadFailure>>,
+}
+
+impl Drop for ResultGuard<'_> {
+    fn drop(&mut self) {
+        *lock(&self.task.result) = self.result.take();
+    }
+}
+
+/// The read-ahead scans of one partition: queued, running or finished.
+struct ScansAhead<'a> {
+    driver: &'a LogDriver<'a>,
+    depth: ScanDepth,
+    abandoned: Arc<AtomicBool>,
+    tasks: HashMap<Offset, Arc<ScanTask>>,
+}
+
+impl<'a> ScansAhead<'a> {
+    fn new(driver: &'a LogDriver<'a>, depth: ScanDepth) -> Self {
+        Self { driver, depth, abandoned: Arc::default(), tasks: HashMap::new() }
+    }
+
+    /// Returns the scan for the first request, and queues the following ones.
+    fn scan(
+        &mut self,
+        requests: &[ScanRequest],
+        source: ReadSource<'_>,
+        buffer: &mut WindowBuffer,
+    ) -> Result<SegmentScan, ReadFailure> {
+        let Some((first, later)) = requests.split_first() else {
+            return Err(ReadFailure::Unreadable(FileError::other("empty request (a bug in krescue)")));
+        };
+        self.queue_later(later);
+        let driver = self.driver;
+        if let Some(rewrite) = driver.salvaged.and_then(|salvaged| salvaged.rewrite_of(&first.log.file)) {
+            if self.depth == ScanDepth::Batches {
+                return self.read(first, source, buffer);
+            }
+            let scan = driver.scan_repaired(source, first, &rewrite.parts, buffer)?;
+            return Ok(driver.reader.with_compared_indexes(source, first, scan));
+        }
+        let key = self.key(first);
+        if self.is_cached(first)
+            && let Some(scan) = driver.cache.scans.get(first.base_offset, &key)
+        {
+            source.counter.fetch_add(first.log.len, Ordering::Relaxed);
+            return Ok(scan);
+        }
+        let scan = self.read(first, source, buffer)?;
+        // A later plan may need every batch.
+        let is_whole = !matches!(scan.shortcut, Some(Shortcut::Skipped(_)));
+        if is_whole && (driver.reading == Reading::AsBoot || self.depth == ScanDepth::Rebuild) {
+            driver.cache.add_scan(key, &scan);
+        }
+        Ok(scan)
+    }
+
+    fn key(&self, request: &ScanRequest) -> ScanKey {
+        match self.depth {
+            ScanDepth::Rebuild => ScanKey::Recovered(request.clone()),
+            ScanDepth::Batches => ScanKey::Verified(request.clone()),
+        }
+    }
+
+    /// Checks whether an earlier scan answers a request. A verification reads the disk again.
+    fn is_cached(&self, request: &ScanRequest) -> bool {
+        let contents = self.driver.reader.contents;
+        let scans = &self.driver.cache.scans;
+        let is_usable = |scan: &SegmentScan| contents.accepts(&scan.offset_index) && contents.accepts(&scan.time_index);
+        self.driver.reading == Reading::AsBoot
+            && scans.view(request.base_offset, &self.key(request), is_usable) == Some(true)
+    }
+
+    /// Scans a segment, or waits for the worker that does.
+    fn read(
+        &mut self,
+        first: &ScanRequest,
+        source: ReadSource<'_>,
+        buffer: &mut WindowBuffer,
+    ) -> Result<SegmentScan, ReadFailure> {
+        let shortcut = self.driver.target.shortcut_for(first);
+        // A piece of a split segment can have the same base offset as an earlier request.
+        let task = self.tasks.remove(&first.base_offset);
+        let Some(task) = task.filter(|task| task.request == *first) else {
+            return self.depth.scan(self.driver.reader, source, first, shortcut, buffer);
+        };
+        let pool = self.driver.pool;
+        let volume = self.driver.volume;
+        if pool.dequeue_scan(volume, |other| Arc::ptr_eq(other, &task)).is_some() {
+            return self.depth.scan(self.driver.reader, source, first, shortcut, buffer);
+        }
+        loop {
+            if let Some(result) = task.take_result() {
+                return result;
+            }
+            // Another worker is running this scan, so run one of the later ones in the meantime.
+            match pool.dequeue_scan(volume, |other| self.is_ours(other)) {
+                Some(other) => other.run(self.driver.reader, buffer),
+                None => return pool.wait_for(|| task.take_result()),
+            }
+        }
+    }
+
+    fn queue_later(&mut self, later: &[ScanRequest]) {
+        for request in later.iter().take(self.driver.ahead) {
+            let known = self.tasks.get(&request.base_offset);
+            if known.is_some_and(|task| task.request == *request) || self.is_cached(request) {
+                continue;
+            }
+            let task = Arc::new(ScanTask {
+                dir: self.driver.target.path(),
+                dir_index: self.driver.target.dir_index,
+                request: request.clone(),
+                shortcut: self.driver.target.shortcut_for(request).cloned(),
+                depth: self.depth,
+                abandoned: Arc::clone(&self.abandoned),
+                result: Mutex::new(None),
+            });
+            self.tasks.insert(request.base_offset, Arc::clone(&task));
+            self.driver.pool.queue_scan(self.driver.volume, task);
+        }
+    }
+
+    fn is_ours(&self, task: &Arc<ScanTask>) -> bool {
+        Arc::ptr_eq(&task.abandoned, &self.abandoned)
+    }
+}
+
+impl Drop for ScansAhead<'_> {
+    /// Cancels the scans that are no longer needed, such as those after a truncation point.
+    fn drop(&mut self) {
+        self.abandoned.store(true, Ordering::Relaxed);
+        let pool = self.driver.pool;
+        let volume = self.driver.volume;
+        while pool.dequeue_scan(volume, |other| self.is_ours(other)).is_some() {}
     }
 }

@@ -1,52 +1,63 @@
 //! Plans one partition of a scan, and reports the result.
+//!
+//! The plan comes from the recovery state machine, or from file names and sizes if no batch is to be read. [`finish`]
+//! then adds the findings and steps that do not come from the state machine.
+//!
+//! Two things must raise no alarm: what a healthy broker leaves in a partition dir at any moment, and the changes that
+//! a running broker makes while the partition is read. The listings that detect such changes bypass the snapshot, which
+//! would show none.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 
 use super::bad_sectors::{check_indexes, salvage_with_gaps};
-use super::log_changes::{MAX_READS, drop_outdated, list_again, mark_unchecked};
 use super::log_damage::{DamageReport, ScannedDamage, not_recorded_finding};
-use super::log_driver::LogDriver;
-use super::log_finish::finish;
-use super::log_scans::PlanPool;
-use super::log_structure::{plan_guarded, plan_structure};
-use super::log_target::LogTarget;
-use super::plan_spec::{PlanSpec, Reading};
+use super::log_driver::{LogDriver, PlanPool};
+use super::log_target::{LogTarget, remove_temp_step};
+use super::plan_spec::{LogDirUse, PlanSpec, Reading};
 use super::reuse::may_be_planned_again;
-use super::salvage::keep_acknowledged;
 use super::scan_cache::{PartitionCache, ScanCache};
-use crate::disk::WindowBuffer;
+use crate::disk::{DiskError, RealStorage, Storage, WindowBuffer};
 use crate::engine::diagnostics::log_partition_plan;
-use crate::engine::read::log_reader::LogReader;
+use crate::engine::read::log_reader::SegmentReader;
+use crate::engine::salvage::keep_acknowledged;
 use crate::engine::store::damage_store::DamageStore;
 use crate::engine::store::skipped_store::SkippedStore;
 use crate::engine::{EngineError, JobEvent, LogState};
-use crate::log::{FindingCode, FullReadReason, Severity};
-use crate::plan::{OnLoss, PartitionPlan, Verdict, verify_segments};
-use crate::terms::FileError;
+use crate::format::file_name::{
+    DirName, FileKind, META_PROPERTIES, PARTITION_METADATA, PartitionFile, leading_offset, segment_file_name,
+};
+use crate::log::{Finding, FindingCode, FullReadReason, OffsetGap, Severity};
+use crate::plan::cleanup::{guarded_segment, unfinished_compaction};
+use crate::plan::loss::has_lost_tail;
+use crate::plan::preflight::{MISSING_ID_IS_STRAY, is_index_lost};
+use crate::plan::{EntryKind, OnLoss, PartitionPlan, SegmentSummary, Verdict, verify_segments};
+use crate::terms::{FileError, Offset, Order};
 
-pub(super) struct LogPlanner<'a> {
-    pub(super) spec: &'a PlanSpec,
-    pub(super) reader: &'a LogReader<'a>,
-    pub(super) pool: &'a PlanPool,
+const WRITE_TOPIC_ID: &str =
+    "Write the file with the topic id from another partition of the topic, or from kafka-topics.sh --describe.";
+
+/// How often a partition is read before its changing segments are left unchecked.
+const MAX_READS: usize = 3;
+
+/// Plans the partitions of one scan on one worker thread.
+pub(in crate::engine) struct LogPlanner<'a> {
+    pub(in crate::engine) spec: &'a PlanSpec,
+    pub(in crate::engine) reader: &'a SegmentReader<'a>,
+    pub(in crate::engine) pool: &'a PlanPool,
     /// See [`LogDriver::volume`].
-    pub(super) volume: usize,
+    pub(in crate::engine) volume: usize,
     /// See [`LogDriver::ahead`].
-    pub(super) ahead: usize,
-    pub(super) cache: &'a ScanCache,
-    pub(super) store: Option<&'a DamageStore>,
+    pub(in crate::engine) ahead: usize,
+    pub(in crate::engine) cache: &'a ScanCache,
+    pub(in crate::engine) store: Option<&'a DamageStore>,
     /// The segments that earlier recoveries have skipped, if this scan may record that it has checked them.
-    pub(super) skipped: Option<&'a SkippedStore>,
-}
-
-/// Checks that a plan loses nothing and needs no decision. Otherwise its figures need every batch.
-fn is_harmless(plan: &PartitionPlan) -> bool {
-    matches!(plan.verdict, Verdict::Nothing | Verdict::Recover)
-        && plan.findings.iter().all(|finding| finding.severity < Severity::Loss)
+    pub(in crate::engine) skipped: Option<&'a SkippedStore>,
 }
 
 impl LogPlanner<'_> {
     /// Returns the plan. `failure` is the error of the partition's listing.
-    pub(super) fn plan(
+    pub(in crate::engine) fn plan(
         &self,
         target: &mut LogTarget,
         failure: Option<&FileError>,
@@ -192,5 +203,436 @@ impl LogPlanner<'_> {
             state,
             verdict,
         });
+    }
+}
+
+/// Inspects a partition from file names and sizes only. The plan has the segments and the findings, but no steps.
+fn plan_structure(target: &LogTarget) -> PartitionPlan {
+    let why = "not scanned yet".to_owned();
+    let mut plan = target.untouched(Verdict::Skipped { why });
+    let segments = &target.segments;
+    let first_read = first_read(target, segments);
+    plan.segments = segments
+        .iter()
+        .map(|(base_offset, bytes)| SegmentSummary {
+            scanned: first_read.is_some_and(|first| *base_offset >= first),
+            ..SegmentSummary::unread(*base_offset, *bytes)
+        })
+        .collect();
+    plan.scan_bytes = target.scan_estimate;
+    plan.findings = structure_findings(target, segments);
+    plan
+}
+
+/// Returns the plan of a partition whose compaction is unfinished, if it is one. One of its segments may be half
+/// overwritten, so its batches and indexes say nothing about damage, and no repair may touch them.
+fn plan_guarded(target: &LogTarget) -> Option<PartitionPlan> {
+    let guard = target.entries.iter().find(|entry| guarded_segment(&entry.stamp.name).is_some())?;
+    Some(PartitionPlan {
+        verdict: Verdict::Refused { cause: "its compaction is unfinished".to_owned() },
+        findings: vec![unfinished_compaction(&guard.stamp.name)],
+        ..plan_structure(target)
+    })
+}
+
+/// Checks that a plan loses nothing and needs no decision. Otherwise its figures need every batch.
+fn is_harmless(plan: &PartitionPlan) -> bool {
+    matches!(plan.verdict, Verdict::Nothing | Verdict::Recover)
+        && plan.findings.iter().all(|finding| finding.severity < Severity::Loss)
+}
+
+/// Returns the base offset of the first segment that startup scans.
+fn first_read(target: &LogTarget, segments: &[(Offset, u64)]) -> Option<Offset> {
+    if target.inputs.is_clean() || matches!(target.parsed, DirName::Delete(_)) {
+        return None;
+    }
+    let point = target.inputs.recovery_point_or_zero();
+    let at_point = segments.iter().rfind(|(base, _)| *base <= point);
+    at_point.or(segments.first()).map(|(base, _)| *base)
+}
+
+fn structure_findings(target: &LogTarget, segments: &[(Offset, u64)]) -> Vec<Finding> {
+    let names: BTreeSet<&str> = target.entries.iter().map(|entry| entry.stamp.name.as_str()).collect();
+    let bases: BTreeSet<Offset> = segments.iter().map(|(base, _)| *base).collect();
+    let mut findings = Vec::new();
+    for entry in target.entries.iter().filter(|entry| entry.kind == EntryKind::File) {
+        let name = entry.stamp.name.as_str();
+        findings.extend(match PartitionFile::parse(name) {
+            PartitionFile::Deleted | PartitionFile::Cleaned { .. } | PartitionFile::Swap { .. } => Some(
+                Finding::new(
+                    FindingCode::Leftover,
+                    Severity::Routine,
+                    "Stale file from a deletion, compaction or split. Kafka will complete or \
+                     delete it at startup.",
+                )
+                .file(name),
+            ),
+            PartitionFile::Segment { offset, kind } if kind.is_index() && !bases.contains(&offset) => Some(
+                Finding::new(
+                    FindingCode::IndexOrphaned,
+                    Severity::Routine,
+                    "This index has no segment. Kafka will delete it at startup.",
+                )
+                .file(name),
+            ),
+            PartitionFile::BadNumber => Some(
+                Finding::new(
+                    FindingCode::Refused,
+                    Severity::Fatal,
+                    "The broker will not start: the file name has no offset where Kafka expects \
+                     one.",
+                )
+                .file(name)
+                .next("Move the file out of the partition directory."),
+            ),
+            _ => None,
+        });
+    }
+    for (base, _) in segments {
+        for (kind, code, text) in [
+            (
+                FileKind::Index,
+                FindingCode::IndexMissing,
+                "The offset index is missing. Kafka will scan the whole segment at startup.",
+            ),
+            (
+                FileKind::TimeIndex,
+                FindingCode::TimeIndexMissing,
+                "The time index is missing. Below the recovery point, Kafka will create an empty \
+                 one.",
+            ),
+        ] {
+            let name = segment_file_name(*base, kind);
+            if !names.contains(name.as_str()) {
+                findings.push(Finding::new(code, Severity::Warning, text).file(name));
+            }
+        }
+    }
+    findings.extend(metadata_finding(target));
+    findings
+}
+
+/// Checks `partition.metadata`. An empty file prevents startup, and a missing one makes the partition a stray.
+fn metadata_finding(target: &LogTarget) -> Option<Finding> {
+    if matches!(target.parsed, DirName::Delete(_) | DirName::Stray(_)) {
+        return None;
+    }
+    let stamp = target.entries.iter().map(|entry| &entry.stamp).find(|stamp| stamp.name == PARTITION_METADATA);
+    let finding =
+        |severity, text: &str| Finding::new(FindingCode::PartitionMetadata, severity, text).file(PARTITION_METADATA);
+    match stamp {
+        Some(stamp) if stamp.len == 0 => Some(
+            finding(Severity::Fatal, "The broker will not start: partition.metadata is empty.").next(WRITE_TOPIC_ID),
+        ),
+        Some(_) => None,
+        None => Some(
+            finding(
+                Severity::Warning,
+                "partition.metadata is missing. A KRaft broker will treat the partition as a \
+                 stray and create an empty one.",
+            )
+            .next(WRITE_TOPIC_ID),
+        ),
+    }
+}
+
+/// Checks whether a listing failed because the partition dir was renamed, and not because its volume is gone.
+pub(in crate::engine) fn has_left(target: &LogTarget, error: &DiskError) -> bool {
+    error.is_not_found() && RealStorage.stat(&target.log_dir.join(META_PROPERTIES)).is_ok()
+}
+
+/// Lists the partition again. After an error the old listing stays, so that reading its files reports the cause.
+fn list_again(target: &mut LogTarget) {
+    match RealStorage.list(&target.path()) {
+        Ok(listed) => target.take_listing(None, listed),
+        Err(error) => target.has_left = has_left(target, &error),
+    }
+}
+
+/// Returns the base offsets of the segments that were deleted, replaced or truncated since the listing.
+pub(in crate::engine) fn changed_segments(target: &LogTarget) -> BTreeSet<Offset> {
+    let listed = match RealStorage.list(&target.path()) {
+        Ok(listed) => listed,
+        Err(error) if has_left(target, &error) => Vec::new(),
+        Err(_) => return BTreeSet::new(),
+    };
+    let base_of = |name: &str| match PartitionFile::parse(name) {
+        PartitionFile::Segment { offset, .. } | PartitionFile::Swap { offset, .. } => Some(offset),
+        _ => None,
+    };
+    let mut now: BTreeMap<_, _> = listed.iter().map(|file| (file.name.as_str(), &file.stat)).collect();
+    let active = target.segments.last().map(|(base, _)| *base);
+    let mut changed = BTreeSet::new();
+    for then in target.entries.iter().map(|file| &file.stamp) {
+        let base = base_of(&then.name);
+        // The active segment grows, and a roll trims its indexes.
+        let fits = |len: u64| {
+            len == then.len || base == active && (len > then.len || !PartitionFile::parse(&then.name).is_log())
+        };
+        if !now.remove(then.name.as_str()).is_some_and(|stat| stat.inode == then.inode && fits(stat.len)) {
+            changed.extend(base);
+        }
+    }
+    // A listing can miss a file under both names while it is renamed.
+    let added = now.into_keys().filter_map(base_of);
+    changed.extend(added.filter(|base| active.is_none_or(|active| *base <= active)));
+    changed
+}
+
+/// Drops the results that rest on segments which have changed. Returns whether one of them was a problem.
+///
+/// `earlier` carries the findings from one read to the next. What two reads find is not due to a change.
+fn drop_outdated(
+    target: &LogTarget,
+    plan: &mut PartitionPlan,
+    damage: &mut ScannedDamage,
+    earlier: &mut Vec<Finding>,
+) -> bool {
+    let changed = changed_segments(target);
+    if changed.is_empty() {
+        return false;
+    }
+    let count = plan.findings.len();
+    let earlier = std::mem::replace(earlier, plan.findings.clone());
+    plan.findings.retain(|finding| {
+        let needs_others = matches!(
+            finding.code,
+            FindingCode::SegmentDropped | FindingCode::SegmentMissing | FindingCode::LeaderEpochsChanged
+        );
+        let base = finding.file.as_deref().and_then(leading_offset);
+        match base {
+            Some(base) if changed.contains(&base) => false,
+            Some(_) if !needs_others => true,
+            _ => earlier.contains(finding),
+        }
+    });
+    for segment in &mut plan.segments {
+        if changed.contains(&segment.base_offset) {
+            (segment.next_offset, segment.valid_bytes) = (None, None);
+        }
+    }
+    let is_unlisted = |base: &Offset| target.segments.binary_search_by_key(base, |segment| segment.0).is_err();
+    let is_outdated =
+        damage.forget(&changed) || damage.is_outdated || plan.findings.len() < count || changed.iter().any(is_unlisted);
+    if is_outdated {
+        mark_unchecked(plan);
+    }
+    is_outdated
+}
+
+/// Notes that the broker changed the files before they could be checked.
+fn mark_unchecked(plan: &mut PartitionPlan) {
+    plan.verdict = Verdict::Skipped { why: "changed by the running broker".to_owned() };
+    let text =
+        "The broker moved, replaced or deleted files of this partition during the check, so not all were checked.";
+    plan.findings.push(Finding::new(FindingCode::NotLookedAt, Severity::Routine, text));
+}
+
+/// Completes a partition's plan. `error` is the cause of a [`Verdict::Unreadable`].
+fn finish(
+    storage: &dyn Storage,
+    spec: &PlanSpec,
+    target: &LogTarget,
+    error: Option<&FileError>,
+    plan: &mut PartitionPlan,
+) {
+    if let Verdict::Unreadable { cause } = &plan.verdict {
+        let known = plan.findings.iter().any(|finding| finding.code == FindingCode::Unreadable);
+        if !known {
+            let next = "Fix the cause before you start the broker: Kafka 4.x would empty the affected segment.";
+            let finding = Finding::new(FindingCode::Unreadable, Severity::Fatal, cause).caused_by(error);
+            plan.findings.push(finding.next(next));
+        }
+    }
+    if spec.uses_zookeeper {
+        // This finding reports a missing file, which only KRaft needs. A malformed one makes the verdict a refusal.
+        plan.findings.retain(|finding| finding.code != FindingCode::PartitionMetadata);
+    }
+    settle_warnings(target, plan);
+    note_accepted_end(target, plan);
+    note_irregular_files(target, plan);
+    note_gaps(storage, spec, target, plan);
+    if matches!(spec.beside, LogDirUse::LiveBroker { .. }) {
+        leave_to_the_broker(target, plan);
+        return;
+    }
+    leave_tidying_to_kafka(target, plan);
+    note_non_utf8_names(target, plan);
+    remove_temp_files(target, plan);
+    plan.stamps.order_by(|a, b| a.name.cmp(&b.name));
+}
+
+/// Turns the finding of a lost tail into a note, if an operator has accepted that end.
+fn note_accepted_end(target: &LogTarget, plan: &mut PartitionPlan) {
+    let is_accepted =
+        target.accepted_end.is_some() && target.accepted_end == plan.log_end_offset && !plan.verdict.is_unresolved();
+    if is_accepted {
+        for tail in plan.findings.iter_mut().filter(|finding| has_lost_tail(finding)) {
+            *tail = tail.accepted();
+        }
+    }
+}
+
+/// Reports segment names that are not regular files. Kafka ignores them at startup.
+fn note_irregular_files(target: &LogTarget, plan: &mut PartitionPlan) {
+    let taken = target
+        .entries
+        .iter()
+        .filter(|entry| entry.kind != EntryKind::File && PartitionFile::parse(&entry.stamp.name).is_log());
+    plan.findings.extend(taken.map(|entry| {
+        let text = "This is not a regular file. Kafka will ignore the segment and delete its indexes.";
+        Finding::new(FindingCode::NotAFile, Severity::Warning, text)
+            .file(entry.stamp.name.clone())
+            .next("Find the missing file before you start the broker.")
+    }));
+}
+
+/// Reports missing offsets between two segments, if the first one was scanned and is intact.
+fn note_gaps(storage: &dyn Storage, spec: &PlanSpec, target: &LogTarget, plan: &mut PartitionPlan) {
+    // `verify` compares the segments by itself.
+    if spec.verify {
+        return;
+    }
+    let gaps = plan.segments.windows(2).filter_map(|pair| {
+        let [before, next] = pair else { return None };
+        let is_whole = before.valid_bytes == Some(before.bytes);
+        if !is_whole {
+            return None;
+        }
+        let from = before.next_offset?;
+        let after = before.base_offset;
+        let to = next.base_offset;
+        (from < to && !target.may_have_compacted(storage, from)).then_some(OffsetGap { after, from, to })
+    });
+    plan.findings.extend(gaps.map(OffsetGap::finding));
+}
+
+/// Drops all steps while the broker is running, and the findings that its ongoing writes can cause.
+fn leave_to_the_broker(target: &LogTarget, plan: &mut PartitionPlan) {
+    plan.steps.clear();
+    let active = target.segments.last().map(|(base, _)| segment_file_name(*base, FileKind::Log));
+    plan.findings.retain(|finding| {
+        let of_active = finding.file.is_some() && finding.file == active;
+        let tail =
+            matches!(finding.code, FindingCode::TornTail | FindingCode::ZeroTail | FindingCode::PreallocatedTail);
+        // The high watermark keeps advancing while the partition is read.
+        let moving = finding.code == FindingCode::EndBelowHighWatermark || (of_active && tail);
+        // A high watermark does not rule this out, because it can be of a topic that was just deleted.
+        let is_being_created = finding.code == FindingCode::PartitionMetadata
+            && finding.severity == Severity::Warning
+            && target.is_unwritten();
+        finding.severity > Severity::Routine && !moving && !is_being_created
+    });
+    if matches!(plan.verdict, Verdict::Nothing | Verdict::Recover) {
+        plan.verdict = Verdict::Skipped { why: "inspected only, because the broker is running".to_owned() };
+    }
+}
+
+/// Adds steps at the front to delete temporary files of an earlier run, unless the partition must stay unchanged.
+fn remove_temp_files(target: &LogTarget, plan: &mut PartitionPlan) {
+    if target.temp_files.is_empty() {
+        return;
+    }
+    for leftover in &target.temp_files {
+        plan.stamps.push(leftover.clone());
+        plan.findings.push(
+            Finding::new(
+                FindingCode::Leftover,
+                Severity::Routine,
+                "An interrupted krescue run left this file half-written.",
+            )
+            .file(leftover.name.clone()),
+        );
+    }
+    // They are harmless, and deleting them would cost a clean log dir its marker.
+    let may_change = match plan.verdict {
+        Verdict::Nothing => !target.inputs.is_clean() && target.inputs.truncation.is_none(),
+        _ => plan.verdict.is_applied(),
+    };
+    if !may_change {
+        return;
+    }
+    let removals = target.temp_files.iter().map(remove_temp_step);
+    plan.steps.splice(0..0, removals);
+    if plan.verdict == Verdict::Nothing {
+        plan.verdict = Verdict::Recover;
+    }
+}
+
+/// Reports files whose names are not UTF-8. Kafka ignores them, so they stay.
+fn note_non_utf8_names(target: &LogTarget, plan: &mut PartitionPlan) {
+    for file in &target.not_utf8 {
+        plan.stamps.push(file.clone());
+        plan.findings.push(
+            Finding::new(
+                FindingCode::ForeignName,
+                Severity::Warning,
+                "The file name is not UTF-8. Kafka ignores the file.",
+            )
+            .file(file.name.clone())
+            .next("Move the file out of the partition directory."),
+        );
+    }
+}
+
+/// Turns the warnings about states that a healthy broker can leave at any moment into notes.
+fn settle_warnings(target: &LogTarget, plan: &mut PartitionPlan) {
+    for finding in &mut plan.findings {
+        if finding.severity == Severity::Warning && is_routine(target, finding) {
+            finding.severity = Severity::Routine;
+            finding.next.clear();
+        }
+    }
+}
+
+fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
+    let file = finding.file.as_deref().unwrap_or_default();
+    let base = leading_offset(file);
+    let has = |name: &str, suffix: &str| target.entry(&format!("{name}{suffix}")).is_some();
+    match finding.code {
+        // Kafka removes the files one by one, and serves none of them again.
+        _ if matches!(target.parsed, DirName::Delete(_)) => true,
+        FindingCode::IndexMissing | FindingCode::TimeIndexMissing => {
+            // Kafka creates the time index just after a segment's first write.
+            let is_active = target.segments.last().is_some_and(|segment| Some(segment.0) == base);
+            let may_follow = finding.code == FindingCode::TimeIndexMissing && is_active && !target.inputs.is_clean();
+            let segment = target
+                .segments
+                .binary_search_by_key(&base, |segment| Some(segment.0))
+                .ok()
+                .and_then(|at| target.segments.get(at));
+            may_follow
+                || segment.is_some_and(|(_, bytes)| !is_index_lost(file, *bytes, |name| target.entry(name).is_some()))
+        }
+        // A roll creates the snapshot before it writes it.
+        FindingCode::SnapshotCorrupt => {
+            !target.inputs.is_clean()
+                && base >= target.segments.last().map(|segment| segment.0)
+                && target.entry(file).is_some_and(|listed| listed.stamp.len == 0)
+        }
+        // Kafka renames the `.log` before its indexes.
+        FindingCode::IndexOrphaned => base.is_some_and(|base| has(&segment_file_name(base, FileKind::Log), ".deleted")),
+        // Kafka writes this file last when it creates a partition, but before any record.
+        FindingCode::PartitionMetadata => {
+            matches!(target.parsed, DirName::Stray(_))
+                || target.is_unwritten()
+                    && target.inputs.high_watermark <= Some(Offset::ZERO)
+                    && target.inputs.version >= MISSING_ID_IS_STRAY
+        }
+        _ => false,
+    }
+}
+
+/// Drops the steps of an intact partition after a clean shutdown, unless Kafka's exact result was requested.
+///
+/// Every startup deletes old snapshots and stale files. Doing that for Kafka would cost the log dir its marker.
+fn leave_tidying_to_kafka(target: &LogTarget, plan: &mut PartitionPlan) {
+    if plan.verdict == Verdict::Recover
+        && target.inputs.is_clean()
+        && target.inputs.on_loss == OnLoss::Ask
+        && plan.findings.iter().all(Finding::is_quiet)
+    {
+        plan.steps.clear();
+        plan.verdict = Verdict::Nothing;
     }
 }

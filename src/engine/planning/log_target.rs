@@ -3,11 +3,11 @@
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
-use crate::disk::{EntryKind, FileStat, Listed, Storage};
-use crate::engine::job::volumes::Reads;
+use crate::disk::{DiskEntryKind, FileStat, ListedEntry, Storage};
+use crate::engine::job::worker_pool::ReadSize;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::evidence::{is_compaction_gap, leftovers};
-use crate::engine::read::file_stamp::stamp;
+use crate::engine::read::file_metadata::stamp;
 use crate::engine::read::process_crash::{Shortcuts, SkippableSegment};
 use crate::engine::read::segment_file::read_epochs;
 use crate::engine::read::startup_facts::access;
@@ -17,7 +17,7 @@ use crate::format::producer_snapshot::{self, SnapshotEntry};
 use crate::log::{FullReadReason, SegmentContext};
 use crate::plan::copy_proof::CopyProof;
 use crate::plan::preflight::{StartupUser, is_denied_in_partition};
-use crate::plan::recovery::{LogPart, ScanRequest};
+use crate::plan::recovery::{ScanRequest, SegmentLocation};
 use crate::plan::{DirEntry, FileStamp, PartitionPlan, Quarantine, RecoveryInputs, Step, StepAction, Verdict};
 use crate::terms::{Offset, TopicPartition, limits};
 
@@ -25,12 +25,12 @@ use crate::terms::{Offset, TopicPartition, limits};
 pub(in crate::engine) const TEMP_SUFFIX: &str = ".krescue.tmp";
 
 /// Checks whether an entry is one of krescue's temporary files. A directory with that suffix is not.
-pub(super) fn is_temp_file(entry: &Listed) -> bool {
-    entry.stat.kind == EntryKind::File && entry.is_utf8 && entry.name.ends_with(TEMP_SUFFIX)
+pub(in crate::engine) fn is_temp_file(entry: &ListedEntry) -> bool {
+    entry.stat.kind == DiskEntryKind::File && entry.is_utf8 && entry.name.ends_with(TEMP_SUFFIX)
 }
 
 /// Returns the step that removes a temporary file.
-pub(super) fn remove_temp_step(temp: &FileStamp) -> Step {
+pub(in crate::engine) fn remove_temp_step(temp: &FileStamp) -> Step {
     Step {
         file: temp.name.clone(),
         action: StepAction::Remove { len: temp.len },
@@ -79,10 +79,10 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) is_denied: bool,
     /// The bytes of segments that startup would scan, estimated from names and sizes.
     pub(in crate::engine) scan_estimate: u64,
-    pub(in crate::engine) reads: Reads,
+    pub(in crate::engine) reads: ReadSize,
     pub(in crate::engine) shortcuts: Shortcuts,
     /// The base offsets of the flushed segments that a verification reads; `None` for all.
-    pub(super) verified_bases: Option<RangeInclusive<Offset>>,
+    pub(in crate::engine) verified_bases: Option<RangeInclusive<Offset>>,
 }
 
 impl LogTarget {
@@ -103,7 +103,7 @@ impl LogTarget {
     }
 
     /// Checks whether its segments are those of a partition before the first record.
-    pub(super) fn is_unwritten(&self) -> bool {
+    pub(in crate::engine) fn is_unwritten(&self) -> bool {
         matches!(self.segments.as_slice(), [] | [(Offset(0), 0)])
     }
 
@@ -114,7 +114,7 @@ impl LogTarget {
     }
 
     /// Reads the producer snapshot at an offset; `None` if it is missing, unreadable or corrupt.
-    pub(super) fn snapshot(&self, storage: &dyn Storage, offset: Offset) -> Option<Vec<SnapshotEntry>> {
+    pub(in crate::engine) fn snapshot(&self, storage: &dyn Storage, offset: Offset) -> Option<Vec<SnapshotEntry>> {
         let entry = self.entry(&segment_file_name(offset, FileKind::Snapshot))?;
         let path = self.path().join(&entry.stamp.name);
         let bytes = read_whole(storage, &path, limits::PRODUCER_SNAPSHOT.bytes());
@@ -144,7 +144,7 @@ impl LogTarget {
     pub(in crate::engine) fn scan_of(&self, base_offset: Offset, len: u64) -> ScanRequest {
         ScanRequest {
             base_offset,
-            log: LogPart { file: segment_file_name(base_offset, FileKind::Log), start: 0, len },
+            log: SegmentLocation { file: segment_file_name(base_offset, FileKind::Log), start: 0, len },
             offset_index_file: None,
             time_index_file: None,
             limits: self.inputs.config.limits(),
@@ -152,9 +152,11 @@ impl LogTarget {
     }
 
     /// Fills in the fields that depend on the directory listing.
-    pub(in crate::engine) fn take_listing(&mut self, dir: Option<&FileStat>, listed: Vec<Listed>) {
-        let files =
-            listed.iter().filter(|file| file.stat.kind == EntryKind::File).map(|file| (file.name.as_str(), &file.stat));
+    pub(in crate::engine) fn take_listing(&mut self, dir: Option<&FileStat>, listed: Vec<ListedEntry>) {
+        let files = listed
+            .iter()
+            .filter(|file| file.stat.kind == DiskEntryKind::File)
+            .map(|file| (file.name.as_str(), &file.stat));
         let mut all = dir.map(|stat| (".", stat)).into_iter().chain(files);
         self.is_denied = self
             .broker_user
@@ -183,7 +185,7 @@ impl LogTarget {
 
     /// Gives up the listing, so that it is not in memory twice. The plan takes it in place of its own copy: freeing the
     /// newer copy leaves no holes in the heap.
-    pub(super) fn give_listing_to(&mut self, plan: &mut PartitionPlan) {
+    pub(in crate::engine) fn give_listing_to(&mut self, plan: &mut PartitionPlan) {
         let entries = std::mem::take(&mut self.entries);
         if entries.iter().map(|file| &file.stamp).eq(&plan.stamps) {
             plan.stamps = entries.into_iter().map(|file| file.stamp).collect();
@@ -214,20 +216,23 @@ impl LogTarget {
     }
 
     /// Returns the base offset and the length of each segment that a verification reads besides the unflushed ones.
-    pub(super) fn verified_segments(&self) -> impl Iterator<Item = &(Offset, u64)> {
+    pub(in crate::engine) fn verified_segments(&self) -> impl Iterator<Item = &(Offset, u64)> {
         let segments = if matches!(self.parsed, DirName::Delete(_)) { &[] } else { self.segments.as_slice() };
         segments.iter().filter(|(base, _)| self.verified_bases.as_ref().is_none_or(|bases| bases.contains(base)))
     }
 
     /// Returns the shortcut of the segment, if the request is for the whole file as it was listed.
-    pub(super) fn shortcut_for(&self, request: &ScanRequest) -> Option<&Result<SkippableSegment, FullReadReason>> {
+    pub(in crate::engine) fn shortcut_for(
+        &self,
+        request: &ScanRequest,
+    ) -> Option<&Result<SkippableSegment, FullReadReason>> {
         let (base, shortcut) = self.shortcuts.iter().find(|(base, _)| *base == request.base_offset)?;
         let is_listed = self.segments.binary_search(&(*base, request.log.len)).is_ok();
         (is_listed && request.log == self.scan_of(*base, request.log.len).log).then_some(shortcut)
     }
 
     /// Makes the next plan read in full what could have been skipped.
-    pub(super) fn refuse_shortcuts(&mut self, reason: FullReadReason) {
+    pub(in crate::engine) fn refuse_shortcuts(&mut self, reason: FullReadReason) {
         for (_, shortcut) in self.shortcuts.iter_mut().filter(|(_, shortcut)| shortcut.is_ok()) {
             *shortcut = Err(reason);
         }
@@ -244,17 +249,17 @@ impl LogTarget {
     }
 
     /// Estimates how much its recovery reads. Of the batches that `prescan` has checked, that is only the indexes.
-    pub(super) fn startup_reads(&self, scans: Option<&ScanStore>) -> Reads {
+    pub(in crate::engine) fn startup_reads(&self, scans: Option<&ScanStore>) -> ReadSize {
         const BYTES_PER_INDEX_BYTE: u64 = 400;
-        let reads = Reads::of(self.scan_estimate);
-        if reads != Reads::Long {
+        let reads = ReadSize::of(self.scan_estimate);
+        if reads != ReadSize::Long {
             return reads;
         }
         let Some(scans) = scans else { return reads };
         let paths =
             self.scanned_at_startup().map(|(base, _)| self.path().join(segment_file_name(*base, FileKind::Log)));
         let covered: u64 = paths.map(|path| scans.covered_bytes(&path)).sum();
-        Reads::of(self.scan_estimate.saturating_sub(covered) + covered / BYTES_PER_INDEX_BYTE)
+        ReadSize::of(self.scan_estimate.saturating_sub(covered) + covered / BYTES_PER_INDEX_BYTE)
     }
 
     /// Returns a plan without steps.
@@ -275,10 +280,10 @@ impl LogTarget {
     }
 }
 
-pub(in crate::engine) fn plan_kind(kind: EntryKind) -> crate::plan::EntryKind {
+pub(in crate::engine) fn plan_kind(kind: DiskEntryKind) -> crate::plan::EntryKind {
     match kind {
-        EntryKind::File => crate::plan::EntryKind::File,
-        EntryKind::Dir => crate::plan::EntryKind::Dir,
-        EntryKind::Other => crate::plan::EntryKind::Other,
+        DiskEntryKind::File => crate::plan::EntryKind::File,
+        DiskEntryKind::Dir => crate::plan::EntryKind::Dir,
+        DiskEntryKind::Other => crate::plan::EntryKind::Other,
     }
 }

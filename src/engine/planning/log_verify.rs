@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 
 use super::log_target::LogTarget;
 use crate::engine::read::dir_facts::read_whole;
-use crate::engine::read::log_reader::LogReader;
-use crate::engine::segments::{WrongAge, read_index};
+use crate::engine::read::log_reader::SegmentReader;
+use crate::engine::retention::{WrongAge, read_index};
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT, segment_file_name};
-use crate::format::leader_epoch_checkpoint::EpochEntry;
+use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::zeros::len_before_zeros;
-use crate::format::{leader_epoch_checkpoint, offset_index, time_index, txn_index};
+use crate::format::{offset_index, time_index, txn_index};
 use crate::log::{Finding, FindingCode, ProducerEvent, ScanStop, SegmentScan, Severity, is_stray_dir};
 use crate::plan::recovery::ScanRequest;
 use crate::plan::retention::TimeSource;
@@ -35,7 +35,7 @@ pub(in crate::engine) fn requests(target: &LogTarget, plan: &PartitionPlan) -> V
 /// Adds a verification scan's summary and findings to the plan. Returns whether the other files give a reason to
 /// assess the log.
 pub(in crate::engine) fn take_scan(
-    reader: &LogReader<'_>,
+    reader: &SegmentReader<'_>,
     target: &LogTarget,
     plan: &mut PartitionPlan,
     scan: &SegmentScan,
@@ -103,7 +103,7 @@ fn age_finding(target: &LogTarget, scan: &SegmentScan, last_time: Option<Timesta
 }
 
 /// Checks whether a recovered segment that lacks an index disagrees with the leader epochs or with the snapshot after it.
-pub(super) fn is_contradicted(reader: &LogReader<'_>, target: &LogTarget, scan: &SegmentScan) -> bool {
+pub(in crate::engine) fn is_contradicted(reader: &SegmentReader<'_>, target: &LogTarget, scan: &SegmentScan) -> bool {
     let base = scan.base_offset;
     if target.has(base, FileKind::Index) && target.has(base, FileKind::TimeIndex) {
         return false;
@@ -123,7 +123,7 @@ pub(super) fn is_contradicted(reader: &LogReader<'_>, target: &LogTarget, scan: 
 }
 
 /// Checks whether the `.txnindex` has exactly one entry for each ABORT marker.
-fn lists_aborts(reader: &LogReader<'_>, target: &LogTarget, scan: &SegmentScan) -> bool {
+fn lists_aborts(reader: &SegmentReader<'_>, target: &LogTarget, scan: &SegmentScan) -> bool {
     let name = segment_file_name(scan.base_offset, FileKind::TxnIndex);
     let bytes = target.entry(&name).map(|_| {
         let limit = limits::PRODUCER_SNAPSHOT.bytes();
@@ -180,7 +180,7 @@ fn log_finding(scan: &SegmentScan) -> Option<Finding> {
 }
 
 /// Reads the leader epoch checkpoint. A malformed one is reported by the code that loads it.
-pub(in crate::engine) fn read_epochs(reader: &LogReader<'_>, target: &LogTarget) -> Option<Vec<EpochEntry>> {
+pub(in crate::engine) fn read_epochs(reader: &SegmentReader<'_>, target: &LogTarget) -> Option<Vec<EpochEntry>> {
     let path = target.path().join(LEADER_EPOCH_CHECKPOINT);
     let bytes = read_whole(reader.storage, &path, limits::INDEX.bytes()).ok()?;
     leader_epoch_checkpoint::parse(&bytes).ok()
@@ -219,7 +219,7 @@ fn epoch_finding(known: &[EpochEntry], target: &LogTarget, scan: &SegmentScan) -
 /// Checks that each index is consistent with the segment. It need not equal a rebuilt one: a running broker considers
 /// an entry for each append, and a rebuild for each batch.
 fn index_findings(
-    reader: &LogReader<'_>,
+    reader: &SegmentReader<'_>,
     target: &LogTarget,
     scan: &SegmentScan,
     last_time: &mut Option<Timestamp>,

@@ -1,25 +1,49 @@
-//! Runs recovery planning on a background thread and forwards its events.
+//! Scans log dirs in parallel and builds their recovery or truncation plan.
+//!
+//! [`start_plan`] does that on a background thread and forwards the events. The preflight rules decide whether
+//! permissions or space make a startup fail. Their facts are read only on a suspicion.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
-use super::reuse::EarlierScan;
+use super::dir_plan::{
+    dir_plan, distrusted_marker, failed_dir_plan, foreign_dir_finding, same_dir_finding, stop_finding,
+};
+use super::discover::{DirReading, Discovered, discover_partitions, facts_of, same_dirs};
+use super::log_driver::PlanPool;
+use super::log_planner::{LogPlanner, has_left};
+use super::log_target::LogTarget;
+use super::plan_spec::{LogDirUse, PlanSpec, Reading};
+use super::reuse::{EarlierScan, Reusable};
 use super::scan_cache::{ScanCache, lock};
-use super::scan_job;
-use crate::disk::{DiskAction, DiskError, RealStorage, Storage};
-use crate::plan::preflight::StartupUser;
-
+use crate::disk::{
+    DiskAction, DiskError, ReadRateLimiter, RealStorage, Storage, VolumeSpace, WindowBuffer, become_idle_reader, cores,
+};
+use crate::engine::diagnostics::{log_planning_end, log_planning_start};
 use crate::engine::job::context::JobContext;
-use crate::engine::read::process_crash::CrashWitness;
-use crate::engine::store::plan_store::DraftPlan;
+use crate::engine::job::worker_pool::{ReadSize, Volumes, WorkerPool, WorkerTask};
+use crate::engine::read::dir_facts::DirFacts;
+use crate::engine::read::log_reader::SegmentReader;
+use crate::engine::read::process_crash::{CrashProof, CrashWitness};
+use crate::engine::salvage::expected_bytes;
+use crate::engine::store::contents::PlanContents;
+use crate::engine::store::damage_store::DamageStore;
+use crate::engine::store::plan_store::{DraftPlan, PlanStore};
 use crate::engine::store::scans::ScanStore;
-use crate::engine::{EngineError, JobEvent, Progress};
-use crate::terms::Timestamp;
+use crate::engine::store::skipped_store::SkippedStore;
+use crate::engine::{EngineError, JobEvent, Phase, Progress, StartupReader};
+use crate::format::file_name::{FileKind, META_PROPERTIES, segment_file_name};
+use crate::format::quantity::counted;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::preflight::{StartupUser, most_needed, startup_obstacles};
+use crate::plan::{LogDirPlan, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, StopState};
+use crate::terms::{FileError, Timestamp};
 
 /// The interval for forwarding buffered events.
 const TICK: Duration = Duration::from_millis(50);
@@ -115,12 +139,12 @@ pub fn start_plan(spec: PlanSpec) -> Result<PlanHandle, EngineError> {
 
 /// Starts to plan, and reads only what `sources` do not have yet.
 pub(crate) fn start_plan_from(spec: PlanSpec, mut sources: PlanSources) -> Result<PlanHandle, EngineError> {
-    if spec.beside != BrokerActivity::Nobody || sources.stored.is_none() {
+    if spec.beside != LogDirUse::Nobody || sources.stored.is_none() {
         let state_dir = if spec.records_damage { spec.damage_state_dir.as_deref() } else { None };
         sources.stored = state_dir.map(ScanStore::bypassed).map(Arc::new);
     }
     // A running broker replaces files during a long read, so remembered bytes would not match later listings.
-    if spec.beside != BrokerActivity::Nobody && spec.reading != Reading::Structure {
+    if spec.beside != LogDirUse::Nobody && spec.reading != Reading::Structure {
         sources.storage = Arc::new(RealStorage);
     }
     let (sender, events) = mpsc::channel();
@@ -139,14 +163,14 @@ pub(crate) fn start_plan_from(spec: PlanSpec, mut sources: PlanSources) -> Resul
             std::thread::scope(|scope| {
                 scope.spawn(move || forward_events(&buffered, &sender, &ended));
                 let _end = end;
-                let made = scan_job::run(&*sources.storage, &spec, &shared, &sources)?;
+                let made = build_plan(&*sources.storage, &spec, &shared, &sources)?;
                 if !sources.stored.as_ref().is_some_and(|stored| stored.check_disk(&made.plan)) {
                     return Ok(made);
                 }
                 drop(made);
                 shared.restart_counters();
                 (sources.cache, sources.earlier, sources.crash_witness) = (Arc::default(), None, None);
-                scan_job::run(&*sources.storage, &spec, &shared, &sources)
+                build_plan(&*sources.storage, &spec, &shared, &sources)
             })
         })
         .map_err(|error| DiskError::new(DiskAction::Create, &PathBuf::from("a thread"), error))?;
@@ -156,7 +180,7 @@ pub(crate) fn start_plan_from(spec: PlanSpec, mut sources: PlanSources) -> Resul
 /// Makes a plan in this thread, reading through `storage`; for tests.
 pub fn plan_here(storage: &dyn Storage, spec: &PlanSpec) -> Result<DraftPlan, EngineError> {
     let context = JobContext::new(&spec.log_dirs, Box::new(|_| ()));
-    scan_job::run(storage, spec, &context, &PlanSources::default())
+    build_plan(storage, spec, &context, &PlanSources::default())
 }
 
 /// Forwards events in batches. Waking the listener for each event would cost more than planning a small partition.
@@ -180,4 +204,512 @@ pub(in crate::engine) fn panic_text(panic: &(dyn std::any::Any + Send)) -> Strin
         .map(|text| (*text).to_owned())
         .or_else(|| panic.downcast_ref::<String>().cloned())
         .unwrap_or_else(|| "no message".to_owned())
+}
+
+/// Builds the plan for `spec`.
+fn build_plan(
+    storage: &dyn Storage,
+    spec: &PlanSpec,
+    context: &JobContext,
+    sources: &PlanSources,
+) -> Result<DraftPlan, EngineError> {
+    ScanJob { spec, context, storage, sources }.run()
+}
+
+/// Estimates how many bytes a recovery would read if the broker were stopped now; `None` if it would skip none.
+pub(crate) fn estimate_crash_reads(
+    storage: &dyn Storage,
+    spec: &PlanSpec,
+    witness: Arc<dyn CrashWitness>,
+) -> Option<u64> {
+    /// A shortcut reads less than this fraction of a segment.
+    const SAMPLE_DIVISOR: u64 = 20;
+    let read_dir = |path: &PathBuf| Some(DirReading::Facts(Box::new(DirFacts::read(storage, path).ok()?)));
+    let dirs: Vec<_> = spec.log_dirs.iter().map(read_dir).collect::<Option<_>>()?;
+    let proof = CrashProof::new(witness);
+    let mut unflushed = 0;
+    let mut skippable = 0;
+    for mut target in discover_partitions(spec, &dirs).targets {
+        target.take_listing(None, storage.list(&target.path()).ok()?);
+        unflushed += target.scan_estimate;
+        for (base, shortcut) in proof.shortcuts(storage, &target) {
+            let name = segment_file_name(base, FileKind::Log);
+            if shortcut.is_ok_and(|segment| segment.is_promising(storage, &target.path().join(&name))) {
+                skippable += target.entry(&name)?.stamp.len;
+            }
+        }
+    }
+    (skippable > 0).then(|| unflushed - skippable + skippable / SAMPLE_DIVISOR)
+}
+
+/// One scan of the log dirs, from their listing to the plan.
+struct ScanJob<'a> {
+    spec: &'a PlanSpec,
+    context: &'a JobContext,
+    storage: &'a dyn Storage,
+    sources: &'a PlanSources,
+}
+
+impl ScanJob<'_> {
+    fn run(&self) -> Result<DraftPlan, EngineError> {
+        let started = Instant::now();
+        log_planning_start(self.spec);
+        self.context.enter(Phase::Listing);
+        let dirs = self.read_dirs()?;
+        let Discovered { mut targets, settled } = discover_partitions(self.spec, &dirs);
+        // The rate limit, and not the disk, is what a scan of a running broker waits for.
+        let is_limited = self.is_live() && self.spec.reading != Reading::Structure;
+        let default_threads = if is_limited { NonZeroUsize::new(cores()) } else { None };
+        let threads = self.spec.threads.or(default_threads);
+        let volumes = Volumes::of(
+            dirs.iter().map(|dir| match dir {
+                DirReading::Facts(facts) => facts.volume.as_ref(),
+                DirReading::Failed(_) => None,
+            }),
+            threads,
+        );
+        let earlier = self.sources.earlier.as_ref();
+        let reusable = earlier.map(|earlier| Reusable::new(earlier, self.spec, &dirs));
+        let reusable = reusable.unwrap_or_default();
+        let failures = self.list(&mut targets, &volumes, &reusable)?;
+        self.set_totals(&targets, &settled, &reusable);
+        let unread = targets.iter().filter(|target| reusable.find(target).is_none());
+        let unread = unread.count();
+        if !matches!(self.spec.reading, Reading::Structure) && unread > 0 && !self.context.is_trial {
+            let partitions = counted(unread, "partition");
+            let log_dirs = counted(dirs.len(), "log dir");
+            tracing::debug!(target: "engine", "Scanning {partitions} in {log_dirs}");
+        }
+        self.context.enter(Phase::Scanning);
+        // Keep contents in memory for a truncation, which reads the files that the recovery in the same plan would
+        // write.
+        let truncates = self.spec.truncation.is_some();
+        let contents = match self.sources.usage {
+            _ if truncates => PlanContents::new(None),
+            PlanUse::Apply => PlanContents::new(self.spec.state_dir.as_deref().map(PlanStore::new)),
+            PlanUse::Report | PlanUse::Trial => PlanContents::discarding(),
+        };
+        let planned = self.plan(&mut targets, &failures, &volumes, &contents, &reusable)?;
+        self.context.settle_totals();
+        let log_dirs = self.assemble(dirs, &targets, planned, settled);
+        self.context.enter(Phase::Ended);
+        let plan = RecoveryPlan {
+            undoes: None,
+            beside_broker: false,
+            schema: 1,
+            act: if truncates {
+                PlanKind::Truncate
+            } else if self.spec.salvage.is_standalone {
+                PlanKind::Salvage
+            } else {
+                PlanKind::Recover
+            },
+            kafka_version: self.spec.kafka_version,
+            version_source: self.spec.version_source.clone(),
+            is_version_guessed: self.spec.is_version_guessed,
+            now: self.spec.now,
+            hand_over: self.spec.hand_over,
+            quarantine: self.spec.quarantine.clone(),
+            log_dirs,
+        };
+        if !self.context.is_trial {
+            log_planning_end(self.spec, &plan, self.context.progress().bytes().0, started.elapsed());
+        }
+        Ok(DraftPlan { plan, staging: contents.into_staging() })
+    }
+
+    fn read_dirs(&self) -> Result<Vec<DirReading>, EngineError> {
+        let same = same_dirs(&self.spec.log_dirs);
+        let mut dirs = Vec::with_capacity(self.spec.log_dirs.len());
+        for (index, path) in self.spec.log_dirs.iter().enumerate() {
+            self.context.check()?;
+            let first = same.get(&index).and_then(|first| self.spec.log_dirs.get(*first));
+            dirs.push(match first {
+                Some(first) => DirReading::Failed(same_dir_finding(first)),
+                None => self.read_dir(path),
+            });
+        }
+        Ok(dirs)
+    }
+
+    fn read_dir(&self, path: &Path) -> DirReading {
+        match DirFacts::read_with_recreated(self.storage, path, &self.sources.recreated) {
+            Ok(facts) if self.sources.foreign_dirs.contains(&facts.path) && !facts.listing.is_empty() => {
+                DirReading::Failed(foreign_dir_finding(path))
+            }
+            Ok(mut facts) => {
+                facts.broker_user = self.sources.broker_user.clone().or_else(|| owner_of_meta(&facts));
+                if self.spec.distrusts_marker && facts.stop == StopState::Clean {
+                    facts.stop = StopState::Unclean;
+                    facts.findings.push(distrusted_marker());
+                }
+                tracing::trace!(
+                    target: "engine",
+                    log_dir = ?path, shutdown = ?facts.stop, volume = ?facts.volume.as_ref().map(|volume| &volume.fs_type),
+                    "Read a log dir"
+                );
+                DirReading::Facts(Box::new(facts))
+            }
+            Err(error) => {
+                let finding = Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error.file_error());
+                let next = "Check that the volume is mounted and that krescue has permission to read it.";
+                DirReading::Failed(finding.next(next))
+            }
+        }
+    }
+
+    /// Lists each target's directory. Returns an error or `None` for each target, in order.
+    fn list(
+        &self,
+        targets: &mut [LogTarget],
+        volumes: &Volumes,
+        reusable: &Reusable<'_>,
+    ) -> Result<Vec<Option<FileError>>, EngineError> {
+        let may_skip = self.spec.reading == Reading::AsBoot && !self.is_live() && self.spec.truncation.is_none();
+        let proof = if may_skip { self.sources.crash_witness.clone().map(CrashProof::new) } else { None };
+        let slots: Vec<Mutex<(&mut LogTarget, Option<FileError>)>> =
+            targets.iter_mut().map(|target| Mutex::new((target, None))).collect();
+        let pool = volumes.worker_pool::<()>(slots.iter().map(|slot| (lock(slot).0.dir_index, ReadSize::Small)));
+        self.with_workers(volumes, &pool, |_| {
+            while let Some((work, _permit)) = pool.next() {
+                if self.context.is_cancelled() {
+                    pool.stop();
+                }
+                let WorkerTask::Log(number) = work else { continue };
+                if let Some(slot) = slots.get(number) {
+                    let mut slot = lock(slot);
+                    if !reusable.needs_listing(slot.0) {
+                        continue;
+                    }
+                    let path = slot.0.path();
+                    match self.storage.list(&path) {
+                        Ok(listed) => {
+                            // The directory's own mode matters only if the broker's user can be denied access.
+                            let user = slot.0.broker_user.as_ref();
+                            let dir = user.and_then(|_| self.storage.stat(&path).ok());
+                            slot.0.take_listing(dir.as_ref(), listed);
+                            slot.0.reads = self.expected_reads(slot.0);
+                            if !slot.0.has_named_repair
+                                && let Some(proof) = &proof
+                            {
+                                slot.0.shortcuts = proof.shortcuts(self.storage, slot.0);
+                            }
+                        }
+                        Err(error) if self.is_live() && has_left(slot.0, &error) => {
+                            slot.0.has_left = true;
+                        }
+                        Err(error) => slot.1 = Some(error.file_error()),
+                    }
+                }
+            }
+        })?;
+        self.context.check()?;
+        Ok(slots.into_iter().map(|slot| slot.into_inner().unwrap_or_else(PoisonError::into_inner).1).collect())
+    }
+
+    fn set_totals(&self, targets: &[LogTarget], settled: &[(usize, PartitionPlan)], reusable: &Reusable<'_>) {
+        for target in targets {
+            let bytes = match self.spec.reading {
+                Reading::Structure => 0,
+                Reading::AsBoot if reusable.find(target).is_some() => 0,
+                Reading::AsBoot if target.inputs.on_loss == OnLoss::Salvage => {
+                    expected_bytes(target, &self.spec.salvage)
+                }
+                Reading::AsBoot => target.scan_estimate,
+                Reading::Everything => target.verified_segments().map(|(_, len)| len).sum(),
+            };
+            if let Some(counters) = self.context.dir(target.dir_index) {
+                counters.logs_total.fetch_add(1, Ordering::Relaxed);
+                counters.bytes_total.fetch_add(bytes, Ordering::Relaxed);
+            }
+        }
+        for (index, _) in settled {
+            if let Some(counters) = self.context.dir(*index) {
+                counters.logs_total.fetch_add(1, Ordering::Relaxed);
+                counters.logs_done.fetch_add(1, Ordering::Relaxed);
+            }
+        }
+    }
+
+    /// Makes the plan of every target, and returns them by log dir. The targets have no listing afterward.
+    fn plan(
+        &self,
+        targets: &mut [LogTarget],
+        failures: &[Option<FileError>],
+        volumes: &Volumes,
+        contents: &PlanContents,
+        reusable: &Reusable<'_>,
+    ) -> Result<Vec<Vec<PartitionPlan>>, EngineError> {
+        let pace = match self.spec.beside {
+            LogDirUse::Nobody => ReadRateLimiter::limited(self.sources.bytes_per_second),
+            LogDirUse::LiveBroker { bytes_per_second } => ReadRateLimiter::limited(bytes_per_second),
+        };
+        let reader = SegmentReader {
+            storage: self.storage,
+            context: self.context,
+            contents,
+            pace: &pace,
+            scans: self.sources.stored.as_deref(),
+            is_live: self.is_live(),
+        };
+        let pool: PlanPool = volumes.worker_pool(targets.iter().map(|target| (target.dir_index, target.reads)));
+        let state_dir = self.spec.damage_state_dir.as_deref();
+        // A pass over names and sizes finds no new damage, so it records nothing.
+        let writes = self.spec.records_damage && self.spec.reading != Reading::Structure;
+        let store = state_dir.map(|dir| DamageStore::open(dir, writes));
+        let skipped = if writes { state_dir.map(SkippedStore::open) } else { None };
+        let planned = Mutex::new(vec![Vec::new(); self.spec.log_dirs.len()]);
+        let targets: Vec<_> = targets.iter_mut().map(Mutex::new).collect();
+        self.with_workers(volumes, &pool, |buffer| {
+            while let Some((work, permit)) = pool.next() {
+                match work {
+                    // Run the scan even after cancellation: it ends immediately, and its driver may be waiting for it.
+                    WorkerTask::Scan(task) => {
+                        task.run(&reader, buffer);
+                        pool.notify();
+                    }
+                    WorkerTask::Log(_) if self.context.is_cancelled() => pool.stop(),
+                    WorkerTask::Log(number) => {
+                        let Some(mut target) = targets.get(number).map(lock) else {
+                            continue;
+                        };
+                        let planned_log = if let Some(mut plan) = reusable.take(&target) {
+                            tracing::trace!(target: "engine", dir = ?target.path(), "Reused the earlier plan");
+                            contents.keep(&mut plan);
+                            Some(plan)
+                        } else {
+                            let log_planner = LogPlanner {
+                                spec: self.spec,
+                                reader: &reader,
+                                pool: &pool,
+                                volume: permit.volume(),
+                                ahead: volumes.ahead(permit.volume()),
+                                cache: &self.sources.cache,
+                                store: store.as_ref(),
+                                skipped: skipped.as_ref(),
+                            };
+                            let failure = failures.get(number).and_then(Option::as_ref);
+                            log_planner.plan(&mut target, failure, buffer).ok()
+                        };
+                        if let Some(mut plan) = planned_log {
+                            target.give_listing_to(&mut plan);
+                            if let Some(plans) = lock(&planned).get_mut(target.dir_index) {
+                                plans.push(plan);
+                            }
+                        }
+                    }
+                }
+            }
+        })?;
+        self.context.check()?;
+        Ok(planned.into_inner().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    fn assemble(
+        &self,
+        dirs: Vec<DirReading>,
+        targets: &[LogTarget],
+        mut by_dir: Vec<Vec<PartitionPlan>>,
+        settled: Vec<(usize, PartitionPlan)>,
+    ) -> Vec<LogDirPlan> {
+        for (index, plan) in settled {
+            if let Some(plans) = by_dir.get_mut(index) {
+                plans.push(plan);
+            }
+        }
+        let obstacles =
+            if self.is_live() { Vec::new() } else { find_obstacles(self.storage, self.spec, &dirs, targets) };
+        let paths = self.spec.log_dirs.iter().cloned();
+        dirs.into_iter()
+            .zip(by_dir)
+            .zip(paths)
+            .map(|((dir, plans), path)| {
+                let plan = match dir {
+                    DirReading::Failed(finding) => failed_dir_plan(path, finding),
+                    DirReading::Facts(mut facts) => {
+                        let bytes = plans.iter().map(|plan| plan.scan_bytes).sum();
+                        if !self.is_live() {
+                            let stopped = stop_finding(&facts, plans.len(), bytes);
+                            facts.findings.extend(stopped);
+                            let ours = obstacles.iter().filter(|(dir, _)| *dir == facts.path);
+                            facts.findings.extend(ours.map(|(_, finding)| finding.clone()));
+                        }
+                        dir_plan(self.spec, *facts, plans)
+                    }
+                };
+                for finding in &plan.findings {
+                    self.context.emit(JobEvent::Finding {
+                        log_dir: plan.path.clone(),
+                        dir_name: None,
+                        finding: finding.clone(),
+                    });
+                }
+                plan
+            })
+            .collect()
+    }
+
+    fn is_live(&self) -> bool {
+        matches!(self.spec.beside, LogDirUse::LiveBroker { .. })
+    }
+
+    /// Estimates from its listing how much the plan of a partition reads.
+    fn expected_reads(&self, target: &LogTarget) -> ReadSize {
+        let may_read_all = target.has_named_repair || target.inputs.truncation.is_some();
+        match (self.spec.reading, &self.sources.stored) {
+            (Reading::Structure, _) => ReadSize::Small,
+            (Reading::AsBoot, stored) if !may_read_all => target.startup_reads(stored.as_deref()),
+            _ => ReadSize::of(target.log_bytes()),
+        }
+    }
+
+    /// Runs `work` on every worker thread and waits for all.
+    fn with_workers<S>(
+        &self,
+        volumes: &Volumes,
+        pool: &WorkerPool<usize, S>,
+        work: impl Fn(&mut WindowBuffer) + Sync,
+    ) -> Result<(), EngineError> {
+        let run = || {
+            if self.is_live() {
+                become_idle_reader();
+            }
+            work(&mut WindowBuffer::default());
+        };
+        volumes.run(pool, &run).map_err(|panic| EngineError::WorkerDied { cause: panic_text(panic.as_ref()) })
+    }
+}
+
+/// Returns the owner of a log dir's `meta.properties`.
+fn owner_of_meta(facts: &DirFacts) -> Option<StartupUser> {
+    facts.listing.file(META_PROPERTIES).map(|stat| StartupUser {
+        uid: stat.uid,
+        gids: vec![stat.gid],
+        name: stat.uid.to_string(),
+        source: format!("the owner of {}", facts.path.join(META_PROPERTIES).display()),
+    })
+}
+
+/// Returns the findings of the preflight rules on permissions and space, each with its log dir.
+fn find_obstacles(
+    storage: &dyn Storage,
+    spec: &PlanSpec,
+    dirs: &[DirReading],
+    targets: &[LogTarget],
+) -> Vec<(PathBuf, Finding)> {
+    let listed = || facts_of(dirs).map(|(_, facts)| facts);
+    // The log dirs can share a volume, so each is compared with the needs of all.
+    let logs = listed().map(|dir| dir.listing.sub_dirs().count() as u64).sum();
+    let segments = targets.iter().map(|target| target.segments.len() as u64).sum::<u64>().max(logs);
+    let scanned = targets.iter().map(|target| target.scan_estimate).fold(0, u64::saturating_add);
+    let may_be_short = |space: VolumeSpace| {
+        let (bytes, inodes) = most_needed(space.block, logs, segments, scanned);
+        space.free_user < bytes || space.free_inodes.is_some_and(|free| free < inodes)
+    };
+    if !targets.iter().any(|target| target.is_denied)
+        && !listed().any(|dir| VolumeSpace::of(&dir.path).is_ok_and(may_be_short))
+    {
+        return Vec::new();
+    }
+    // As if every topic were compacted, so that no gap between segments is examined.
+    let reader = StartupReader { storage, reading: Reading::Structure, is_compacted: &|_| true };
+    let paths: Vec<_> = listed().map(|dir| dir.path.clone()).collect();
+    startup_obstacles(reader.read(&paths, None), listed().find_map(|dir| dir.broker_user.clone()), spec.kafka_version)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+
+    use super::*;
+    use crate::disk::{DiskError, DiskView, ReadAt, RealStorage};
+    use crate::plan::Verdict;
+    use crate::terms::{KafkaVersion, Timestamp};
+
+    /// The fault that a segment read encounters.
+    #[derive(Clone, Copy)]
+    enum Trouble {
+        BadSector,
+        Vanished,
+        Shrank,
+    }
+
+    /// Read-only storage that injects a fault into segment reads.
+    struct Troubled(Trouble);
+
+    struct BadLog(Trouble);
+
+    impl ReadAt for BadLog {
+        fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+            match self.0 {
+                Trouble::BadSector if position >= 4096 => Err(io::Error::from_raw_os_error(5)),
+                Trouble::BadSector => {
+                    let good = usize::try_from(4096 - position).unwrap().min(buffer.len());
+                    buffer[..good].fill(1);
+                    Ok(good)
+                }
+                Trouble::Vanished | Trouble::Shrank => Ok(0),
+            }
+        }
+
+        fn file_len(&self) -> io::Result<u64> {
+            Ok(100_000)
+        }
+    }
+
+    impl DiskView for Troubled {
+        fn base(&self) -> &dyn Storage {
+            &RealStorage
+        }
+
+        fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
+            match self.0 {
+                _ if path.extension().is_none_or(|kind| kind != "log") => RealStorage.open(path),
+                Trouble::Vanished => RealStorage.open(&path.join("gone")),
+                trouble => Ok(Box::new(BadLog(trouble))),
+            }
+        }
+    }
+
+    #[test]
+    fn an_unreadable_partition_is_skipped_and_reported_with_file_and_position() {
+        for (trouble, texts, offers_salvage) in [
+            (Trouble::BadSector, ["at byte 4096", "os error 5"], true),
+            (Trouble::Vanished, ["cannot open", "00.log"], false),
+            (Trouble::Shrank, ["shrank from", "00.log"], false),
+        ] {
+            let dir = tempfile::tempdir().unwrap();
+            let partition = dir.path().join("t-0");
+            std::fs::create_dir(&partition).unwrap();
+            let log = std::fs::File::create(partition.join("00000000000000000000.log")).unwrap();
+            log.set_len(100_000).unwrap();
+            std::fs::write(partition.join("partition.metadata"), metadata()).unwrap();
+            let log_dirs: Vec<PathBuf> = vec![dir.path().to_owned()];
+            let mut spec = PlanSpec::new(log_dirs.clone(), KafkaVersion::NEWEST_KNOWN, Timestamp(1_796_033_700_000));
+            spec.hand_over = crate::plan::HandOver::Clean;
+            let context = JobContext::new(&log_dirs, Box::new(|_| ()));
+            let job = ScanJob {
+                spec: &spec,
+                context: &context,
+                storage: &Troubled(trouble),
+                sources: &PlanSources::default(),
+            };
+            let plan = job.run().unwrap().plan;
+            let dir_plan = &plan.log_dirs[0];
+            assert_eq!(dir_plan.hand_over, crate::plan::HandOver::Verify);
+            let log = &dir_plan.partitions[0];
+            let Verdict::Unreadable { cause } = &log.verdict else {
+                panic!("{:?}", log.verdict);
+            };
+            assert!(texts.iter().all(|text| cause.contains(text)), "{cause}");
+            assert_eq!(log.steps, []);
+            assert_eq!(log.findings[0].code, FindingCode::Unreadable);
+            let next = &log.findings[0].next;
+            assert_eq!(next.contains("krescue salvage t-0"), offers_salvage, "{next}");
+        }
+    }
+
+    fn metadata() -> &'static str {
+        "version: 0\ntopic_id: WJP-YmuvQ7ieid7KZyv-lA"
+    }
 }

@@ -7,10 +7,10 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::salvage::spec::SalvageSpec;
+use crate::engine::salvage::spec::SalvageSpec;
 use crate::engine::store::skipped_store::SkippedSegment;
 use crate::format::file_name::DirName;
-use crate::plan::{HandOver, LogConfig, OnLoss, ReplicaEvidence, TruncationTarget};
+use crate::plan::{HandOver, OnLoss, RecoveryConfig, ReplicaEvidence, TruncationTarget};
 use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
 /// How much of each partition is read.
@@ -28,7 +28,7 @@ pub enum Reading {
 
 /// Whether a broker may be using the log dirs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
-pub enum BrokerActivity {
+pub enum LogDirUse {
     /// No broker is running, so reads run at full speed.
     #[default]
     Nobody,
@@ -83,13 +83,13 @@ impl TruncationSpec {
 }
 
 /// Looks up a topic's effective settings: its overrides, then the broker's defaults.
-pub(crate) type TopicConfigs = Arc<dyn Fn(&str) -> LogConfig + Send + Sync>;
+pub(crate) type TopicConfigs = Arc<dyn Fn(&str) -> RecoveryConfig + Send + Sync>;
 
 /// Looks up whether a topic uses tiered storage; `None` if the broker has it and the topic's settings are unknown.
 pub(crate) type TieredTopics = Arc<dyn Fn(&str) -> Option<bool> + Send + Sync>;
 
 /// Looks up a partition's other replicas; `None` if they are unknown.
-pub(crate) type Replicas = Arc<dyn Fn(&TopicPartition) -> Option<ReplicaEvidence> + Send + Sync>;
+pub(crate) type ReplicaLookup = Arc<dyn Fn(&TopicPartition) -> Option<ReplicaEvidence> + Send + Sync>;
 
 /// The parameters for planning a recovery or a truncation.
 #[derive(Clone)]
@@ -103,7 +103,7 @@ pub struct PlanSpec {
     /// How much of each partition is read.
     pub reading: Reading,
     /// Whether a broker may be using the log dirs.
-    pub beside: BrokerActivity,
+    pub beside: LogDirUse,
     /// The Kafka release whose recovery is reproduced.
     pub kafka_version: KafkaVersion,
     /// The source of `kafka_version`, for display.
@@ -133,7 +133,7 @@ pub struct PlanSpec {
     /// Looks up whether a topic uses tiered storage.
     pub tiered_topics: TieredTopics,
     /// Looks up a partition's other replicas.
-    pub replicas: Replicas,
+    pub replicas: ReplicaLookup,
     /// The number of worker threads; `None` adapts it to the cores and the disks.
     pub threads: Option<NonZeroUsize>,
     /// The state dir, for contents that do not fit the memory budget; `None` keeps them in memory.
@@ -145,7 +145,7 @@ pub struct PlanSpec {
     /// Whether the broker is in ZooKeeper mode, in which a partition needs no `partition.metadata`.
     pub uses_zookeeper: bool,
     /// The flushed segments that a verification reads, by the path of their partition dir. Of any other, it reads all.
-    pub(super) verified_bases: BTreeMap<PathBuf, RangeInclusive<Offset>>,
+    pub(in crate::engine) verified_bases: BTreeMap<PathBuf, RangeInclusive<Offset>>,
 }
 
 impl PlanSpec {
@@ -156,7 +156,7 @@ impl PlanSpec {
             log_dirs,
             selection: None,
             reading: Reading::default(),
-            beside: BrokerActivity::default(),
+            beside: LogDirUse::default(),
             kafka_version,
             version_source: "flag".to_owned(),
             is_version_guessed: false,
@@ -169,7 +169,7 @@ impl PlanSpec {
             salvage: SalvageSpec::default(),
             distrusts_marker: false,
             verify: false,
-            topic_configs: Arc::new(|_| LogConfig::default()),
+            topic_configs: Arc::new(|_| RecoveryConfig::default()),
             tiered_topics: Arc::new(|_| Some(false)),
             replicas: Arc::new(|_| None),
             threads: None,

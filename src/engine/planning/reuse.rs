@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::discover::DirReading;
 use super::log_target::LogTarget;
-use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
+use super::plan_spec::{LogDirUse, PlanSpec, Reading};
 use crate::log::{Finding, FindingCode};
 use crate::plan::{OnLoss, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
 use crate::terms::Order;
@@ -24,21 +24,21 @@ pub(crate) struct EarlierScan {
 
 /// The partition plans that a new scan may reuse.
 #[derive(Debug, Default)]
-pub(super) struct Reusable<'a> {
+pub(in crate::engine) struct Reusable<'a> {
     /// The plans by the index of their log dir and their dir name.
     plans: HashMap<(usize, &'a str), &'a PartitionPlan>,
     is_for_gate: bool,
 }
 
 impl<'a> Reusable<'a> {
-    pub(super) fn new(earlier: &'a EarlierScan, spec: &PlanSpec, dirs: &[DirReading]) -> Self {
+    pub(in crate::engine) fn new(earlier: &'a EarlierScan, spec: &PlanSpec, dirs: &[DirReading]) -> Self {
         let plan = &earlier.plan;
         let is_same_kind = plan.act == PlanKind::Recover
             && plan.undoes.is_none()
             && plan.kafka_version == spec.kafka_version
             && spec.truncation.is_none()
             && spec.reading == Reading::AsBoot
-            && spec.beside == BrokerActivity::Nobody;
+            && spec.beside == LogDirUse::Nobody;
         let mut plans = HashMap::new();
         if !is_same_kind {
             return Self { plans, is_for_gate: earlier.is_for_gate };
@@ -59,12 +59,12 @@ impl<'a> Reusable<'a> {
     }
 
     /// Checks whether the directory of `target` must be listed.
-    pub(super) fn needs_listing(&self, target: &LogTarget) -> bool {
+    pub(in crate::engine) fn needs_listing(&self, target: &LogTarget) -> bool {
         !self.is_for_gate || self.find(target).is_none()
     }
 
     /// Returns the earlier plan of a partition; `None` if the partition must be read.
-    pub(super) fn find(&self, target: &LogTarget) -> Option<&PartitionPlan> {
+    pub(in crate::engine) fn find(&self, target: &LogTarget) -> Option<&PartitionPlan> {
         let plan = *self.plans.get(&(target.dir_index, target.dir_name.as_str()))?;
         let is_usable = target.inputs.on_loss == OnLoss::Ask
             && target.inputs.config == plan.config
@@ -73,7 +73,7 @@ impl<'a> Reusable<'a> {
     }
 
     /// Returns a copy of that plan.
-    pub(super) fn take(&self, target: &LogTarget) -> Option<PartitionPlan> {
+    pub(in crate::engine) fn take(&self, target: &LogTarget) -> Option<PartitionPlan> {
         let mut plan = self.find(target)?.clone();
         plan.unroll();
         if self.is_for_gate {
@@ -88,7 +88,7 @@ impl<'a> Reusable<'a> {
 }
 
 /// Checks whether a repair option or a later plan may need the segments of this partition.
-pub(super) fn may_be_planned_again(plan: &PartitionPlan) -> bool {
+pub(in crate::engine) fn may_be_planned_again(plan: &PartitionPlan) -> bool {
     let is_skipped = matches!(plan.verdict, Verdict::Skipped { .. });
     !is_skipped && (!is_independent(plan) || plan.findings.iter().any(|finding| !finding.is_quiet()))
 }

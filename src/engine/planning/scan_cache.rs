@@ -11,11 +11,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::log_target::LogTarget;
-use super::salvage::{Assessment, SalvageInputs, SalvageResult};
-use crate::engine::read::valid_batches::ValidBatches;
-use crate::log::{RebuiltIndex, Replayed, SegmentLimits, SegmentScan};
+use crate::engine::read::segment_file::ValidBatches;
+use crate::engine::salvage::{DamageAssessment, SalvageInputs, SalvageResult};
+use crate::log::{RebuiltIndex, ReplayedEvents, SegmentLimits, SegmentScan};
 use crate::plan::recovery::{ReplayRequest, ScanRequest};
-use crate::plan::salvage::Part;
+use crate::plan::salvage::RewritePart;
 use crate::terms::Offset;
 
 /// The bytes of memory that one cache may hold.
@@ -30,7 +30,7 @@ pub(crate) struct ScanCache {
 
 impl ScanCache {
     /// Returns the readings of a partition. They are empty if its files have changed.
-    pub(super) fn of(&self, target: &LogTarget) -> Arc<PartitionCache> {
+    pub(in crate::engine) fn of(&self, target: &LogTarget) -> Arc<PartitionCache> {
         let mut hasher = DefaultHasher::new();
         for stamp in target.entries.iter().map(|file| &file.stamp) {
             (&stamp.name, stamp.inode, stamp.len, stamp.mtime_ns).hash(&mut hasher);
@@ -53,7 +53,7 @@ impl ScanCache {
     }
 
     /// Keeps the readings of a partition for later plans.
-    pub(super) fn keep(&self, target: &LogTarget, readings: Arc<PartitionCache>) {
+    pub(in crate::engine) fn keep(&self, target: &LogTarget, readings: Arc<PartitionCache>) {
         lock(&self.partitions).insert(target.path(), readings);
     }
 }
@@ -65,19 +65,19 @@ impl fmt::Debug for ScanCache {
 }
 
 /// The readings of one partition.
-pub(super) struct PartitionCache {
+pub(in crate::engine) struct PartitionCache {
     /// The hash of the stamps of its files.
     files: u64,
-    pub(super) scans: Memo<ScanKey, SegmentScan>,
-    pub(super) replays: Memo<ReplayRequest, Replayed>,
+    pub(in crate::engine) scans: Memo<ScanKey, SegmentScan>,
+    pub(in crate::engine) replays: Memo<ReplayRequest, ReplayedEvents>,
     /// The key says whether the segment is damaged.
-    pub(super) batches: Memo<bool, ValidBatches>,
-    pub(super) assessments: Memo<SalvageInputs, Assessment>,
-    pub(super) salvages: Memo<SalvageInputs, SalvageResult>,
+    pub(in crate::engine) batches: Memo<bool, ValidBatches>,
+    pub(in crate::engine) assessments: Memo<SalvageInputs, DamageAssessment>,
+    pub(in crate::engine) salvages: Memo<SalvageInputs, SalvageResult>,
 }
 
 impl PartitionCache {
-    pub(super) fn add_scan(&self, key: ScanKey, scan: &SegmentScan) {
+    pub(in crate::engine) fn add_scan(&self, key: ScanKey, scan: &SegmentScan) {
         let in_memory = |index: &RebuiltIndex| match index {
             RebuiltIndex::Bytes(bytes) => bytes.len(),
             RebuiltIndex::OnDisk { .. } | RebuiltIndex::Stored { .. } => 0,
@@ -92,17 +92,17 @@ impl PartitionCache {
 
 /// The bytes that a scan has read, and what it did with the indexes.
 #[derive(PartialEq)]
-pub(super) enum ScanKey {
+pub(in crate::engine) enum ScanKey {
     /// A segment on disk, whose indexes were rebuilt and compared.
     Recovered(ScanRequest),
     /// A segment on disk, whose batches were only checked.
     Verified(ScanRequest),
     /// The first `len` bytes of a segment after its salvage. The rebuilt indexes were not compared.
-    Repaired { parts: Vec<Part>, len: u64, limits: SegmentLimits },
+    Repaired { parts: Vec<RewritePart>, len: u64, limits: SegmentLimits },
 }
 
 /// The results of one kind of reading, by the offset at which it starts and its other inputs.
-pub(super) struct Memo<K, V> {
+pub(in crate::engine) struct Memo<K, V> {
     entries: Mutex<BTreeMap<Offset, Vec<(K, V)>>>,
     /// The bytes of the whole cache.
     held: Arc<AtomicU64>,
@@ -114,18 +114,18 @@ impl<K: PartialEq, V: Clone> Memo<K, V> {
         Self { entries: Mutex::default(), held: Arc::clone(held), own: AtomicU64::new(0) }
     }
 
-    pub(super) fn get(&self, start: Offset, key: &K) -> Option<V> {
+    pub(in crate::engine) fn get(&self, start: Offset, key: &K) -> Option<V> {
         self.view(start, key, V::clone)
     }
 
-    pub(super) fn view<R>(&self, start: Offset, key: &K, view: impl FnOnce(&V) -> R) -> Option<R> {
+    pub(in crate::engine) fn view<R>(&self, start: Offset, key: &K, view: impl FnOnce(&V) -> R) -> Option<R> {
         let entries = lock(&self.entries);
         let (_, value) = entries.get(&start)?.iter().rfind(|(stored_key, _)| stored_key == key)?;
         Some(view(value))
     }
 
     /// Adds a copy of a value that has `heap_bytes`, if the budget allows.
-    pub(super) fn insert(&self, start: Offset, key: K, value: &V, heap_bytes: usize) {
+    pub(in crate::engine) fn insert(&self, start: Offset, key: K, value: &V, heap_bytes: usize) {
         let bytes = (size_of::<(K, V)>() + heap_bytes) as u64;
         if self.held.fetch_add(bytes, Ordering::Relaxed) + bytes > BUDGET {
             self.held.fetch_sub(bytes, Ordering::Relaxed);

@@ -1,20 +1,23 @@
 //! Reads a log dir's top-level files: the clean shutdown marker, the checkpoints, and names that prevent startup.
+//!
+//! This also detects checkpointed high watermarks that belong to a deleted topic of the same name.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::recreated::superseded_watermarks;
 use crate::disk::{DiskError, LogDirListing, Storage, Volume};
-use crate::engine::read::file_stamp::stamp;
+use crate::engine::read::file_metadata::stamp;
 use crate::format::checkpoint::CheckpointFailure;
 use crate::format::file_name::{
     CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT,
-    META_PROPERTIES, RECOVERY_POINT_CHECKPOINT,
+    META_PROPERTIES, PARTITION_METADATA, RECOVERY_POINT_CHECKPOINT,
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::{ACCEPTED_LOSSES, AcceptedLosses};
 use crate::plan::preflight::StartupUser;
+use crate::plan::recreated::{CurrentDir, PartitionPast, has_times_of_copy};
 use crate::plan::{FileStamp, StopState};
 use crate::terms::{CommandLine, FileError, Offset, Timestamp, TopicPartition, limits};
 
@@ -28,6 +31,8 @@ pub(in crate::engine) const STAMPED: [&str; 7] = [
     RECOVERY_POINT_CHECKPOINT,
     HIGH_WATERMARK_CHECKPOINT,
 ];
+
+const MAX_META_BYTES: u64 = 64 << 10;
 
 /// A log dir that could be listed.
 #[derive(Debug)]
@@ -195,8 +200,8 @@ impl DirFacts {
     fn required_checkpoint(&mut self, storage: &dyn Storage, name: &str, effect: &str, next: &str) -> OffsetCheckpoint {
         match self.checkpoint(storage, name) {
             Ok(checkpoint) => return checkpoint,
-            Err(Problem::Unreadable(cause)) => self.unreadable = Some(cause),
-            Err(problem @ Problem::Malformed { .. }) => {
+            Err(CheckpointProblem::Unreadable(cause)) => self.unreadable = Some(cause),
+            Err(problem @ CheckpointProblem::Malformed { .. }) => {
                 self.checkpoint_io_error |= problem.takes_offline();
                 let offline = format!("{effect}, then the log dir goes offline");
                 self.findings.push(problem.finding(name, &offline, effect).next(next));
@@ -205,18 +210,18 @@ impl DirFacts {
         OffsetCheckpoint::default()
     }
 
-    fn checkpoint(&self, storage: &dyn Storage, name: &str) -> Result<OffsetCheckpoint, Problem> {
+    fn checkpoint(&self, storage: &dyn Storage, name: &str) -> Result<OffsetCheckpoint, CheckpointProblem> {
         if self.listing.entry(name).is_none() {
             return Ok(OffsetCheckpoint::default());
         }
         let path = self.path.join(name);
         match read_whole(storage, &path, limits::OFFSET_CHECKPOINT.bytes()) {
-            Ok(bytes) => OffsetCheckpoint::parse(&bytes).map_err(|error| Problem::Malformed {
+            Ok(bytes) => OffsetCheckpoint::parse(&bytes).map_err(|error| CheckpointProblem::Malformed {
                 text: error.kafka_text(&path.display().to_string()),
                 failure: error.failure(),
             }),
             Err(error) if error.is_not_found() => Ok(OffsetCheckpoint::default()),
-            Err(error) => Err(Problem::Unreadable(error.file_error())),
+            Err(error) => Err(CheckpointProblem::Unreadable(error.file_error())),
         }
     }
 
@@ -290,12 +295,12 @@ fn invalid_dir_advice(storage: &dyn Storage, dir: &Path) -> &'static str {
 }
 
 /// The reason why a checkpoint is unusable.
-enum Problem {
+enum CheckpointProblem {
     Malformed { text: String, failure: CheckpointFailure },
     Unreadable(FileError),
 }
 
-impl Problem {
+impl CheckpointProblem {
     fn takes_offline(&self) -> bool {
         matches!(self, Self::Malformed { failure: CheckpointFailure::Io, .. })
     }
@@ -344,6 +349,46 @@ pub(in crate::engine) fn read_start(
 /// Returns the stamps of the files in [`STAMPED`] that exist.
 pub(in crate::engine) fn stamps(listing: &LogDirListing) -> Vec<FileStamp> {
     STAMPED.iter().filter_map(|name| Some(stamp(*name, listing.entry(name)?))).collect()
+}
+
+/// Returns the partitions whose dirs were deleted and created again after the high watermarks were checkpointed.
+pub(in crate::engine) fn superseded_watermarks(
+    storage: &dyn Storage,
+    log_dir: &LogDirListing,
+    recovery_points: &OffsetCheckpoint,
+    recreated: &BTreeMap<String, Timestamp>,
+) -> BTreeSet<TopicPartition> {
+    let [written, flushed] =
+        [HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT].map(|name| log_dir.file(name).map(|file| file.mtime_ns));
+    let deleted = log_dir.sub_dirs().filter_map(|sub_dir| match sub_dir.parsed {
+        DirName::Delete(partition) => Some(partition),
+        _ => None,
+    });
+    let deleted: BTreeSet<_> = deleted.collect();
+    let is_copy = LazyCell::new(|| {
+        let bytes = read_whole(storage, &log_dir.path.join(META_PROPERTIES), MAX_META_BYTES).ok()?;
+        has_times_of_copy(&bytes, log_dir.file(META_PROPERTIES)?.mtime_ns, written?)
+    });
+    let newer = log_dir.sub_dirs().filter_map(|sub_dir| {
+        let is_moving_in = matches!(sub_dir.parsed, DirName::Future(_));
+        let (DirName::Normal(partition) | DirName::Future(partition)) = sub_dir.parsed else {
+            return None;
+        };
+        let past = PartitionPast {
+            checkpointed_at: written,
+            dropped_at: if recovery_points.get(&partition).is_none() { flushed } else { None },
+            has_deleted_dir: deleted.contains(&partition),
+            is_moving_in,
+            recreated_at: recreated.get(&*partition.topic).copied(),
+        };
+        let current = || {
+            let dir = log_dir.path.join(sub_dir.name);
+            let created = storage.stat(&dir.join(PARTITION_METADATA)).or_else(|_| storage.stat(&dir));
+            Some(CurrentDir::CreatedAt(created.ok()?.mtime_ns))
+        };
+        past.is_of_deleted_dir(current, || *is_copy == Some(true)).then_some(partition)
+    });
+    newer.collect()
 }
 
 #[cfg(test)]

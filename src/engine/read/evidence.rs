@@ -9,11 +9,11 @@ use std::sync::{Arc, OnceLock};
 use super::dir_facts::read_whole;
 use super::segment_file::{SegmentFile, segment_context};
 use crate::disk::Storage;
-use crate::engine::segments::read_index;
+use crate::engine::retention::read_index;
 use crate::format::file_name::{FileKind, PartitionFile, leading_offset, segment_file_name};
-use crate::format::time_index::TimeEntry;
-use crate::format::txn_index::AbortedTxn;
-use crate::format::{producer_snapshot, time_index, txn_index};
+use crate::format::producer_snapshot;
+use crate::format::time_index::{self, TimeEntry};
+use crate::format::txn_index::{self, AbortedTxn};
 use crate::log::{BatchWalk, OffsetGap, SegmentContext, Witnesses, shows_compaction, valid_at};
 use crate::terms::{Offset, Order, limits};
 

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
-use crate::disk::{DiskError, EntryKind, ReadOptions, SegmentBytes, Storage, WindowBuffer};
-use crate::engine::segments::{last_position_before, tail_starts};
+use crate::disk::{DiskEntryKind, DiskError, ReadOptions, SegmentBytes, Storage, WindowBuffer};
+use crate::engine::retention::{last_position_before, tail_starts};
 use crate::format::batch::frame;
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, crc_matches};
@@ -64,7 +64,7 @@ pub(crate) fn offsets_of_dir(
 ) -> Result<Range<Offset>, DiskError> {
     let listed = storage.list(dir)?;
     let segments = listed.iter().filter_map(|entry| {
-        let is_file = entry.stat.kind == EntryKind::File && entry.is_utf8;
+        let is_file = entry.stat.kind == DiskEntryKind::File && entry.is_utf8;
         match PartitionFile::parse(&entry.name) {
             PartitionFile::Segment { offset, kind: FileKind::Log } if is_file => Some((offset, entry.name.as_str())),
             _ => None,

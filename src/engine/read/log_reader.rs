@@ -6,17 +6,16 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use super::process_crash::SkippableSegment;
 use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, SegmentBytes, Storage, WindowBuffer};
 use crate::engine::job::context::JobContext;
-use crate::engine::segments::read_index;
-use crate::engine::store::contents::Contents;
+use crate::engine::retention::read_index;
+use crate::engine::store::contents::PlanContents;
 use crate::engine::store::scans::{ScanStore, ScanWriter};
-use crate::format::file_name::PartitionFile;
-use crate::format::file_name::{FileKind, segment_file_name};
+use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::offset_index::{self, OffsetEntry};
 use crate::log::{
-    CutFound, CutSearch, Feed, FullReadReason, NextOffsetWalk, ProducerReplay, RebuiltIndex, Replayed, ScanStop,
-    SegmentParser, SegmentScan, SegmentScanner, Shortcut, Split, SplitWalk, Walked,
+    CutFound, CutSearch, Feed, FullReadReason, NextOffsetWalk, ProducerReplay, RebuiltIndex, ReplayedEvents, ScanStop,
+    SegmentParser, SegmentScan, SegmentScanner, SegmentSplit, Shortcut, SplitWalk, WalkedEnd,
 };
-use crate::plan::recovery::{CutRequest, LogPart, ReplayRequest, ScanRequest, SplitRequest, WalkRequest};
+use crate::plan::recovery::{CutRequest, ReplayRequest, ScanRequest, SegmentLocation, SplitRequest, WalkRequest};
 use crate::terms::FileError;
 
 /// Bytes that are compared at once.
@@ -49,10 +48,10 @@ impl From<DiskError> for ReadFailure {
 }
 
 /// The state that all readers of one job share.
-pub(in crate::engine) struct LogReader<'a> {
+pub(in crate::engine) struct SegmentReader<'a> {
     pub(in crate::engine) storage: &'a dyn Storage,
     pub(in crate::engine) context: &'a JobContext,
-    pub(in crate::engine) contents: &'a Contents,
+    pub(in crate::engine) contents: &'a PlanContents,
     pub(in crate::engine) pace: &'a ReadRateLimiter,
     /// Whether a broker may be using the files: the page cache is left as it is, and files may change meanwhile.
     pub(in crate::engine) is_live: bool,
@@ -62,7 +61,7 @@ pub(in crate::engine) struct LogReader<'a> {
 
 /// The partition that a read belongs to.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::engine) struct Source<'a> {
+pub(in crate::engine) struct ReadSource<'a> {
     pub(in crate::engine) dir: &'a Path,
     /// Counts the bytes read.
     pub(in crate::engine) counter: &'a AtomicU64,
@@ -70,12 +69,12 @@ pub(in crate::engine) struct Source<'a> {
     pub(in crate::engine) abandoned: &'a AtomicBool,
 }
 
-impl LogReader<'_> {
+impl SegmentReader<'_> {
     /// Scans a segment from where its stored scan ends, and compares its indexes with those on disk. Without a stored
     /// scan, it tries the `shortcut`.
     pub(in crate::engine) fn scan(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &ScanRequest,
         shortcut: Option<&Result<SkippableSegment, FullReadReason>>,
         buffer: &mut WindowBuffer,
@@ -104,14 +103,14 @@ impl LogReader<'_> {
     /// Scans only a sample and the end of a segment. The result is not stored, because it is no check of the rest.
     fn scan_skipping(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &ScanRequest,
         segment: &SkippableSegment,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, FullReadReason> {
         let path = source.dir.join(&request.log.file);
         let prefix = segment.skip_prefix(self.storage, source.dir, request)?;
-        let uncounted = Source { counter: &AtomicU64::new(0), ..source };
+        let uncounted = ReadSource { counter: &AtomicU64::new(0), ..source };
         // The full read meets the same failure, and reports it.
         let scan = self
             .run_scanner(uncounted, &request.log, prefix.scanner, None, buffer)
@@ -127,7 +126,7 @@ impl LogReader<'_> {
     /// Completes the stored scan of a segment. Reads nothing and returns `None` if no scan of it can be stored.
     pub(in crate::engine) fn scan_if_storable(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &ScanRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<Option<SegmentScan>, ReadFailure> {
@@ -139,7 +138,7 @@ impl LogReader<'_> {
     /// Replaces the rebuilt indexes of a scan that equal those on disk, and stores the others.
     pub(in crate::engine) fn with_compared_indexes(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &ScanRequest,
         mut scan: SegmentScan,
     ) -> SegmentScan {
@@ -159,7 +158,7 @@ impl LogReader<'_> {
     /// Scans a segment whose indexes are not to be rebuilt.
     pub(in crate::engine) fn scan_batches(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &ScanRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
@@ -173,7 +172,7 @@ impl LogReader<'_> {
     /// Scans a segment and checks the entries of its offset index. The rebuilt indexes stay in memory.
     pub(in crate::engine) fn scan_and_check_index(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &ScanRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
@@ -189,8 +188,8 @@ impl LogReader<'_> {
 
     fn run_scanner(
         &self,
-        source: Source<'_>,
-        log: &LogPart,
+        source: ReadSource<'_>,
+        log: &SegmentLocation,
         mut scanner: SegmentScanner,
         mut writer: Option<ScanWriter<'_>>,
         buffer: &mut WindowBuffer,
@@ -226,10 +225,10 @@ impl LogReader<'_> {
     /// Replays a segment's producers.
     pub(in crate::engine) fn replay(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &ReplayRequest,
         buffer: &mut WindowBuffer,
-    ) -> Result<Replayed, ReadFailure> {
+    ) -> Result<ReplayedEvents, ReadFailure> {
         let log = &request.log;
         let search = request.search;
         let mut replay = ProducerReplay::new(request.from, request.to, log.len, search);
@@ -240,10 +239,10 @@ impl LogReader<'_> {
     /// Walks a segment's headers.
     pub(in crate::engine) fn walk(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &WalkRequest,
         buffer: &mut WindowBuffer,
-    ) -> Result<Walked, ReadFailure> {
+    ) -> Result<WalkedEnd, ReadFailure> {
         let mut walk = NextOffsetWalk::new(request.lookup, request.log.len, request.search, request.until);
         self.feed(source, &request.log, &mut walk, buffer, |_, _| ())?;
         Ok(walk.finish())
@@ -252,7 +251,7 @@ impl LogReader<'_> {
     /// Finds the position at which a segment is truncated.
     pub(in crate::engine) fn cut(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &CutRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<CutFound, ReadFailure> {
@@ -265,10 +264,10 @@ impl LogReader<'_> {
     /// Splits a segment whose offsets overflow.
     pub(in crate::engine) fn split(
         &self,
-        source: Source<'_>,
+        source: ReadSource<'_>,
         request: &SplitRequest,
         buffer: &mut WindowBuffer,
-    ) -> Result<Split, ReadFailure> {
+    ) -> Result<SegmentSplit, ReadFailure> {
         let mut walk = SplitWalk::new(request.log.len, request.limits, request.indexing);
         self.feed(source, &request.log, &mut walk, buffer, |_, _| ())?;
         Ok(walk.finish())
@@ -277,8 +276,8 @@ impl LogReader<'_> {
     /// Feeds a parser with a segment's bytes. `skip` may move it forward before each read.
     fn feed<P: SegmentParser>(
         &self,
-        source: Source<'_>,
-        log: &LogPart,
+        source: ReadSource<'_>,
+        log: &SegmentLocation,
         parser: &mut P,
         buffer: &mut WindowBuffer,
         mut skip: impl FnMut(&mut P, &SegmentBytes<'_>),

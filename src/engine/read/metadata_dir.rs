@@ -1,16 +1,20 @@
-//! Reads a node's KRaft metadata from its disk.
+//! Reads a node's KRaft metadata from its disk: the log, the `quorum-state` file and the bootstrap metadata.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::dir_facts::read_whole;
 use super::startup_facts::small;
-use crate::cluster::inspection::{BOOTSTRAP_FILE, LogInspection, ReadableRecords, inspect};
-use crate::cluster::{FoldedDir, FollowedDir, MetadataImage, fold_dir};
-use crate::disk::RealStorage;
-use crate::disk::{DiskAction, DiskError, EntryKind, ReadAt, Storage};
+use crate::disk::{DiskAction, DiskEntryKind, DiskError, ReadAt, RealStorage, Storage};
+use crate::format::file_name::QUORUM_STATE;
+use crate::format::quorum_state::QuorumState;
+use crate::metadata::inspection::{BOOTSTRAP_FILE, LogInspection, ReadableRecords, inspect};
+use crate::metadata::{Bootstrap, FoldedDir, FollowedDir, MetadataImage, fold_dir};
 use crate::plan::preflight::SmallFile;
 use crate::terms::{FileError, Offset, limits};
+
+/// Kafka 4.4 writes this file in the metadata log's directory instead of `bootstrap.checkpoint`.
+const FIRST_SNAPSHOT: &str = "00000000000000000000-0000000000.checkpoint";
 
 /// Replays `dir`, a node's `__cluster_metadata-0`, into an image; `None` if it has no metadata.
 ///
@@ -123,7 +127,7 @@ fn with_files<T>(
 /// Returns the name and the size of each regular file in `dir`.
 fn files(storage: &dyn Storage, dir: &Path) -> Result<Vec<(String, u64)>, DiskError> {
     let listed = storage.list(dir)?.into_iter();
-    let files = listed.filter(|entry| entry.is_utf8 && entry.stat.kind == EntryKind::File);
+    let files = listed.filter(|entry| entry.is_utf8 && entry.stat.kind == DiskEntryKind::File);
     Ok(files.map(|entry| (entry.name, entry.stat.len)).collect())
 }
 
@@ -158,6 +162,39 @@ fn read_window(file: &dyn ReadAt, position: u64, count: usize) -> std::io::Resul
     Ok(bytes)
 }
 
+/// A node's quorum state and bootstrap metadata.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct NodeFiles {
+    /// The quorum state, or the reason why it cannot be read; `None` if the file does not exist.
+    pub quorum: Option<Result<QuorumState, String>>,
+    /// The metadata that the node was formatted with; `None` if no such file can be read.
+    pub bootstrap: Option<Bootstrap>,
+}
+
+/// Reads the `quorum-state` in the `__cluster_metadata-0` directory `metadata`. Returns `None` if there is none.
+pub(crate) fn read_quorum_state(storage: &dyn Storage, metadata: &Path) -> Option<Result<QuorumState, String>> {
+    match read_whole(storage, &metadata.join(QUORUM_STATE), limits::SMALL_FILE.bytes()) {
+        Ok(bytes) => Some(QuorumState::parse(&bytes).map_err(|error| error.to_string())),
+        Err(error) if error.is_not_found() => None,
+        Err(error) => Some(Err(error.message())),
+    }
+}
+
+/// Reads a node's files. `metadata` is its `__cluster_metadata-0` directory, and `log_dirs` are searched for
+/// `bootstrap.checkpoint`.
+pub fn read_node_files(storage: &dyn Storage, metadata: &Path, log_dirs: &[PathBuf]) -> NodeFiles {
+    let quorum = read_quorum_state(storage, metadata);
+    let own = metadata.parent().map(Path::to_owned);
+    let dirs = own.iter().chain(log_dirs);
+    let of_dirs = dirs.map(|dir| (dir.join(BOOTSTRAP_FILE), BOOTSTRAP_FILE));
+    let mut files = of_dirs.chain([(metadata.join(FIRST_SNAPSHOT), FIRST_SNAPSHOT)]);
+    let bootstrap = files.find_map(|(path, name)| {
+        let bytes = read_whole(storage, &path, limits::SMALL_FILE.bytes()).ok()?;
+        Some(Bootstrap::parse(name, &bytes))
+    });
+    NodeFiles { quorum, bootstrap }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -168,7 +205,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let log = dir.path().join("00000000000000000000.log");
         std::fs::write(&log, case_batch(0, 1)).unwrap();
-        let listed = crate::disk::Snapshot::remembering();
+        let listed = crate::disk::CachedStorage::remembering();
         assert_eq!(files(&listed, dir.path()).unwrap().len(), 1);
         std::fs::remove_file(&log).unwrap();
         for dir in [dir.path(), &dir.path().join("missing")] {

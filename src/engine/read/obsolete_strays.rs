@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::dir_facts::read_whole;
-use super::follower_logs::topic_id;
-use crate::cluster::inspection::ReadableRecords;
+use super::replica_ends::topic_id;
 use crate::disk::Storage;
 use crate::format::file_name::{DirName, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile};
 use crate::format::leader_epoch_checkpoint;
+use crate::metadata::inspection::ReadableRecords;
 use crate::terms::{TopicPartition, Uuid, limits};
 
 /// Returns the names of the strays that were reassigned away from `broker` after their last write, or whose topic's

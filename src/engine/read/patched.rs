@@ -9,22 +9,22 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::disk::{DiskError, DiskView, ReadAt, Storage};
-use crate::plan::Content;
-use crate::plan::salvage::Part;
+use crate::plan::StepContent;
+use crate::plan::salvage::RewritePart;
 
 /// Returns the bytes of a content, wherever they are stored.
-pub(in crate::engine) type ContentLookup = Arc<dyn Fn(&Content) -> io::Result<Arc<[u8]>> + Send + Sync>;
+pub(in crate::engine) type ContentLookup = Arc<dyn Fn(&StepContent) -> io::Result<Arc<[u8]>> + Send + Sync>;
 
 /// A view of `inner` in which the files in `files` read differently.
 pub(in crate::engine) struct PatchedStorage<'a> {
     pub(in crate::engine) inner: &'a dyn Storage,
-    pub(in crate::engine) files: HashMap<PathBuf, Vec<Part>>,
+    pub(in crate::engine) files: HashMap<PathBuf, Vec<RewritePart>>,
     /// `None` if no file has new bytes.
     pub(in crate::engine) contents: Option<ContentLookup>,
 }
 
 /// Returns each part with its position in the new file.
-pub(in crate::engine) fn positioned(parts: &[Part]) -> impl Iterator<Item = (u64, &Part)> {
+pub(in crate::engine) fn positioned(parts: &[RewritePart]) -> impl Iterator<Item = (u64, &RewritePart)> {
     parts.iter().scan(0, |end, part| {
         let start = *end;
         *end += part.size();
@@ -34,14 +34,14 @@ pub(in crate::engine) fn positioned(parts: &[Part]) -> impl Iterator<Item = (u64
 
 struct PatchedFile {
     old: Option<Box<dyn ReadAt>>,
-    parts: Vec<(u64, Part)>,
+    parts: Vec<(u64, RewritePart)>,
     contents: Option<ContentLookup>,
     /// The new part that was read last, with its position.
     loaded: Mutex<Option<(u64, Arc<[u8]>)>>,
 }
 
 impl PatchedFile {
-    fn bytes(&self, start: u64, content: &Content) -> io::Result<Arc<[u8]>> {
+    fn bytes(&self, start: u64, content: &StepContent) -> io::Result<Arc<[u8]>> {
         let mut loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, bytes)) = loaded.as_ref().filter(|(at, _)| *at == start) {
             return Ok(Arc::clone(bytes));
@@ -63,12 +63,12 @@ impl ReadAt for PatchedFile {
         let len = usize::try_from(part.size() - skip).map_or(buffer.len(), |left| left.min(buffer.len()));
         let buffer = buffer.get_mut(..len).unwrap_or_default();
         match part {
-            Part::Kept { position, .. } => {
+            RewritePart::Kept { position, .. } => {
                 let old = self.old.as_ref().ok_or(io::ErrorKind::NotFound)?;
                 return old.read_at(buffer, position + skip);
             }
-            Part::Zeros { .. } => buffer.fill(0),
-            Part::New(content) => {
+            RewritePart::Zeros { .. } => buffer.fill(0),
+            RewritePart::New(content) => {
                 let bytes = self.bytes(*start, content)?;
                 let rest = usize::try_from(skip).ok().and_then(|skip| bytes.get(skip..skip + len));
                 buffer.copy_from_slice(rest.ok_or(io::ErrorKind::UnexpectedEof)?);
@@ -91,7 +91,7 @@ impl DiskView for PatchedStorage<'_> {
         let Some(parts) = self.files.get(path) else {
             return self.inner.open(path);
         };
-        let keeps = parts.iter().any(|part| matches!(part, Part::Kept { .. }));
+        let keeps = parts.iter().any(|part| matches!(part, RewritePart::Kept { .. }));
         Ok(Box::new(PatchedFile {
             old: keeps.then(|| self.inner.open(path)).transpose()?,
             parts: positioned(parts).map(|(at, part)| (at, part.clone())).collect(),

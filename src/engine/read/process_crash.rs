@@ -18,7 +18,7 @@ use super::segment_file::read_epochs;
 use crate::disk::{FileTimes, MountHistory, ReadAt, Storage, Volume, VolumeSync, is_written_out};
 use crate::engine::planning::log_target::LogTarget;
 use crate::engine::planning::scan_cache::lock;
-use crate::engine::segments::{last_position_before, position_before_offset, read_index};
+use crate::engine::retention::{last_position_before, position_before_offset, read_index};
 use crate::format::file_name::{FileKind, HIGH_WATERMARK_CHECKPOINT, PartitionFile, segment_file_name};
 use crate::format::producer_snapshot::{self, SnapshotEntry};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
@@ -55,13 +55,13 @@ pub(in crate::engine) struct CrashProof {
     witness: Arc<dyn CrashWitness>,
     runs: Mutex<HashMap<PathBuf, Result<BrokerRun, FullReadReason>>>,
     /// The mounts by their devices.
-    mounts: Mutex<HashMap<u64, Arc<Mount>>>,
+    mounts: Mutex<HashMap<u64, Arc<MountProof>>>,
 }
 
 /// When the broker has last run in a log dir.
 #[derive(Debug, Clone)]
 struct BrokerRun {
-    mount: Arc<Mount>,
+    mount: Arc<MountProof>,
     /// When the broker wrote the high watermarks.
     checkpointed_at: SystemTime,
     /// The broker has not written after this time.
@@ -69,7 +69,7 @@ struct BrokerRun {
 }
 
 #[derive(Debug)]
-struct Mount {
+struct MountProof {
     history: MountHistory,
     sync: VolumeSync,
     /// The bytes that follow the snapshots of the skippable segments. This mount must have written them all.
@@ -77,7 +77,7 @@ struct Mount {
     verdict: OnceLock<Result<(), FullReadReason>>,
 }
 
-impl Mount {
+impl MountProof {
     /// Syncs the volume once, and checks its counters. All claims must be known by then.
     fn prove_writes(&self) -> Result<(), FullReadReason> {
         *self.verdict.get_or_init(|| {
@@ -135,13 +135,13 @@ impl CrashProof {
         Ok(BrokerRun { mount, checkpointed_at: checkpoint.written, ended_by })
     }
 
-    fn mount_of(&self, log_dir: &Path) -> Option<Arc<Mount>> {
+    fn mount_of(&self, log_dir: &Path) -> Option<Arc<MountProof>> {
         let volume = Volume::of(log_dir).ok()?;
         let mut mounts = lock(&self.mounts);
         if let Some(known) = mounts.get(&volume.device) {
             return Some(Arc::clone(known));
         }
-        let mount = Arc::new(Mount {
+        let mount = Arc::new(MountProof {
             history: MountHistory::of(&volume)?,
             sync: VolumeSync::open(log_dir, volume.device).ok()?,
             claimed_bytes: AtomicU64::new(0),
@@ -253,7 +253,7 @@ pub(in crate::engine) struct SkippableSegment {
     high_watermark: Offset,
     /// The way to ask the leader, if that is proved to have the batches below the high watermark.
     leader: Option<Arc<dyn CrashWitness>>,
-    mount: Arc<Mount>,
+    mount: Arc<MountProof>,
 }
 
 impl SkippableSegment {

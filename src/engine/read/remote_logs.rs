@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
 use super::dir_facts::{DirFacts, read_whole};
-use super::follower_logs::topic_id;
+use super::replica_ends::topic_id;
 use crate::disk::{ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
-use crate::engine::mirror_facts::{each_batch, segments_in};
+use crate::engine::mirror::{each_batch, segments_in};
 use crate::format::file_name::{DirName, LEADER_EPOCH_CHECKPOINT};
 use crate::format::leader_epoch_checkpoint;
 use crate::format::record::{Records, plain_records};

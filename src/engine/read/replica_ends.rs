@@ -1,21 +1,34 @@
-//! Reads where each replica ends, and the highest leader epoch and producer id in it, to check or repair the metadata log.
+//! Reads where the replicas of a stopped broker end.
+//!
+//! [`read_follower_logs`] returns what they will report to their leaders: log end offsets, leader epochs and high
+//! watermarks. It reads only a few bytes of each partition. [`read_replica_ends`] also finds the highest leader epoch
+//! and producer id in each replica, to check or repair the metadata log.
 
-use std::collections::HashMap;
-use std::path::Path;
+use std::collections::{BTreeMap, HashMap};
+use std::path::{Path, PathBuf};
 
-use super::dir_facts::read_whole;
-use super::log_end::SegmentTail;
+use super::dir_facts::{DirFacts, read_whole};
+use super::log_end::{SegmentTail, offsets_of_dir};
 use crate::disk::{DiskError, ReadOptions, Storage, WindowBuffer, map_while_waiting};
+use crate::engine::planning::discover::same_dirs;
 use crate::engine::store::parallel::parallel_map;
 use crate::engine::store::scans::ScanStore;
-use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
+use crate::format::clean_shutdown::parse_broker_epoch;
+use crate::format::file_name::{
+    CLEAN_SHUTDOWN_MARKER, DirName, FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile,
+    segment_file_name,
+};
+use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 use crate::format::transaction_record::{is_transaction_log, transactional_id};
-use crate::format::{offset_index, producer_snapshot};
-use crate::plan::metadata::{LocalNode, ReplicaEnd};
-use crate::plan::preflight::{EntryFacts, LogDirFacts, PartitionFacts, SegmentFacts};
-use crate::terms::{Timestamp, limits};
+use crate::format::{leader_epoch_checkpoint, offset_index, producer_snapshot};
+use crate::log::LeaderEpochs;
+use crate::plan::copy_proof::ReplicaHistory;
+use crate::plan::metadata::{ExportedEnd, LocalNode};
+use crate::plan::preflight::{EntryFacts, ListedSegment, LogDirFacts, PartitionFacts};
+use crate::plan::{FollowerLog, StopState};
+use crate::terms::{Offset, Timestamp, TopicPartition, Uuid, limits};
 
 /// A broker is given this many producer ids at a time.
 const PRODUCER_ID_BLOCK: i64 = 1000;
@@ -23,8 +36,131 @@ const PRODUCER_ID_BLOCK: i64 = 1000;
 const MAX_CRASH_LEAD_MS: i64 = 5000;
 /// How much of a segment is searched for producer ids if it is newer than that.
 const SEARCHED_BYTES: u64 = 256 << 10;
-/// The search ends with the first group of partitions that has such an id. The groups double from this size on.
+/// The search for an unallocated producer id ends with the first group of partitions that has one. The groups double
+/// from this size on.
 const FIRST_GROUP: usize = 64;
+
+/// A replica's state on disk, before Kafka has loaded it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ReplicaOnDisk {
+    pub log_dir: PathBuf,
+    /// The topic id; `None` if `partition.metadata` is missing or unusable.
+    pub topic_id: Option<Uuid>,
+    /// The offsets and epochs that the replica will report to its leader.
+    pub log: FollowerLog,
+    /// Whether Kafka will recover the replica at startup, which may lower its log end offset.
+    pub is_recovered: bool,
+}
+
+/// Reads the current replicas in the log dirs without changing anything. Unreadable ones are left out.
+pub(crate) fn read_follower_logs(
+    storage: &dyn Storage,
+    log_dirs: &[PathBuf],
+) -> BTreeMap<TopicPartition, ReplicaOnDisk> {
+    let same = same_dirs(log_dirs);
+    let mut found = BTreeMap::new();
+    let manner = ReadOptions::unlimited(true);
+    let mut buffer = WindowBuffer::default();
+    for (index, path) in log_dirs.iter().enumerate() {
+        if same.contains_key(&index) {
+            continue;
+        }
+        let Ok(facts) = DirFacts::read(storage, path) else {
+            continue;
+        };
+        for sub_dir in facts.listing.sub_dirs() {
+            let DirName::Normal(partition) = &sub_dir.parsed else {
+                continue;
+            };
+            if sub_dir.parsed.is_cluster_metadata() || !sub_dir.is_utf8 {
+                continue;
+            }
+            let dir = path.join(&sub_dir.name);
+            let log_start = facts.log_starts.get(partition);
+            let high_watermark = facts.high_watermarks.get(partition);
+            if let Ok(Some(log)) = read_log(storage, &dir, log_start, high_watermark, manner, &mut buffer) {
+                let held = ReplicaOnDisk {
+                    log_dir: path.clone(),
+                    topic_id: topic_id(storage, &dir),
+                    log,
+                    is_recovered: facts.stop == StopState::Unclean,
+                };
+                found.insert(partition.clone(), held);
+            }
+        }
+    }
+    found
+}
+
+/// Returns a reader of each replica's history. A replica that is unreadable, or in two log dirs, has none.
+pub(crate) fn read_histories(
+    storage: &dyn Storage,
+    log_dirs: &[PathBuf],
+) -> impl Fn(&TopicPartition) -> Option<ReplicaHistory> {
+    let same = same_dirs(log_dirs);
+    move |partition| {
+        let distinct = (log_dirs.iter().enumerate()).filter(|(at, _)| !same.contains_key(at));
+        let dirs = distinct.map(|(_, dir)| dir.join(partition.to_string()));
+        let mut dirs = dirs.filter(|dir| storage.stat(dir).is_ok());
+        let dir = dirs.next()?;
+        if dirs.next().is_some() {
+            return None;
+        }
+        let epochs = epochs(storage, &dir)?;
+        let is_empty = epochs.latest().is_none()
+            && (storage.list(&dir).ok()?.iter())
+                .all(|file| file.stat.len == 0 || !PartitionFile::parse(&file.name).is_log());
+        Some(ReplicaHistory { topic_id: topic_id(storage, &dir), epochs, is_empty })
+    }
+}
+
+/// Reads the broker epoch in the clean shutdown marker of `log_dir`.
+pub(crate) fn read_broker_epoch(storage: &dyn Storage, log_dir: &Path) -> Option<i64> {
+    let bytes = read_whole(storage, &log_dir.join(CLEAN_SHUTDOWN_MARKER), limits::SMALL_FILE.bytes());
+    parse_broker_epoch(&bytes.ok()?).filter(|epoch| *epoch >= 0)
+}
+
+/// Reads the leader epoch checkpoint; `None` if it is unreadable or malformed.
+fn epochs(storage: &dyn Storage, dir: &Path) -> Option<LeaderEpochs> {
+    let path = dir.join(LEADER_EPOCH_CHECKPOINT);
+    let bytes = match read_whole(storage, &path, limits::LEADER_EPOCHS.bytes()) {
+        Err(error) if error.is_not_found() => Vec::new(),
+        read => read.ok()?,
+    };
+    Some(LeaderEpochs::new(leader_epoch_checkpoint::parse(&bytes).ok()?))
+}
+
+/// Reads the topic id of a partition dir.
+pub(crate) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
+    let bytes = read_whole(storage, &dir.join(PARTITION_METADATA), limits::SMALL_FILE.bytes()).ok()?;
+    Some(PartitionMetadataFile::parse(&bytes).ok()?.topic_id)
+}
+
+/// Reads one partition; `None` if its leader epoch checkpoint is unusable.
+fn read_log(
+    storage: &dyn Storage,
+    dir: &Path,
+    log_start: Option<Offset>,
+    high_watermark: Option<Offset>,
+    manner: ReadOptions<'_>,
+    buffer: &mut WindowBuffer,
+) -> Result<Option<FollowerLog>, DiskError> {
+    let on_disk = offsets_of_dir(storage, dir, manner, buffer)?;
+    let log_start = log_start.unwrap_or(on_disk.start).max(on_disk.start);
+    let Some(mut epochs) = epochs(storage, dir) else {
+        return Ok(None);
+    };
+    // Clamp the values as Kafka does at startup.
+    let log_end = on_disk.end.max(log_start);
+    epochs.truncate_from_end(log_end);
+    epochs.truncate_from_start(log_start);
+    Ok(Some(FollowerLog {
+        log_start,
+        log_end,
+        epochs,
+        high_watermark: high_watermark.map(|at| at.min(log_end).max(log_start)),
+    }))
+}
 
 /// Completes the ends of the node's replicas. It reads no more than Kafka does at its next startup.
 pub(crate) fn read_replica_ends(
@@ -36,7 +172,7 @@ pub(crate) fn read_replica_ends(
     let logs: HashMap<(&Path, &str), (&PartitionFacts, bool)> = dirs
         .flat_map(|dir| dir.logs().map(move |log| ((dir.path.as_path(), log.dir_name.as_str()), (log, dir.is_clean()))))
         .collect();
-    let ends = parallel_map(&node.replicas, |replica| -> Result<ReplicaEnd, DiskError> {
+    let ends = parallel_map(&node.replicas, |replica| -> Result<ExportedEnd, DiskError> {
         let mut end = replica.facts.end;
         if let Some(&(log, is_clean)) = logs.get(&(replica.log_dir.as_path(), replica.dir_name.as_str())) {
             let dir = replica.log_dir.join(&replica.dir_name);
@@ -63,16 +199,16 @@ fn read_batches(
     dir: &Path,
     log: &PartitionFacts,
     is_recovered: bool,
-    end: &mut ReplicaEnd,
+    end: &mut ExportedEnd,
 ) -> Result<(), DiskError> {
     let segments = log.segments();
     let trusted = if is_recovered { segments.len() } else { segments.len().saturating_sub(log.scanned().len()) };
     let (trusted, scanned) = segments.split_at(trusted);
     let options = ReadOptions::unlimited(false);
     let mut buffer = WindowBuffer::default();
-    let path_of = |segment: &SegmentFacts| dir.join(segment_file_name(segment.base_offset, FileKind::Log));
+    let path_of = |segment: &ListedSegment| dir.join(segment_file_name(segment.base_offset, FileKind::Log));
     // Returns whether the batches are valid up to the end of the segment.
-    let mut read = |segment: &SegmentFacts, start: Option<u64>, end: &mut ReplicaEnd| -> Result<bool, DiskError> {
+    let mut read = |segment: &ListedSegment, start: Option<u64>, end: &mut ExportedEnd| -> Result<bool, DiskError> {
         let tail = SegmentTail { path: &path_of(segment), base_offset: segment.base_offset, len: segment.bytes, start };
         let found = tail.read(storage, options, &mut buffer)?;
         if found.next_offset > segment.base_offset {
@@ -106,7 +242,7 @@ fn read_batches(
 
 /// Searches the files that were written after the last record of a metadata log for a producer id that the log never
 /// allocated.
-pub(crate) struct ProducerSearch<'a> {
+pub(crate) struct UnallocatedProducerSearch<'a> {
     pub(crate) storage: &'a dyn Storage,
     pub(crate) next_producer_id: i64,
     /// The time of the log's last record.
@@ -114,7 +250,7 @@ pub(crate) struct ProducerSearch<'a> {
     pub(crate) reads_batches: bool,
 }
 
-impl ProducerSearch<'_> {
+impl UnallocatedProducerSearch<'_> {
     /// Returns one such id, and the name of its partition dir. Other checks report a file that cannot be read.
     pub(crate) fn run(&self, dirs: &[LogDirFacts]) -> Option<(i64, String)> {
         let logs = dirs.iter().flat_map(|dir| dir.logs().map(move |log| (dir, log)));

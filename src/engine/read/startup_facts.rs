@@ -9,12 +9,13 @@ use std::sync::Mutex;
 use super::dir_facts::read_whole;
 use super::evidence::was_compacted;
 use crate::disk::{
-    EntryKind, FileStat, Listed, LockState, ReadAt, Storage, Volume, VolumeSpace, lock_state, map_while_waiting,
+    DiskEntryKind, FileStat, ListedEntry, LockState, ReadAt, Storage, Volume, VolumeSpace, lock_state,
+    map_while_waiting,
 };
 use crate::engine::Reading;
 use crate::engine::planning::log_target::plan_kind;
 use crate::engine::planning::scan_cache::lock;
-use crate::engine::segments::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
+use crate::engine::retention::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
 use crate::format::file_name::{
     CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, LOCK, LOG_START_CHECKPOINT,
     META_PROPERTIES, PARTITION_METADATA, QUORUM_STATE, RECOVERY_POINT_CHECKPOINT, segment_file_name,
@@ -23,8 +24,8 @@ use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{EpochStart, GapSearch, LeaderEpochs};
 use crate::plan::preflight::{
-    Access, CheckpointFacts, DirState, EntryFacts, LockFacts, LogDirFacts, PartitionFacts, SmallFile, VolumeBacking,
-    VolumeFacts, needs_log_epochs,
+    CheckpointFacts, DirListing, EntryFacts, LockFacts, LogDirFacts, LogDirVolume, OwnerAndMode, PartitionFacts,
+    SmallFile, VolumeBacking, needs_log_epochs,
 };
 use crate::terms::{FileError, LeaderEpoch, Offset, limits};
 
@@ -59,7 +60,7 @@ impl StartupReader<'_> {
             let readers = readers.into_iter().zip(&dirs);
             readers
                 .map(|(reader, (path, has_logs))| {
-                    let crashed = || DirState::Unreadable(FileError::other("it could not be read"));
+                    let crashed = || DirListing::Unreadable(FileError::other("it could not be read"));
                     reader.join().unwrap_or_else(|_| empty(path, *has_logs, crashed()))
                 })
                 .collect()
@@ -67,12 +68,12 @@ impl StartupReader<'_> {
     }
 }
 
-fn empty(path: &Path, has_logs: bool, state: DirState) -> LogDirFacts {
+fn empty(path: &Path, has_logs: bool, state: DirListing) -> LogDirFacts {
     LogDirFacts {
         path: path.to_owned(),
         has_logs,
         state,
-        access: Access::default(),
+        access: OwnerAndMode::default(),
         volume: None,
         entries: Vec::new(),
         meta: SmallFile::Missing,
@@ -86,21 +87,21 @@ fn empty(path: &Path, has_logs: bool, state: DirState) -> LogDirFacts {
 fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFacts {
     let storage = reader.storage;
     let stat = match storage.stat(path) {
-        Ok(stat) if stat.kind == EntryKind::Dir => stat,
-        Ok(_) => return empty(path, has_logs, DirState::NotADir),
-        Err(error) if error.is_not_found() => return empty(path, has_logs, DirState::Missing),
-        Err(error) => return empty(path, has_logs, DirState::Unreadable(error.file_error())),
+        Ok(stat) if stat.kind == DiskEntryKind::Dir => stat,
+        Ok(_) => return empty(path, has_logs, DirListing::NotADir),
+        Err(error) if error.is_not_found() => return empty(path, has_logs, DirListing::Missing),
+        Err(error) => return empty(path, has_logs, DirListing::Unreadable(error.file_error())),
     };
     let listed = match storage.list(path) {
         Ok(listed) => listed,
         Err(error) => {
             return LogDirFacts {
                 access: access(&stat),
-                ..empty(path, has_logs, DirState::Unreadable(error.file_error()))
+                ..empty(path, has_logs, DirListing::Unreadable(error.file_error()))
             };
         }
     };
-    let mut facts = empty(path, has_logs, DirState::Listed);
+    let mut facts = empty(path, has_logs, DirListing::Listed);
     facts.access = access(&stat);
     facts.volume = volume(path);
     facts.meta = small(storage, &path.join(META_PROPERTIES), limits::SMALL_FILE.bytes());
@@ -127,7 +128,7 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
     for entry in &listed {
         let mut facts_of_it = entry_facts(entry);
         match DirName::parse(&entry.name) {
-            _ if entry.stat.kind != EntryKind::Dir => {}
+            _ if entry.stat.kind != DiskEntryKind::Dir => {}
             DirName::RemoteLogIndexCache => {}
             DirName::Invalid => {
                 let names = storage.list(&path.join(&entry.name));
@@ -138,10 +139,10 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
         facts.entries.push(facts_of_it);
     }
     let long_reads = Volume::of(path).is_ok_and(|volume| volume.rotational == Some(true)).then(|| Mutex::new(()));
-    let read_log = |(entry, parsed): &(&Listed, DirName)| {
+    let read_log = |(entry, parsed): &(&ListedEntry, DirName)| {
         let point = parsed.partition().and_then(|partition| points.get(partition));
         let point = point.unwrap_or(Offset::ZERO);
-        let gaps = Gaps::of(reader, parsed, cleaned.as_ref());
+        let gaps = GapScope::of(reader, parsed, cleaned.as_ref());
         let mut log = read_partition(reader, path, entry, parsed.clone(), point, gaps);
         if reader.reading != Reading::Structure && log.unreadable.is_none() && needs_log_epochs(&log.epochs) {
             let _turn = long_reads.as_ref().map(lock);
@@ -174,14 +175,14 @@ fn checkpointed(facts: &LogDirFacts, name: &str) -> Option<OffsetCheckpoint> {
 
 /// Which gaps between the segments of a partition are looked for.
 #[derive(Clone, Copy)]
-enum Gaps {
+enum GapScope {
     None,
     Any,
     /// The log is compacted up to this offset.
     NotByCleaner(Offset),
 }
 
-impl Gaps {
+impl GapScope {
     /// `cleaned` is the cleaner's checkpoint, or `None` if no segment may be read.
     fn of(reader: StartupReader<'_>, parsed: &DirName, cleaned: Option<&OffsetCheckpoint>) -> Self {
         match (parsed, cleaned) {
@@ -199,10 +200,10 @@ impl Gaps {
 fn read_partition(
     reader: StartupReader<'_>,
     log_dir: &Path,
-    entry: &Listed,
+    entry: &ListedEntry,
     parsed: DirName,
     recovery_point: Offset,
-    gaps: Gaps,
+    gaps: GapScope,
 ) -> PartitionFacts {
     let storage = reader.storage;
     let reads_batches = reader.reading != Reading::Structure;
@@ -218,18 +219,18 @@ fn read_partition(
         epochs_in_log: None,
         recovery_point,
         gaps: GapSearch::default(),
-        is_gapless: matches!(gaps, Gaps::Any),
+        is_gapless: matches!(gaps, GapScope::Any),
     };
     match storage.list(&path) {
         Ok(listed) => {
             facts.entries = listed.iter().map(entry_facts).collect();
             facts.gaps = match gaps {
-                Gaps::None => GapSearch::default(),
+                GapScope::None => GapSearch::default(),
                 // Every compacted segment is a suspect.
-                Gaps::NotByCleaner(_) if !reads_batches => listed_gaps(&listed),
-                Gaps::Any if !reads_batches && !indexes_end_early(storage, &path, &listed) => listed_gaps(&listed),
-                Gaps::Any => offset_gaps(storage, &path, &listed, &|| true),
-                Gaps::NotByCleaner(until) => compacted_gaps(storage, &path, &listed, until),
+                GapScope::NotByCleaner(_) if !reads_batches => listed_gaps(&listed),
+                GapScope::Any if !reads_batches && !indexes_end_early(storage, &path, &listed) => listed_gaps(&listed),
+                GapScope::Any => offset_gaps(storage, &path, &listed, &|| true),
+                GapScope::NotByCleaner(until) => compacted_gaps(storage, &path, &listed, until),
             };
             if facts.is_gapless
                 && let Some(&(_, next)) = facts.emptied_segments().first()
@@ -256,11 +257,11 @@ fn read_partition(
     facts
 }
 
-pub(in crate::engine) fn access(stat: &FileStat) -> Access {
-    Access { uid: stat.uid, gid: stat.gid, mode: stat.mode & 0o7777 }
+pub(in crate::engine) fn access(stat: &FileStat) -> OwnerAndMode {
+    OwnerAndMode { uid: stat.uid, gid: stat.gid, mode: stat.mode & 0o7777 }
 }
 
-fn entry_facts(entry: &Listed) -> EntryFacts {
+fn entry_facts(entry: &ListedEntry) -> EntryFacts {
     EntryFacts {
         name: entry.name.clone(),
         kind: plan_kind(entry.stat.kind),
@@ -272,10 +273,10 @@ fn entry_facts(entry: &Listed) -> EntryFacts {
     }
 }
 
-fn volume(path: &Path) -> Option<VolumeFacts> {
+fn volume(path: &Path) -> Option<LogDirVolume> {
     let volume = Volume::of(path).ok()?;
     let space = VolumeSpace::of(path).ok()?;
-    Some(VolumeFacts {
+    Some(LogDirVolume {
         device: volume.pool(),
         kept: if volume.is_network() {
             VolumeBacking::Elsewhere

@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use super::dir_facts::read_whole;
 use super::segment_file::{SegmentFile, read_epochs};
 use crate::disk::{PAGE_BYTES, ReadRateLimiter, RealStorage, Storage, map_while_waiting};
-use crate::engine::segments::last_position_before;
-use crate::engine::store::scans::aborts::{AbortNote, AbortNotes, IndexVersion, Outcome};
+use crate::engine::retention::last_position_before;
+use crate::engine::store::scans::aborts::{AbortNote, AbortNotes, IndexComparison, IndexVersion};
 use crate::format::control_record::decode_end_txn_marker;
 use crate::format::file_name::{
     CLEAN_SHUTDOWN_MARKER, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, leading_offset, segment_file_name,
@@ -54,7 +54,7 @@ enum Suspicion {
 
 /// How much of a segment is read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Extent {
+enum ReadExtent {
     Nothing,
     End,
     Whole,
@@ -62,7 +62,7 @@ enum Extent {
 
 /// The result of checking the indexes that Kafka does not rebuild at startup.
 #[derive(Debug, Default)]
-pub(crate) struct IndexCheck {
+pub(crate) struct TxnIndexCheck {
     pub(crate) problems: Vec<Problem>,
     /// How many segments that may have transactions were not compared to their end.
     pub(crate) unread_segments: u64,
@@ -77,14 +77,14 @@ struct Suspect<'a> {
     offset_index: Option<&'a FileStamp>,
     txn_index: IndexVersion,
     suspicion: Suspicion,
-    extent: Extent,
+    extent: ReadExtent,
     /// Whether the read ends if it costs far more than the estimate.
     is_budgeted: bool,
     note: AbortNote,
 }
 
 /// The notes of each log dir.
-type Memory<'a> = BTreeMap<&'a Path, AbortNotes>;
+type NotesByLogDir<'a> = BTreeMap<&'a Path, AbortNotes>;
 
 /// Returns the finding for the transaction index of the segment at `base`.
 pub(in crate::engine) fn txn_index_finding(base: Offset) -> Finding {
@@ -104,12 +104,14 @@ pub(crate) fn check_txn_indexes(
     state_dir: Option<&Path>,
     may_have_transactions: bool,
     applied: impl Iterator<Item = RecoveryPlan>,
-) -> IndexCheck {
+) -> TxnIndexCheck {
     let memory = load_memory(scan, state_dir);
     let mut suspects = find_suspects(storage, scan, &memory, may_have_transactions);
     skip_recovered(storage, scan, applied, &mut suspects);
     let mut unknown: Vec<_> = suspects.iter_mut().filter(|suspect| suspect.suspicion < Suspicion::NoSign).collect();
-    unknown.retain(|suspect| !matches!(suspect.remembered(storage), Some(Outcome::Right | Outcome::Wrong)));
+    unknown.retain(|suspect| {
+        !matches!(suspect.remembered(storage), Some(IndexComparison::Right | IndexComparison::Wrong))
+    });
     spend_budget(&mut unknown);
     let unlimited = ReadRateLimiter::unlimited();
     let outcomes = map_while_waiting(&suspects, |suspect| suspect.compare(storage, &unlimited));
@@ -117,21 +119,21 @@ pub(crate) fn check_txn_indexes(
     conclude(&suspects, outcomes)
 }
 
-impl IndexCheck {
+impl TxnIndexCheck {
     /// Returns what earlier checks prove about the partitions of `listing`. It reads no batch.
     pub(crate) fn remembered(storage: &dyn Storage, listing: &RecoveryPlan, state_dir: Option<&Path>) -> Self {
         let mut memory = load_memory(listing, state_dir);
         memory.retain(|_, notes| !notes.0.is_empty());
         let logs = served_logs(listing).filter(|(log_dir, _)| memory.contains_key(log_dir));
         let segments = logs.flat_map(|(log_dir, log)| flushed_segments(log_dir, log, &memory));
-        let wrong = segments.filter(|suspect| suspect.remembered(storage) == Some(Outcome::Wrong));
+        let wrong = segments.filter(|suspect| suspect.remembered(storage) == Some(IndexComparison::Wrong));
         Self { problems: wrong.map(|suspect| suspect.wrong()).collect(), unread_segments: 0 }
     }
 
     /// Checks whether an earlier check has found a wrong index in `log_dir`. It may have been rebuilt since.
     pub(crate) fn has_found_wrong(state_dir: &Path, log_dir: &Path) -> bool {
         let notes = AbortNotes::load(state_dir, log_dir);
-        notes.0.values().any(|note| matches!(note.compared, Some((_, Outcome::Wrong))))
+        notes.0.values().any(|note| matches!(note.compared, Some((_, IndexComparison::Wrong))))
     }
 
     /// Walks about `bytes` of what earlier checks have left, and at least one segment. The broker may be running.
@@ -148,34 +150,40 @@ impl IndexCheck {
         let mut spent = 0;
         for suspect in &mut suspects {
             if spent <= bytes && suspect.remembered(storage).is_none() {
-                suspect.extent = Extent::Whole;
-                spent += suspect.cost(Extent::Whole);
+                suspect.extent = ReadExtent::Whole;
+                spent += suspect.cost(ReadExtent::Whole);
             }
         }
         let outcomes: Vec<_> = suspects.iter().map(|suspect| suspect.compare(storage, rate_limit)).collect();
         save_memory(&memory, Some(state_dir), &suspects, &outcomes);
         let with = |wanted| suspects.iter().zip(&outcomes).filter(move |(_, outcome)| **outcome == wanted);
         Self {
-            problems: with(Outcome::Wrong).map(|(suspect, _)| suspect.wrong()).collect(),
-            unread_segments: with(Outcome::Incomplete).filter(|(suspect, _)| suspect.extent == Extent::Nothing).count()
-                as u64,
+            problems: with(IndexComparison::Wrong).map(|(suspect, _)| suspect.wrong()).collect(),
+            unread_segments: with(IndexComparison::Incomplete)
+                .filter(|(suspect, _)| suspect.extent == ReadExtent::Nothing)
+                .count() as u64,
         }
     }
 }
 
-fn load_memory<'a>(plan: &'a RecoveryPlan, state_dir: Option<&Path>) -> Memory<'a> {
+fn load_memory<'a>(plan: &'a RecoveryPlan, state_dir: Option<&Path>) -> NotesByLogDir<'a> {
     let load = |dir: &'a LogDirPlan| Some((dir.path.as_path(), AbortNotes::load(state_dir?, &dir.path)));
     plan.log_dirs.iter().filter(|dir| !dir.partitions.is_empty()).filter_map(load).collect()
 }
 
 /// Replaces the notes with those of `suspects`, and so forgets the segments that are gone.
-fn save_memory(before: &Memory<'_>, state_dir: Option<&Path>, suspects: &[Suspect<'_>], outcomes: &[Outcome]) {
+fn save_memory(
+    before: &NotesByLogDir<'_>,
+    state_dir: Option<&Path>,
+    suspects: &[Suspect<'_>],
+    outcomes: &[IndexComparison],
+) {
     let Some(state_dir) = state_dir else { return };
     for (log_dir, old) in before {
         let mut notes = AbortNotes::default();
         for (suspect, &outcome) in suspects.iter().zip(outcomes).filter(|(suspect, _)| suspect.log_dir == *log_dir) {
             let mut note = suspect.note;
-            if suspect.extent != Extent::Nothing && outcome != Outcome::Incomplete {
+            if suspect.extent != ReadExtent::Nothing && outcome != IndexComparison::Incomplete {
                 note.compared = Some((suspect.txn_index, outcome));
             }
             if note != AbortNote::default() {
@@ -188,19 +196,21 @@ fn save_memory(before: &Memory<'_>, state_dir: Option<&Path>, suspects: &[Suspec
     }
 }
 
-fn conclude(suspects: &[Suspect<'_>], outcomes: Vec<Outcome>) -> IndexCheck {
-    let mut check = IndexCheck::default();
+fn conclude(suspects: &[Suspect<'_>], outcomes: Vec<IndexComparison>) -> TxnIndexCheck {
+    let mut check = TxnIndexCheck::default();
     let mut is_one_deleted = false;
     let mut in_doubt = BTreeSet::new();
     for (suspect, outcome) in suspects.iter().zip(outcomes) {
         match outcome {
-            Outcome::Right => {}
-            Outcome::Wrong => {
+            IndexComparison::Right => {}
+            IndexComparison::Wrong => {
                 is_one_deleted |= suspect.lacks_index();
                 check.problems.push(suspect.wrong());
             }
-            Outcome::Unreadable if suspect.suspicion < Suspicion::Short => check.problems.push(suspect.unreadable()),
-            Outcome::Unreadable | Outcome::Incomplete => {
+            IndexComparison::Unreadable if suspect.suspicion < Suspicion::Short => {
+                check.problems.push(suspect.unreadable());
+            }
+            IndexComparison::Unreadable | IndexComparison::Incomplete => {
                 check.unread_segments += 1;
                 if suspect.lacks_index() {
                     in_doubt.insert((suspect.log_dir, suspect.log.dir_name.as_str()));
@@ -223,15 +233,15 @@ fn spend_budget(suspects: &mut [&mut Suspect<'_>]) {
     let (malformed, others) =
         suspects.split_at_mut(suspects.partition_point(|suspect| suspect.suspicion == Suspicion::Malformed));
     for suspect in malformed {
-        suspect.extent = Extent::Whole;
+        suspect.extent = ReadExtent::Whole;
     }
     let mut spent = 0;
     for (extent, budget, count) in [
-        (Extent::Whole, BUDGET_BYTES / 2, usize::MAX),
-        (Extent::End, BUDGET_BYTES, MAX_SAMPLES),
-        (Extent::Whole, BUDGET_BYTES, usize::MAX),
+        (ReadExtent::Whole, BUDGET_BYTES / 2, usize::MAX),
+        (ReadExtent::End, BUDGET_BYTES, MAX_SAMPLES),
+        (ReadExtent::Whole, BUDGET_BYTES, usize::MAX),
     ] {
-        for suspect in others.iter_mut().filter(|suspect| suspect.extent != Extent::Whole).take(count) {
+        for suspect in others.iter_mut().filter(|suspect| suspect.extent != ReadExtent::Whole).take(count) {
             let total = spent - suspect.cost(suspect.extent) + suspect.cost(extent);
             if total <= budget {
                 suspect.extent = extent;
@@ -312,7 +322,7 @@ fn files_of(log: &PartitionPlan, kind: FileKind) -> BTreeMap<Offset, &FileStamp>
 }
 
 /// Returns the segments that startup does not read, with their notes. It reads no file.
-fn flushed_segments<'a>(log_dir: &'a Path, log: &'a PartitionPlan, memory: &Memory<'_>) -> Vec<Suspect<'a>> {
+fn flushed_segments<'a>(log_dir: &'a Path, log: &'a PartitionPlan, memory: &NotesByLogDir<'_>) -> Vec<Suspect<'a>> {
     let [files, offset_indexes, txn_indexes] =
         [FileKind::Log, FileKind::Index, FileKind::TxnIndex].map(|kind| files_of(log, kind));
     let txn_index_len = |number: usize| Some(txn_indexes.get(&log.segments.get(number)?.base_offset)?.len);
@@ -334,7 +344,7 @@ fn flushed_segments<'a>(log_dir: &'a Path, log: &'a PartitionPlan, memory: &Memo
             offset_index: offset_indexes.get(&base).copied(),
             txn_index,
             suspicion: txn_index.map_or(Suspicion::Missing(Reverse(neighbor.unwrap_or(0))), |_| Suspicion::Short),
-            extent: Extent::Nothing,
+            extent: ReadExtent::Nothing,
             is_budgeted: false,
             note: AbortNote::default(),
         };
@@ -348,7 +358,7 @@ fn flushed_segments<'a>(log_dir: &'a Path, log: &'a PartitionPlan, memory: &Memo
 fn find_suspects<'a>(
     storage: &dyn Storage,
     plan: &'a RecoveryPlan,
-    memory: &Memory<'_>,
+    memory: &NotesByLogDir<'_>,
     may_have_transactions: bool,
 ) -> Vec<Suspect<'a>> {
     let logs: Vec<_> = served_logs(plan).collect();
@@ -424,7 +434,7 @@ impl Suspect<'_> {
 
     /// Notes the last abort of an index that was not compared yet, or that the index is malformed.
     fn inspect_index(&mut self, storage: &dyn Storage) {
-        let is_compared = self.note.compared == Some((self.txn_index, Outcome::Right));
+        let is_compared = self.note.compared == Some((self.txn_index, IndexComparison::Right));
         if self.txn_index.is_none() || is_compared {
             return;
         }
@@ -437,17 +447,17 @@ impl Suspect<'_> {
     }
 
     /// Returns what its note proves. Kafka deletes an index only together with its segment.
-    fn remembered(&self, storage: &dyn Storage) -> Option<Outcome> {
+    fn remembered(&self, storage: &dyn Storage) -> Option<IndexComparison> {
         let outcome = match self.note {
             AbortNote { compared: Some((index, outcome)), .. } if index == self.txn_index => outcome,
             AbortNote { last_abort: Some(abort), .. }
                 if self.txn_index.is_none() && abort >= self.log_start(storage) =>
             {
-                Outcome::Wrong
+                IndexComparison::Wrong
             }
             _ => return None,
         };
-        (outcome != Outcome::Wrong || self.is_as_listed()).then_some(outcome)
+        (outcome != IndexComparison::Wrong || self.is_as_listed()).then_some(outcome)
     }
 
     /// Checks that a running broker has not replaced or deleted the files, which it does one by one.
@@ -472,23 +482,23 @@ impl Suspect<'_> {
     }
 
     /// Returns the bytes that reading `extent` takes from the budget.
-    fn cost(&self, extent: Extent) -> u64 {
+    fn cost(&self, extent: ReadExtent) -> u64 {
         match extent {
-            Extent::Nothing => 0,
-            Extent::End => self.segment.len.clamp(MIN_COST_BYTES, SAMPLE_BYTES),
-            Extent::Whole => self.header_bytes().unwrap_or(self.segment.len).max(MIN_COST_BYTES),
+            ReadExtent::Nothing => 0,
+            ReadExtent::End => self.segment.len.clamp(MIN_COST_BYTES, SAMPLE_BYTES),
+            ReadExtent::Whole => self.header_bytes().unwrap_or(self.segment.len).max(MIN_COST_BYTES),
         }
     }
 
-    fn compare(&self, storage: &dyn Storage, rate_limit: &ReadRateLimiter) -> Outcome {
+    fn compare(&self, storage: &dyn Storage, rate_limit: &ReadRateLimiter) -> IndexComparison {
         let Some(start) = self.start(storage) else {
-            return self.remembered(storage).unwrap_or(Outcome::Incomplete);
+            return self.remembered(storage).unwrap_or(IndexComparison::Incomplete);
         };
         match self.is_wrong(storage, start, rate_limit) {
-            Ok(false) if start == 0 => Outcome::Right,
-            Ok(false) => Outcome::Incomplete,
-            _ if !self.is_as_listed() => Outcome::Incomplete,
-            Ok(true) => Outcome::Wrong,
+            Ok(false) if start == 0 => IndexComparison::Right,
+            Ok(false) => IndexComparison::Incomplete,
+            _ if !self.is_as_listed() => IndexComparison::Incomplete,
+            Ok(true) => IndexComparison::Wrong,
             Err(outcome) => outcome,
         }
     }
@@ -520,10 +530,15 @@ impl Suspect<'_> {
     }
 
     /// Compares the index with the markers. The error is the outcome of a read that did not reach the end.
-    fn is_wrong(&self, storage: &dyn Storage, start: u64, rate_limit: &ReadRateLimiter) -> Result<bool, Outcome> {
+    fn is_wrong(
+        &self,
+        storage: &dyn Storage,
+        start: u64,
+        rate_limit: &ReadRateLimiter,
+    ) -> Result<bool, IndexComparison> {
         let (aborts, read) = self.read_aborts(storage, start, rate_limit)?;
         let compared = read.start.max(self.log_start(storage))..read.end;
-        let bytes = self.read_index(storage).ok_or(Outcome::Unreadable)?;
+        let bytes = self.read_index(storage).ok_or(IndexComparison::Unreadable)?;
         let stored: Vec<_> = txn_index::decode(&bytes).filter(|abort| compared.contains(&abort.last_offset)).collect();
         let listed = stored.iter().map(|abort| (abort.last_offset, *abort)).collect();
         Ok(aborts.entries(compared, &listed, &[]) != stored)
@@ -535,10 +550,11 @@ impl Suspect<'_> {
         storage: &dyn Storage,
         start: u64,
         rate_limit: &ReadRateLimiter,
-    ) -> Result<(Aborts, Range<Offset>), Outcome> {
+    ) -> Result<(Aborts, Range<Offset>), IndexComparison> {
         let len = self.segment.len;
-        let file = SegmentFile::open(storage, &self.path(FileKind::Log), len).or(Err(Outcome::Unreadable))?.strict();
-        let header_bytes = if self.extent == Extent::Whole { self.header_bytes() } else { None };
+        let file =
+            SegmentFile::open(storage, &self.path(FileKind::Log), len).or(Err(IndexComparison::Unreadable))?.strict();
+        let header_bytes = if self.extent == ReadExtent::Whole { self.header_bytes() } else { None };
         let mut file = if header_bytes.is_some() { file.by_pages() } else { file };
         let mut aborts = Aborts::default();
         let mut first = None;
@@ -547,7 +563,7 @@ impl Suspect<'_> {
         let mut bytes_read = 0;
         let mut bytes_paced = 0;
         while position < len {
-            let header = header_at(&mut file, position).ok_or(Outcome::Unreadable)?;
+            let header = header_at(&mut file, position).ok_or(IndexComparison::Unreadable)?;
             let skips_records = header_bytes.is_some() && !header.attributes.is_control();
             let is_valid = if skips_records {
                 header.magic == MAGIC && (HEADER_LEN as u64..=len - position).contains(&header.size())
@@ -555,11 +571,12 @@ impl Suspect<'_> {
                 valid_at(&mut file, position, len).is_some()
             };
             if !is_valid || header.base_offset < end || header.next_offset() > self.offsets.end {
-                return Err(Outcome::Unreadable);
+                return Err(IndexComparison::Unreadable);
             }
             let mut marker = None;
             if header.attributes.is_control() && header.size() <= SAMPLE_BYTES {
-                marker = decode_end_txn_marker(file.read(position, header.size())).or(Err(Outcome::Unreadable))?;
+                marker =
+                    decode_end_txn_marker(file.read(position, header.size())).or(Err(IndexComparison::Unreadable))?;
             }
             aborts.on_batch(&header, marker);
             first.get_or_insert(header.base_offset);
@@ -572,18 +589,18 @@ impl Suspect<'_> {
             // The estimate rests on an index, which may lack entries.
             let is_over_budget = self.is_budgeted && header_bytes.is_some_and(|estimate| bytes_read > 2 * estimate);
             if is_over_budget || rate_limit.is_stopped() {
-                return Err(Outcome::Incomplete);
+                return Err(IndexComparison::Incomplete);
             }
         }
-        Ok((aborts, first.ok_or(Outcome::Unreadable)?..end))
+        Ok((aborts, first.ok_or(IndexComparison::Unreadable)?..end))
     }
 
     /// Returns the position from which the segment is read, unless it is left out.
     fn start(&self, storage: &dyn Storage) -> Option<u64> {
-        if self.extent == Extent::Nothing {
+        if self.extent == ReadExtent::Nothing {
             return None;
         }
-        if self.extent == Extent::Whole || self.segment.len <= SAMPLE_BYTES {
+        if self.extent == ReadExtent::Whole || self.segment.len <= SAMPLE_BYTES {
             return Some(0);
         }
         let index = storage.open(&self.path(FileKind::Index)).ok()?;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::live_store::{read, write};
+use super::admin_store::{read, write};
 use crate::engine::EngineError;
 
 const NAME: &str = "metadata-backup-dirs";

@@ -35,7 +35,7 @@ pub(in crate::engine) enum DamageSubject {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct PartitionFile {
+struct DamageFile {
     dir_name: String,
     records: Vec<DamageRecord>,
 }
@@ -63,7 +63,7 @@ impl DamageStore {
         let mut partitions: HashMap<_, Vec<_>> = HashMap::new();
         for path in paths {
             let bytes = fs::read(&path).unwrap_or_default();
-            if let Ok(file) = serde_json::from_slice::<PartitionFile>(&bytes) {
+            if let Ok(file) = serde_json::from_slice::<DamageFile>(&bytes) {
                 let files = partitions.entry(file.dir_name).or_default();
                 files.push((path, file.records));
             } else {
@@ -111,7 +111,7 @@ impl DamageStore {
         }
         create_dirs(&self.folder)?;
         let dir_name = dir_name.to_owned();
-        write_atomically(&path, &PartitionFile { dir_name, records }).map_err(DiskError::of(DiskAction::Write, &path))
+        write_atomically(&path, &DamageFile { dir_name, records }).map_err(DiskError::of(DiskAction::Write, &path))
     }
 }
 
@@ -122,6 +122,6 @@ pub(crate) fn damaged_partitions(state_dir: &Path) -> BTreeSet<TopicPartition> {
     partitions.collect()
 }
 
-fn write_atomically(path: &Path, content: &PartitionFile) -> std::io::Result<()> {
+fn write_atomically(path: &Path, content: &DamageFile) -> std::io::Result<()> {
     files::replace(path, &serde_json::to_vec(content)?, files::PRIVATE)
 }

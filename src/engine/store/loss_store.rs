@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::live_store::{read, write};
+use super::admin_store::{read, write};
 use super::route_store::key_of;
 use crate::engine::EngineError;
 

@@ -1,22 +1,32 @@
-//! The file format of a stored plan: JSON lines, each in its own LZ4 frame.
+//! Serializes a plan, for its file and for its hash. The hash guarantees that the applied plan is the confirmed one.
+//!
+//! The file has JSON lines, each in its own LZ4 frame:
 //!
 //! ```text
 //! {..}                          the plan and its log dirs, without their partitions
 //! [LOG DIR INDEX, [ROW, ..]]    the partitions in order, one chunk on each line
 //! ```
 //!
-//! Compression shrinks a plan to a tenth, which matters if the state dir is nearly full. Chunks let all cores write
-//! and read in parallel.
+//! A row is a partition's plan as an array without field names. With thousands of partitions, this is faster to write,
+//! hash and read. Compression shrinks a plan to a tenth, which matters if the state dir is nearly full. Chunks let all
+//! cores write and read in parallel.
 
+use std::fmt::Debug;
 use std::io::{self, Read as _, Write as _};
 
 use lz4_flex::frame::{BlockSize, FrameDecoder, FrameEncoder, FrameInfo};
-use serde::Serialize;
+use ring::digest::{Context, SHA256};
+use serde::{Deserialize, Serialize};
 
-use super::log_row::{LogRow, log_row};
 use super::parallel::{LOGS_PER_PIECE, parallel_map};
+use crate::log::Finding;
+use crate::plan::salvage::Salvage;
 use crate::plan::version_source::is_stored_guess;
-use crate::plan::{PartitionPlan, RecoveryPlan};
+use crate::plan::{
+    CheckpointEntry, DirRepair, DirUndo, FileStamp, HandOver, LoweredCheckpoints, PartitionPlan, Quarantine,
+    RecoveryConfig, RecoveryPlan, SegmentSummary, Step, StepAction, Verdict, hex, sha256,
+};
+use crate::terms::{KafkaVersion, Offset, TopicPartition};
 
 /// The text of a plan is as large as the plan, so only this much of it is in memory at once.
 const MAX_UNPACKED_BYTES: usize = 4 << 20;
@@ -83,7 +93,7 @@ fn unpacked_line(packed: impl io::Read) -> io::Result<String> {
 }
 
 fn read_piece(line: &str) -> serde_json::Result<(usize, Vec<PartitionPlan>)> {
-    let (number, rows): (usize, Vec<LogRow>) = serde_json::from_str(line)?;
+    let (number, rows): (usize, Vec<PartitionPlanRow>) = serde_json::from_str(line)?;
     Ok((number, rows.into_iter().map(PartitionPlan::from).collect()))
 }
 
@@ -96,12 +106,179 @@ fn packed_line(value: &impl Serialize) -> io::Result<Vec<u8>> {
     Ok(packed.finish()?)
 }
 
+/// The fields that the hash covers, in order. A change to any of them gives a different plan.
+#[derive(Debug, Serialize)]
+struct Hashed<'a> {
+    schema: u32,
+    kafka_version: KafkaVersion,
+    hand_over: HandOver,
+    quarantine: Option<&'a std::path::Path>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    undoes: Option<&'a str>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    beside_broker: bool,
+    log_dirs: Vec<HashedDir<'a>>,
+}
+
+#[derive(Debug, Serialize)]
+struct HashedDir<'a> {
+    path: &'a std::path::Path,
+    hand_over: HandOver,
+    recovery_points: Option<Vec<(&'a str, i32, Offset)>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lowered: Option<&'a LoweredCheckpoints>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    log_starts: Option<&'a [CheckpointEntry]>,
+    removes_marker: bool,
+    stamps: &'a [FileStamp],
+    /// One hash for each chunk of partitions.
+    partitions: Vec<String>,
+    #[serde(skip_serializing_if = "<[DirRepair]>::is_empty")]
+    mends: &'a [DirRepair],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    undo: Option<&'a DirUndo>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    salvages: Vec<&'a Salvage>,
+}
+
+/// Returns the SHA-256, in lower-case hex, of ordered steps, stamps, contents, version, hand-over and quarantine.
+pub(in crate::engine) fn plan_hash(plan: &RecoveryPlan) -> String {
+    sha256(&text_of(&Hashed {
+        schema: plan.schema,
+        kafka_version: plan.kafka_version,
+        hand_over: plan.hand_over,
+        quarantine: plan.quarantine.as_deref(),
+        undoes: plan.undoes.as_deref(),
+        beside_broker: plan.beside_broker,
+        log_dirs: plan.log_dirs.iter().map(hashed_dir).collect(),
+    }))
+}
+
+fn hashed_dir(dir: &crate::plan::LogDirPlan) -> HashedDir<'_> {
+    let pieces: Vec<_> = dir.partitions.chunks(LOGS_PER_PIECE).collect();
+    HashedDir {
+        path: &dir.path,
+        hand_over: dir.hand_over,
+        recovery_points: dir.recovery_points.as_deref().map(entry_rows),
+        lowered: dir.lowered.as_ref(),
+        log_starts: dir.log_starts.as_deref(),
+        removes_marker: dir.removes_marker,
+        stamps: &dir.stamps,
+        partitions: parallel_map(&pieces, |logs| hash_of_logs(logs)),
+        mends: &dir.mends,
+        undo: dir.undo.as_ref(),
+        salvages: dir.partitions.iter().filter_map(|log| log.verdict.salvage()).collect(),
+    }
+}
+
+fn entry_rows(entries: &[CheckpointEntry]) -> Vec<(&str, i32, Offset)> {
+    let rows = entries.iter().map(|entry| {
+        let TopicPartition { topic, partition } = &entry.topic_partition;
+        (topic.as_str(), *partition, entry.offset)
+    });
+    rows.collect()
+}
+
+/// Hashes the JSON array of `logs`. Only the text of one partition is in memory at a time.
+fn hash_of_logs(logs: &[PartitionPlan]) -> String {
+    let mut digest = Context::new(&SHA256);
+    digest.update(b"[");
+    for (index, log) in logs.iter().enumerate() {
+        if index > 0 {
+            digest.update(b",");
+        }
+        let row = (&log.dir_name, log.verdict.is_applied(), step_rows(&log.steps), stamp_rows(&log.stamps));
+        digest.update(&text_of(&row));
+    }
+    digest.update(b"]");
+    hex(digest.finish().as_ref())
+}
+
+fn text_of(value: &(impl Serialize + Debug)) -> Vec<u8> {
+    // Only a path that is not UTF-8 fails to serialize; its debug form is as unique.
+    serde_json::to_vec(value).unwrap_or_else(|_| format!("{value:?}").into_bytes())
+}
+
+type StepRow<Text, Action> = (Text, Action, Quarantine, bool, Text);
+type StampRow<Text> = (Text, u64, u64, i64);
+
+/// The deserialized form of [`log_row`].
+#[derive(Deserialize)]
+struct PartitionPlanRow(
+    String,
+    Option<TopicPartition>,
+    Verdict,
+    Vec<Finding>,
+    Vec<StepRow<String, StepAction>>,
+    Vec<SegmentSummary>,
+    [Option<Offset>; 4],
+    RecoveryConfig,
+    u64,
+    Vec<StampRow<String>>,
+);
+
+/// Returns a partition's whole plan in the form that [`PartitionPlanRow`] reads.
+fn log_row(log: &PartitionPlan) -> impl Serialize {
+    (
+        &log.dir_name,
+        &log.topic_partition,
+        &log.verdict,
+        &log.findings,
+        step_rows(&log.steps),
+        &log.segments,
+        [log.log_start_offset, log.log_end_offset, log.recovery_point, log.high_watermark],
+        log.config,
+        log.scan_bytes,
+        stamp_rows(&log.stamps),
+    )
+}
+
+/// Returns steps as rows.
+fn step_rows(steps: &[Step]) -> Vec<StepRow<&str, &StepAction>> {
+    let rows = steps.iter().map(|step| {
+        let file = step.file.as_str();
+        let reason = step.reason.as_str();
+        (file, &step.action, step.quarantine, step.after_sync, reason)
+    });
+    rows.collect()
+}
+
+/// Returns stamps as rows.
+fn stamp_rows(stamps: &[FileStamp]) -> Vec<StampRow<&str>> {
+    let stamps = stamps.iter();
+    let rows = stamps.map(|stamp| (stamp.name.as_str(), stamp.inode, stamp.len, stamp.mtime_ns));
+    rows.collect()
+}
+
+impl From<PartitionPlanRow> for PartitionPlan {
+    fn from(row: PartitionPlanRow) -> Self {
+        let step =
+            |(file, action, quarantine, after_sync, reason)| Step { file, action, quarantine, after_sync, reason };
+        let stamp = |(name, inode, len, mtime_ns)| FileStamp { name, inode, len, mtime_ns };
+        let [log_start_offset, log_end_offset, recovery_point, high_watermark] = row.6;
+        Self {
+            dir_name: row.0,
+            topic_partition: row.1,
+            verdict: row.2,
+            findings: row.3,
+            steps: row.4.into_iter().map(step).collect(),
+            segments: row.5,
+            log_start_offset,
+            log_end_offset,
+            recovery_point,
+            high_watermark,
+            config: row.7,
+            scan_bytes: row.8,
+            stamps: row.9.into_iter().map(stamp).collect(),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::store::plan_hash::plan_hash;
-    use crate::plan::{FileStamp, HandOver, LogDirPlan, PlanKind, Quarantine, Step, StepAction, Verdict};
-    use crate::terms::{KafkaVersion, Offset, Timestamp};
+    use crate::plan::{LogDirPlan, PlanKind};
+    use crate::terms::Timestamp;
 
     /// Returns a plan whose log dirs have these numbers of partitions.
     fn plan_of(counts: &[usize]) -> RecoveryPlan {

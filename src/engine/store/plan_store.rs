@@ -1,27 +1,56 @@
-//! Stores plans for a later apply: `STATE/plans/HASH/{plan.jsonl.lz4, contents, loss.json, scanned.json, outline.json}`.
+//! Stores plans for a later apply, in `STATE/plans/HASH/`.
+//!
+//! | File | Content |
+//! |---|---|
+//! | `plan.jsonl.lz4` | the plan |
+//! | `contents` | the file contents that its steps write |
+//! | `loss.json` | its loss account |
+//! | `scanned.json` | the change times of the scanned segments |
+//! | `outline.json` | the partitions that a recovery covers, and the plans of those with a loss or a decision |
 //!
 //! A plan's folder appears atomically: it is filled under a temporary name and then renamed.
+//!
+//! The change times show whether the scan behind a plan still holds, because a plan's stamps miss a write that keeps
+//! the modification time. They are kept beside the plan, because a stored plan must keep its hash.
+//!
+//! The outline is a cache. Each `status` looks for open decisions, and need not parse thousands of routine partitions
+//! for that.
 
+use std::collections::HashSet;
 use std::fs::File;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::content_pack::ContentPack;
-use super::plan_file;
-use super::plan_hash::plan_hash;
-use crate::disk::{DiskAction, DiskError, files, release_free_memory};
+use serde::{Deserialize, Serialize};
+
+use super::admin_store;
+use super::contents::ContentPack;
+use super::damage_store::{DamageRecord, DamageStore, DamageSubject};
+use super::plan_file::{self, plan_hash};
+use crate::disk::{DiskAction, DiskError, FileVersion, Storage, files, release_free_memory};
 use crate::engine::EngineError;
 use crate::engine::job::process::is_alive;
-use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
-use crate::plan::{Content, RecoveryPlan, StepAction};
+use crate::format::file_name::{FileKind, segment_file_name};
+use crate::log::Finding;
+use crate::plan::loss::{Holders, LossAccount, LossOutlook, Unchecked};
+use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan, StepAction, StepContent, Verdict};
 
 const PLAN: &str = "plan.jsonl.lz4";
-pub(super) const CONTENTS: &str = "contents";
+const CONTENTS: &str = "contents";
 const LOSS: &str = "loss";
 pub(super) const STAGING: &str = ".staging-";
 const MIN_PREFIX: usize = 8;
+
+/// Makes temporary plan file names unique between threads.
+static NEXT_TEMP_NUMBER: AtomicU64 = AtomicU64::new(0);
+
+const OUTLINE: &str = "outline";
+/// A plan with fewer routine partitions is read as quickly as its outline.
+const MIN_ROUTINE: usize = 500;
+
+const SCANNED: &str = "scanned";
 
 /// A plan that is not stored yet, with the file contents that its steps write.
 #[derive(Debug)]
@@ -30,7 +59,7 @@ pub struct DraftPlan {
     /// The plan's verdicts, findings and steps.
     pub plan: RecoveryPlan,
     /// Contents that did not fit the memory budget, if any.
-    pub(in crate::engine) staging: Option<Staging>,
+    pub(in crate::engine) staging: Option<DraftFolder>,
 }
 
 impl DraftPlan {
@@ -45,7 +74,7 @@ impl DraftPlan {
     }
 
     /// Returns the bytes that a step writes.
-    pub fn content(&self, content: &Content) -> Result<Arc<[u8]>, EngineError> {
+    pub fn content(&self, content: &StepContent) -> Result<Arc<[u8]>, EngineError> {
         match (&content.bytes, &self.staging) {
             (Some(bytes), _) => Ok(Arc::clone(bytes)),
             (None, Some(staging)) => staging.pack.bytes(content),
@@ -68,14 +97,14 @@ pub struct StoredPlan {
 
 impl StoredPlan {
     /// Returns the bytes that a step writes, verified against their hash.
-    pub fn content(&self, content: &Content) -> Result<Arc<[u8]>, EngineError> {
+    pub fn content(&self, content: &StepContent) -> Result<Arc<[u8]>, EngineError> {
         self.pack.bytes(content)
     }
 }
 
 /// A temporary folder for the contents of a plan that is not stored yet. Dropping it removes the folder.
 #[derive(Debug)]
-pub(in crate::engine) struct Staging {
+pub(in crate::engine) struct DraftFolder {
     dir: RemoveOnDrop,
     pub(in crate::engine) pack: ContentPack,
 }
@@ -83,7 +112,7 @@ pub(in crate::engine) struct Staging {
 #[derive(Debug)]
 struct RemoveOnDrop(PathBuf);
 
-impl Staging {
+impl DraftFolder {
     /// Creates an empty staging folder under `plans`.
     fn create(plans: &Path) -> Result<Self, DiskError> {
         static NEXT: AtomicU64 = AtomicU64::new(0);
@@ -112,9 +141,6 @@ pub struct PlanStore {
     pub(super) plans: PathBuf,
 }
 
-/// Makes temporary plan file names unique between threads.
-static NEXT_TEMP_NUMBER: AtomicU64 = AtomicU64::new(0);
-
 impl PlanStore {
     /// Returns the store of a state dir; nothing is created yet.
     pub fn new(state_dir: &Path) -> Self {
@@ -122,8 +148,8 @@ impl PlanStore {
     }
 
     /// Creates a staging folder for a plan's contents.
-    pub(in crate::engine) fn stage(&self) -> Result<Staging, DiskError> {
-        Staging::create(&self.plans)
+    pub(in crate::engine) fn stage(&self) -> Result<DraftFolder, DiskError> {
+        DraftFolder::create(&self.plans)
     }
 
     /// Stores a plan durably and returns it; storing the same plan again changes nothing.
@@ -139,7 +165,7 @@ impl PlanStore {
         if folder.join(PLAN).exists() {
             return self.open_again(&hash, plan);
         }
-        let Staging { dir, pack } = staging;
+        let DraftFolder { dir, pack } = staging;
         let path = dir.0.join(PLAN);
         write_plan(&path, &mut plan)?;
         pack.sync().map_err(DiskError::of(DiskAction::Sync, &dir.0.join(CONTENTS)))?;
@@ -205,13 +231,13 @@ impl PlanStore {
     /// Stores the loss account that was shown with a plan. The hash does not cover it, because it depends on the time and
     /// on the other brokers.
     pub(crate) fn save_loss(&self, hash: &str, loss: &LossAccount) -> Result<(), EngineError> {
-        super::live_store::write(&self.plans.join(hash), LOSS, loss)
+        admin_store::write(&self.plans.join(hash), LOSS, loss)
     }
 
     /// Returns the loss account of a plan. For one that was stored without it, that is what the plan alone shows.
     pub(crate) fn loss_of(&self, stored: &StoredPlan) -> LossAccount {
         self.saved_loss(&stored.hash).unwrap_or_else(|| {
-            let mut loss = LossAccount::of_plan(&stored.plan, Outlook::AfterPlan, &|_| Holders::default());
+            let mut loss = LossAccount::of_plan(&stored.plan, LossOutlook::AfterPlan, &|_| Holders::default());
             loss.unchecked.extend([Unchecked::Leader, Unchecked::Retention]);
             loss
         })
@@ -258,7 +284,7 @@ impl PlanStore {
     }
 
     /// Returns the hashes of those plans. It reads only the first line of each plan.
-    pub(super) fn recovery_hashes<'a>(&'a self, log_dirs: &'a [PathBuf]) -> impl Iterator<Item = String> + 'a {
+    fn recovery_hashes<'a>(&'a self, log_dirs: &'a [PathBuf]) -> impl Iterator<Item = String> + 'a {
         let mut by_time: Vec<(std::time::SystemTime, String)> = self
             .hashes()
             .unwrap_or_default()
@@ -309,6 +335,57 @@ impl PlanStore {
             }
         }
     }
+
+    /// Stores the outline of a large recovery, if there is space for it.
+    pub(crate) fn save_outline(&self, stored: &StoredPlan) {
+        let outline = if stored.plan.is_recovery() { outline_of(&stored.plan) } else { Vec::new() };
+        let (routine, others) =
+            outline.iter().fold((0, 0), |sum, dir| (sum.0 + dir.routine.len(), sum.1 + dir.others.len()));
+        if routine >= MIN_ROUTINE.max(others) {
+            let _ = admin_store::write(&self.plans.join(&stored.hash), OUTLINE, &outline);
+        }
+    }
+
+    /// Returns the outlines of [`Self::recoveries`], each in the order of `log_dirs`.
+    pub(crate) fn outlines<'a>(&'a self, log_dirs: &'a [PathBuf]) -> impl Iterator<Item = Vec<DirOutline>> + 'a {
+        self.recovery_hashes(log_dirs).filter_map(|hash| {
+            let bytes = std::fs::read(self.plans.join(&hash).join(format!("{OUTLINE}.json"))).unwrap_or_default();
+            serde_json::from_slice(&bytes).ok().or_else(|| Some(outline_of(&self.read(&hash).ok()?)))
+        })
+    }
+
+    /// Stores the change times of the segments that a plan has scanned. `listed` has the listings from before the scan.
+    pub(crate) fn save_change_times(&self, stored: &StoredPlan, listed: &dyn Storage) -> Result<(), EngineError> {
+        let mut segments = Vec::new();
+        for (log_dir, log) in recovered(&stored.plan) {
+            let names: HashSet<_> = scanned(log).map(|(name, _)| name).collect();
+            if names.is_empty() {
+                continue;
+            }
+            let dir = log_dir.join(&log.dir_name);
+            // The job refuses a partition that cannot be listed.
+            let files = listed.list(&dir).into_iter().flatten();
+            let files = files.filter(|file| names.contains(&file.name));
+            segments.extend(files.map(|file| (dir.join(&file.name), file.stat.changed_ns)));
+        }
+        if segments.is_empty() {
+            return Ok(());
+        }
+        let folder = self.plans.join(&stored.hash);
+        let contents = change_time(&folder.join(CONTENTS));
+        admin_store::write(&folder, SCANNED, &ChangeTimes { contents, segments })
+    }
+
+    fn changed_segment(&self, hash: &str) -> Option<PathBuf> {
+        let folder = self.plans.join(hash);
+        let bytes = std::fs::read(folder.join(format!("{SCANNED}.json"))).ok()?;
+        let times: ChangeTimes = serde_json::from_slice(&bytes).ok()?;
+        if times.contents != change_time(&folder.join(CONTENTS)) {
+            return None;
+        }
+        let mut segments = times.segments.into_iter();
+        segments.find_map(|(path, then)| (change_time(&path) != Some(then)).then_some(path))
+    }
 }
 
 pub(super) fn is_plan_hash(name: &str) -> bool {
@@ -331,7 +408,7 @@ fn read_plan(path: &Path) -> Result<RecoveryPlan, EngineError> {
 }
 
 /// Returns every content that the plan's steps write.
-fn contents_of(plan: &mut RecoveryPlan) -> impl Iterator<Item = &mut Content> {
+fn contents_of(plan: &mut RecoveryPlan) -> impl Iterator<Item = &mut StepContent> {
     plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions).flat_map(|partition| {
         let steps = partition.steps.iter_mut();
         let written = steps.filter_map(|step| match &mut step.action {
@@ -339,7 +416,7 @@ fn contents_of(plan: &mut RecoveryPlan) -> impl Iterator<Item = &mut Content> {
             _ => None,
         });
         let salvage = match &mut partition.verdict {
-            crate::plan::Verdict::Salvage(salvage) => Some(salvage.contents()),
+            Verdict::Salvage(salvage) => Some(salvage.contents()),
             _ => None,
         };
         written.chain(salvage.into_iter().flatten())
@@ -367,4 +444,90 @@ pub(super) fn remove_if_there(path: &Path) -> Result<(), DiskError> {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(DiskError::new(DiskAction::Remove, path, error)),
         _ => Ok(()),
     }
+}
+
+/// The partitions that a plan covers in one log dir.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct DirOutline {
+    /// The dir names of those that lose nothing.
+    pub(crate) routine: Vec<String>,
+    pub(crate) others: Vec<PartitionPlan>,
+}
+
+fn outline_of(plan: &RecoveryPlan) -> Vec<DirOutline> {
+    let outlines = plan.log_dirs.iter().map(|dir| {
+        let mut outline = DirOutline { routine: Vec::new(), others: Vec::new() };
+        for log in &dir.partitions {
+            match log.verdict {
+                Verdict::Skipped { .. } => {}
+                Verdict::Nothing | Verdict::Recover if log.findings.iter().all(Finding::is_quiet) => {
+                    outline.routine.push(log.dir_name.clone());
+                }
+                _ => outline.others.push(log.clone()),
+            }
+        }
+        outline
+    });
+    outlines.collect()
+}
+
+/// The change times of the files that a plan has scanned, in nanoseconds.
+#[derive(Serialize, Deserialize)]
+struct ChangeTimes {
+    /// That of the plan's own contents. It differs on a host that was restored from an archive, as all others do.
+    contents: Option<i64>,
+    segments: Vec<(PathBuf, i64)>,
+}
+
+/// Fails if a segment that the plan has scanned was changed, or was found damaged, since.
+///
+/// The change times do not count for a resumed job: its own steps, and the remedy for its failure, set them too.
+pub(in crate::engine) fn check_scan(state_dir: &Path, stored: &StoredPlan, is_resumed: bool) -> Result<(), String> {
+    let stale = |path: &Path, how: &str| format!("{} {how} since the plan was made", path.display());
+    let damage = DamageStore::open(state_dir, false);
+    for (log_dir, log) in recovered(&stored.plan) {
+        let mut records = damage.records_in(log_dir, &log.dir_name).iter();
+        if let Some(record) = records.find(|record| contradicts(record, log)) {
+            let path = log_dir.join(&log.dir_name).join(&record.file.name);
+            return Err(stale(&path, "was found damaged"));
+        }
+    }
+    if !is_resumed && let Some(path) = PlanStore::new(state_dir).changed_segment(&stored.hash) {
+        return Err(stale(&path, "or its attributes changed"));
+    }
+    Ok(())
+}
+
+/// Checks whether a record is about bytes that the plan takes for valid. A salvage repairs the recorded damage.
+fn contradicts(record: &DamageRecord, log: &PartitionPlan) -> bool {
+    let DamageSubject::Place { place, .. } = &record.subject else {
+        return false;
+    };
+    let name = &record.file.name;
+    let position = place.position.0;
+    let mut findings = log.findings.iter().filter(|finding| finding.file.as_ref() == Some(name));
+    log.verdict.salvage().is_none()
+        && log.stamps.contains(&record.file)
+        && scanned(log).any(|(file, valid)| file == *name && position < valid)
+        && !findings.any(|finding| finding.position.is_some_and(|at| at.0 <= position))
+}
+
+/// Returns the partitions that a plan recovers in Kafka's place, each with its log dir.
+fn recovered(plan: &RecoveryPlan) -> impl Iterator<Item = (&Path, &PartitionPlan)> {
+    let recovers = matches!(plan.act, PlanKind::Recover | PlanKind::Truncate) && plan.undoes.is_none();
+    let dirs = plan.log_dirs.iter().filter(move |_| recovers);
+    dirs.flat_map(|dir| dir.partitions.iter().map(move |log| (dir.path.as_path(), log)))
+        .filter(|(_, log)| log.verdict.reaches_end())
+}
+
+/// Returns the name and the valid bytes of each segment in which the scan found any.
+fn scanned(log: &PartitionPlan) -> impl Iterator<Item = (String, u64)> {
+    log.segments.iter().filter_map(|segment| {
+        let valid = segment.valid_bytes.filter(|bytes| segment.scanned && *bytes > 0)?;
+        Some((segment_file_name(segment.base_offset, FileKind::Log), valid))
+    })
+}
+
+fn change_time(path: &Path) -> Option<i64> {
+    FileVersion::of(path).map(|version| version.changed_ns)
 }

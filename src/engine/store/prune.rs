@@ -8,7 +8,7 @@ use std::fs::{File, TryLockError};
 use std::path::Path;
 
 use super::plan_store::{STAGING, is_plan_hash};
-use crate::disk::{DiskAction, DiskError, Listed, RealStorage, Storage as _, files};
+use crate::disk::{DiskAction, DiskError, ListedEntry, RealStorage, Storage as _, files};
 use crate::engine::backup::journal::{JournalContents, journal_path};
 use crate::engine::{JobOutcome, JobState, JobSummary, jobs_dir, list_jobs};
 use crate::terms::Order;
@@ -122,7 +122,7 @@ fn old_folders(dir: &Path) -> Vec<String> {
     old
 }
 
-fn newest_first(dir: &Path) -> Vec<Listed> {
+fn newest_first(dir: &Path) -> Vec<ListedEntry> {
     // `list` may return a listing that this command has cached.
     let (mut entries, _) = RealStorage.list_sparing(dir, |_| false).unwrap_or_default();
     entries.order_by_key(|file| file.stat.mtime_ns);

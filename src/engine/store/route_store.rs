@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::live_store::{read, remove, write};
+use super::admin_store::{read, remove, write};
 use crate::engine::EngineError;
 use crate::plan::{PendingLimit, RunRecord};
 

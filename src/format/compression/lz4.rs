@@ -16,7 +16,7 @@
 
 use twox_hash::XxHash32;
 
-use super::codec::{Compression, DecompressError, Lz4Header};
+use super::{Compression, DecompressError, Lz4Header};
 use crate::format::cursor::Cursor;
 
 const MAGIC: [u8; 4] = [0x04, 0x22, 0x4d, 0x18];
@@ -125,7 +125,7 @@ fn corrupt(detail: impl std::fmt::Display) -> DecompressError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::format::compression::tests::compress;
+    use crate::format::compression::tests::compress_any_size;
 
     #[test]
     fn xxh32_matches_the_reference_values() {
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn a_wrong_header_checksum_matters_only_since_magic_1() {
-        let mut bytes = compress(Compression::Lz4, b"kafka");
+        let mut bytes = compress_any_size(Compression::Lz4, b"kafka");
         bytes[6] ^= 0xff;
         assert!(decompress(&bytes, Lz4Header::Checked, 100).is_err());
         assert_eq!(decompress(&bytes, Lz4Header::Unreliable, 100), Ok(b"kafka".to_vec()));
@@ -156,7 +156,7 @@ mod tests {
 
     #[test]
     fn dependent_blocks_are_refused_as_kafka_does() {
-        let mut bytes = compress(Compression::Lz4, b"kafka");
+        let mut bytes = compress_any_size(Compression::Lz4, b"kafka");
         bytes[4] &= !0x20;
         assert!(decompress(&bytes, Lz4Header::Unreliable, 100).is_err());
     }

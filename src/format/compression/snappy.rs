@@ -9,7 +9,7 @@
 //!
 //! Input without this header is one raw block.
 
-use super::codec::{Compression, DecompressError};
+use super::{Compression, DecompressError};
 use crate::format::cursor::Cursor;
 
 const MAGIC: [u8; 8] = *b"\x82SNAPPY\0";

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::json::{Part, compact, label, parts};
+use super::json::{OutputPart, compact, label, parts};
 
 /// The characters that are kept of a host's error.
 const REASON_CHARS: usize = 200;
@@ -99,7 +99,7 @@ struct Collector<'a> {
 }
 
 impl<'a> Collector<'a> {
-    fn part(&mut self, part: &Part<'a>) {
+    fn part(&mut self, part: &OutputPart<'a>) {
         let text = part.text.trim();
         if CHATTER.iter().any(|start| text.starts_with(start)) || is_closing(text) {
             return;

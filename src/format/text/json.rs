@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// A piece of the input.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub(crate) struct Part<'a> {
+pub(crate) struct OutputPart<'a> {
     /// The line on which the part begins, from 1.
     pub line: usize,
     /// The text before the object on its line, or a whole line without an object.
@@ -75,13 +75,13 @@ struct Open<'a> {
 
 impl<'a> Open<'a> {
     /// Returns the first line as text, for an object that never ends.
-    fn unfinished(self) -> Part<'a> {
-        Part { line: self.line, text: self.first, object: None }
+    fn unfinished(self) -> OutputPart<'a> {
+        OutputPart { line: self.line, text: self.first, object: None }
     }
 }
 
 /// Splits `text` into objects and other lines, in the order of their first lines. Blank lines are left out.
-pub(crate) fn parts(text: &str) -> Vec<Part<'_>> {
+pub(crate) fn parts(text: &str) -> Vec<OutputPart<'_>> {
     let mut parts = Vec::new();
     // The open objects by the label that their lines start with.
     let mut open: BTreeMap<&str, Open<'_>> = BTreeMap::new();
@@ -100,7 +100,7 @@ pub(crate) fn parts(text: &str) -> Vec<Part<'_>> {
                 open.insert(key, object);
             } else if let Some(end) = object.nesting.end_in(body) {
                 let (last, after) = body.split_at(end);
-                parts.push(Part {
+                parts.push(OutputPart {
                     line: object.line,
                     text: object.before,
                     object: Some(Cow::Owned(object.json + last)),
@@ -123,11 +123,11 @@ pub(crate) fn parts(text: &str) -> Vec<Part<'_>> {
                 break;
             };
             let (json, after) = json.split_at(end);
-            parts.push(Part { line: number, text: before, object: Some(Cow::Borrowed(json)) });
+            parts.push(OutputPart { line: number, text: before, object: Some(Cow::Borrowed(json)) });
             rest = after;
         }
         if !rest.trim().is_empty() {
-            parts.push(Part { line: number, text: rest, object: None });
+            parts.push(OutputPart { line: number, text: rest, object: None });
         }
     }
     parts.extend(open.into_values().map(Open::unfinished));

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::broker_login::BrokerFiles;
+use super::login::BrokerFiles;
 use crate::client::{Listener, ListenerEffect, ListenerFault, SettingsOwner, TlsUse};
 use crate::host::Host;
 use crate::settings::broker_login::{ListenerRole, SecuredListener};

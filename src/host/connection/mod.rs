@@ -1,37 +1,39 @@
-//! Creates the client of the running cluster from the command line and this host's broker.
+//! Creates the client of the running cluster, or of one controller, from the command line and this host's broker.
+//!
+//! A client can be restricted to the cluster that the local log dirs belong to. It then compares the ids on every new
+//! connection, before it sends any other request.
+//!
+//! The partitions on disk are listed, so that topics which ACLs hide from the client are noticed.
 
-mod broker_login;
-mod controller;
-mod hidden;
-mod identity;
 mod listeners;
 mod login;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(crate) use identity::{ExpectedCluster, confirm_cluster};
-
-pub(crate) use self::controller::{controller_client, lacks_controller_login};
-pub(crate) use self::listeners::{FaultyListener, listener_faults};
-pub(crate) use self::login::broker_identity;
-pub(crate) use self::login::{Login, connector_of, login_offer, uses_broker_login};
-use crate::client::KafkaError;
-use crate::client::{Address, Client, ClientError, Connector, FindBrokers, network};
-use crate::cluster::MetadataImage;
+use crate::client::{Address, Client, ClientError, ClientFactory, FindBrokers, KafkaError, network};
 use crate::context::{Context, ErrorCode, Exit, OpError};
+use crate::disk::{DiskEntryKind, RealStorage, Storage as _};
+use crate::format::file_name::DirName;
 use crate::format::properties::Properties;
 use crate::host::cluster::peers;
 use crate::host::launch::{enter_container_of, expand};
-use crate::host::old_listeners::derive_listeners;
-use crate::host::ports::is_dedicated_controller;
-use crate::host::{Candidate, Identity, choose_version, cluster_entry, cluster_topic_settings, find_candidates};
+use crate::host::ports::{derive_listeners, is_dedicated_controller};
+use crate::host::{
+    BrokerCandidate, BrokerIdentity, Host, choose_version, cluster_entry, cluster_topic_settings, find_candidates,
+};
+use crate::metadata::MetadataImage;
+use crate::observe::cluster::{ClusterSample, HiddenTopics, LocalPartitions, find_hidden_topics};
 use crate::observe::read_text;
 use crate::settings::BrokerListener;
-use crate::settings::broker_login::{Peers, is_requested};
+use crate::settings::broker_login::{PeerListener, Peers, is_requested};
 use crate::terms::broker_login::step as login_step;
-use crate::terms::{CommandLine, shell};
+use crate::terms::{CommandLine, TopicPartition, rights, shell};
+
+pub(crate) use self::listeners::{FaultyListener, listener_faults};
+pub(crate) use self::login::{LoginChoice, broker_identity, connector_of, login_offer, uses_broker_login};
 
 /// How long a listener on this host may take to accept a connection.
 const LISTENER_TIMEOUT: Duration = Duration::from_millis(500);
@@ -59,6 +61,23 @@ pub(crate) struct HostBroker {
     pub log_dirs: Vec<PathBuf>,
 }
 
+impl HostBroker {
+    /// Finds the topics that `sample` lacks because ACLs hide them, on `broker` or on all brokers. `host` is the broker of
+    /// this host, if there is one.
+    pub(crate) async fn hidden_topics(
+        host: Option<&Self>,
+        client: &Client,
+        sample: &ClusterSample,
+        broker: Option<i32>,
+    ) -> Result<HiddenTopics, ClientError> {
+        let local = host.map(|host| LocalPartitions {
+            broker: host.node_id,
+            log_dirs: host.log_dirs.iter().map(|dir| partitions_in(dir)).collect(),
+        });
+        find_hidden_topics(client, sample, local, broker).await
+    }
+}
+
 /// A [`LiveClient`] with a runtime, for callers that block.
 pub(crate) struct BlockingClient {
     pub(crate) client: Arc<Client>,
@@ -66,155 +85,6 @@ pub(crate) struct BlockingClient {
     pub(crate) node_id: Option<i32>,
     pub(crate) host: Option<HostBroker>,
     runtime: tokio::runtime::Runtime,
-}
-
-/// Returns a client of the cluster that `--bootstrap` names, or else of this host's broker `candidate`.
-///
-/// If that broker is not listening or is silent, the other brokers in its metadata log are tried too. The client refuses brokers
-/// whose cluster id differs from the one in the local log dirs.
-///
-/// # Errors
-///
-/// No address is known, or the client properties are unreadable or invalid.
-pub(crate) fn live_client(context: &Context, candidate: Result<Candidate, OpError>) -> Result<LiveClient, OpError> {
-    live_client_with(context, candidate, None)
-}
-
-/// Works like [`live_client`]. With the `image` of the metadata log, it does not read that log.
-pub(crate) fn live_client_with(
-    context: &Context,
-    candidate: Result<Candidate, OpError>,
-    image: Option<Arc<MetadataImage>>,
-) -> Result<LiveClient, OpError> {
-    refuse_in_demo(&[])?;
-    let expected = ExpectedCluster::of(context, candidate.as_ref());
-    let is_in_container = candidate.as_ref().is_ok_and(enter_container_of);
-    let host = candidate.as_ref().ok().and_then(host_broker);
-    let node_id = host.as_ref().map(|host| host.node_id);
-    let (mut node, not_found) = match candidate {
-        Ok(node) => (Some(node), None),
-        Err(error) if is_requested() && uses_broker_login(context) => {
-            return Err(error.hint("--broker-login needs the broker whose login it uses."));
-        }
-        Err(error) => (None, Some(error)),
-    };
-    if let Some(node) = &mut node {
-        let version = choose_version(&context.settings, node, None).version;
-        derive_listeners(&mut node.broker.properties, version);
-    }
-    let login = Login::of(context, node.as_ref(), Peers::Brokers)?;
-    let find_peers = match (&context.bootstrap, &node, &host) {
-        (None, Some(node), Some(host)) => Some(peer_finder(context.clone(), node.clone(), host.clone(), image.clone())),
-        _ => None,
-    };
-    let named = context.bootstrap.as_deref().map(|list| (list, "--bootstrap"));
-    let (connector, list, found_by) =
-        match (named.or(login.bootstrap_servers().map(|servers| (servers, "bootstrap.servers"))), &node) {
-            (Some((list, option)), _) => {
-                let list = parse(list, option)?;
-                (connector_for_named(context, &login, &list, image)?, list, option.to_owned())
-            }
-            (None, Some(node)) => {
-                let (listener, path) = local_listener(node, &login, is_in_container)?;
-                let connector = login.connector(context)?;
-                let mut list = listener_addresses(context, &login, &connector, &listener, image.clone())?;
-                let mut found_by = format!("listener {} of {}", listener.name, path.display());
-                if let Some(host) = &host
-                    && !list.iter().any(is_listening)
-                    && let Some(others) = other_brokers(context, node, host, image)
-                {
-                    list.extend(others);
-                    found_by.push_str(if node.broker.uses_zookeeper() {
-                        ", and the other brokers from ZooKeeper"
-                    } else {
-                        ", and the other brokers from its metadata log"
-                    });
-                }
-                (connector, list, found_by)
-            }
-            (None, None) => return Err(not_found.unwrap_or_else(unknown_listeners)),
-        };
-    refuse_in_demo(&list)?;
-    let client = connector.client(list).with_fallback(find_peers);
-    Ok(LiveClient { client: Arc::new(expected.restrict(client)), found_by, node_id, host })
-}
-
-/// Returns the credentials for addresses that the operator has named.
-///
-/// A login comes before the cluster id can be compared. So the broker's password goes only to addresses that the broker
-/// itself would send it to, and the `broker.login` setting does not apply to any other.
-fn connector_for_named(
-    context: &Context,
-    login: &Login<'_>,
-    list: &[Address],
-    image: Option<Arc<MetadataImage>>,
-) -> Result<Connector, OpError> {
-    let Login::Broker(node, listener) = login else {
-        return login.connector(context);
-    };
-    let own = BrokerListener::all_of(&node.broker)
-        .into_iter()
-        .filter(|listener| login.fits(&listener.name, &listener.protocol));
-    let mut known: Vec<Address> =
-        own.flat_map(|listener| listener.addresses).filter_map(|address| Address::parse(&address).ok()).collect();
-    if !list.iter().all(|address| known.contains(address)) {
-        known.extend(stored_image(context, node, image).iter().flat_map(|stored| login.registered(stored, |_| true)));
-    }
-    let Some(stranger) = list.iter().find(|address| !known.contains(address)) else {
-        return login.connector(context);
-    };
-    if !is_requested() {
-        return Login::Anonymous.connector(context);
-    }
-    let connector = login.connector(context)?;
-    if !connector.reveals_secret() {
-        return Ok(connector);
-    }
-    Err(OpError::refused(format!(
-        "the broker's password is not sent to {stranger}, because no broker of this cluster is known to have listener {} there",
-        listener.name
-    ))
-    .code(ErrorCode::ClusterMismatch)
-    .hint("Leave out --bootstrap, or name a broker by its advertised address. For any other, pass --command-config FILE."))
-}
-
-/// Returns the addresses at which krescue tries a listener of this host's broker.
-fn listener_addresses(
-    context: &Context,
-    login: &Login<'_>,
-    connector: &Connector,
-    listener: &BrokerListener,
-    image: Option<Arc<MetadataImage>>,
-) -> Result<Vec<Address>, OpError> {
-    if let Login::Broker(node, _) = login
-        && connector.checks_host_name()
-    {
-        // The certificate need only have the name that the peers use. Without one in the settings, Kafka takes the host's.
-        let registered = || {
-            let id = host_broker(node)?.node_id;
-            login.registered(&*stored_image(context, node, image)?, |broker_id| broker_id == id).pop()
-        };
-        let configured = |key: &str| {
-            let mut entries =
-                node.broker.properties.get(key)?.split(',').filter_map(|listener| listener.trim().split_once("://"));
-            Some(entries.find(|(name, _)| name.eq_ignore_ascii_case(&listener.name))?.1)
-        };
-        let advertised = configured("advertised.listeners").or_else(|| configured("listeners"));
-        if let Some(address) = advertised.and_then(|address| Address::parse(address).ok()).or_else(registered) {
-            return Ok(vec![address]);
-        }
-    }
-    parse(&listener.addresses.join(","), "the broker's listener")
-}
-
-/// Returns the `known` cluster metadata, or else reads the one that `node` has.
-fn stored_image(context: &Context, node: &Candidate, known: Option<Arc<MetadataImage>>) -> Option<Arc<MetadataImage>> {
-    known.or_else(|| cluster_topic_settings(&context.settings, node, &node.broker.log_dirs.value).ok()?.image)
-}
-
-/// Refuses in a demo, unless its recorded cluster answers for all of `addresses`.
-fn refuse_in_demo(addresses: &[Address]) -> Result<(), OpError> {
-    network::refusal(addresses).map_or(Ok(()), |reason| Err(OpError::refused(reason)))
 }
 
 impl BlockingClient {
@@ -250,7 +120,7 @@ impl BlockingClient {
     }
 
     /// Returns a client of the cluster of a broker that is open already.
-    pub(crate) fn of_host(host: &crate::host::Host) -> Result<Self, OpError> {
+    pub(crate) fn of_host(host: &Host) -> Result<Self, OpError> {
         Self::of_live(live_client_with(
             host.context(),
             Ok(host.candidate.clone()),
@@ -283,6 +153,162 @@ impl BlockingClient {
     }
 }
 
+/// Returns a client of the cluster that `--bootstrap` names, or else of this host's broker `candidate`.
+///
+/// If that broker is not listening or is silent, the other brokers in its metadata log are tried too. The client refuses brokers
+/// whose cluster id differs from the one in the local log dirs.
+///
+/// # Errors
+///
+/// No address is known, or the client properties are unreadable or invalid.
+pub(crate) fn live_client(
+    context: &Context,
+    candidate: Result<BrokerCandidate, OpError>,
+) -> Result<LiveClient, OpError> {
+    live_client_with(context, candidate, None)
+}
+
+/// Works like [`live_client`]. With the `image` of the metadata log, it does not read that log.
+pub(crate) fn live_client_with(
+    context: &Context,
+    candidate: Result<BrokerCandidate, OpError>,
+    image: Option<Arc<MetadataImage>>,
+) -> Result<LiveClient, OpError> {
+    refuse_in_demo(&[])?;
+    let expected = ExpectedCluster::of(context, candidate.as_ref());
+    let is_in_container = candidate.as_ref().is_ok_and(enter_container_of);
+    let host = candidate.as_ref().ok().and_then(host_broker);
+    let node_id = host.as_ref().map(|host| host.node_id);
+    let (mut node, not_found) = match candidate {
+        Ok(node) => (Some(node), None),
+        Err(error) if is_requested() && uses_broker_login(context) => {
+            return Err(error.hint("--broker-login needs the broker whose login it uses."));
+        }
+        Err(error) => (None, Some(error)),
+    };
+    if let Some(node) = &mut node {
+        let version = choose_version(&context.settings, node, None).version;
+        derive_listeners(&mut node.broker.properties, version);
+    }
+    let login = LoginChoice::of(context, node.as_ref(), Peers::Brokers)?;
+    let find_peers = match (&context.bootstrap, &node, &host) {
+        (None, Some(node), Some(host)) => Some(peer_finder(context.clone(), node.clone(), host.clone(), image.clone())),
+        _ => None,
+    };
+    let named = context.bootstrap.as_deref().map(|list| (list, "--bootstrap"));
+    let (connector, list, found_by) =
+        match (named.or(login.bootstrap_servers().map(|servers| (servers, "bootstrap.servers"))), &node) {
+            (Some((list, option)), _) => {
+                let list = parse_addresses(list, option)?;
+                (connector_for_named(context, &login, &list, image)?, list, option.to_owned())
+            }
+            (None, Some(node)) => {
+                let (listener, path) = local_listener(node, &login, is_in_container)?;
+                let connector = login.connector(context)?;
+                let mut list = listener_addresses(context, &login, &connector, &listener, image.clone())?;
+                let mut found_by = format!("listener {} of {}", listener.name, path.display());
+                if let Some(host) = &host
+                    && !list.iter().any(is_listening)
+                    && let Some(others) = other_brokers(context, node, host, image)
+                {
+                    list.extend(others);
+                    found_by.push_str(if node.broker.uses_zookeeper() {
+                        ", and the other brokers from ZooKeeper"
+                    } else {
+                        ", and the other brokers from its metadata log"
+                    });
+                }
+                (connector, list, found_by)
+            }
+            (None, None) => return Err(not_found.unwrap_or_else(unknown_listeners)),
+        };
+    refuse_in_demo(&list)?;
+    let client = connector.client(list).with_fallback(find_peers);
+    Ok(LiveClient { client: Arc::new(expected.restrict(client)), found_by, node_id, host })
+}
+
+/// Returns the credentials for addresses that the operator has named.
+///
+/// A login comes before the cluster id can be compared. So the broker's password goes only to addresses that the broker
+/// itself would send it to, and the `broker.login` setting does not apply to any other.
+fn connector_for_named(
+    context: &Context,
+    login: &LoginChoice<'_>,
+    list: &[Address],
+    image: Option<Arc<MetadataImage>>,
+) -> Result<ClientFactory, OpError> {
+    let LoginChoice::Broker(node, listener) = login else {
+        return login.connector(context);
+    };
+    let own = BrokerListener::all_of(&node.broker)
+        .into_iter()
+        .filter(|listener| login.fits(&listener.name, &listener.protocol));
+    let mut known: Vec<Address> =
+        own.flat_map(|listener| listener.addresses).filter_map(|address| Address::parse(&address).ok()).collect();
+    if !list.iter().all(|address| known.contains(address)) {
+        known.extend(stored_image(context, node, image).iter().flat_map(|stored| login.registered(stored, |_| true)));
+    }
+    let Some(stranger) = list.iter().find(|address| !known.contains(address)) else {
+        return login.connector(context);
+    };
+    if !is_requested() {
+        return LoginChoice::Anonymous.connector(context);
+    }
+    let connector = login.connector(context)?;
+    if !connector.reveals_secret() {
+        return Ok(connector);
+    }
+    Err(OpError::refused(format!(
+        "the broker's password is not sent to {stranger}, because no broker of this cluster is known to have listener {} there",
+        listener.name
+    ))
+    .code(ErrorCode::ClusterMismatch)
+    .hint("Leave out --bootstrap, or name a broker by its advertised address. For any other, pass --command-config FILE."))
+}
+
+/// Returns the addresses at which krescue tries a listener of this host's broker.
+fn listener_addresses(
+    context: &Context,
+    login: &LoginChoice<'_>,
+    connector: &ClientFactory,
+    listener: &BrokerListener,
+    image: Option<Arc<MetadataImage>>,
+) -> Result<Vec<Address>, OpError> {
+    if let LoginChoice::Broker(node, _) = login
+        && connector.checks_host_name()
+    {
+        // The certificate need only have the name that the peers use. Without one in the settings, Kafka takes the host's.
+        let registered = || {
+            let id = host_broker(node)?.node_id;
+            login.registered(&*stored_image(context, node, image)?, |broker_id| broker_id == id).pop()
+        };
+        let configured = |key: &str| {
+            let mut entries =
+                node.broker.properties.get(key)?.split(',').filter_map(|listener| listener.trim().split_once("://"));
+            Some(entries.find(|(name, _)| name.eq_ignore_ascii_case(&listener.name))?.1)
+        };
+        let advertised = configured("advertised.listeners").or_else(|| configured("listeners"));
+        if let Some(address) = advertised.and_then(|address| Address::parse(address).ok()).or_else(registered) {
+            return Ok(vec![address]);
+        }
+    }
+    parse_addresses(&listener.addresses.join(","), "the broker's listener")
+}
+
+/// Returns the `known` cluster metadata, or else reads the one that `node` has.
+fn stored_image(
+    context: &Context,
+    node: &BrokerCandidate,
+    known: Option<Arc<MetadataImage>>,
+) -> Option<Arc<MetadataImage>> {
+    known.or_else(|| cluster_topic_settings(&context.settings, node, &node.broker.log_dirs.value).ok()?.image)
+}
+
+/// Refuses in a demo, unless its recorded cluster answers for all of `addresses`.
+fn refuse_in_demo(addresses: &[Address]) -> Result<(), OpError> {
+    network::refusal(addresses).map_or(Ok(()), |reason| Err(OpError::refused(reason)))
+}
+
 /// Returns a client's bootstrap addresses, comma-separated.
 pub(crate) fn bootstrap_list(client: &Client) -> String {
     let list = client.config().bootstrap.iter();
@@ -297,10 +323,10 @@ pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, OpError> {
         .map_err(|error| OpError::failed("cannot start the client").because(&error))
 }
 
-fn host_broker(candidate: &Candidate) -> Option<HostBroker> {
+fn host_broker(candidate: &BrokerCandidate) -> Option<HostBroker> {
     let configured = candidate.broker.node_id.as_ref().map(|id| id.value);
     let log_dirs = candidate.broker.log_dirs.value.clone();
-    let identity = Identity::read(&log_dirs);
+    let identity = BrokerIdentity::read(&log_dirs);
     Some(HostBroker { node_id: configured.or(identity.node_id)?, cluster_id: identity.cluster_id, log_dirs })
 }
 
@@ -312,7 +338,7 @@ fn is_listening(address: &Address) -> bool {
 /// Returns the other brokers' addresses, or `None` if there are none or no cluster id can confirm them.
 fn other_brokers(
     context: &Context,
-    candidate: &Candidate,
+    candidate: &BrokerCandidate,
     host: &HostBroker,
     image: Option<Arc<MetadataImage>>,
 ) -> Option<Vec<Address>> {
@@ -324,14 +350,14 @@ fn other_brokers(
 /// Defers [`other_brokers`] until they are needed, because it may read the whole metadata log.
 fn peer_finder(
     context: Context,
-    candidate: Candidate,
+    candidate: BrokerCandidate,
     host: HostBroker,
     image: Option<Arc<MetadataImage>>,
 ) -> FindBrokers {
     Box::new(move || other_brokers(&context, &candidate, &host, image).unwrap_or_default())
 }
 
-fn parse(list: &str, option: &str) -> Result<Vec<Address>, OpError> {
+fn parse_addresses(list: &str, option: &str) -> Result<Vec<Address>, OpError> {
     Address::parse_list(list).map_err(|cause| OpError::usage(format!("{option}: {cause}")))
 }
 
@@ -343,8 +369,8 @@ fn unknown_listeners() -> OpError {
 
 /// Returns the listener of this host's broker that `login` is meant for, and the file that configures it.
 fn local_listener<'a>(
-    candidate: &'a Candidate,
-    login: &Login<'_>,
+    candidate: &'a BrokerCandidate,
+    login: &LoginChoice<'_>,
     is_in_container: bool,
 ) -> Result<(BrokerListener, &'a Path), OpError> {
     let path = candidate.broker.path.as_deref().ok_or_else(unknown_listeners)?;
@@ -356,8 +382,8 @@ fn local_listener<'a>(
     }
     let listeners = BrokerListener::all_of(&candidate.broker);
     let wanted = match login {
-        Login::Broker(_, listener) => &listener.name,
-        Login::Anonymous | Login::File(..) => login.protocol(),
+        LoginChoice::Broker(_, listener) => &listener.name,
+        LoginChoice::Anonymous | LoginChoice::File(..) => login.protocol(),
     };
     let matching = listeners.iter().filter(|listener| login.fits(&listener.name, &listener.protocol));
     // The other listeners of a container are often for clients outside, whose addresses need not work here.
@@ -460,4 +486,144 @@ impl From<ClientError> for OpError {
         }
         this
     }
+}
+
+/// Returns the current partitions of a log dir, or `None` if it cannot be listed.
+fn partitions_in(log_dir: &Path) -> Option<BTreeSet<TopicPartition>> {
+    let entries = RealStorage.list(log_dir).ok()?.into_iter();
+    let dirs = entries.filter(|entry| entry.stat.kind == DiskEntryKind::Dir);
+    let names = dirs.map(|entry| DirName::parse(&entry.name));
+    let partitions = names.filter(|name| !name.is_cluster_metadata()).filter_map(|name| match name {
+        DirName::Normal(partition) => Some(partition),
+        _ => None,
+    });
+    Some(partitions.collect())
+}
+
+/// The cluster that a client must be talking to.
+#[derive(Debug, Default)]
+pub(crate) struct ExpectedCluster {
+    /// The accepted ids. The set is empty if no id is known.
+    ids: BTreeSet<String>,
+    /// Why the id cannot be confirmed although the command is about a local broker.
+    unconfirmed: Option<String>,
+}
+
+impl ExpectedCluster {
+    /// Returns the cluster of the broker that a command is about. `candidate` is an error if no single broker was found.
+    pub(crate) fn of(context: &Context, candidate: Result<&BrokerCandidate, &OpError>) -> Self {
+        let settings = &context.settings;
+        match (candidate, &settings.log_dirs, &settings.config) {
+            (Ok(candidate), ..) => Self::of_broker(candidate),
+            (Err(_), Some(log_dirs), _) => Self::of_log_dirs(&log_dirs.value),
+            (Err(error), None, Some(_)) => Self { ids: BTreeSet::new(), unconfirmed: Some(error.in_one_line()) },
+            (Err(_), None, None) => Self::of_any_local_broker(context),
+        }
+    }
+
+    /// Returns the cluster that the `meta.properties` files in `log_dirs` name.
+    pub(crate) fn of_log_dirs(log_dirs: &[PathBuf]) -> Self {
+        let id_of = |dir| BrokerIdentity::read(std::slice::from_ref(dir)).cluster_id;
+        let ids: BTreeSet<String> = log_dirs.iter().filter_map(id_of).collect();
+        let dirs: BTreeSet<_> = log_dirs.iter().map(|dir| dir.display().to_string()).collect();
+        let dirs = Vec::from_iter(dirs).join(", ");
+        let unconfirmed = match ids.len() {
+            0 => Some(format!("no meta.properties with a cluster.id can be read in {dirs}")),
+            1 => None,
+            _ => Some(format!(
+                "the log dirs {dirs} belong to different clusters ({})",
+                ids.iter().cloned().collect::<Vec<_>>().join(", ")
+            )),
+        };
+        Self { ids, unconfirmed }
+    }
+
+    fn of_broker(candidate: &BrokerCandidate) -> Self {
+        let mut dirs = candidate.broker.log_dirs.value.clone();
+        if candidate.has_configured_log_dirs() {
+            let metadata_dir = candidate.broker.metadata_log_dir.iter();
+            dirs.extend(metadata_dir.map(|dir| dir.value.clone()));
+        }
+        Self::of_log_dirs(&dirs)
+    }
+
+    /// Accepts the cluster of each broker on a host that runs several. One unknown id leaves nothing to compare with.
+    fn of_any_local_broker(context: &Context) -> Self {
+        let candidates = find_candidates(context).unwrap_or_default().candidates;
+        let each: Vec<Self> = candidates.iter().map(Self::of_broker).collect();
+        if each.iter().any(|cluster| cluster.ids.is_empty()) {
+            return Self::default();
+        }
+        Self { ids: each.into_iter().flat_map(|cluster| cluster.ids).collect(), unconfirmed: None }
+    }
+
+    /// Returns the id, if exactly one is expected.
+    pub(crate) fn id(&self) -> Option<&str> {
+        if self.ids.len() != 1 {
+            return None;
+        }
+        self.ids.first().map(String::as_str)
+    }
+
+    /// Restricts `client` to this cluster.
+    fn restrict(&self, client: Client) -> Client {
+        client.restricted(self.ids.iter().cloned().collect(), self.unconfirmed.clone())
+    }
+}
+
+/// Refuses a change unless the local log dirs, the plan and the brokers all name the same cluster.
+///
+/// `client` has already compared the brokers' id with the local one, if that is known.
+pub(crate) fn confirm_cluster(client: &Client, planned: Option<&str>, live: Option<&str>) -> Result<(), OpError> {
+    let Some(live) = live else {
+        return Err(OpError::refused(
+            "the brokers report no cluster id, so krescue cannot confirm which cluster it would change",
+        )
+        .code(ErrorCode::ClusterMismatch));
+    };
+    if let Some(reason) = client.unconfirmed() {
+        return Err(OpError::refused(format!(
+            "cannot confirm that cluster {live} is the cluster of this host's broker: {reason}"
+        ))
+        .code(ErrorCode::ClusterMismatch)
+        .hint(format!(
+            "Nothing was changed. {} an intact log dir with --log-dirs DIR.",
+            rights::by_user("Run krescue as root or as the broker's user, or name", "Name")
+        ))
+        .hint(
+            "To change the cluster without this check, run the command with --bootstrap on a host that has no broker.",
+        ));
+    }
+    if planned == Some(live) {
+        return Ok(());
+    }
+    Err(OpError::refused(format!(
+        "the plan is for another cluster: it was made for {}, and the brokers belong to {live}",
+        planned.unwrap_or("a cluster with an unknown id")
+    ))
+    .code(ErrorCode::ClusterMismatch)
+    .hint("Nothing was changed. Check --bootstrap, or make the plan again."))
+}
+
+/// Returns a client of the controller at `address`, which must come from the node's configuration or metadata log.
+pub(crate) fn controller_client(
+    context: &Context,
+    node: &BrokerCandidate,
+    address: &Address,
+) -> Result<Client, OpError> {
+    let login = if has_plaintext_controllers(node) {
+        LoginChoice::Anonymous
+    } else {
+        LoginChoice::of(context, Some(node), Peers::Controllers)?
+    };
+    Ok(login.connector(context)?.client(vec![address.clone()]))
+}
+
+/// Checks whether the controller listener needs a login, and the operator has chosen none.
+pub(crate) fn lacks_controller_login(context: &Context, node: &BrokerCandidate) -> bool {
+    !has_plaintext_controllers(node) && context.command_config.is_none() && !uses_broker_login(context)
+}
+
+fn has_plaintext_controllers(node: &BrokerCandidate) -> bool {
+    PeerListener::of(&node.broker, Peers::Controllers).is_plaintext()
 }

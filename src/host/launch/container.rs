@@ -1,4 +1,6 @@
 //! The launch of a broker in a container of Docker or Podman, or in a pod, and what its engine knows about it.
+//!
+//! The broker's directories are separated from those of the containers beside it.
 
 use std::cmp::Reverse;
 use std::io;
@@ -7,15 +9,15 @@ use std::sync::{Arc, PoisonError, RwLock};
 
 use nix::unistd::{Gid, getegid, geteuid, getgroups};
 
-use super::docker::DockerContainer;
+use super::docker::{ContainerStorage, DockerContainer};
 use super::files::ContainerFiles;
 use super::image::{IdleContainer, key_of};
-use super::inventory::has_engine;
+use super::inventory::{has_engine, volumes_of};
 use super::service::console_log_of_process;
 use super::{Launch, Launches, Standing};
 use crate::client::{Address, network};
-use crate::disk::refuse_links_below;
-use crate::host::Candidate;
+use crate::disk::{ContainerData, dirs_mounted_by_containers, refuse_links_below};
+use crate::host::BrokerCandidate;
 use crate::host::pod::Pod;
 use crate::observe::container_engine::ContainerEngine;
 use crate::observe::{read_text, server_log_of};
@@ -30,13 +32,24 @@ const IMAGE_LOGS: [&str; 3] =
 /// The files of the container whose broker this process talks to.
 static ENTERED: RwLock<Option<ContainerFiles>> = RwLock::new(None);
 
+/// An anonymous volume that no container uses, taken as the place of one of the broker's log dirs.
+#[derive(Debug)]
+pub(crate) struct LeftVolume {
+    pub(crate) name: String,
+    /// Its directory, and the log dir that would be in it.
+    pub(crate) dir: PathBuf,
+    pub(crate) log_dir: PathBuf,
+    /// Where a container would mount it.
+    pub(crate) mount_point: PathBuf,
+}
+
 /// Returns a launch that translates the paths of that container. Kafka's protocol has the broker's own paths.
 pub(crate) fn entered() -> Launch {
     Launch { container: ENTERED.read().unwrap_or_else(PoisonError::into_inner).clone(), ..Launch::default() }
 }
 
 /// Makes this process use the names and paths of the container of `candidate`. Returns whether it has one.
-pub(crate) fn enter_container_of(candidate: &Candidate) -> bool {
+pub(crate) fn enter_container_of(candidate: &BrokerCandidate) -> bool {
     let launch = Launches::container_of(candidate).unwrap_or_default();
     launch.enter(candidate);
     launch.is_in_container()
@@ -70,7 +83,7 @@ impl Launches {
     }
 
     /// Returns the launch of the container that has the log dirs of `candidate`, however that was found.
-    pub(in crate::host) fn container_of(candidate: &Candidate) -> Option<Launch> {
+    pub(in crate::host) fn container_of(candidate: &BrokerCandidate) -> Option<Launch> {
         let root = Path::new("/");
         if Pod::of_session().is_none() && !has_engine(root) {
             return None;
@@ -177,7 +190,7 @@ impl Launch {
     }
 
     /// Makes this process use the container's network and paths, and distrust the links that it can place.
-    pub(super) fn enter(&self, candidate: &Candidate) {
+    pub(super) fn enter(&self, candidate: &BrokerCandidate) {
         let route =
             |container: DockerContainer| -> network::Router { Arc::new(move |host, port| container.route(host, port)) };
         network::set_router(self.docker.clone().map(route));
@@ -283,6 +296,48 @@ impl Launch {
         let listed = groups.lines().filter(is_member).filter_map(|line| field(line, 2));
         let names = [primary].into_iter().chain(listed).chain(added.iter().map(String::as_str));
         Some((id(&users, user)?, names.filter_map(|name| id(&groups, name)).collect()))
+    }
+
+    /// Returns the volumes that an earlier container may have had for one of `log_dirs`.
+    pub(crate) fn left_volumes(&self, log_dirs: &[PathBuf]) -> Vec<LeftVolume> {
+        let Some(container) = &self.docker else { return Vec::new() };
+        let others = container.others();
+        let mut volumes = volumes_of(container.engine, &container.root, &mut Vec::new());
+        volumes.retain(|volume| {
+            volume.has_made_up_name() && !others.iter().chain([container]).any(|user| user.has_volume(&volume.name))
+        });
+        let mut found = Vec::new();
+        for inside in log_dirs.iter().map(|dir| self.as_seen_by_broker(dir)) {
+            let mount_point = match container.storage_of(&inside) {
+                ContainerStorage::Volume { mount_point, .. } => mount_point,
+                ContainerStorage::Layer | ContainerStorage::Memory | ContainerStorage::HostDir => inside.clone(),
+            };
+            let below = inside.strip_prefix(&mount_point).unwrap_or(Path::new(""));
+            found.extend(volumes.iter().map(|volume| LeftVolume {
+                name: volume.name.clone(),
+                dir: volume.dir().to_owned(),
+                log_dir: volume.dir().join(below).components().collect(),
+                mount_point: mount_point.clone(),
+            }));
+        }
+        found
+    }
+
+    /// Returns whose directories are on the volume at `mount_point`. The paths in `log_dirs` must have no links.
+    pub(crate) fn container_data(&self, mount_point: &Path, log_dirs: &[PathBuf]) -> ContainerData {
+        let mut own = log_dirs.to_vec();
+        own.extend(self.server_logs.iter().filter_map(|file| file.parent()?.canonicalize().ok()));
+        if let Some(files) = &self.container {
+            own.extend(files.mounts.iter().map(|(_, on_host)| on_host.clone()));
+            // The other layers are those of the image.
+            own.extend(files.layers.first().cloned());
+        }
+        let mut mounted = dirs_mounted_by_containers(mount_point);
+        // Only its engine knows the mounts of a stopped container.
+        for container in DockerContainer::all(Path::new("/"), &mut Vec::new()) {
+            mounted.extend(container.mounts().into_iter().map(|(_, on_host)| on_host));
+        }
+        ContainerData::new(own, mounted)
     }
 }
 

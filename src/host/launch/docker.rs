@@ -1,18 +1,27 @@
 //! A container of Docker, or of Podman, which describes its containers in Docker's format.
+//!
+//! A name or an address is reached as the container does, or would if it were running.
 
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
-use super::docker_files;
-use super::network::NetworkSettings;
-use super::volume::EngineVolume;
-use crate::observe::ContainerName;
+use super::inventory::{self, EngineVolume};
+use crate::client::network::{Namespace, NetworkPath};
 use crate::observe::container_engine::ContainerEngine;
+use crate::observe::{ContainerName, is_listening, read_text};
 use crate::terms::Timestamp;
 
 const PROJECT_LABEL: &str = "com.docker.compose.project";
+
+/// Docker's name server in a container. It also knows the containers on the other hosts of a swarm.
+const DOCKER_DNS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(127, 0, 0, 11)), 53);
+/// The networks on which Docker and Podman resolve no names.
+const DEFAULT_BRIDGES: [&str; 2] = ["bridge", "podman"];
 
 /// The parts of `container inspect` that krescue uses. Docker's `config.v2.json` has most of them.
 #[derive(Clone, Deserialize, Default)]
@@ -31,7 +40,7 @@ pub(super) struct DockerContainer {
     args: Option<Vec<String>>,
     /// How often the engine has restarted it since an operator last started it.
     pub(super) restart_count: u64,
-    pub(super) network_settings: NetworkSettings,
+    network_settings: NetworkSettings,
     /// The storage driver.
     driver: String,
     graph_driver: Option<GraphDriver>,
@@ -97,7 +106,7 @@ pub(super) struct HostConfig {
     mounts: Option<Vec<DockerMount>>,
     /// The limit in bytes, or 0.
     pub(super) memory: u64,
-    pub(super) network_mode: String,
+    network_mode: String,
     restart_policy: Option<RestartPolicy>,
     log_config: Option<LogConfig>,
 }
@@ -111,7 +120,7 @@ struct RestartPolicy {
 #[derive(Clone, Deserialize, Default)]
 #[serde(rename_all = "PascalCase", default)]
 struct LogConfig {
-    r#type: String,
+    pub(super) r#type: String,
     /// Podman's file.
     path: PathBuf,
 }
@@ -122,9 +131,32 @@ struct GraphDriver {
     data: Option<BTreeMap<String, String>>,
 }
 
+/// A container's networks by name, and the ports that it publishes.
+#[derive(Clone, Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+struct NetworkSettings {
+    networks: Option<BTreeMap<String, Endpoint>>,
+    ports: Option<BTreeMap<String, Option<Vec<PublishedPort>>>>,
+}
+
+#[derive(Clone, Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+struct Endpoint {
+    aliases: Option<Vec<String>>,
+    /// It is empty while the container is stopped.
+    #[serde(rename = "IPAddress")]
+    ip_address: String,
+}
+
+#[derive(Clone, Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+struct PublishedPort {
+    host_port: String,
+}
+
 /// What holds a directory of a container.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Storage {
+pub(crate) enum ContainerStorage {
     /// The container's writable layer.
     Layer,
     Memory,
@@ -183,12 +215,12 @@ impl DockerContainer {
         command
     }
 
-    pub(super) fn host_name(&self) -> &str {
+    fn host_name(&self) -> &str {
         &self.config.hostname
     }
 
     /// Returns the file that is its `/etc/hosts`.
-    pub(super) fn hosts_file(&self) -> PathBuf {
+    fn hosts_file(&self) -> PathBuf {
         if self.hosts_path.is_absolute() { self.hosts_path.clone() } else { self.home.join("hosts") }
     }
 
@@ -277,25 +309,28 @@ impl DockerContainer {
     }
 
     /// Returns what holds `dir`, which is a path in the container.
-    pub(super) fn storage_of(&self, dir: &Path) -> Storage {
+    pub(super) fn storage_of(&self, dir: &Path) -> ContainerStorage {
         let mounts = self.mounts.iter().flatten().map(|mount| {
             let point = mount.destination.clone();
             let storage = match &mount.volume {
-                _ if mount.r#type == "tmpfs" => Storage::Memory,
-                None => Storage::HostDir,
+                _ if mount.r#type == "tmpfs" => ContainerStorage::Memory,
+                None => ContainerStorage::HostDir,
                 // The engine unmounts it when its last container stops.
-                Some(volume) if volume.is_in_memory() => Storage::Memory,
-                Some(EngineVolume { name, is_anonymous, .. }) => {
-                    Storage::Volume { name: name.clone(), is_anonymous: *is_anonymous, mount_point: point.clone() }
-                }
+                Some(volume) if volume.is_in_memory() => ContainerStorage::Memory,
+                Some(EngineVolume { name, is_anonymous, .. }) => ContainerStorage::Volume {
+                    name: name.clone(),
+                    is_anonymous: *is_anonymous,
+                    mount_point: point.clone(),
+                },
             };
             (point, storage)
         });
         // Of two at the same place, the later one counts: `--tmpfs` replaces a volume of the image.
-        let memory = self.host_config.tmpfs.iter().flat_map(BTreeMap::keys).map(|path| (path.clone(), Storage::Memory));
-        let all = [("/dev/shm".into(), Storage::Memory)].into_iter().chain(mounts).chain(memory);
+        let memory =
+            self.host_config.tmpfs.iter().flat_map(BTreeMap::keys).map(|path| (path.clone(), ContainerStorage::Memory));
+        let all = [("/dev/shm".into(), ContainerStorage::Memory)].into_iter().chain(mounts).chain(memory);
         let deepest = all.filter(|mount| dir.starts_with(&mount.0)).max_by_key(|mount| mount.0.components().count());
-        deepest.map_or(Storage::Layer, |mount| mount.1)
+        deepest.map_or(ContainerStorage::Layer, |mount| mount.1)
     }
 
     /// Returns the directories that hold its files, the writable one first.
@@ -307,8 +342,85 @@ impl DockerContainer {
                 Some([upper.as_str()].into_iter().chain(lower).map(PathBuf::from).collect())
             }
             // Docker reports no directories for vfs and for containerd's store.
-            (None, ContainerEngine::Docker) => docker_files::layers(&self.root, &self.driver, &self.id),
+            (None, ContainerEngine::Docker) => inventory::layers(&self.root, &self.driver, &self.id),
             (None, ContainerEngine::Podman) => None,
         }
+    }
+
+    fn endpoints(&self) -> impl Iterator<Item = (&String, &Endpoint)> {
+        self.network_settings.networks.iter().flatten()
+    }
+
+    pub(super) fn is_on(&self, network: &str) -> bool {
+        self.endpoints().any(|(name, _)| name == network)
+            || network == "host" && self.host_config.network_mode == network
+    }
+
+    fn publishes(&self, port: u16) -> bool {
+        let mut published = self.network_settings.ports.iter().flat_map(BTreeMap::values).flatten().flatten();
+        published.any(|binding| binding.host_port.parse() == Ok(port))
+    }
+
+    fn namespace(&self) -> Option<Namespace> {
+        Some(Namespace(Some(File::open(self.root.join(format!("proc/{}/ns/net", self.pid()?))).ok()?)))
+    }
+
+    fn is_named(&self, host: &str, network: &str, endpoint: &Endpoint) -> bool {
+        let short = host.strip_suffix(network).and_then(|rest| rest.strip_suffix('.')).unwrap_or(host);
+        let mut names = endpoint.aliases.iter().flatten().map(String::as_str).chain([self.name(), self.host_name()]);
+        host == endpoint.ip_address
+            || !DEFAULT_BRIDGES.contains(&network) && names.any(|name| name.eq_ignore_ascii_case(short))
+    }
+
+    /// Returns the addresses of `host` in the container's `/etc/hosts`, which has those of `--add-host` and `--link`.
+    fn in_hosts_file(&self, host: &str) -> Vec<IpAddr> {
+        let address = |line: &str| {
+            let mut words = line.split('#').next()?.split_whitespace();
+            let ip = words.next()?.parse().ok()?;
+            words.any(|name| name.eq_ignore_ascii_case(host)).then_some(ip)
+        };
+        read_text(&self.hosts_file()).unwrap_or_default().lines().filter_map(address).collect()
+    }
+
+    /// Returns the way to `host`, or `None` if only this host's own way is known.
+    pub(super) fn route(&self, host: &str, port: u16) -> Option<io::Result<NetworkPath>> {
+        let mut all = Self::all(&self.root, &mut Vec::new());
+        all.retain(|container| container.engine == self.engine);
+        // Compose gives a recreated container the same name.
+        let own = all
+            .iter()
+            .find(|container| container.name() == self.name())
+            .filter(|container| !container.is_on("host"))?;
+        let path = |ips: Vec<IpAddr>, namespace| {
+            let addresses: Vec<_> = ips.into_iter().map(|ip| SocketAddr::new(ip, port)).collect();
+            (!addresses.is_empty()).then_some(Ok(NetworkPath { addresses, namespace }))
+        };
+        let endpoints =
+            all.iter().flat_map(|peer| peer.endpoints().map(move |(network, endpoint)| (peer, network, endpoint)));
+        let mut peers = endpoints.filter(|(_, network, _)| own.is_on(network));
+        let literal = if host == "localhost" { Some(Ipv4Addr::LOCALHOST.into()) } else { host.parse::<IpAddr>().ok() };
+        if let Some(ip) = literal.filter(IpAddr::is_loopback) {
+            // A broker advertises a published port as localhost, for the clients on this host.
+            let is_inside =
+                is_listening(&self.root.join("proc"), own.pid()?, &[port]) && !peers.any(|peer| peer.0.publishes(port));
+            return if is_inside { path(vec![ip], own.namespace()?) } else { None };
+        }
+        // Another container may have the address that a stopped one has left in its file.
+        let is_outdated = own.pid().is_none() && host == own.host_name();
+        if !is_outdated && let Some(found) = path(own.in_hosts_file(host), own.namespace().unwrap_or_default()) {
+            return Some(found);
+        }
+        let named = peers.filter(|(peer, network, endpoint)| peer.is_named(host, network, endpoint));
+        if let Some((peer, _, endpoint)) = named.min_by_key(|peer| peer.0.pid().is_none()) {
+            return match peer.namespace() {
+                Some(theirs) => path(vec![endpoint.ip_address.parse().ok()?], own.namespace().unwrap_or(theirs)),
+                None => Some(Err(io::Error::other(format!("the container {} is not running", peer.name())))),
+            };
+        }
+        if literal.is_some() || self.engine != ContainerEngine::Docker {
+            return None;
+        }
+        let namespace = own.namespace()?;
+        path(namespace.look_up(DOCKER_DNS, host).ok()?, namespace)
     }
 }

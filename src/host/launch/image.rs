@@ -10,7 +10,7 @@ use super::Launch;
 use super::files::ContainerFiles;
 use crate::format::config_table::Release;
 use crate::format::properties::{Properties, Property};
-use crate::host::pod::command::variables_after;
+use crate::host::pod::spec::variables_after;
 use crate::observe::{Script, read_text};
 use crate::settings::input::provide_input;
 
@@ -27,7 +27,7 @@ const GENERATED_CONFIGS: [&str; 6] = [
 const COMPUTED_KEYS: [&str; 4] = ["node.id", "broker.id", "broker.rack", "advertised.listeners"];
 
 /// How an image makes its configuration.
-struct Layout {
+struct ImageLayout {
     start_script: &'static str,
     prefix: &'static str,
     /// A file of the operator that is used in place of the variables.
@@ -37,22 +37,22 @@ struct Layout {
     log_dirs: Option<&'static str>,
 }
 
-const LAYOUTS: [Layout; 3] = [
-    Layout {
+const LAYOUTS: [ImageLayout; 3] = [
+    ImageLayout {
         start_script: "/etc/kafka/docker/run",
         prefix: "KAFKA_",
         replacement: None,
         base: Some("/mnt/shared/config/server.properties"),
         log_dirs: None,
     },
-    Layout {
+    ImageLayout {
         start_script: "/etc/confluent/docker/run",
         prefix: "KAFKA_",
         replacement: None,
         base: None,
         log_dirs: Some("/var/lib/kafka/data"),
     },
-    Layout {
+    ImageLayout {
         start_script: "/opt/bitnami/scripts/kafka/run.sh",
         prefix: "KAFKA_CFG_",
         replacement: Some("/bitnami/kafka/config/server.properties"),
@@ -124,12 +124,12 @@ impl IdleContainer {
         Some(self.derived_path.clone())
     }
 
-    fn mounted_config(&self, layout: &Layout) -> Option<PathBuf> {
+    fn mounted_config(&self, layout: &ImageLayout) -> Option<PathBuf> {
         self.file(layout.replacement.or(layout.base)?)
     }
 
     /// Returns what the operator has set. It is `None` if that is too little for a broker, or if the command may change it.
-    fn settings(&self, layout: &Layout) -> Option<BTreeMap<String, String>> {
+    fn settings(&self, layout: &ImageLayout) -> Option<BTreeMap<String, String>> {
         let mounted = self.mounted_config(layout);
         let has_variables = mounted.is_none() || layout.replacement.is_none();
         let base = mounted.map_or(Some(Properties::default()), |file| read(&file))?;
@@ -155,7 +155,7 @@ fn read(file: &Path) -> Option<Properties> {
 }
 
 /// Adds the image's defaults for the log dirs and the listeners.
-fn derived(mut settings: BTreeMap<String, String>, layout: &Layout) -> Properties {
+fn derived(mut settings: BTreeMap<String, String>, layout: &ImageLayout) -> Properties {
     if let Some(dirs) = layout.log_dirs {
         settings.entry("log.dirs".to_owned()).or_insert_with(|| dirs.to_owned());
     }

@@ -1,23 +1,92 @@
-//! Lists the containers and the volumes of this host. Their engine is asked, and Docker's files stand in if it does not answer.
+//! Lists the containers and the volumes of this host, and finds their files while no container runs.
+//!
+//! Their engine is asked first. If Docker's daemon is down or does not answer, its private files stand in, which only
+//! root can read. The layers in Docker's containerd image store are also found from files, because the daemons may be
+//! down.
 
-use std::collections::BTreeSet;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
 use super::docker::{DockerContainer, DockerMount};
-use super::docker_files;
-use super::volume::EngineVolume;
+use super::files::ContainerFiles;
+use super::installation::expand;
+use crate::format::bolt::BoltFile;
 use crate::observe::container_engine::{ContainerEngine, docker_dir};
+use crate::observe::{open_under, read_text, version_of_jar_dir};
+use crate::terms::KafkaVersion;
 
 /// How long an engine's list of containers is used. Opening a broker needs it several times.
 const MAX_AGE: Duration = Duration::from_secs(1);
 
-/// What an engine has answered, or `None` if it has not.
-type Answer = Option<Vec<DockerContainer>>;
+/// The length of the name that an engine makes up for a volume.
+const MADE_UP_NAME_LEN: usize = 64;
 
-fn containers_of(engine: ContainerEngine, root: &Path, max_age: Duration) -> Answer {
-    static ANSWERS: Mutex<Vec<(ContainerEngine, Instant, Answer)>> = Mutex::new(Vec::new());
+/// The largest database of containerd that is read. A snapshot takes about 1 KiB of it.
+const MAX_DATABASE_LEN: u64 = 128 << 20;
+
+/// The parts of `volume inspect` that krescue uses.
+#[derive(Debug, Clone, Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+pub(crate) struct EngineVolume {
+    pub(crate) name: String,
+    #[serde(rename = "Mountpoint")]
+    pub(crate) mount_point: PathBuf,
+    options: Option<VolumeOptions>,
+    /// Whether the engine deletes it together with its container. Only Podman reports that.
+    #[serde(rename = "Anonymous")]
+    pub(super) is_anonymous: bool,
+}
+
+/// The arguments of `mount` with which the engine mounts a volume for its first container.
+#[derive(Debug, Clone, Deserialize, Default)]
+#[serde(default)]
+struct VolumeOptions {
+    #[serde(rename = "type")]
+    kind: String,
+    #[serde(rename = "o")]
+    flags: String,
+    device: String,
+}
+
+impl EngineVolume {
+    /// Returns the directory with its files.
+    pub(crate) fn dir(&self) -> &Path {
+        self.bound_dir().unwrap_or(&self.mount_point)
+    }
+
+    /// Returns the directory of a volume with `o=bind`. Its mount point is empty while no container runs.
+    pub(super) fn bound_dir(&self) -> Option<&Path> {
+        let options = self.options.as_ref()?;
+        let is_bind = options.flags.split(',').any(|flag| matches!(flag, "bind" | "rbind"));
+        let dir = Path::new(&options.device);
+        (is_bind && dir.is_absolute()).then_some(dir)
+    }
+
+    pub(super) fn is_in_memory(&self) -> bool {
+        self.options.as_ref().is_some_and(|options| matches!(options.kind.as_str(), "tmpfs" | "ramfs"))
+    }
+
+    /// Checks whether its files are on a disk or a share that is mounted only while a container runs.
+    pub(super) fn needs_mount(&self) -> bool {
+        let has_device = self.options.as_ref().is_some_and(|options| !options.device.is_empty());
+        has_device && self.bound_dir().is_none() && !self.is_in_memory()
+    }
+
+    pub(super) fn has_made_up_name(&self) -> bool {
+        self.name.len() == MADE_UP_NAME_LEN && self.name.bytes().all(|byte| byte.is_ascii_hexdigit())
+    }
+}
+
+/// What an engine has answered, or `None` if it has not.
+type EngineAnswer = Option<Vec<DockerContainer>>;
+
+fn containers_of(engine: ContainerEngine, root: &Path, max_age: Duration) -> EngineAnswer {
+    static ANSWERS: Mutex<Vec<(ContainerEngine, Instant, EngineAnswer)>> = Mutex::new(Vec::new());
     if !engine.can_be_asked(root) {
         return None;
     }
@@ -32,7 +101,7 @@ fn containers_of(engine: ContainerEngine, root: &Path, max_age: Duration) -> Ans
     answer
 }
 
-fn ask_for_containers(engine: ContainerEngine, root: &Path) -> Answer {
+fn ask_for_containers(engine: ContainerEngine, root: &Path) -> EngineAnswer {
     let ids = engine.ask(&["ps", "--all", "--quiet", "--no-trunc"])?;
     let mut all: Vec<DockerContainer> = engine.inspect("container", &ids.split_whitespace().collect::<Vec<_>>())?;
     let mounts = all.iter().flat_map(|container| container.mounts.iter().flatten());
@@ -57,7 +126,7 @@ fn ask_for_containers(engine: ContainerEngine, root: &Path) -> Answer {
 
 fn all_within(root: &Path, max_age: Duration, notes: &mut Vec<String>) -> Vec<DockerContainer> {
     let of_docker = containers_of(ContainerEngine::Docker, root, max_age);
-    let mut all = of_docker.unwrap_or_else(|| docker_files::containers(root, notes));
+    let mut all = of_docker.unwrap_or_else(|| stored_containers(root, notes));
     all.extend(containers_of(ContainerEngine::Podman, root, max_age).into_iter().flatten());
     all
 }
@@ -86,7 +155,7 @@ pub(super) fn volumes_of(engine: ContainerEngine, root: &Path, notes: &mut Vec<S
     };
     match (engine.can_be_asked(root).then(ask).flatten(), engine) {
         (Some(volumes), _) => volumes,
-        (None, ContainerEngine::Docker) => docker_files::volumes(root, notes),
+        (None, ContainerEngine::Docker) => stored_volumes(root, notes),
         (None, ContainerEngine::Podman) => Vec::new(),
     }
 }
@@ -120,7 +189,7 @@ impl DockerContainer {
         }
         match (containers_of(self.engine, &self.root, Duration::ZERO), self.engine) {
             (Some(all), _) => all.into_iter().find(|other| other.id == self.id),
-            (None, ContainerEngine::Docker) => docker_files::container(&self.root, &self.home),
+            (None, ContainerEngine::Docker) => stored_container(&self.root, &self.home),
             (None, ContainerEngine::Podman) => Some(self.clone()),
         }
     }
@@ -140,4 +209,172 @@ impl DockerContainer {
             self.home = docker_dir(root).join("containers").join(&self.id);
         }
     }
+}
+
+/// The part of `config.v2.json` that differs from the engine's answer.
+#[derive(Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+struct StoredMounts {
+    mount_points: Option<BTreeMap<PathBuf, StoredMount>>,
+}
+
+#[derive(Deserialize)]
+struct StoredMount {
+    #[serde(flatten)]
+    mount: DockerMount,
+    #[serde(rename = "Spec", default)]
+    request: MountRequest,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+struct MountRequest {
+    /// It is empty for an anonymous volume.
+    source: String,
+}
+
+/// A volume's `opts.json`.
+#[derive(Deserialize, Default)]
+#[serde(default)]
+struct StoredOptions {
+    #[serde(rename = "MountType")]
+    kind: String,
+    #[serde(rename = "MountOpts")]
+    flags: String,
+    #[serde(rename = "MountDevice")]
+    device: String,
+}
+
+fn read_json<T: DeserializeOwned>(file: &Path) -> Option<T> {
+    serde_json::from_str(&read_text(file).ok()?).ok()
+}
+
+/// Reads all containers from Docker's files.
+fn stored_containers(root: &Path, notes: &mut Vec<String>) -> Vec<DockerContainer> {
+    let files = expand(&docker_dir(root), "/containers/*/config.v2.json", notes).into_iter();
+    files.filter_map(|file| stored_container(root, file.parent()?)).collect()
+}
+
+/// Reads the container whose directory is `home`.
+fn stored_container(root: &Path, home: &Path) -> Option<DockerContainer> {
+    let text = read_text(&home.join("config.v2.json")).ok()?;
+    let mut found: DockerContainer = serde_json::from_str(&text).ok()?;
+    let stored: StoredMounts = serde_json::from_str(&text).ok()?;
+    let volumes = docker_dir(root).join("volumes");
+    let mounts = stored.mount_points.into_iter().flatten().map(|(destination, StoredMount { mount, request })| {
+        let has_volume = !mount.name.is_empty();
+        let volume = has_volume.then(|| EngineVolume {
+            is_anonymous: request.source.is_empty(),
+            ..stored_volume(&volumes.join(&mount.name))
+        });
+        DockerMount { destination, volume, ..mount }
+    });
+    found.mounts = Some(mounts.collect());
+    found.host_config = read_json(&home.join("hostconfig.json")).unwrap_or_default();
+    home.file_name()?.to_str()?.clone_into(&mut found.id);
+    root.clone_into(&mut found.root);
+    home.clone_into(&mut found.home);
+    Some(found)
+}
+
+/// Reads all volumes from Docker's files.
+fn stored_volumes(root: &Path, notes: &mut Vec<String>) -> Vec<EngineVolume> {
+    let dirs = expand(&docker_dir(root), "/volumes/*/_data", notes).into_iter();
+    dirs.filter_map(|data| Some(stored_volume(data.parent()?))).collect()
+}
+
+fn stored_volume(home: &Path) -> EngineVolume {
+    let StoredOptions { kind, flags, device } = read_json(&home.join("opts.json")).unwrap_or_default();
+    EngineVolume {
+        name: home.file_name().unwrap_or_default().to_string_lossy().into_owned(),
+        mount_point: home.join("_data"),
+        options: Some(VolumeOptions { kind, flags, device }),
+        ..EngineVolume::default()
+    }
+}
+
+/// Returns the directories that hold the files of the container `id`, the writable one first. Only some storage drivers keep
+/// them as such.
+pub(super) fn layers(root: &Path, driver: &str, id: &str) -> Option<Vec<PathBuf>> {
+    let docker = docker_dir(root);
+    if matches!(driver, "overlayfs" | "native") {
+        return snapshot_dirs(root, &docker, driver, id);
+    }
+    let mount = docker.join("image").join(driver).join("layerdb/mounts").join(id);
+    let mount_id = read_text(&mount.join("mount-id")).ok()?;
+    let store = docker.join(driver);
+    let mount_id = mount_id.trim();
+    match driver {
+        "vfs" => Some(vec![store.join("dir").join(mount_id)]),
+        "overlay2" => {
+            let layer = store.join(mount_id);
+            let lower = read_text(&layer.join("lower")).unwrap_or_default();
+            let lower = lower.trim().split(':').filter(|link| !link.is_empty());
+            let lower = lower.map(|link| store.join(link));
+            Some(std::iter::once(layer.join("diff")).chain(lower).collect())
+        }
+        _ => None,
+    }
+}
+
+/// Returns the Kafka versions of the images and containers that Docker has.
+pub(in crate::host) fn image_versions(root: &Path) -> BTreeSet<KafkaVersion> {
+    let docker = docker_dir(root);
+    let snapshots =
+        containerd_homes(root, &docker).map(|home| (home, "/io.containerd.snapshotter.v1.overlayfs/snapshots/*/fs"));
+    let stores = [(docker.clone(), "/overlay2/*/diff"), (docker, "/vfs/dir/*")].into_iter().chain(snapshots);
+    let layers = stores.flat_map(|(store, pattern)| expand(&store, pattern, &mut Vec::new()));
+    let jars = layers
+        .flat_map(|layer| ContainerFiles::new(Vec::new(), vec![layer]).jar_dirs())
+        .filter_map(|dir| version_of_jar_dir(&dir));
+    jars.map(|jar| jar.version).collect()
+}
+
+/// The part of containerd's `config.toml` that krescue uses.
+#[derive(Deserialize)]
+struct ContainerdConfig {
+    root: PathBuf,
+}
+
+/// Returns the data directories that the containerd of Docker may have.
+fn containerd_homes(root: &Path, docker: &Path) -> [PathBuf; 2] {
+    let config = read_text(&root.join("etc/containerd/config.toml")).unwrap_or_default();
+    let shared =
+        toml::from_str::<ContainerdConfig>(&config).map_or_else(|_| "/var/lib/containerd".into(), |config| config.root);
+    // Docker starts a containerd of its own if the host runs none.
+    [open_under(root, &shared), docker.join("containerd/daemon")]
+}
+
+/// Returns the directories that hold the files of container `id`, the writable one first.
+fn snapshot_dirs(root: &Path, docker: &Path, snapshotter: &str, id: &str) -> Option<Vec<PathBuf>> {
+    containerd_homes(root, docker).iter().find_map(|home| {
+        let store = home.join(format!("io.containerd.snapshotter.v1.{snapshotter}"));
+        let file = store.join("metadata.db");
+        file.metadata().ok().filter(|stat| stat.is_file() && stat.len() <= MAX_DATABASE_LEN)?;
+        let numbers = snapshot_numbers(&std::fs::read(file).ok()?, id)?;
+        let dirs = numbers.iter().map(|number| store.join(format!("snapshots/{number}")));
+        Some(match snapshotter {
+            // Each snapshot is a whole copy.
+            "native" => dirs.take(1).collect(),
+            _ => dirs.map(|dir| dir.join("fs")).collect(),
+        })
+    })
+}
+
+/// Returns the number of the container's snapshot, and those of its ancestors. A key is `NAMESPACE/SEQUENCE/NAME`.
+fn snapshot_numbers(database: &[u8], id: &str) -> Option<Vec<u64>> {
+    let file = BoltFile::open(database)?;
+    let bucket = file.get(file.get(file.root, "v1")?, "snapshots")?;
+    let mut snapshots: BTreeMap<&[u8], &[u8]> = file.entries(bucket)?.into_iter().collect();
+    let suffix = format!("/{id}");
+    let named = snapshots.keys().copied().filter(|key| key.ends_with(suffix.as_bytes()));
+    let mut next = Some(named.max_by_key(|key| key.starts_with(b"moby"))?);
+    let mut numbers = Vec::new();
+    while let Some(key) = next {
+        let snapshot = snapshots.remove(key)?;
+        let varint = file.get(snapshot, "id")?.iter().rev();
+        numbers.push(varint.fold(0, |sum: u64, byte| (sum << 7) | u64::from(byte & 0x7f)));
+        next = file.get(snapshot, "parent").filter(|parent| !parent.is_empty());
+    }
+    Some(numbers)
 }

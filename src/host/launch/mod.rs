@@ -1,52 +1,45 @@
 //! How a broker is started on this host: its configuration, jars and server log, by process, unit, script or container.
 
 mod container;
-mod containerd;
 mod docker;
-mod docker_files;
 mod files;
 mod image;
 mod installation;
 mod inventory;
 mod lifecycle;
-mod neighbors;
-mod network;
-mod remembered;
-mod removal;
-mod server_logs;
 mod service;
 mod sources;
-mod volume;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-pub(crate) use self::container::{enter_container_of, entered, log_of_process};
 use self::docker::DockerContainer;
-pub(crate) use self::docker::Storage;
-pub(super) use self::docker_files::image_versions;
 use self::files::ContainerFiles;
+use super::pod::Pod;
+use super::{BrokerCandidate, BrokerIdentity};
+use crate::observe::{ContainerName, ContainerUnit, JarVersion, version_of_jar_dir};
+use crate::plan::preflight::BrokerView;
+use crate::settings::{BrokerConfig, ProviderEnvironment, SettingSource, SettingsError, Sourced, own_variable};
+
+pub(crate) use self::container::LeftVolume;
+pub(crate) use self::container::{enter_container_of, entered, log_of_process};
+pub(crate) use self::docker::ContainerStorage;
+pub(crate) use self::installation::DAEMON_OUTPUTS;
 pub(crate) use self::installation::expand;
 pub(super) use self::installation::usual_configs;
 pub(super) use self::inventory::engine_volumes;
+pub(super) use self::inventory::image_versions;
 pub(crate) use self::inventory::is_podman_silent;
 pub(crate) use self::lifecycle::ContainerRun;
-pub(crate) use self::neighbors::LeftVolume;
-pub(super) use self::remembered::LastBroker;
-pub(crate) use self::removal::{Removal, RemovedDir};
-pub(crate) use self::server_logs::DAEMON_OUTPUTS;
+pub(crate) use self::lifecycle::{Removal, RemovedDir};
 pub(crate) use self::service::BrokerService;
+pub(super) use self::sources::LastBroker;
 pub(super) use self::sources::Launches;
-use super::pod::Pod;
-use super::{Candidate, Identity};
 pub(super) use crate::observe::container_engine::docker_dir;
-use crate::observe::{ContainerName, ContainerUnit, JarVersion, version_of_jar_dir};
-use crate::plan::preflight::BrokerView;
-use crate::settings::{BrokerConfig, Environment, SettingsError, Source, Sourced, own_variable};
 
 /// A way to read a broker's configuration: from its path, overrides, working directory and environment.
 pub(super) type ReadConfig =
-    fn(&Path, &[(String, String)], &Path, &Environment<'_>) -> Result<BrokerConfig, SettingsError>;
+    fn(&Path, &[(String, String)], &Path, &ProviderEnvironment<'_>) -> Result<BrokerConfig, SettingsError>;
 
 /// What a launch proves about the broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -65,7 +58,7 @@ pub(super) enum Standing {
 /// One way in which a broker is or was started. Paths are those of this host.
 #[derive(Clone, Default)]
 pub(crate) struct Launch {
-    /// How it was found, as in [`Candidate::found_by`].
+    /// How it was found, as in [`BrokerCandidate::found_by`].
     pub(super) found_by: String,
     pub(super) standing: Standing,
     pub(super) config: PathBuf,
@@ -115,7 +108,7 @@ impl Launch {
     }
 
     /// Reads the broker's configuration.
-    pub(super) fn candidate(&self, read: ReadConfig) -> Result<Candidate, SettingsError> {
+    pub(super) fn candidate(&self, read: ReadConfig) -> Result<BrokerCandidate, SettingsError> {
         let cwd = self.cwd.as_deref().unwrap_or(Path::new("/"));
         if self.is_in_container() && self.config.exists() && !self.config.is_file() {
             // A pipe would block, and a device would be one of this host.
@@ -125,7 +118,7 @@ impl Launch {
             });
         }
         let of_krescue = |name: &str| if self.is_in_container() { None } else { own_variable(name) };
-        let environment = Environment {
+        let environment = ProviderEnvironment {
             variable: &|name| self.variables.get(name).cloned().or_else(|| of_krescue(name)),
             on_host: &|path| self.on_host(path),
         };
@@ -139,14 +132,15 @@ impl Launch {
         }
         if self.is_config_derived && broker.node_id.is_none() {
             // The pod's command computes the id, and Kafka starts only if it is that of the log dirs.
-            let id = Identity::read(&broker.log_dirs.value).node_id;
-            broker.node_id = id.map(|id| Sourced::new(id, Source::Detected { how: "meta.properties".to_owned() }));
+            let id = BrokerIdentity::read(&broker.log_dirs.value).node_id;
+            broker.node_id =
+                id.map(|id| Sourced::new(id, SettingSource::Detected { how: "meta.properties".to_owned() }));
         }
-        Ok(Candidate {
+        Ok(BrokerCandidate {
             pid: self.pid,
             unit: self.unit.clone(),
             jar: self.jar.clone(),
-            ..Candidate::new(&*self.found_by, broker)
+            ..BrokerCandidate::new(&*self.found_by, broker)
         })
     }
 

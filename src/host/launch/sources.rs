@@ -1,22 +1,28 @@
 //! Collects the launches of this host from processes, units, init scripts and containers.
+//!
+//! krescue also remembers the broker that it last saw running, because a stopped one leaves fewer traces.
 
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use serde::{Deserialize, Serialize};
+
+use super::docker::DockerContainer;
 use super::files::ContainerFiles;
 use super::installation::{add_installation, expand};
-use super::remembered::LastBroker;
 use super::{Launch, Standing, docker_dir, in_dir};
 use crate::context::{Context, DataOrigin};
-use crate::host::Candidate;
+use crate::disk::files;
+use crate::host::BrokerCandidate;
 use crate::host::candidate::real_path;
 use crate::host::pod::Pod;
 use crate::observe::{
-    BrokerProcess, ProcessConfig, Script, StartCommand, find_brokers, open_under, read_text, unit_starts,
+    BrokerProcess, ContainerName, ProcessConfig, Script, StartCommand, find_brokers, open_under, read_text,
+    server_log_of, unit_starts, version_of_jar_name,
 };
-use crate::terms::Order;
-use crate::terms::rights;
+use crate::settings::{BrokerConfig, SettingSource, Sourced, may_hold_secret};
+use crate::terms::{Order, rights};
 
 /// The files in which other service managers than systemd have a broker's command.
 const SERVICE_SCRIPTS: [&str; 7] = [
@@ -40,6 +46,10 @@ const SHARED_SCRIPTS: [&str; 8] = [
     "/home/*/.config/systemd/user/*.service",
     "/root/.config/systemd/user/*.service",
 ];
+
+/// The file in the state dir. It is only a hint: krescue ignores one that it cannot parse.
+const LAST_BROKER_FILE: &str = "last-broker.json";
+const LAST_BROKER_FOUND_BY: &str = "the broker that krescue last saw running";
 
 /// Every launch that this host shows, running brokers first.
 #[derive(Debug, Default)]
@@ -96,7 +106,7 @@ impl Launches {
     }
 
     /// Returns the launch of an inspected broker, and remembers it if the broker is running.
-    pub(in crate::host) fn of_candidate(context: &Context, candidate: &Candidate) -> Launch {
+    pub(in crate::host) fn of_candidate(context: &Context, candidate: &BrokerCandidate) -> Launch {
         if context.whose == DataOrigin::Demo {
             return Launch::default();
         }
@@ -108,7 +118,7 @@ impl Launches {
         launch
     }
 
-    fn of_log_dirs(context: &Context, candidate: &Candidate) -> Launch {
+    fn of_log_dirs(context: &Context, candidate: &BrokerCandidate) -> Launch {
         let last = (context.settings.state_dir.as_ref()).and_then(|dir| LastBroker::read(&dir.value));
         let last = last.filter(|last| last.log_dirs == candidate.broker.log_dirs.value);
         let mut launch = Self::container_of(candidate).or_else(|| Some(last?.launch())).unwrap_or_default();
@@ -116,7 +126,7 @@ impl Launches {
         launch
     }
 
-    fn of_configured(context: &Context, candidate: &Candidate, config: &Path) -> Launch {
+    fn of_configured(context: &Context, candidate: &BrokerCandidate, config: &Path) -> Launch {
         let mut launches = Self::of_host(context);
         // The instances of a template unit can share one configuration.
         launches.found.order_by_key(|other| {
@@ -312,4 +322,111 @@ impl Launches {
         launch.add_jars(command.jar_dirs.iter().map(|dir| open_under(&self.root, dir)), place);
         Some(launch)
     }
+}
+
+/// How the broker that krescue last saw running was started. It holds no secret.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::host) struct LastBroker {
+    pub(in crate::host) config: PathBuf,
+    log_dirs: Vec<PathBuf>,
+    pid: Option<u32>,
+    overrides: Vec<(String, String)>,
+    cwd: Option<PathBuf>,
+    jar_dirs: Vec<PathBuf>,
+    jar: Option<String>,
+    server_log: Option<PathBuf>,
+    container: Option<ContainerFiles>,
+    /// Its Docker container, if a new one gets the same log dirs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    docker: Option<ContainerName>,
+}
+
+impl LastBroker {
+    fn read(state_dir: &Path) -> Option<Self> {
+        serde_json::from_str(&read_text(&state_dir.join(LAST_BROKER_FILE)).ok()?).ok()
+    }
+
+    /// Stores the launch of `candidate` if it is running and differs from the `known` one.
+    fn remember(context: &Context, launch: &Launch, candidate: &BrokerCandidate, known: Option<&Self>) {
+        let Some(state_dir) = &context.settings.state_dir else {
+            return;
+        };
+        if launch.pid.is_none()
+            || launch.pod.is_some()
+            || !candidate.has_configured_log_dirs()
+            || context.forbidden().is_some()
+        {
+            return;
+        }
+        let overrides = launch.overrides.iter().cloned();
+        let keeps_log_dirs = launch.removal(candidate).is_some_and(|removal| removal.dirs.is_empty());
+        let last = Self {
+            config: launch.config.clone(),
+            pid: launch.pid,
+            log_dirs: candidate.broker.log_dirs.value.clone(),
+            overrides: overrides.filter(|(key, value)| !may_hold_secret(key) && !may_hold_secret(value)).collect(),
+            cwd: launch.cwd.clone(),
+            jar_dirs: launch.jar_dirs.clone(),
+            jar: launch.jar.as_ref().map(|(jar, _)| jar.jar.clone()),
+            server_log: open_log(launch, known),
+            container: launch.container.clone(),
+            docker: if keeps_log_dirs { launch.docker.as_ref().map(DockerContainer::names) } else { None },
+        };
+        // A path through `/proc` ends with the process, and another process can get its id.
+        let is_lasting = !last.log_dirs.iter().any(|dir| dir.starts_with("/proc"));
+        if is_lasting
+            && known != Some(&last)
+            && let Err(error) = last.write(&state_dir.value)
+        {
+            tracing::debug!(target: "process", %error, "Cannot remember the broker.");
+        }
+    }
+
+    fn write(&self, state_dir: &Path) -> io::Result<()> {
+        files::create_dir_all(state_dir, 0o700)?;
+        files::replace(&state_dir.join(LAST_BROKER_FILE), &serde_json::to_vec(self)?, files::PRIVATE)
+    }
+
+    /// Returns the launch. Only the jars as they are now prove its version: an upgrade removes the old ones.
+    pub(in crate::host) fn launch(&self) -> Launch {
+        let mut launch = Launch {
+            overrides: self.overrides.clone(),
+            server_logs: Vec::from_iter(self.server_log.clone()),
+            container: self.container.clone(),
+            last_container: self.docker.clone(),
+            ..Launch::of_config(LAST_BROKER_FOUND_BY.to_owned(), &self.config, self.cwd.clone())
+        };
+        launch.add_jars(self.jar_dirs.iter().cloned(), in_dir);
+        launch.last_jar = self.jar.as_deref().and_then(version_of_jar_name);
+        launch
+    }
+
+    /// Returns the broker without its configuration, which a container takes with it.
+    pub(in crate::host) fn by_log_dirs(&self) -> BrokerCandidate {
+        let how = LAST_BROKER_FOUND_BY.to_owned();
+        let log_dirs = Sourced::new(self.log_dirs.clone(), SettingSource::Detected { how });
+        BrokerCandidate {
+            jar: self.launch().jar,
+            ..BrokerCandidate::new(LAST_BROKER_FOUND_BY, BrokerConfig::of_log_dirs(log_dirs))
+        }
+    }
+}
+
+/// Returns the file that the running broker logs to. A broker can have 100,000 files open, so a known answer is reused.
+fn open_log(launch: &Launch, known: Option<&LastBroker>) -> Option<PathBuf> {
+    let known = known.filter(|last| last.config == launch.config);
+    let before = known.and_then(|last| last.server_log.clone());
+    if known.is_some_and(|last| last.pid == launch.pid)
+        && before.as_ref().is_some_and(|log| log.ends_with("server.log"))
+    {
+        return before;
+    }
+    let pid = launch.pid?;
+    let found = server_log_of(Path::new("/proc"), pid).ok().flatten().map(|path| {
+        match (&launch.container, path.strip_prefix(format!("/proc/{pid}/root"))) {
+            (Some(files), Ok(inside)) => files.on_host(inside),
+            _ => path,
+        }
+    });
+    found.filter(|log| !log.starts_with("/proc")).or(before)
 }

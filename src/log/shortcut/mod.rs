@@ -1,31 +1,48 @@
 //! Finds the state of a [`SegmentScanner`] near the end of a segment, without reading most of the batches before it.
 //!
 //! This is valid only if the kernel has kept everything that Kafka wrote, which the caller must prove. Kafka's own
-//! indexes then stand for the unread batches. The producers' state comes from the newest snapshot and from a sample of
-//! the batches after it. `producers` proves that the sample has the last batch of every producer.
+//! indexes then stand for the unread batches. The segment is divided into [`Blocks`] at the entries of its offset
+//! index, and only single blocks are read and checked.
+//!
+//! The producers' state comes from the newest snapshot and from a sample of the blocks after it. The sample grows until
+//! its sequence numbers prove that it has the last batch of every producer. An idempotent producer spends one sequence
+//! number for each offset. Suppose that 1,000 offsets were not read, and that the producers of the next batches have
+//! spent 1,000 sequence numbers since they were last seen. Then no other producer has written in between. A choice by
+//! time would not be safe: Kafka duplicates the retries of a producer that it has forgotten, and librdkafka fails if
+//! Kafka has an old sequence number.
 
-mod blocks;
-mod producers;
-#[cfg(test)]
-mod tests;
+use std::ops::Range;
 
+use foldhash::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
-use self::blocks::{Blocks, ReadRange};
-use self::producers::ProducerSearch;
 use super::parser::SegmentLimits;
 use super::segment_scanner::SegmentScanner;
 use crate::format::leader_epoch_checkpoint::EpochEntry;
-use crate::format::offset_index;
+use crate::format::offset_index::{self, OffsetEntry};
 use crate::format::producer_snapshot::SnapshotEntry;
-use crate::format::record_batch::BatchHeader;
+use crate::format::record_batch::{BatchHeader, MAGIC, UncheckedBatch};
 use crate::format::time_index::{self, TimeEntry};
 use crate::format::zeros::len_before_zeros;
-use crate::terms::{Offset, Timestamp};
+use crate::log::producer_events::{DataRun, ProducerEvent};
+use crate::terms::{Offset, Order, ProducerEpoch, ProducerId, Timestamp};
 
 /// A shortcut must spare this many bytes, or half of the segment. Less is not worth a check after the start.
 const MIN_SKIPPED_BYTES: u64 = 8 << 20;
 const PAGE_BYTES: usize = 4096;
+
+const MIN_BLOCK_BYTES: u64 = 64 << 10;
+/// A larger block means that the index lacks entries.
+const MAX_BLOCK_BYTES: u64 = 64 << 20;
+/// A truncation leaves stale entries at the end of an index, so the last block checks at least this many.
+const LAST_BLOCK_ENTRIES: usize = 3;
+/// A sample reads at most this fraction of the segment, and keeps at most this many headers in memory.
+const SAMPLE_DIVISOR: u64 = 4;
+const MAX_SAMPLED_BATCHES: usize = 200_000;
+
+const MAX_PROBES: usize = 200;
+/// Sequence numbers wrap to 0 here.
+const SEQUENCE_SPAN: i64 = 1 << 31;
 
 /// Whether a recovery has left out a part of an unflushed segment, because only the broker's process had crashed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -140,7 +157,7 @@ impl CrashedSegment<'_> {
             let first_unproved = if self.has_no_producers(blocks, end_offset)? { last_block } else { snapshot_block };
             return Ok((first_unproved, FullReadReason::PlainProducers));
         }
-        ProducerSearch::new(self.snapshot, self.snapshot_offset, snapshot_block).run(blocks)
+        LastBatchSearch::new(self.snapshot, self.snapshot_offset, snapshot_block).run(blocks)
     }
 
     /// Checks whether transactions may have begun or ended before the newest snapshot. Only their batches show how.
@@ -254,8 +271,358 @@ impl CrashedSegment<'_> {
 
         let offsets = self.base_offset..next_offset;
         let sampled = blocks.batches().filter(|batch| batch.base_offset >= self.snapshot_offset);
-        let events = producers::last_batches(self.snapshot, sampled, &offsets);
+        let events = last_batches(self.snapshot, sampled, &offsets);
         scanner.producers.restore(events, &[]).ok_or(FullReadReason::Mismatch)?;
         Ok(scanner)
     }
 }
+
+/// Returns the bytes of a range of the segment; `None` if they cannot be read.
+pub(crate) type ReadRange<'a> = &'a mut dyn FnMut(Range<u64>) -> Option<Vec<u8>>;
+
+/// The bytes of a segment between two entries of its offset index.
+struct IndexedBlock {
+    bytes: Range<u64>,
+    /// The numbers of the index entries that point into it.
+    entries: Range<usize>,
+    /// Its batches; empty until it is read.
+    batches: Vec<BatchHeader>,
+}
+
+/// The blocks of one segment, numbered from 0.
+struct Blocks<'a> {
+    base_offset: Offset,
+    entries: Vec<OffsetEntry>,
+    all: Vec<IndexedBlock>,
+    read_range: ReadRange<'a>,
+    len: u64,
+    sampled_bytes: u64,
+    sampled_batches: usize,
+}
+
+impl<'a> Blocks<'a> {
+    /// Divides the first `len` bytes of a segment. Fails unless both fields of the index rise, and only zeros follow.
+    fn new(base_offset: Offset, len: u64, index: &[u8], read_range: ReadRange<'a>) -> Result<Self, FullReadReason> {
+        let count = len_before_zeros(index).div_ceil(offset_index::ENTRY_LEN);
+        let entries: Vec<_> = offset_index::decode(index).take(count).collect();
+        let rises = entries.is_sorted_by(|a, b| a.relative_offset < b.relative_offset && a.position < b.position);
+        let is_inside = entries.iter().all(|entry| entry.position > 0 && position_of(*entry) < len);
+        if !rises || !is_inside || entries.len() < LAST_BLOCK_ENTRIES {
+            return Err(FullReadReason::Mismatch);
+        }
+        let mut blocks = Vec::new();
+        let mut start = 0;
+        let mut first_entry = 0;
+        for (number, entry) in entries.iter().enumerate().take(entries.len() + 1 - LAST_BLOCK_ENTRIES) {
+            let position = position_of(*entry);
+            if position - start >= MIN_BLOCK_BYTES {
+                blocks.push(IndexedBlock { bytes: start..position, entries: first_entry..number, batches: Vec::new() });
+                (start, first_entry) = (position, number);
+            }
+        }
+        blocks.push(IndexedBlock { bytes: start..len, entries: first_entry..entries.len(), batches: Vec::new() });
+        Ok(Self { base_offset, entries, all: blocks, read_range, len, sampled_bytes: 0, sampled_batches: 0 })
+    }
+
+    /// Returns the number of the last block.
+    fn last(&self) -> usize {
+        self.all.len() - 1
+    }
+
+    fn start(&self, number: usize) -> u64 {
+        self.all.get(number).map_or(self.len, |block| block.bytes.start)
+    }
+
+    fn is_read(&self, number: usize) -> bool {
+        self.all.get(number).is_some_and(|block| !block.batches.is_empty())
+    }
+
+    /// Checks whether so much was read that reading the rest in order is as fast as sampling more.
+    fn is_sample_full(&self) -> bool {
+        self.sampled_bytes > self.len / SAMPLE_DIVISOR || self.sampled_batches > MAX_SAMPLED_BATCHES
+    }
+
+    /// Returns the number and the batches of each block from `first` on that was read.
+    fn read_from(&self, first: usize) -> impl Iterator<Item = (usize, &[BatchHeader])> {
+        let blocks = self.all.iter().enumerate().skip(first);
+        blocks.filter(|(_, block)| !block.batches.is_empty()).map(|(number, block)| (number, block.batches.as_slice()))
+    }
+
+    /// Returns all batches that were read, in the order of the segment.
+    fn batches(&self) -> impl Iterator<Item = &BatchHeader> {
+        self.all.iter().flat_map(|block| &block.batches)
+    }
+
+    fn unread_bytes_before(&self, number: usize) -> u64 {
+        let unread = self.all.iter().take(number).filter(|block| block.batches.is_empty());
+        unread.map(|block| block.bytes.end - block.bytes.start).sum()
+    }
+
+    fn entries_before(&self, number: usize) -> &[OffsetEntry] {
+        let count = self.all.get(number).map_or(self.entries.len(), |block| block.entries.start);
+        self.entries.get(..count).unwrap_or_default()
+    }
+
+    /// Returns the offset in the last index entry that is below `end`.
+    fn last_indexed_before(&self, end: Offset) -> Option<Offset> {
+        let count = self.entries.partition_point(|entry| self.offset_of(*entry) < end);
+        Some(self.offset_of(*self.entries.get(count.checked_sub(1)?)?))
+    }
+
+    fn offset_of(&self, entry: OffsetEntry) -> Offset {
+        self.base_offset.plus(entry.relative_offset.into())
+    }
+
+    /// Returns the batch that has `offset`, and the number of its block.
+    fn find(&mut self, offset: Offset) -> Result<(usize, BatchHeader), FullReadReason> {
+        // An entry has the last offset of a whole append, so the batch is in that append or after the entry before it.
+        let entry = self.entries.partition_point(|entry| self.offset_of(*entry) < offset);
+        let first = self.all.partition_point(|block| block.entries.end < entry);
+        for number in first..=self.last().min(first + 1) {
+            let batches = self.read(number)?;
+            if let Some(batch) = batches.iter().find(|batch| (batch.base_offset..batch.next_offset()).contains(&offset))
+            {
+                return Ok((number, *batch));
+            }
+        }
+        Err(FullReadReason::Mismatch)
+    }
+
+    /// Returns the batches of a block, and reads it if that was not done before.
+    fn read(&mut self, number: usize) -> Result<&[BatchHeader], FullReadReason> {
+        let is_last = number == self.last();
+        let block = self.all.get_mut(number).ok_or(FullReadReason::Mismatch)?;
+        if block.batches.is_empty() {
+            let len = block.bytes.end - block.bytes.start;
+            if len > MAX_BLOCK_BYTES {
+                return Err(FullReadReason::Mismatch);
+            }
+            let bytes = (self.read_range)(block.bytes.clone()).ok_or(FullReadReason::DiskError)?;
+            let batches = valid_batches(&bytes);
+            let entries = self.entries.get(block.entries.clone()).unwrap_or_default();
+            // The scanner judges what follows the last valid batch of the segment.
+            let is_whole = is_last || batches.iter().map(BatchHeader::size).sum::<u64>() == len;
+            if !is_whole || !fits_entries(&batches, block.bytes.start, entries, self.base_offset) {
+                return Err(FullReadReason::Mismatch);
+            }
+            self.sampled_bytes += len;
+            self.sampled_batches += batches.len();
+            block.batches = batches;
+        }
+        Ok(&block.batches)
+    }
+}
+
+fn position_of(entry: OffsetEntry) -> u64 {
+    entry.position.unsigned_abs().into()
+}
+
+/// Returns the batches at the start of `bytes` that have valid checksums and consecutive offsets.
+fn valid_batches(mut bytes: &[u8]) -> Vec<BatchHeader> {
+    let mut batches: Vec<BatchHeader> = Vec::new();
+    while let Ok((batch, rest)) = UncheckedBatch::split_first(bytes) {
+        let header = *batch.header();
+        let follows = batches.last().is_none_or(|last| last.next_offset() == header.base_offset);
+        if header.magic != MAGIC || header.last_offset_delta < 0 || !follows || batch.check_crc().is_err() {
+            break;
+        }
+        batches.push(header);
+        bytes = rest;
+    }
+    batches
+}
+
+/// Checks that each entry has the position of a batch, and the last offset of that batch or of a later one.
+fn fits_entries(batches: &[BatchHeader], start: u64, entries: &[OffsetEntry], base_offset: Offset) -> bool {
+    let mut position = start;
+    let mut rest = batches;
+    entries.iter().all(|entry| {
+        while position < position_of(*entry)
+            && let Some(batch) = rest.split_off_first()
+        {
+            position += batch.size();
+        }
+        let offset = base_offset.plus(entry.relative_offset.into());
+        position == position_of(*entry) && rest.binary_search_by_key(&offset, BatchHeader::last_offset).is_ok()
+    })
+}
+
+/// Where a producer was last seen.
+#[derive(Debug, Clone, Copy)]
+struct LastSequence {
+    epoch: ProducerEpoch,
+    sequence: i32,
+}
+
+/// The search for the producers that have written after a snapshot.
+struct LastBatchSearch {
+    /// The producers as they are before `next_block`.
+    proved: HashMap<ProducerId, LastSequence>,
+    next_block: usize,
+    next_offset: Offset,
+    /// Whether a block from `next_block` on has a transaction. Its markers spend no sequence numbers.
+    has_transaction: bool,
+}
+
+impl LastBatchSearch {
+    /// Starts at the snapshot of `offset`, which is in `block`.
+    fn new(snapshot: &[SnapshotEntry], offset: Offset, block: usize) -> Self {
+        let mut proved = HashMap::default();
+        for entry in snapshot {
+            let is_open = entry.current_txn_first_offset.is_some_and(|first| first.0 >= 0);
+            if entry.last_sequence >= 0 && !is_open {
+                proved.insert(
+                    entry.producer_id,
+                    LastSequence { epoch: entry.producer_epoch, sequence: entry.last_sequence },
+                );
+            }
+        }
+        Self { proved, next_block: block, next_offset: offset, has_transaction: false }
+    }
+
+    /// Returns the first block from which every batch must be read, and the reason for that.
+    ///
+    /// Probes in the first gap find the producers that have started or stopped. A longer tail finds those that write
+    /// rarely. Both get the same share of the reads.
+    fn run(mut self, blocks: &mut Blocks<'_>) -> Result<(usize, FullReadReason), FullReadReason> {
+        let end = blocks.last() + 1;
+        let mut tail_start = blocks.last();
+        let mut probes = 0;
+        let mut probed_blocks = 2;
+        self.advance(blocks)?;
+        while self.next_block < end && !self.has_transaction && probes < MAX_PROBES && !blocks.is_sample_full() {
+            let tail_blocks = end - tail_start;
+            if tail_blocks <= probed_blocks && tail_start > self.next_block {
+                let start = tail_start.saturating_sub(tail_blocks.div_ceil(2)).max(self.next_block);
+                read_producers(blocks, start..tail_start, &mut HashSet::default())?;
+                tail_start = start;
+                self.advance(blocks)?;
+            } else {
+                probed_blocks += self.probe(blocks)?;
+                probes += 1;
+            }
+        }
+        let reason = if self.has_transaction {
+            FullReadReason::Transactions
+        } else if blocks.batches().any(|batch| !batch.producer_id.is_some()) {
+            FullReadReason::PlainProducers
+        } else {
+            FullReadReason::ManyProducers
+        };
+        Ok((self.next_block, reason))
+    }
+
+    /// Reads from the middle of the first gap, and doubles the length while that finds new producers. Returns how many
+    /// blocks it has read.
+    fn probe(&mut self, blocks: &mut Blocks<'_>) -> Result<usize, FullReadReason> {
+        let gap_start = self.next_block;
+        let gap_end = (gap_start..blocks.last()).find(|number| blocks.is_read(*number)).unwrap_or(blocks.last());
+        let middle = gap_start.midpoint(gap_end);
+        let mut producers = HashSet::default();
+        let mut end = middle;
+        while end < gap_end && self.next_block == gap_start {
+            let known = producers.len();
+            let more = end..gap_end.min(end + (end - middle).max(1));
+            end = more.end;
+            read_producers(blocks, more, &mut producers)?;
+            self.advance(blocks)?;
+            if producers.len() == known {
+                break;
+            }
+        }
+        Ok(end - middle)
+    }
+
+    /// Moves past each block at whose end the sequence numbers account for all unread offsets.
+    fn advance(&mut self, blocks: &Blocks<'_>) -> Result<(), FullReadReason> {
+        let mut seen: HashMap<ProducerId, LastSequence> = HashMap::default();
+        let mut expected_block = self.next_block;
+        let mut expected_offset = self.next_offset;
+        // The unread offsets that no producer accounts for; `None` while nothing is unread.
+        let mut debt: Option<i64> = None;
+        for (number, batches) in blocks.read_from(self.next_block) {
+            // The block of the snapshot can begin before it.
+            let covered = batches.partition_point(|batch| batch.base_offset < self.next_offset);
+            let batches = batches.get(covered..).unwrap_or_default();
+            let unread = batches.first().map_or(-1, |first| first.base_offset.0.saturating_sub(expected_offset.0));
+            if unread < 0 || (unread == 0) != (number == expected_block) {
+                return Err(FullReadReason::Mismatch);
+            }
+            if unread > 0 {
+                debt = Some(debt.unwrap_or(0).saturating_add(unread));
+            }
+            for batch in batches {
+                if batch.attributes.is_transactional() || batch.attributes.is_control() {
+                    self.has_transaction = true;
+                    return Ok(());
+                }
+                expected_offset = batch.next_offset();
+                if !batch.producer_id.is_some() {
+                    continue;
+                }
+                let now = LastSequence { epoch: batch.producer_epoch, sequence: batch.last_sequence() };
+                let before =
+                    seen.insert(batch.producer_id, now).or_else(|| self.proved.get(&batch.producer_id).copied());
+                if let (Some(debt), Some(before)) = (&mut debt, before)
+                    && before.epoch == now.epoch
+                {
+                    *debt -=
+                        (i64::from(batch.base_sequence) - i64::from(before.sequence) - 1).rem_euclid(SEQUENCE_SPAN);
+                }
+            }
+            expected_block = number + 1;
+            match debt {
+                None | Some(0) => {
+                    self.proved.extend(seen.drain());
+                    (self.next_block, self.next_offset, debt) = (expected_block, expected_offset, None);
+                }
+                // A producer has skipped sequence numbers, so the count proves nothing from here on.
+                Some(..0) => break,
+                Some(1..) => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Reads blocks, and adds their producers to `producers`.
+fn read_producers(
+    blocks: &mut Blocks<'_>,
+    numbers: Range<usize>,
+    producers: &mut HashSet<ProducerId>,
+) -> Result<(), FullReadReason> {
+    for number in numbers {
+        producers.extend(blocks.read(number)?.iter().map(|batch| batch.producer_id));
+    }
+    Ok(())
+}
+
+/// Returns an event for the last batch of each producer within `offsets`, from a snapshot and the `later` batches.
+fn last_batches<'a>(
+    snapshot: &[SnapshotEntry],
+    later: impl Iterator<Item = &'a BatchHeader>,
+    offsets: &Range<Offset>,
+) -> Vec<ProducerEvent> {
+    let stored = snapshot.iter().map(|entry| DataRun {
+        producer_id: entry.producer_id,
+        producer_epoch: entry.producer_epoch,
+        first_base_offset: entry.last_offset.plus(-i64::from(entry.offset_delta)),
+        transactional: false,
+        last_sequence: entry.last_sequence,
+        last_offset: entry.last_offset,
+        offset_delta: entry.offset_delta,
+        timestamp: entry.timestamp,
+    });
+    let read = later.filter(|batch| batch.producer_id.is_some()).map(DataRun::of_batch);
+    let mut runs: HashMap<ProducerId, DataRun> = HashMap::default();
+    for run in stored.chain(read).filter(|run| offsets.contains(&run.last_offset)) {
+        let known = runs.entry(run.producer_id).or_insert(run);
+        *known = DataRun { first_base_offset: known.first_base_offset, ..run };
+    }
+    let mut runs: Vec<DataRun> = runs.into_values().collect();
+    runs.order_by_key(|run| run.first_base_offset);
+    runs.into_iter().map(ProducerEvent::Data).collect()
+}
+
+#[cfg(test)]
+mod tests;

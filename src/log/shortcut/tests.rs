@@ -102,7 +102,7 @@ impl Broker {
             leader_knows_no_producer: &|| self.leader_knows_no_producer,
         };
         let index = |position: u64| usize::try_from(position).unwrap();
-        let mut read = |range: std::ops::Range<u64>| Some(self.log[index(range.start)..index(range.end)].to_vec());
+        let mut read = |range: Range<u64>| Some(self.log[index(range.start)..index(range.end)].to_vec());
         let SkippedPrefix { mut scanner, skipped_bytes } = segment.skip_prefix(&mut read)?;
         while scanner.feed(&self.log[index(scanner.position().0)..]) != Feed::Done {}
         Ok((scanner.finish(), index(skipped_bytes) * 100 / self.log.len()))

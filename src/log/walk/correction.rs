@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use super::placement::{Placed, Placement};
+use super::placement::{OffsetPlacement, Placed};
 use super::source::{SegmentSource, crc_of, fits, header_at};
 use super::{DamagedRange, Defect, SegmentContext, is_one_bit_from, span};
 use crate::format::batch::{HEADER_UP_TO_MAGIC, LOG_OVERHEAD_I64};
@@ -182,7 +182,7 @@ fn base_offset(
     }
     let placed = Placed { segment, position: range.position, header, lowest: first, shift_before: range.shift_before };
     let placement = placed.judge(source);
-    if let Placement::Moved(right) = placement {
+    if let OffsetPlacement::Moved(right) = placement {
         return Some(right);
     }
     let is_gapless = range.is_dense && segment.is_gapless;
@@ -201,7 +201,7 @@ fn base_offset(
     if is_gapless && range.position == 0 && segment.previous_epoch.is_some() && stored > first && end < range.end() {
         return None;
     }
-    if matches!(placement, Placement::Ambiguous { .. }) && !segment.keeps_ambiguous {
+    if matches!(placement, OffsetPlacement::Ambiguous { .. }) && !segment.keeps_ambiguous {
         return None;
     }
     // Where the leader epoch disagrees too, either field can be the wrong one.

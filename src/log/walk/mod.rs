@@ -1,44 +1,42 @@
 //! Divides a segment into valid batches and damaged ranges, and continues after each damaged range.
 //!
-//! Kafka's recovery, which [`SegmentScanner`](crate::log::SegmentScanner) reproduces, checks only checksums and stops at
-//! the first bad one. A [`BatchWalk`] also checks the fields that no checksum covers: base offset, length, leader epoch
-//! and magic. It is the one judge of a segment's bytes for `verify`, `preflight`, `salvage` and `export`.
+//! Kafka's recovery, which [`SegmentScanner`](crate::log::SegmentScanner) reproduces, checks only checksums and stops
+//! at the first bad one. A [`BatchWalk`] also checks the fields that no checksum covers: base offset, length, leader
+//! epoch and magic. It is the one judge of a segment's bytes for `verify`, `preflight`, `salvage` and `export`.
+//!
+//! Where the offsets of neighbors contradict each other, the walk finds the batch whose base offset is wrong. A wrong
+//! leader epoch also takes the neighbors, because epochs never fall within a log. `leader-epoch-checkpoint` alone
+//! cannot decide: a startup that reads a wrong epoch adds it to that file and drops true ones.
 
 mod context;
 mod correction;
-mod epochs;
-mod order;
 mod origin;
 mod placement;
 mod range;
-mod records;
 mod search;
 mod source;
-#[cfg(test)]
-mod tests;
-mod witnesses;
 
-pub(crate) use context::SegmentContext;
-pub(crate) use correction::{Corrected, Correction, correct, may_correct};
 use foldhash::HashMap;
-pub(crate) use range::{DamagedRange, Defect, Doubt, Found};
-pub(crate) use source::{SegmentSource, header_at, valid_at};
-pub(crate) use witnesses::Witnesses;
 
 use self::origin::{SECTOR, is_spliced};
-use self::placement::{Placed, Placement, shift};
-use self::search::{Floor, Search, next_legacy};
+use self::placement::{OffsetPlacement, Placed, shift};
+use self::search::{BatchSearch, Floor, next_legacy};
 use self::source::legacy_at;
 use crate::format::batch::LOG_OVERHEAD_I64;
 use crate::format::record_batch::BatchHeader;
 use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
+pub(crate) use context::{SegmentContext, Witnesses};
+pub(crate) use correction::{Corrected, Correction, correct, may_correct};
+pub(crate) use range::{DamagedRange, Defect, RangeDoubt, SegmentPart};
+pub(crate) use source::{SegmentSource, header_at, valid_at};
+
 /// A batch's defect, the position up to which it reaches, and what is unsure about it.
-type Flaw = (Defect, u64, Option<Doubt>);
+type Flaw = (Defect, u64, Option<RangeDoubt>);
 
 /// A producer after its latest batch in the segment.
 #[derive(Debug, Clone, Copy, Default)]
-struct Producer {
+struct WalkedProducer {
     /// Its epoch, and the [`shift`] of its latest data batch.
     shift: Option<(ProducerEpoch, i64)>,
     /// The offset of a record of its open transaction.
@@ -50,7 +48,7 @@ struct Producer {
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct BatchWalk<'a> {
     segment: &'a SegmentContext,
-    search: Search<'a>,
+    search: BatchSearch<'a>,
     position: u64,
     next_offset: Offset,
     epoch: Option<LeaderEpoch>,
@@ -58,15 +56,15 @@ pub(crate) struct BatchWalk<'a> {
     is_dense: bool,
     has_legacy: bool,
     /// The doubts about single batches that were kept by a decision.
-    kept: Vec<Doubt>,
-    producers: HashMap<ProducerId, Producer>,
+    kept: Vec<RangeDoubt>,
+    producers: HashMap<ProducerId, WalkedProducer>,
 }
 
 impl<'a> BatchWalk<'a> {
     pub(crate) fn new(segment: &'a SegmentContext) -> Self {
         Self {
             segment,
-            search: Search::new(segment),
+            search: BatchSearch::new(segment),
             position: 0,
             next_offset: segment.base_offset,
             epoch: segment.previous_epoch,
@@ -88,7 +86,7 @@ impl<'a> BatchWalk<'a> {
     }
 
     /// Returns the next part; `None` at the end of the file. The parts cover the file without gaps or overlaps.
-    pub(crate) fn next(&mut self, source: &mut impl SegmentSource) -> Option<Found> {
+    pub(crate) fn next(&mut self, source: &mut impl SegmentSource) -> Option<SegmentPart> {
         let position = self.position;
         let len = self.segment.len;
         if position >= len {
@@ -115,25 +113,25 @@ impl<'a> BatchWalk<'a> {
         if let Some(flaw @ (_, until, _)) = flaw.filter(|flaw| !self.keeps(flaw.2)) {
             self.search.survey(source, position, self.next_offset);
             let after = self.search.at_boundary(source, until, self.floor());
-            return Some(Found::Damaged(self.damaged(source, flaw, after)));
+            return Some(SegmentPart::Damaged(self.damaged(source, flaw, after)));
         }
         self.is_dense &= !shows_compaction(&header, self.next_offset);
         self.note_producer(&header);
         self.position = end;
         self.next_offset = header.next_offset();
         self.epoch = Some(header.partition_leader_epoch);
-        Some(Found::Batch { position, header })
+        Some(SegmentPart::Batch { position, header })
     }
 
     /// Checks whether there is a `doubt` that the operator has decided in favor of the batch, and notes it.
-    fn keeps(&mut self, doubt: Option<Doubt>) -> bool {
+    fn keeps(&mut self, doubt: Option<RangeDoubt>) -> bool {
         let kept = if self.segment.keeps_ambiguous { doubt } else { None };
         self.kept.extend(kept);
         kept.is_some()
     }
 
     /// Returns, after the last part, the doubts about the batches that were kept by a decision.
-    pub(crate) fn kept(&self) -> impl Iterator<Item = Doubt> {
+    pub(crate) fn kept(&self) -> impl Iterator<Item = RangeDoubt> {
         self.search.kept().chain(self.kept.iter().copied())
     }
 
@@ -200,14 +198,14 @@ impl<'a> BatchWalk<'a> {
         Floor { offset: self.next_offset, epoch: self.epoch }
     }
 
-    fn not_a_batch(&mut self, source: &mut impl SegmentSource) -> Found {
+    fn not_a_batch(&mut self, source: &mut impl SegmentSource) -> SegmentPart {
         let position = self.position;
         let floor = self.floor();
         if let Some((size, last_offset)) = legacy_at(source, position, self.segment.len) {
             self.has_legacy = true;
             self.position += size;
             self.next_offset = self.next_offset.max(last_offset.plus(1));
-            return Found::Legacy { position, size };
+            return SegmentPart::Legacy { position, size };
         }
         self.search.survey(source, position, floor.offset);
         let after = self.search.after_invalid(source, position, floor);
@@ -219,7 +217,7 @@ impl<'a> BatchWalk<'a> {
             (range.after, range.doubt, range.last_intact) = (None, None, None);
             (self.position, self.next_offset) = (found, floor.offset);
         }
-        Found::Damaged(range)
+        SegmentPart::Damaged(range)
     }
 
     /// Moves to the batch `after` the damage, or past it if its base offset is wrong too.
@@ -232,7 +230,7 @@ impl<'a> BatchWalk<'a> {
         if let Some((at, header)) = after {
             let placement = self.after_damage(source, at, &header);
             let its_doubt = placement.doubt(header.base_offset);
-            let is_wrong = matches!(placement, Placement::Moved(_));
+            let is_wrong = matches!(placement, OffsetPlacement::Moved(_));
             if is_wrong || its_doubt.is_some() && !self.segment.keeps_ambiguous {
                 doubt = doubt.or(its_doubt);
                 after = (self.search).at_boundary(source, at + header.size(), self.floor());
@@ -256,7 +254,7 @@ impl<'a> BatchWalk<'a> {
             is_unreadable: !source.is_readable(self.position..end),
             foreign_from,
             last_intact: self.search.intact_starts(self.position..end).last(),
-            doubt: doubt.or(ambiguous.map(Doubt::Origin)),
+            doubt: doubt.or(ambiguous.map(RangeDoubt::Origin)),
             is_dense: self.is_dense,
             shift_before: first.and_then(|header| self.placed(self.position, &header).shift_before),
         };
@@ -268,17 +266,17 @@ impl<'a> BatchWalk<'a> {
     }
 
     /// Checks the base offset of the first batch after damage, which no batch before it can contradict.
-    fn after_damage(&self, source: &mut impl SegmentSource, position: u64, header: &BatchHeader) -> Placement {
+    fn after_damage(&self, source: &mut impl SegmentSource, position: u64, header: &BatchHeader) -> OffsetPlacement {
         let segment = self.segment;
         let placed = self.placed(position, header);
         let end = position + header.size();
         if !self.is_dense {
             return match (placed.judge(source), self.offset_before_zeroing(source, position, header)) {
                 // The damaged bytes had at least one offset.
-                (Placement::Unopposed, Some(other)) if header.base_offset == self.next_offset => {
-                    Placement::Moved(other)
+                (OffsetPlacement::Unopposed, Some(other)) if header.base_offset == self.next_offset => {
+                    OffsetPlacement::Moved(other)
                 }
-                (Placement::Unopposed, Some(other)) => Placement::Ambiguous { other, until: end },
+                (OffsetPlacement::Unopposed, Some(other)) => OffsetPlacement::Ambiguous { other, until: end },
                 (placement, _) => placement,
             };
         }
@@ -301,17 +299,17 @@ impl<'a> BatchWalk<'a> {
         let Some(other) = right.filter(|base| {
             *base >= self.next_offset && (is_one_bit_from(stored, base.0, base.0) || is_split && *base != stored)
         }) else {
-            return Placement::Unopposed;
+            return OffsetPlacement::Unopposed;
         };
         // A checkpoint can be older than the last batch, and a gap after a batch can be the cleaner's.
         let ends_log = end == segment.len && segment.next_base.is_none();
         if !ends_log && other < stored {
-            return Placement::Moved(other);
+            return OffsetPlacement::Moved(other);
         }
         let is_announced = header_at(source, self.position)
             .is_some_and(|previous| self.position + previous.size() == position && previous.next_offset() == stored);
         match placed.judge(source) {
-            Placement::Unopposed if !is_announced => Placement::Ambiguous { other, until: end },
+            OffsetPlacement::Unopposed if !is_announced => OffsetPlacement::Ambiguous { other, until: end },
             placement => placement,
         }
     }
@@ -339,10 +337,10 @@ impl<'a> BatchWalk<'a> {
         let end = self.position + header.size();
         let is_in_sequence = stored == self.next_offset;
         let mut placement =
-            if self.is_dense { Placement::Unopposed } else { self.placed(self.position, header).judge(source) };
+            if self.is_dense { OffsetPlacement::Unopposed } else { self.placed(self.position, header).judge(source) };
         match placement {
-            Placement::Moved(_) => {}
-            Placement::Confirmed if stored >= self.next_offset => {}
+            OffsetPlacement::Moved(_) => {}
+            OffsetPlacement::Confirmed if stored >= self.next_offset => {}
             _ if is_in_sequence => {}
             _ => {
                 if let Some((defect, until)) = self.misplaced(source, header, end) {
@@ -354,15 +352,15 @@ impl<'a> BatchWalk<'a> {
             }
         }
         match placement {
-            Placement::Moved(right) => return Some((Defect::Moved(right), end, None)),
-            Placement::Ambiguous { until, .. } => {
+            OffsetPlacement::Moved(right) => return Some((Defect::Moved(right), end, None)),
+            OffsetPlacement::Ambiguous { until, .. } => {
                 return Some((Defect::Unplaced, until, placement.doubt(stored)));
             }
-            Placement::Confirmed | Placement::Unopposed => {}
+            OffsetPlacement::Confirmed | OffsetPlacement::Unopposed => {}
         }
-        let epoch = match epochs::right_epoch(source, self.segment, self.floor(), header, end)? {
+        let epoch = match right_epoch(source, self.segment, self.floor(), header, end)? {
             Ok(epoch) => epoch,
-            Err(both) => return Some((Defect::Unplaced, end, Some(Doubt::Epoch(both)))),
+            Err(both) => return Some((Defect::Unplaced, end, Some(RangeDoubt::Epoch(both)))),
         };
         // Within a gap, the batch may as well have moved into the offsets of another epoch.
         let has_its_epoch = |offset: &Offset| {
@@ -370,14 +368,121 @@ impl<'a> BatchWalk<'a> {
             listed.is_some_and(|entry| entry.epoch == header.partition_leader_epoch)
         };
         let mut others = self.placed(self.position, header).alternatives(source).into_iter();
-        let may_have_moved = !(self.is_gapless() && is_in_sequence) && placement != Placement::Confirmed;
+        let may_have_moved = !(self.is_gapless() && is_in_sequence) && placement != OffsetPlacement::Confirmed;
         Some(match others.find(has_its_epoch) {
             Some(other) if may_have_moved => {
-                let doubt = Doubt::OffsetOrEpoch { stored, other, epoch };
+                let doubt = RangeDoubt::OffsetOrEpoch { stored, other, epoch };
                 (Defect::Unplaced, end, Some(doubt))
             }
             _ => (Defect::Epoch(epoch), end, None),
         })
+    }
+
+    /// Judges a batch that does not start where the previous one ended. A gap alone proves nothing: compaction leaves gaps.
+    fn misplaced(&mut self, source: &mut impl SegmentSource, header: &BatchHeader, end: u64) -> Option<(Defect, u64)> {
+        let len = self.segment.len;
+        let wrong_if = |is_wrong: bool| is_wrong.then_some((Defect::BaseOffset, end));
+        let direct = valid_at(source, end, len).filter(|next| self.segment.can_hold(next));
+        let is_continued = direct.is_some_and(|next| next.base_offset == header.next_offset());
+        if header.base_offset < self.next_offset {
+            // The first batch of a follower's log can start below the segment's base offset.
+            let is_first = self.position == 0 && self.segment.previous_epoch.is_none();
+            return wrong_if(!(is_first && self.segment.can_hold(header) && is_continued));
+        }
+        if is_continued || !self.segment.can_hold(header) {
+            return wrong_if(!is_continued);
+        }
+        // The header of a damaged successor can still show where this batch ended.
+        let following = header_at(source, end).map(|next| next.base_offset);
+        if direct.is_none() && following == Some(self.next_offset.plus(span(header))) {
+            return wrong_if(true);
+        }
+        let successor = direct.map(|next| (end, next)).or_else(|| {
+            self.search.survey(source, self.position, self.next_offset);
+            self.search.at_boundary(source, end, self.floor())
+        });
+        match successor {
+            Some((_, next)) if next.base_offset >= header.next_offset() => None,
+            Some((position, next)) => {
+                let after_both = position + next.size();
+                let third = valid_at(source, after_both, len);
+                let limit = third.map(|third| third.base_offset).or(self.segment.next_base);
+                let is_raised = self.causes_overlap(source, header, &next, limit);
+                is_raised.map_or(Some((Defect::Overlap, after_both)), wrong_if)
+            }
+            None => wrong_if(self.segment.next_base.is_none() && self.raises_log_end(header)),
+        }
+    }
+
+    /// Judges the first gap of a log, before a batch that overlaps no other.
+    ///
+    /// One flipped bit explains it as well as compaction does if the successor that would tell them apart is damaged,
+    /// or was never written.
+    fn after_first_gap(&self, source: &mut impl SegmentSource, header: &BatchHeader, end: u64) -> OffsetPlacement {
+        let segment = self.segment;
+        let other = self.next_offset;
+        let placed = self.placed(self.position, header);
+        let lacks_successor = if end < segment.len {
+            let following = header_at(source, end).map(|next| next.base_offset);
+            following != Some(header.next_offset())
+                && valid_at(source, end, segment.len).is_none_or(|next| !segment.can_hold(&next))
+        } else {
+            segment.is_gapless && segment.next_base.is_none() && !header.attributes.is_control()
+        };
+        let is_open = lacks_successor
+            && header.records_count > 0
+            && is_one_bit_from(header.base_offset, other.0, other.0)
+            && !segment.checkpoints.contains(&Some(header.next_offset()))
+            && !placed.is_lowest();
+        match placed.judge(source) {
+            OffsetPlacement::Unopposed if is_open => OffsetPlacement::Ambiguous { other, until: end },
+            placement => placement,
+        }
+    }
+
+    /// Decides whether this batch was raised, or the `next` one lowered; `None` if both fit equally well. `limit` is the
+    /// offset that follows both.
+    fn causes_overlap(
+        &self,
+        source: &mut impl SegmentSource,
+        header: &BatchHeader,
+        next: &BatchHeader,
+        limit: Option<Offset>,
+    ) -> Option<bool> {
+        let room = next.base_offset.0.saturating_sub(span(header));
+        if room < self.next_offset.0 {
+            return Some(false);
+        }
+        let highest = limit.map_or(i64::MAX, |limit| limit.0.saturating_sub(span(next)));
+        let ends_log = limit.is_none() && self.segment.checkpoints.contains(&Some(next.next_offset()));
+        if ends_log || highest < header.next_offset().0 {
+            return Some(true);
+        }
+        let placed = self.placed(self.position, header);
+        match placed.judge(source) {
+            _ if placed.is_lowest() => return Some(false),
+            OffsetPlacement::Confirmed if limit.is_some() => return Some(false),
+            OffsetPlacement::Moved(_) => return Some(true),
+            _ => {}
+        }
+        let may_be_raised = room == self.next_offset.0 || is_one_bit_from(header.base_offset, self.next_offset.0, room);
+        let may_be_lowered = is_one_bit_from(next.base_offset, header.next_offset().0, highest);
+        if may_be_raised == may_be_lowered {
+            // Without compaction, the gap before this batch speaks against it.
+            return self.is_gapless().then_some(true);
+        }
+        Some(may_be_raised)
+    }
+
+    /// Judges a gap before the last batch of the log, which no later batch can contradict.
+    fn raises_log_end(&self, header: &BatchHeader) -> bool {
+        let checkpoints = || self.segment.checkpoints.into_iter().flatten();
+        let is_one_bit = is_one_bit_from(header.base_offset, self.next_offset.0, self.next_offset.0);
+        let is_confirmed = checkpoints().any(|offset| offset == self.next_offset.plus(span(header)));
+        let is_real_gap = checkpoints().any(|offset| offset == header.next_offset());
+        // Salvage itself leaves a gap before an empty batch or a restored marker.
+        let is_data = header.records_count > 0 && !header.attributes.is_control();
+        !is_real_gap && is_confirmed && (is_one_bit || self.is_gapless() && is_data)
     }
 }
 
@@ -408,8 +513,74 @@ pub fn valid_batches(mut segment: &[u8], base_offset: Offset) -> Vec<std::ops::R
     let mut walk = BatchWalk::new(&context);
     let parts = std::iter::from_fn(|| walk.next(&mut segment));
     let batches = parts.filter_map(|found| match found {
-        Found::Batch { position, header } => Some(position..position + header.size()),
-        Found::Legacy { .. } | Found::Damaged(_) => None,
+        SegmentPart::Batch { position, header } => Some(position..position + header.size()),
+        SegmentPart::Legacy { .. } | SegmentPart::Damaged(_) => None,
     });
     batches.collect()
 }
+
+/// Returns the epoch that the batch which ends at `end` should have; `None` if nothing contradicts its own.
+///
+/// The error has two epochs that fit equally well.
+fn right_epoch(
+    source: &mut impl SegmentSource,
+    segment: &SegmentContext,
+    floor: Floor,
+    header: &BatchHeader,
+    end: u64,
+) -> Option<Result<LeaderEpoch, [LeaderEpoch; 2]>> {
+    let stored = header.partition_leader_epoch;
+    let before = floor.epoch;
+    let entry = segment.epoch_at(header.base_offset);
+    let starts_here = entry.is_some_and(|entry| entry.start_offset >= floor.offset);
+    let listed = entry.map(|entry| entry.epoch);
+    if before == Some(stored) && (!starts_here || listed == before) {
+        return None;
+    }
+    let [after, third] = later_epochs(source, segment, end);
+    let fits = |epoch: LeaderEpoch| before.is_none_or(|b| b <= epoch) && after.is_none_or(|a| epoch <= a);
+    let is_one_bit = |epoch: &LeaderEpoch| (epoch.0 ^ stored.0).count_ones() == 1;
+    if let Some(listed) = listed.filter(|epoch| *epoch != stored && fits(*epoch)) {
+        let is_confirmed = starts_here || before == Some(listed) || after == Some(listed);
+        let is_next_epoch = i64::from(stored.0) == i64::from(listed.0) + 1;
+        // The checkpoint may lack a true epoch. Upgraded batches have none at all.
+        let is_unlisted = !segment.lists_epoch(stored)
+            && after.map_or(fits(stored) && (is_next_epoch || !is_one_bit(&listed)), |after| after == stored);
+        if is_confirmed && !is_unlisted {
+            return Some(Ok(listed));
+        }
+    }
+    let is_doubted = listed != Some(stored);
+    let is_dip = before.is_some_and(|b| stored < b && after.map_or(is_doubted, |a| a >= b));
+    let is_spike = after.is_some_and(|a| {
+        a < stored && before.is_none_or(|b| b <= a) && third.map_or(is_doubted, |third| third < stored)
+    });
+    let nearest = match (before, after) {
+        (Some(b), Some(a)) if a != b && is_one_bit(&a) == is_one_bit(&b) => Err([b, a]),
+        _ => Ok(after.filter(is_one_bit).or(before).or(after)?),
+    };
+    (is_dip || is_spike).then_some(nearest)
+}
+
+/// Returns the epochs of the two valid batches from `position`.
+fn later_epochs(
+    source: &mut impl SegmentSource,
+    segment: &SegmentContext,
+    mut position: u64,
+) -> [Option<LeaderEpoch>; 2] {
+    let mut epochs = [None; 2];
+    for epoch in &mut epochs {
+        if position == segment.len {
+            *epoch = segment.next_epoch;
+        }
+        let Some(header) = valid_at(source, position, segment.len) else {
+            break;
+        };
+        *epoch = Some(header.partition_leader_epoch);
+        position += header.size();
+    }
+    epochs
+}
+
+#[cfg(test)]
+mod tests;

@@ -16,11 +16,10 @@
 
 use std::ops::Range;
 
+use super::context::{Votes, differ_in_one_bit};
 use super::correction::{checked_size, flipped_bit};
-use super::records::records_end;
 use super::search::{lengths_before, next_header};
-use super::source::{SegmentSource, crc_of, fits, header_at, valid_at};
-use super::witnesses::{Votes, differ_in_one_bit};
+use super::source::{SegmentSource, crc_of, fits, header_at, records_end, valid_at};
 use super::{SegmentContext, shows_compaction, span};
 use crate::format::record_batch::{BatchHeader, CHECKED_FROM, CRC_OFFSET, HEADER_LEN, MAGIC};
 use crate::format::zeros::are_zeros;
@@ -33,17 +32,17 @@ pub(super) const SECTOR: u64 = 512;
 
 /// Bytes in which no batch counts as part of the log.
 #[derive(Debug, Clone)]
-pub(super) struct Excluded {
+pub(super) struct ExcludedBytes {
     pub(super) range: Range<u64>,
     /// The first and the last offset of the batches, if they may be this log's after all.
     pub(super) ambiguous: Option<[Offset; 2]>,
 }
 
-/// The result of a [`Survey`].
+/// The result of a [`OriginSurvey`].
 #[derive(Debug, Default)]
 pub(super) struct Origins {
     /// In ascending order.
-    pub(super) excluded: Vec<Excluded>,
+    pub(super) excluded: Vec<ExcludedBytes>,
     /// The first and the last offset of each ambiguous run that is kept by a decision.
     pub(super) kept: Vec<[Offset; 2]>,
     /// The positions at which valid batches resume that are not foreign, in ascending order.
@@ -52,7 +51,7 @@ pub(super) struct Origins {
 
 /// Whose batches a run has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Origin {
+enum RunOrigin {
     Own,
     /// Only the segment's name speaks for it. It is the log's own unless it overlaps later batches.
     Named,
@@ -81,7 +80,7 @@ impl Seam {
     }
 }
 
-struct Run {
+struct SurveyedRun {
     range: Range<u64>,
     /// The positions of its first valid batch, and of the one after each bridge.
     starts: Vec<u64>,
@@ -91,14 +90,14 @@ struct Run {
 }
 
 /// One pass over a segment.
-pub(super) struct Survey<'a> {
+pub(super) struct OriginSurvey<'a> {
     segment: &'a SegmentContext,
-    excluded: Vec<Excluded>,
+    excluded: Vec<ExcludedBytes>,
     /// How many more bytes may be checksummed for false headers. The limit keeps the pass linear.
     budget: u64,
 }
 
-impl<'a> Survey<'a> {
+impl<'a> OriginSurvey<'a> {
     pub(super) fn new(segment: &'a SegmentContext) -> Self {
         Self { segment, excluded: Vec::new(), budget: segment.len.saturating_mul(4).saturating_add(8 << 20) }
     }
@@ -117,7 +116,7 @@ impl<'a> Survey<'a> {
         let mut continues_log = position > 0 && left.is_bridge;
         let mut found = Vec::new();
         while let Some(first) = left.next {
-            let mut run = Run {
+            let mut run = SurveyedRun {
                 range: left.end..left.end,
                 starts: vec![left.end],
                 first,
@@ -132,8 +131,11 @@ impl<'a> Survey<'a> {
         let mut runs = Vec::new();
         for (left, mut run, right) in found {
             run.votes.ignore_indexes(stale);
-            let origin =
-                if std::mem::take(&mut continues_log) { Origin::Own } else { self.judge(source, &run, &left, &right) };
+            let origin = if std::mem::take(&mut continues_log) {
+                RunOrigin::Own
+            } else {
+                self.judge(source, &run, &left, &right)
+            };
             // A damaged first batch has the origin of the run that it leads to.
             if left.is_bridge {
                 run.range.start = position;
@@ -141,15 +143,15 @@ impl<'a> Survey<'a> {
             runs.push((run, origin));
         }
         if position == 0 && self.is_foreign_file(&runs) {
-            for (_, origin) in runs.iter_mut().filter(|judged| judged.1 != Origin::Foreign) {
-                *origin = Origin::Ambiguous;
+            for (_, origin) in runs.iter_mut().filter(|judged| judged.1 != RunOrigin::Foreign) {
+                *origin = RunOrigin::Ambiguous;
             }
         }
         Some(self.settle(&runs, expected))
     }
 
     /// Returns whether the offset index and the time index are stale. Each run is between its two seams.
-    fn stale_indexes(&self, runs: &[(Seam, Run, Seam)]) -> [bool; 2] {
+    fn stale_indexes(&self, runs: &[(Seam, SurveyedRun, Seam)]) -> [bool; 2] {
         let segment = self.segment;
         let (Some((_, first, _)), Some((_, last, _))) = (runs.first(), runs.last()) else {
             return [false; 2];
@@ -180,7 +182,7 @@ impl<'a> Survey<'a> {
     /// Checks whether no file speaks for any run, and the segment ends exactly with batches that a file contradicts.
     ///
     /// A foreign sector would end inside a batch, so the whole file may be another partition's.
-    fn is_foreign_file(&self, runs: &[(Run, Origin)]) -> bool {
+    fn is_foreign_file(&self, runs: &[(SurveyedRun, RunOrigin)]) -> bool {
         runs.iter().all(|judged| judged.0.votes.result().0 == 0)
             && runs.last().is_some_and(|(last, _)| {
                 last.range.end == self.segment.len
@@ -191,9 +193,9 @@ impl<'a> Survey<'a> {
     }
 
     /// Excludes the runs that are not the log's. No run is kept at the cost of one that is proven.
-    fn settle(mut self, runs: &[(Run, Origin)], mut floor: Offset) -> Origins {
+    fn settle(mut self, runs: &[(SurveyedRun, RunOrigin)], mut floor: Offset) -> Origins {
         let mut kept = Vec::new();
-        let mut own = runs.iter().filter(|judged| judged.1 == Origin::Own).peekable();
+        let mut own = runs.iter().filter(|judged| judged.1 == RunOrigin::Own).peekable();
         for (run, origin) in runs {
             own.next_if(|judged| judged.0.range == run.range);
             // Damage can end inside the base offset of the next run.
@@ -203,13 +205,13 @@ impl<'a> Survey<'a> {
                 && (limit.or(self.segment.next_base)).is_none_or(|limit| run.next_offset <= limit);
             let offsets = [run.first.base_offset, run.next_offset.plus(-1)];
             match origin {
-                Origin::Own => {}
-                Origin::Named if fits => {}
-                Origin::Ambiguous if fits && self.segment.keeps_ambiguous => kept.push(offsets),
+                RunOrigin::Own => {}
+                RunOrigin::Named if fits => {}
+                RunOrigin::Ambiguous if fits && self.segment.keeps_ambiguous => kept.push(offsets),
                 _ => {
-                    self.excluded.push(Excluded {
+                    self.excluded.push(ExcludedBytes {
                         range: run.range.clone(),
-                        ambiguous: (*origin != Origin::Foreign).then_some(offsets),
+                        ambiguous: (*origin != RunOrigin::Foreign).then_some(offsets),
                     });
                     continue;
                 }
@@ -220,13 +222,13 @@ impl<'a> Survey<'a> {
         excluded.order_by_key(|excluded| excluded.range.start);
         // An excluded run absorbs its bridges.
         excluded.dedup_by(|inner, outer| inner.range.start < outer.range.end);
-        let possible = runs.iter().filter(|judged| judged.1 != Origin::Foreign);
+        let possible = runs.iter().filter(|judged| judged.1 != RunOrigin::Foreign);
         let starts = possible.flat_map(|judged| &judged.0.starts).copied().collect();
         Origins { excluded, kept, starts }
     }
 
     /// Extends a run across its bridges, and returns the seam after it. Returns `None` to end the pass early.
-    fn follow(&mut self, source: &mut impl SegmentSource, run: &mut Run) -> Option<Seam> {
+    fn follow(&mut self, source: &mut impl SegmentSource, run: &mut SurveyedRun) -> Option<Seam> {
         let mut is_unbroken = run.range.start == 0;
         loop {
             // Where the last batch ends if a flipped bit has raised its base offset.
@@ -277,7 +279,7 @@ impl<'a> Survey<'a> {
         })
     }
 
-    fn judge(&self, source: &mut impl SegmentSource, run: &Run, left: &Seam, right: &Seam) -> Origin {
+    fn judge(&self, source: &mut impl SegmentSource, run: &SurveyedRun, left: &Seam, right: &Seam) -> RunOrigin {
         let segment = self.segment;
         let Range { start, end } = run.range.clone();
         // Garbled bytes also follow a batch that is a record's value.
@@ -291,23 +293,23 @@ impl<'a> Survey<'a> {
         let is_cut_file = start == 0 && right.next.is_none() && segment.next_base.is_some();
         let starts_exactly = start == 0 && segment.starts_with(&run.first);
         match run.votes.result() {
-            (pro, contra) if pro > contra && (!needs_index || run.votes.is_indexed()) => Origin::Own,
+            (pro, contra) if pro > contra && (!needs_index || run.votes.is_indexed()) => RunOrigin::Own,
             // A file that also ends at another offset than the segment can be a whole foreign one.
             (pro, contra)
                 if pro == contra && !is_suspect && (pro == 0 || end < segment.len && !is_cut_file || ends_exactly) =>
             {
-                Origin::Own
+                RunOrigin::Own
             }
-            (0, 0) if lengths_before(source, start).contains(&(end - start)) => Origin::Foreign,
-            (0, 0) if ends_exactly => Origin::Own,
-            (0, 0) if starts_exactly => Origin::Named,
-            (0, contra) if is_suspect && contra > usize::from(starts_exactly) => Origin::Foreign,
-            _ => Origin::Ambiguous,
+            (0, 0) if lengths_before(source, start).contains(&(end - start)) => RunOrigin::Foreign,
+            (0, 0) if ends_exactly => RunOrigin::Own,
+            (0, 0) if starts_exactly => RunOrigin::Named,
+            (0, contra) if is_suspect && contra > usize::from(starts_exactly) => RunOrigin::Foreign,
+            _ => RunOrigin::Ambiguous,
         }
     }
 
     /// Checks whether a run starts the segment at another offset and ends in damage. Foreign bytes would explain both.
-    fn has_two_faults(&self, run: &Run, right: &Seam) -> bool {
+    fn has_two_faults(&self, run: &SurveyedRun, right: &Seam) -> bool {
         let segment = self.segment;
         let first = &run.first;
         // A follower can copy a gap into an empty segment, and crash.
@@ -416,7 +418,7 @@ impl<'a> Survey<'a> {
 
     fn exclude(&mut self, range: Range<u64>) {
         let ambiguous = None;
-        self.excluded.push(Excluded { range, ambiguous });
+        self.excluded.push(ExcludedBytes { range, ambiguous });
     }
 }
 

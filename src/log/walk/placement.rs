@@ -5,9 +5,9 @@
 
 use std::ops::RangeInclusive;
 
+use super::context::{describes, differ_in_one_bit};
 use super::source::{SegmentSource, fits, header_at, valid_at};
-use super::witnesses::{describes, differ_in_one_bit};
-use super::{Doubt, SegmentContext, span};
+use super::{RangeDoubt, SegmentContext, span};
 use crate::format::record_batch::{BatchHeader, MAGIC};
 use crate::terms::Offset;
 
@@ -16,7 +16,7 @@ const LOOKAHEAD: u64 = 16 << 10;
 
 /// What the evidence says about a base offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Placement {
+pub(super) enum OffsetPlacement {
     /// A file confirms it.
     Confirmed,
     /// Nothing contradicts it.
@@ -27,11 +27,11 @@ pub(super) enum Placement {
     Ambiguous { other: Offset, until: u64 },
 }
 
-impl Placement {
+impl OffsetPlacement {
     /// Returns what is unsure about a batch whose header has the base offset `stored`.
-    pub(super) fn doubt(self, stored: Offset) -> Option<Doubt> {
+    pub(super) fn doubt(self, stored: Offset) -> Option<RangeDoubt> {
         match self {
-            Self::Ambiguous { other, .. } => Some(Doubt::BaseOffset { stored, other }),
+            Self::Ambiguous { other, .. } => Some(RangeDoubt::BaseOffset { stored, other }),
             Self::Confirmed | Self::Unopposed | Self::Moved(_) => None,
         }
     }
@@ -94,17 +94,17 @@ impl Placed<'_> {
         self.shift_before.is_some() && self.shift_before == shift(self.header)
     }
 
-    pub(super) fn judge(&self, source: &mut impl SegmentSource) -> Placement {
+    pub(super) fn judge(&self, source: &mut impl SegmentSource) -> OffsetPlacement {
         let stored = self.header.base_offset;
         let following = self.following(source);
         let room = self.room(following);
         if room.is_empty() || room == (stored..=stored) {
-            return Placement::Unopposed;
+            return OffsetPlacement::Unopposed;
         }
         let mut named = self.named_offsets(&room);
         let indexed = self.indexed_offsets(following.is_some());
         if named.contains(&stored) || indexed.contains(&Some(stored)) {
-            return Placement::Confirmed;
+            return OffsetPlacement::Confirmed;
         }
         let is_alternative = |offset: &Offset| room.contains(offset) && differ_in_one_bit(offset.0, stored.0);
         if indexed.iter().flatten().any(is_alternative) && !self.segment.misfits(source).are_stale() {
@@ -114,12 +114,12 @@ impl Placed<'_> {
         let overlaps = !room.contains(&stored);
         let by_sequence = self.by_sequence(source, room);
         match (named.as_slice(), by_sequence) {
-            ([first, second, ..], _) if first == second => Placement::Moved(*first),
-            ([one], _) if overlaps => Placement::Moved(*one),
-            ([one], Placement::Moved(other) | Placement::Ambiguous { other, .. }) if *one == other => {
-                Placement::Moved(other)
+            ([first, second, ..], _) if first == second => OffsetPlacement::Moved(*first),
+            ([one], _) if overlaps => OffsetPlacement::Moved(*one),
+            ([one], OffsetPlacement::Moved(other) | OffsetPlacement::Ambiguous { other, .. }) if *one == other => {
+                OffsetPlacement::Moved(other)
             }
-            ([other, ..], _) => Placement::Ambiguous { other: *other, until: self.end() },
+            ([other, ..], _) => OffsetPlacement::Ambiguous { other: *other, until: self.end() },
             ([], _) => by_sequence,
         }
     }
@@ -156,9 +156,9 @@ impl Placed<'_> {
     }
 
     /// Compares the batch with the producer's previous and next one.
-    fn by_sequence(&self, source: &mut impl SegmentSource, room: RangeInclusive<Offset>) -> Placement {
+    fn by_sequence(&self, source: &mut impl SegmentSource, room: RangeInclusive<Offset>) -> OffsetPlacement {
         let Some(own) = shift(self.header) else {
-            return Placement::Unopposed;
+            return OffsetPlacement::Unopposed;
         };
         let lowest = self.shift_before.unwrap_or(i64::MIN);
         let later = self.next_of_producer(source);
@@ -166,22 +166,22 @@ impl Placed<'_> {
         let later = later.filter(|(.., shift)| *shift >= lowest);
         let shifts = lowest..=later.map_or(i64::MAX, |(.., shift)| shift);
         if shifts.contains(&own) {
-            return Placement::Unopposed;
+            return OffsetPlacement::Unopposed;
         }
         let sequence = i64::from(self.header.base_sequence);
         let mut fitting = self.flips(room);
         let Some(other) = fitting.find(|base| shifts.contains(&base.0.saturating_sub(sequence))) else {
-            return Placement::Unopposed;
+            return OffsetPlacement::Unopposed;
         };
         if shifts.start() == shifts.end() {
-            return Placement::Moved(other);
+            return OffsetPlacement::Moved(other);
         }
         // Instead of this batch being too high, the later one can be too low if a gap follows it.
         let may_be_lowered = |(end, next, _): &(u64, BatchHeader, i64)| {
             own > lowest && header_at(source, *end).is_none_or(|n| n.base_offset > next.next_offset())
         };
         let until = later.filter(may_be_lowered).map(|(end, ..)| end);
-        Placement::Ambiguous { other, until: until.unwrap_or(self.end()) }
+        OffsetPlacement::Ambiguous { other, until: until.unwrap_or(self.end()) }
     }
 
     /// Returns the producer's next data batch of the same epoch with its end position, if that is near.

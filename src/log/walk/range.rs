@@ -6,7 +6,7 @@ use crate::terms::{LeaderEpoch, Offset};
 
 /// The next part of a segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Found {
+pub(crate) enum SegmentPart {
     /// A valid batch of magic 2.
     Batch { position: u64, header: BatchHeader },
     /// A message of magic 0 or 1 with a valid checksum.
@@ -34,7 +34,7 @@ pub(crate) enum Defect {
 
 /// Why intact batches in a range can be neither kept nor dropped on the evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Doubt {
+pub(crate) enum RangeDoubt {
     /// The batches from the first to the last of these offsets may be those of another log.
     Origin([Offset; 2]),
     /// The base offset is `stored` or `other`.
@@ -45,7 +45,7 @@ pub(crate) enum Doubt {
     OffsetOrEpoch { stored: Offset, other: Offset, epoch: LeaderEpoch },
 }
 
-impl Doubt {
+impl RangeDoubt {
     /// Describes the readings, in lower case and without a final period.
     pub(crate) fn readings(self) -> String {
         match self {
@@ -91,7 +91,7 @@ pub(crate) struct DamagedRange {
     pub(crate) foreign_from: Option<u64>,
     /// The last position in the range at which valid batches resume that may be this log's.
     pub(crate) last_intact: Option<u64>,
-    pub(crate) doubt: Option<Doubt>,
+    pub(crate) doubt: Option<RangeDoubt>,
     /// Whether nothing before the range shows compaction.
     pub(crate) is_dense: bool,
     /// The base offset minus the sequence number of the previous batch of the first batch's producer.

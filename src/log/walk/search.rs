@@ -2,13 +2,13 @@
 //!
 //! A valid checksum is not enough, because the value of a record can hold whole batches. A candidate must also fit the
 //! offsets and epochs around it, must not follow a length field that makes it a value, and must not be excluded by the
-//! [`Survey`]. A batch that was forged for this very place can still pass.
+//! [`OriginSurvey`]. A batch that was forged for this very place can still pass.
 
 use std::ops::Range;
 
-use super::origin::{Excluded, Origins, Survey};
+use super::origin::{ExcludedBytes, OriginSurvey, Origins};
 use super::source::{SegmentSource, fits, header_at, legacy_at, valid_at};
-use super::{DamagedRange, Doubt, SegmentContext};
+use super::{DamagedRange, RangeDoubt, SegmentContext};
 use crate::format::Cursor;
 use crate::format::batch::HEADER_UP_TO_MAGIC;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
@@ -33,7 +33,7 @@ pub(super) struct Floor {
 
 /// Valid batches with rising offsets that directly follow each other.
 #[derive(Debug, Clone, Copy)]
-struct Run {
+struct FollowedRun {
     position: u64,
     first: BatchHeader,
     /// The position up to which the run was followed.
@@ -46,7 +46,7 @@ struct Run {
 
 /// The searches in one segment.
 #[derive(Debug)]
-pub(super) struct Search<'a> {
+pub(super) struct BatchSearch<'a> {
     segment: &'a SegmentContext,
     /// How many more bytes may be checksummed for candidates. The limit keeps the search linear; `None` once it is hit.
     budget: Option<u64>,
@@ -54,7 +54,7 @@ pub(super) struct Search<'a> {
     origins: Option<Origins>,
 }
 
-impl<'a> Search<'a> {
+impl<'a> BatchSearch<'a> {
     pub(super) fn new(segment: &'a SegmentContext) -> Self {
         let budget = segment.len.saturating_mul(3 * MAX_RUNS as u64);
         Self { segment, budget: Some(budget.saturating_add(8 << 20)), origins: None }
@@ -63,11 +63,11 @@ impl<'a> Search<'a> {
     /// Surveys the segment from `position`, where the log's batches end with `expected`, unless that is done already.
     pub(super) fn survey(&mut self, source: &mut impl SegmentSource, position: u64, expected: Offset) {
         if self.origins.is_none() {
-            self.origins = Survey::new(self.segment).run(source, position, expected);
+            self.origins = OriginSurvey::new(self.segment).run(source, position, expected);
         }
     }
 
-    fn excluded_from(&self, position: u64) -> impl Iterator<Item = &Excluded> {
+    fn excluded_from(&self, position: u64) -> impl Iterator<Item = &ExcludedBytes> {
         let all = self.origins.as_ref().map_or(&[][..], |origins| &origins.excluded);
         all.iter().skip(all.partition_point(|excluded| excluded.range.end <= position))
     }
@@ -94,9 +94,9 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the doubts about the runs that are kept by a decision.
-    pub(super) fn kept(&self) -> impl Iterator<Item = Doubt> {
+    pub(super) fn kept(&self) -> impl Iterator<Item = RangeDoubt> {
         let runs = self.origins.iter().flat_map(|origins| &origins.kept);
-        runs.copied().map(Doubt::Origin)
+        runs.copied().map(RangeDoubt::Origin)
     }
 
     pub(super) fn gave_up(&self) -> bool {
@@ -145,7 +145,7 @@ impl<'a> Search<'a> {
         boundary: Option<u64>,
         floor: Floor,
     ) -> Option<(u64, BatchHeader)> {
-        let mut runs: Vec<Run> = Vec::new();
+        let mut runs: Vec<FollowedRun> = Vec::new();
         while runs.len() < MAX_RUNS && runs.last().is_none_or(|run| !run.is_anchored) {
             let Some(run) = self.next_run(source, position, boundary, floor) else {
                 break;
@@ -171,7 +171,7 @@ impl<'a> Search<'a> {
         mut position: u64,
         boundary: Option<u64>,
         floor: Floor,
-    ) -> Option<Run> {
+    ) -> Option<FollowedRun> {
         while !self.gave_up() {
             let is_plausible = |at, header: &BatchHeader| self.is_plausible(at, header, floor);
             let (found, header) = next_header(source, position, self.segment.len, is_plausible)?;
@@ -218,8 +218,9 @@ impl<'a> Search<'a> {
         position: u64,
         first: BatchHeader,
         value_lens: &[u64],
-    ) -> Result<Run, u64> {
-        let mut run = Run { position, first, end: position, contiguous_end: first.base_offset, is_anchored: true };
+    ) -> Result<FollowedRun, u64> {
+        let mut run =
+            FollowedRun { position, first, end: position, contiguous_end: first.base_offset, is_anchored: true };
         let longest = value_lens.iter().copied().fold(LONG_RUN, u64::max);
         let mut header = first;
         loop {
@@ -254,7 +255,7 @@ impl<'a> Search<'a> {
     }
 
     /// Compares a run with `leader-epoch-checkpoint`. That file can lack true epochs, so stronger evidence overrules it.
-    fn has_right_epoch(&self, run: &Run, floor: Floor) -> bool {
+    fn has_right_epoch(&self, run: &FollowedRun, floor: Floor) -> bool {
         let epoch = run.first.partition_leader_epoch;
         let listed = self.segment.epoch_at(run.first.base_offset);
         let is_several = run.end > run.position + run.first.size();

@@ -1,15 +1,20 @@
-//! Reads batches from any position of a segment.
+//! Reads batches from any position of a segment, and follows the records of a damaged batch by their length fields.
 
 use std::ops::Range;
 
+use crate::format::Cursor;
 use crate::format::batch::{HEADER_UP_TO_MAGIC, frame};
 use crate::format::checksum::{crc32, crc32c_append};
+use crate::format::compression::Compression;
 use crate::format::legacy_message::{self, LegacyHeader};
 use crate::format::record_batch::{BatchHeader, CHECKED_FROM, HEADER_LEN, MAGIC};
 use crate::terms::{Offset, limits};
 
 /// Larger batches are checksummed in pieces, so that a corrupt length is never allocated.
 const PIECE: u64 = 128 << 10;
+
+/// The most bytes that the varints at the start of a record have.
+const RECORD_START: u64 = 26;
 
 /// The bytes of one segment. A source that can fail keeps its error for its owner, and returns no bytes from then on.
 pub(crate) trait SegmentSource {
@@ -91,4 +96,36 @@ pub(super) fn legacy_at(source: &mut impl SegmentSource, position: u64, limit: u
     let message = source.read(position, frame.size);
     let computed = crc32(message.get(legacy_message::CHECKED_FROM..)?);
     (LegacyHeader::decode(message)?.crc == computed).then_some((frame.size, frame.offset))
+}
+
+/// Returns the position up to which the records of the damaged batch at `start` still parse. The last can be torn.
+pub(super) fn records_end(source: &mut impl SegmentSource, start: u64, header: &BatchHeader) -> u64 {
+    let mut end = start + HEADER_LEN as u64;
+    if header.attributes.compression() != Ok(Compression::None) {
+        return end;
+    }
+    for _ in 0..header.records_count {
+        match record_end(source, end, header) {
+            Some(next) => end = next,
+            None => break,
+        }
+    }
+    end
+}
+
+/// Returns the end of the record at `start`, if its length agrees with those of its key and value.
+fn record_end(source: &mut impl SegmentSource, start: u64, header: &BatchHeader) -> Option<u64> {
+    let field_len = |cursor: &mut Cursor<'_>| match cursor.varint().ok()? {
+        -1 => Some(0),
+        len => u64::try_from(len).ok(),
+    };
+    let mut cursor = Cursor::new(source.read(start, RECORD_START));
+    let end = u64::try_from(cursor.varint().ok()?).ok()? + start + cursor.position() as u64;
+    let attributes = cursor.i8().ok()?;
+    let _ = cursor.varlong().ok()?;
+    let is_inside = (0..=header.last_offset_delta).contains(&cursor.varint().ok()?);
+    let key_end = field_len(&mut cursor)? + start + cursor.position() as u64;
+    let mut cursor = Cursor::new(source.read(key_end, RECORD_START));
+    let value_end = field_len(&mut cursor)? + key_end + cursor.position() as u64;
+    (attributes == 0 && is_inside && value_end < end).then_some(end)
 }

@@ -53,7 +53,7 @@ fn damage(mut bytes: &[u8], segment: &SegmentContext) -> Vec<DamagedRange> {
     let mut walk = BatchWalk::new(segment);
     let parts = std::iter::from_fn(|| walk.next(&mut bytes));
     let ranges = parts.filter_map(|found| match found {
-        Found::Damaged(range) => Some(range),
+        SegmentPart::Damaged(range) => Some(range),
         _ => None,
     });
     ranges.collect()

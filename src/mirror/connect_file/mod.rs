@@ -6,28 +6,40 @@
 //! | Strimzi | `KafkaMirrorMaker2` and `KafkaConnector`, as YAML or JSON, also in a `List` or among other resources |
 //! | `connect-standalone.sh` | The properties file of one connector |
 //!
-//! Each property has the line of the value that it comes from. A flow also gets the list of its connectors, and the keys on which
-//! its connectors must agree under each connector's class name. It gets the failures that the file reports too.
+//! Strimzi's API version `v1beta2` lists the clusters in `spec.clusters`. Version `v1` has `spec.target` and a `source`
+//! in each mirror.
+//!
+//! Each property has the line of the value that it comes from. A flow also gets the list of its connectors, and the
+//! keys on which its connectors must agree under each connector's class name. It gets the failures that the file
+//! reports too. They come from the Java stack traces in Connect's status of a connector or task, which Strimzi also
+//! puts into its resources.
 
-mod status;
-mod strimzi;
-pub(super) mod trace;
 mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use self::tree::Node;
-use super::connectors::{CONNECTORS_KEY, Connector, FAILURE_KEY};
+use self::tree::DocumentNode;
 use super::content::StatusFact;
+use super::deployment::{CONNECTORS_KEY, FAILURE_KEY, MirrorConnector, strimzi_name};
 use super::flow::FlowName;
 use crate::format::properties::{Properties, Property};
 use crate::format::text::parts;
-use crate::terms::KafkaVersion;
+use crate::terms::{KafkaVersion, Timestamp};
 
 /// The deepest level at which a connector is looked for.
 const MAX_SEARCH_DEPTH: usize = 8;
 /// The most flows in a file.
 const MAX_FLOWS: usize = 1000;
+
+/// The fields of a mirror that replace a key of its connectors. A later one wins.
+const STRIMZI_PATTERNS: [(&str, &str); 6] = [
+    ("topicsPattern", "topics"),
+    ("topicsBlacklistPattern", "topics.exclude"),
+    ("topicsExcludePattern", "topics.exclude"),
+    ("groupsPattern", "groups"),
+    ("groupsBlacklistPattern", "groups.exclude"),
+    ("groupsExcludePattern", "groups.exclude"),
+];
 
 /// Settings by key, each with its line.
 type Config = BTreeMap<String, (String, usize)>;
@@ -97,7 +109,7 @@ impl ConnectFile {
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "two independent facts about a file")]
 struct Found {
-    connectors: BTreeMap<FlowName, Vec<(Connector, usize, Config)>>,
+    connectors: BTreeMap<FlowName, Vec<(MirrorConnector, usize, Config)>>,
     /// Whether the file lists all connectors, so that a missing one does not run.
     is_complete: bool,
     /// Whether the file has the settings of the Connect workers too.
@@ -110,7 +122,7 @@ struct Found {
 
 impl Found {
     /// Notes a connector that does not run. `node` is a connector of Strimzi, or the `connector` of Connect's status.
-    fn add_state(&mut self, node: &Node) {
+    fn add_state(&mut self, node: &DocumentNode) {
         let paused = (node.text_of("pause") == Some("true")).then_some("paused");
         let state = node.text_of("state").or(paused).map(str::to_ascii_lowercase);
         let state = state.filter(|state| ["paused", "stopped", "failed"].contains(&state.as_str()));
@@ -135,23 +147,28 @@ impl Found {
         Ok(())
     }
 
-    fn add_document(&mut self, document: &Node) -> Result<(), ConnectFileError> {
-        status::find_failures(document, 0, &mut self.failures);
+    fn add_document(&mut self, document: &DocumentNode) -> Result<(), ConnectFileError> {
+        find_failures(document, 0, &mut self.failures);
         self.search(document, None, 0)
     }
 
     /// Adds the connectors at or below `node`. `name` is the nearest name above it.
-    fn search<'a>(&mut self, node: &'a Node, name: Option<&'a Node>, depth: usize) -> Result<(), ConnectFileError> {
+    fn search<'a>(
+        &mut self,
+        node: &'a DocumentNode,
+        name: Option<&'a DocumentNode>,
+        depth: usize,
+    ) -> Result<(), ConnectFileError> {
         let name = node.get("metadata").unwrap_or(node).get("name").or(name);
         let named = |mut config: Config| {
             put(&mut config, "name", name);
             config
         };
         match (node.text_of("kind"), node.get("spec")) {
-            (Some("KafkaMirrorMaker2"), Some(spec)) => strimzi::mirror_maker(spec, self),
+            (Some("KafkaMirrorMaker2"), Some(spec)) => add_strimzi_mirrors(spec, self),
             (Some("KafkaConnector"), Some(spec)) => {
                 self.add_state(spec);
-                self.add_by_class(spec.line, named(strimzi::connector_settings(spec)))
+                self.add_by_class(spec.line, named(strimzi_connector_settings(spec)))
             }
             _ if node.get("connector.class").is_some() => self.add_by_class(node.line, named(config_of(node))),
             _ if depth == MAX_SEARCH_DEPTH => Ok(()),
@@ -169,17 +186,17 @@ impl Found {
     /// Adds a connector if it is one of MirrorMaker 2's.
     fn add_by_class(&mut self, line: usize, config: Config) -> Result<(), ConnectFileError> {
         let class = config.get("connector.class").and_then(|(class, _)| class.trim().rsplit('.').next());
-        let is_class = |connector: &Connector| {
+        let is_class = |connector: &MirrorConnector| {
             // Connect also accepts the name without its last word.
             class == Some(connector.class()) || class == connector.class().strip_suffix("Connector")
         };
-        match Connector::ALL.into_iter().find(is_class) {
+        match MirrorConnector::ALL.into_iter().find(is_class) {
             Some(connector) => self.add(connector, line, config),
             None => Ok(()),
         }
     }
 
-    fn add(&mut self, connector: Connector, line: usize, config: Config) -> Result<(), ConnectFileError> {
+    fn add(&mut self, connector: MirrorConnector, line: usize, config: Config) -> Result<(), ConnectFileError> {
         let flow = flow_of(&config);
         let is_usable = |alias: &str| !alias.is_empty() && !alias.contains(',') && !alias.contains("->");
         if flow.source == flow.target || !is_usable(&flow.source) || !is_usable(&flow.target) {
@@ -202,7 +219,7 @@ impl Found {
 
     fn into_file(self) -> Result<ConnectFile, ConnectFileError> {
         let all = || self.connectors.values().flatten();
-        let Some((_, line, _)) = all().find(|(connector, ..)| *connector == Connector::Source) else {
+        let Some((_, line, _)) = all().find(|(connector, ..)| *connector == MirrorConnector::Source) else {
             return Err(ConnectFileError::new(1, "the file configures no MirrorSourceConnector"));
         };
         let aliases: BTreeSet<&str> = self.connectors.keys().flat_map(|flow| [&*flow.source, &*flow.target]).collect();
@@ -237,32 +254,32 @@ impl Found {
     }
 
     /// Merges the settings of a flow's connectors. Each key comes from the connector that reads it.
-    fn flow_settings(&self, connectors: &[(Connector, usize, Config)]) -> Config {
+    fn flow_settings(&self, connectors: &[(MirrorConnector, usize, Config)]) -> Config {
         let mut merged = Config::new();
         let has = |wanted| connectors.iter().any(|(connector, ..)| *connector == wanted);
         for (connector, _, config) in connectors {
             for (key, value) in config {
-                let reader = Connector::reading(key);
+                let reader = MirrorConnector::reading(key);
                 // Without a source connector, the others still name the clusters.
                 if reader == *connector || (!has(reader) && (key.contains(".cluster.") || !self.is_complete)) {
                     merged.insert(key.clone(), value.clone());
                 }
-                if *connector != Connector::Source && Connector::must_agree_on(key) {
+                if *connector != MirrorConnector::Source && MirrorConnector::must_agree_on(key) {
                     merged.insert(format!("{}.{key}", connector.class()), value.clone());
                 }
             }
         }
         let line = connectors.first().map_or(1, |(_, line, _)| *line);
         for (connector, switch) in [
-            (Connector::Source, "enabled"),
-            (Connector::Checkpoint, "emit.checkpoints.enabled"),
-            (Connector::Heartbeat, "emit.heartbeats.enabled"),
+            (MirrorConnector::Source, "enabled"),
+            (MirrorConnector::Checkpoint, "emit.checkpoints.enabled"),
+            (MirrorConnector::Heartbeat, "emit.heartbeats.enabled"),
         ] {
             // A file with some connectors does not show that the others are off.
-            let runs = has(connector) || (!self.is_complete && connector != Connector::Source);
+            let runs = has(connector) || (!self.is_complete && connector != MirrorConnector::Source);
             merged.entry(switch.to_owned()).or_insert((runs.to_string(), line));
         }
-        if has(Connector::Source) {
+        if has(MirrorConnector::Source) {
             let classes: Vec<&str> = connectors.iter().map(|(connector, ..)| connector.class()).collect();
             merged.insert(CONNECTORS_KEY.to_owned(), (classes.join(","), line));
             let names = connectors.iter().filter_map(|(.., config)| config.get("name"));
@@ -290,7 +307,7 @@ fn flow_of(config: &Config) -> FlowName {
 }
 
 /// Returns the settings of a mapping. A list becomes comma-separated text.
-fn config_of(node: &Node) -> Config {
+fn config_of(node: &DocumentNode) -> Config {
     let mut config = Config::new();
     for (key, _) in node.entries() {
         put(&mut config, key, node.get(key));
@@ -298,12 +315,129 @@ fn config_of(node: &Node) -> Config {
     config
 }
 
-fn put(config: &mut Config, key: &str, node: Option<&Node>) {
+fn put(config: &mut Config, key: &str, node: Option<&DocumentNode>) {
     if let Some(node) = node {
         let items = || {
-            let texts: Vec<_> = node.children().into_iter().filter_map(Node::text).collect();
+            let texts: Vec<_> = node.children().into_iter().filter_map(DocumentNode::text).collect();
             texts.join(",")
         };
         config.insert(key.to_owned(), (node.text().map_or_else(items, str::to_owned), node.line));
     }
+}
+
+/// Adds the connectors of a `KafkaMirrorMaker2`.
+fn add_strimzi_mirrors(spec: &DocumentNode, found: &mut Found) -> Result<(), ConnectFileError> {
+    found.is_complete = true;
+    found.has_worker_settings = true;
+    found.version = spec.text_of("version").and_then(|text| text.parse().ok());
+    for mirror in spec.get("mirrors").map_or_default(DocumentNode::children) {
+        let mut common = Config::new();
+        for (role, inline) in [("source", mirror.get("source")), ("target", spec.get("target"))] {
+            let cluster = inline.map_or_else(|| named_strimzi_cluster(spec, mirror, role), Ok)?;
+            let settings = strimzi_cluster_settings(cluster).into_iter();
+            common.extend(settings.map(|(key, value)| (format!("{role}.cluster.{key}"), value)));
+        }
+        for connector in MirrorConnector::ALL {
+            let Some(node) = mirror.get(connector.strimzi_field()) else {
+                continue;
+            };
+            let mut config = common.clone();
+            config.extend(strimzi_connector_settings(node));
+            for (field, key) in STRIMZI_PATTERNS {
+                put(&mut config, key, mirror.get(field));
+            }
+            let name = strimzi_name(&flow_of(&config), connector);
+            config.insert("name".to_owned(), (name, node.line));
+            found.add_state(node);
+            found.add(connector, node.line, config)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the settings of a `KafkaConnector` or of a connector in a mirror.
+fn strimzi_connector_settings(spec: &DocumentNode) -> Config {
+    let mut config = spec.get("config").map_or_default(config_of);
+    put(&mut config, "tasks.max", spec.get("tasksMax"));
+    put(&mut config, "connector.class", spec.get("class"));
+    config
+}
+
+fn named_strimzi_cluster<'a>(
+    spec: &'a DocumentNode,
+    mirror: &DocumentNode,
+    role: &str,
+) -> Result<&'a DocumentNode, ConnectFileError> {
+    let field = format!("{role}Cluster");
+    let alias = mirror.text_of(&field);
+    let alias = alias.ok_or_else(|| ConnectFileError::new(mirror.line, format!("this mirror has no {field}")))?;
+    let mut clusters = spec.get("clusters").map_or_default(DocumentNode::children).into_iter();
+    clusters.find(|cluster| cluster.text_of("alias") == Some(alias)).ok_or_else(|| {
+        let line = mirror.get(&field).map_or(mirror.line, |node| node.line);
+        ConnectFileError::new(line, format!("spec.clusters has no cluster with the alias {alias:?}"))
+    })
+}
+
+/// Returns a cluster's client and worker settings. Its credentials are in secrets, so they are missing.
+fn strimzi_cluster_settings(cluster: &DocumentNode) -> Config {
+    let mut config = Config::new();
+    put(&mut config, "alias", cluster.get("alias"));
+    put(&mut config, "bootstrap.servers", cluster.get("bootstrapServers"));
+    let kind = cluster.get("authentication").and_then(|auth| auth.text_of("type"));
+    let mechanism = kind.filter(|kind| *kind != "tls").map(|kind| match kind {
+        "oauth" => "OAUTHBEARER".to_owned(),
+        kind => kind.to_ascii_uppercase(),
+    });
+    let protocol = match (&mechanism, cluster.get("tls")) {
+        (None, None) => "PLAINTEXT",
+        (None, Some(_)) => "SSL",
+        (Some(_), None) => "SASL_PLAINTEXT",
+        (Some(_), Some(_)) => "SASL_SSL",
+    };
+    config.insert("security.protocol".to_owned(), (protocol.to_owned(), cluster.line));
+    config.extend(mechanism.map(|name| ("sasl.mechanism".to_owned(), (name, cluster.line))));
+    config.extend(cluster.get("config").map_or_default(config_of));
+    config
+}
+
+/// Adds each FAILED connector and task at or below `node` to `found`, with its line.
+fn find_failures(node: &DocumentNode, depth: usize, found: &mut Vec<(usize, StatusFact)>) {
+    let Some((name, connector)) = node.text_of("name").zip(node.get("connector")) else {
+        if depth < MAX_SEARCH_DEPTH {
+            for child in node.children() {
+                find_failures(child, depth + 1, found);
+            }
+        }
+        return;
+    };
+    let tasks = node.get("tasks").map_or_default(DocumentNode::children);
+    for part in [connector].into_iter().chain(tasks) {
+        if part.text_of("state") == Some("FAILED") {
+            let status = StatusFact {
+                connector: name.to_owned(),
+                task: part.text_of("id").and_then(|id| id.parse().ok()),
+                state: "FAILED".to_owned(),
+                cause: part.text_of("trace").and_then(last_cause),
+                worker_id: part.text_of("worker_id").unwrap_or_default().to_owned(),
+                version: None,
+                // The status has no time.
+                timestamp: Timestamp(-1),
+            };
+            found.push((part.line, status));
+        }
+    }
+}
+
+/// Returns the innermost exception of a Java stack trace.
+pub(super) fn last_cause(trace: &str) -> Option<String> {
+    let mut causes = trace.lines().filter_map(|line| line.strip_prefix("Caused by: "));
+    let cause = causes.next_back().or_else(|| trace.lines().next())?;
+    Some(cause.trim().to_owned())
+}
+
+/// Returns the size of the record in the exception of a producer whose `max.request.size` is too small.
+pub(super) fn oversized_record(cause: &str) -> Option<i64> {
+    let (_, rest) = cause.split_once("RecordTooLargeException: The message is ")?;
+    let (bytes, rest) = rest.split_once(' ')?;
+    if rest.contains("max.request.size") { bytes.parse().ok() } else { None }
 }

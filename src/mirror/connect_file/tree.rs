@@ -16,7 +16,7 @@ const NODE_SIZE: usize = 16;
 
 /// A value and its line, from 1.
 #[derive(Debug)]
-pub(super) struct Node {
+pub(super) struct DocumentNode {
     pub(super) line: usize,
     size: usize,
     value: Value,
@@ -26,11 +26,11 @@ pub(super) struct Node {
 enum Value {
     Null,
     Text(String),
-    List(Vec<Rc<Node>>),
-    Map(BTreeMap<String, Rc<Node>>),
+    List(Vec<Rc<DocumentNode>>),
+    Map(BTreeMap<String, Rc<DocumentNode>>),
 }
 
-impl Node {
+impl DocumentNode {
     /// Returns the value of `key`, unless it is null.
     pub(super) fn get(&self, key: &str) -> Option<&Self> {
         let Value::Map(map) = &self.value else {
@@ -71,15 +71,15 @@ impl Node {
 struct Open {
     line: usize,
     anchor: usize,
-    items: Vec<Rc<Node>>,
+    items: Vec<Rc<DocumentNode>>,
 }
 
 /// Parses all documents of `text`, which starts on line `first_line`.
-pub(super) fn parse(text: &str, first_line: usize) -> Result<Vec<Rc<Node>>, ConnectFileError> {
+pub(super) fn parse(text: &str, first_line: usize) -> Result<Vec<Rc<DocumentNode>>, ConnectFileError> {
     let mut parser = Parser::new_from_str(text);
     let mut documents = Vec::new();
     let mut open = Vec::<Open>::new();
-    let mut anchors: BTreeMap<usize, Rc<Node>> = BTreeMap::new();
+    let mut anchors: BTreeMap<usize, Rc<DocumentNode>> = BTreeMap::new();
     let mut total = 0;
     loop {
         let (event, marker) = parser.next_token().map_err(|error| {
@@ -103,7 +103,7 @@ pub(super) fn parse(text: &str, first_line: usize) -> Result<Vec<Rc<Node>>, Conn
                 let size = NODE_SIZE + text.len();
                 total += size;
                 let value = if is_null { Value::Null } else { Value::Text(text) };
-                (Rc::new(Node { line, size, value }), anchor)
+                (Rc::new(DocumentNode { line, size, value }), anchor)
             }
             Event::Alias(anchor) => {
                 let node = anchors.get(&anchor).ok_or_else(|| fail("an alias refers to itself"))?;
@@ -115,7 +115,7 @@ pub(super) fn parse(text: &str, first_line: usize) -> Result<Vec<Rc<Node>>, Conn
                 let size = NODE_SIZE + items.iter().map(|item| item.size).sum::<usize>();
                 total += NODE_SIZE;
                 let value = if event == Event::MappingEnd { mapping(&items) } else { Value::List(items) };
-                (Rc::new(Node { line, size, value }), anchor)
+                (Rc::new(DocumentNode { line, size, value }), anchor)
             }
             _ => continue,
         };
@@ -133,7 +133,7 @@ pub(super) fn parse(text: &str, first_line: usize) -> Result<Vec<Rc<Node>>, Conn
 }
 
 /// Pairs keys with values, and applies the merge key `<<`.
-fn mapping(items: &[Rc<Node>]) -> Value {
+fn mapping(items: &[Rc<DocumentNode>]) -> Value {
     let mut map = BTreeMap::new();
     for [key, node] in items.as_chunks::<2>().0 {
         if key.text() != Some("<<") {

@@ -1,15 +1,40 @@
-//! Rules for a flow's effective configuration, whatever its origin.
+//! Rules for a flow's effective configuration, whatever its origin, and for the settings on which its connectors must
+//! agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::factors::factors;
-use super::rule::Rules;
-use crate::mirror::deployment::{Deployment, setting};
-use crate::mirror::filter::NamePattern;
-use crate::mirror::flow::{Flow, FlowName, SyncsLocation};
+use super::Rules;
+use crate::format::quantity::counted;
+use crate::mirror::deployment::{Deployment, MirrorConnector, setting};
+use crate::mirror::filter::{NamePattern, split_list};
+use crate::mirror::flow::{Flow, FlowConfigOrigin, FlowName, SyncsLocation};
 use crate::mirror::known_flows::{VersionSource, flows_of_connectors};
 use crate::mirror::policy::PolicyClass;
 use crate::terms::{CommandLine, KafkaVersion};
+
+/// The bugs in offset translation, each with the release that fixed it.
+const TRANSLATION_BUGS: [(KafkaVersion, &str); 4] = [
+    (
+        KafkaVersion::new(3, 3, 0),
+        "does not translate offsets of partitions without a sync, so groups may skip records or land past the log end",
+    ),
+    (
+        KafkaVersion::new(3, 4, 1),
+        "extrapolates offsets from the last sync, so groups skip records with compaction or transactions",
+    ),
+    (KafkaVersion::new(3, 5, 2), "keeps too few syncs, so groups replay far more than necessary"),
+    (
+        KafkaVersion::new(3, 7, 0),
+        "writes no sync for the last records of an idle topic, so groups stay up to offset.lag.max behind",
+    ),
+];
+
+/// Replication factors of the worker's own topics (`DistributedConfig`).
+const WORKER_FACTORS: [&str; 3] =
+    ["config.storage.replication.factor", "offset.storage.replication.factor", "status.storage.replication.factor"];
+
+/// The code of the rule that the source and checkpoint connectors name topics differently.
+pub(crate) const POLICY_SPLIT: &str = "E-POLICY-SPLIT";
 
 pub(super) fn apply(rules: &mut Rules<'_>) {
     for flow in rules.active() {
@@ -18,15 +43,16 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
         policy_class(rules, flow);
         numbers(rules, flow);
         version(rules, flow);
-        factors(rules, flow);
+        replication_factors(rules, flow);
         drift(rules, flow);
     }
     pairs(rules);
     shared_copies(rules);
     same_cluster(rules);
+    connector_agreement(rules);
 }
 
-pub(super) fn place(rules: &Rules<'_>, flow: &Flow, key: &str) -> Option<String> {
+fn place(rules: &Rules<'_>, flow: &Flow, key: &str) -> Option<String> {
     let line = flow.config.get(key)?.line?;
     let file = rules.facts.properties.as_ref()?;
     Some(format!("{}:{line}", file.file))
@@ -170,23 +196,6 @@ fn numbers(rules: &mut Rules<'_>, flow: &Flow) {
         rules.add_for_flow("W-EOS-ISO", flow, None, text, next);
     }
 }
-
-/// The bugs in offset translation, each with the release that fixed it.
-const TRANSLATION_BUGS: [(KafkaVersion, &str); 4] = [
-    (
-        KafkaVersion::new(3, 3, 0),
-        "does not translate offsets of partitions without a sync, so groups may skip records or land past the log end",
-    ),
-    (
-        KafkaVersion::new(3, 4, 1),
-        "extrapolates offsets from the last sync, so groups skip records with compaction or transactions",
-    ),
-    (KafkaVersion::new(3, 5, 2), "keeps too few syncs, so groups replay far more than necessary"),
-    (
-        KafkaVersion::new(3, 7, 0),
-        "writes no sync for the last records of an idle topic, so groups stay up to offset.lag.max behind",
-    ),
-];
 
 fn version(rules: &mut Rules<'_>, flow: &Flow) {
     match rules.version_source(flow) {
@@ -411,7 +420,7 @@ fn same_cluster(rules: &mut Rules<'_>) {
         let Some(property) = file.bootstrap(&alias) else {
             continue;
         };
-        let mut address = crate::mirror::filter::split_list(&property.value);
+        let mut address = split_list(&property.value);
         address.sort();
         if let Some(other) = by_address.insert(address, alias.clone()) {
             let place = Some(format!("{}:{}", file.file, property.line));
@@ -419,4 +428,147 @@ fn same_cluster(rules: &mut Rules<'_>) {
             rules.add("E-SAME-CLUSTER", place, text, "List each cluster only once.");
         }
     }
+}
+
+/// Reports replication factors above the number of brokers.
+fn replication_factors(rules: &mut Rules<'_>, flow: &Flow) {
+    let FlowName { source, target } = &flow.name;
+    if flow.origin == FlowConfigOrigin::Defaults {
+        let missing = format!("the configuration of {} (pass --mm2 FILE)", flow.name);
+        return rules.skip(&["E-RF"], missing);
+    }
+    let syncs_on = flow.offset_syncs_topic().0.to_owned();
+    let of_flow = |key| flow.number(key, if key == "replication.factor" { 2 } else { 3 });
+    let mut factors: Vec<(&str, Option<i64>, &str)> = [
+        ("replication.factor", target.as_str()),
+        ("checkpoints.topic.replication.factor", target),
+        ("heartbeats.topic.replication.factor", target),
+        ("offset-syncs.topic.replication.factor", &syncs_on),
+    ]
+    .map(|(key, alias)| (key, of_flow(key), alias))
+    .to_vec();
+    factors.retain(|(key, ..)| match *key {
+        "checkpoints.topic.replication.factor" => flow.emits_checkpoints(),
+        "heartbeats.topic.replication.factor" => flow.emits_heartbeats(),
+        _ => true,
+    });
+    // Connect's own topics take the cluster's keys or the top-level ones. Without the file their settings are unknown.
+    if let Some(file) = &rules.facts.properties {
+        for key in WORKER_FACTORS {
+            let value = file.get(&format!("{target}.{key}")).or_else(|| file.get(key));
+            let factor = value.map_or(Some(3), |property| property.value.trim().parse().ok());
+            factors.push((key, factor, target));
+        }
+    }
+    for (key, factor, alias) in factors {
+        let brokers =
+            rules.cluster(alias).and_then(|cluster| cluster.metadata.as_ref()).map(|metadata| metadata.brokers.len());
+        let Some(brokers) = brokers.filter(|brokers| *brokers > 0) else {
+            rules.skip(&["E-RF"], format!("the brokers of {source} and {target} (pass their metadata logs)"));
+            continue;
+        };
+        // −1 leaves it to the brokers.
+        let too_many = factor.and_then(|factor| usize::try_from(factor).ok());
+        if let Some(factor) = too_many.filter(|factor| *factor > brokers) {
+            let at = place(rules, flow, key);
+            let text = format!(
+                "{key} is {factor}, but {alias} has {}. The topics cannot be created, and the \
+                 worker exits after 60 s.",
+                counted(brokers, "broker")
+            );
+            let next = match (Deployment::of(flow), WORKER_FACTORS.contains(&key)) {
+                (Deployment::Strimzi, true) => {
+                    format!("Set {key}: {brokers} in the config of the cluster {target}.")
+                }
+                (Deployment::Strimzi | Deployment::Connect, false) => {
+                    format!("Set {}.", setting(flow, key, brokers))
+                }
+                _ => format!("Set {key} = {brokers} or less."),
+            };
+            rules.add_for_flow("E-RF", flow, at, text, next);
+        }
+    }
+}
+
+/// Reports the settings on which the connectors of one flow must agree, but do not.
+fn connector_agreement(rules: &mut Rules<'_>) {
+    for flow in rules.active() {
+        let Some(source) = MirrorConnector::Source.view(rules.facts, flow) else {
+            // A dedicated MirrorMaker 2 configures all three connectors from the same file.
+            if rules.facts.properties.is_none() {
+                let missing = format!("Connect's config topic on {}", flow.name.target);
+                rules.skip(&[POLICY_SPLIT, "E-SYNCS-SPLIT"], missing);
+            }
+            continue;
+        };
+        if let Some(checkpoint) = MirrorConnector::Checkpoint.view(rules.facts, flow) {
+            let effect = "Checkpoints and group sync use topic names that the source connector does not write";
+            policy_agreement(rules, POLICY_SPLIT, &source, MirrorConnector::Checkpoint, &checkpoint, effect);
+            syncs_location_agreement(rules, &source, &checkpoint);
+        }
+        if let Some(heartbeat) = MirrorConnector::Heartbeat.view(rules.facts, flow) {
+            let effect = "This matters only if a policy renames the heartbeats topic";
+            policy_agreement(rules, "I-POLICY-SPLIT", &source, MirrorConnector::Heartbeat, &heartbeat, effect);
+        }
+    }
+}
+
+fn policy_agreement(
+    rules: &mut Rules<'_>,
+    code: &'static str,
+    source: &Flow,
+    connector: MirrorConnector,
+    other: &Flow,
+    effect: &str,
+) {
+    let ours = &source.policy;
+    let theirs = &other.policy;
+    let (key, default) = if ours.class != theirs.class {
+        ("replication.policy.class", "DefaultReplicationPolicy")
+    } else if ours.separator != theirs.separator {
+        ("replication.policy.separator", ".")
+    } else if ours.internal_separator != theirs.internal_separator {
+        ("replication.policy.internal.topic.separator.enabled", "true")
+    } else {
+        return;
+    };
+    let difference = difference(key, default, source, connector, other);
+    rules.add_for_flow(
+        code,
+        source,
+        Some(connector.class().to_owned()),
+        format!("{difference}. {effect}"),
+        format!("Give {} the same {key} as the source connector.", connector.class()),
+    );
+}
+
+fn syncs_location_agreement(rules: &mut Rules<'_>, source: &Flow, checkpoint: &Flow) {
+    if source.syncs_location == checkpoint.syncs_location {
+        return;
+    }
+    let key = "offset-syncs.topic.location";
+    let connector = MirrorConnector::Checkpoint;
+    let difference = difference(key, "source", source, connector, checkpoint);
+    rules.add_for_flow(
+        "E-SYNCS-SPLIT",
+        source,
+        Some(connector.class().to_owned()),
+        format!("{difference}. The checkpoint connector reads offset syncs on the wrong cluster"),
+        format!("Give {} the same {key} as the source connector.", connector.class()),
+    );
+}
+
+/// Describes the values of `key` in the source connector and in another one.
+fn difference(key: &str, default: &str, source: &Flow, connector: MirrorConnector, other: &Flow) -> String {
+    let shown = |flow: &Flow| match flow.config.get(key) {
+        Some(set) => format!("{:?}", set.value),
+        None => format!("{default:?} (the default)"),
+    };
+    format!(
+        "{key} is {} in {} and {} in {}",
+        shown(source),
+        MirrorConnector::Source.class(),
+        shown(other),
+        connector.class()
+    )
 }

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::rule::Rules;
+use super::Rules;
 use crate::format::quantity::short_list;
 use crate::mirror::deployment::Deployment;
-use crate::mirror::facts::{ClusterFacts, GROUPS_TOPIC};
+use crate::mirror::facts::{GROUPS_TOPIC, MirrorClusterFacts};
 use crate::mirror::failover::{PositionNote, failover_positions};
 use crate::mirror::filter::FilterResult;
 use crate::mirror::flow::Flow;
-use crate::mirror::sync_store::Translated;
+use crate::mirror::syncs::Translated;
 use crate::mirror::translate::{Translation, TranslationReason, is_consumer_group, translations};
 use crate::terms::CommandLine;
 
@@ -18,7 +18,7 @@ const MAX_LISTED: usize = 4;
 
 pub(super) fn apply(rules: &mut Rules<'_>) {
     for flow in rules.active() {
-        let source = rules.cluster(&flow.name.source).and_then(ClusterFacts::groups);
+        let source = rules.cluster(&flow.name.source).and_then(MirrorClusterFacts::groups);
         if !flow.emits_checkpoints() {
             rules.add_for_flow(
                 "I-CP-OFF",
@@ -38,7 +38,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
                 format!("the groups of {} (pass log dirs with {GROUPS_TOPIC})", flow.name.source),
             );
         }
-        if rules.cluster(&flow.name.target).and_then(ClusterFacts::groups).is_some() {
+        if rules.cluster(&flow.name.target).and_then(MirrorClusterFacts::groups).is_some() {
             on_target(rules, flow);
         } else {
             rules.skip(
@@ -50,7 +50,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
 }
 
 fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
-    let Some(groups) = rules.cluster(&flow.name.source).and_then(ClusterFacts::groups) else {
+    let Some(groups) = rules.cluster(&flow.name.source).and_then(MirrorClusterFacts::groups) else {
         return;
     };
     let deployment = Deployment::of(flow);
@@ -248,7 +248,7 @@ fn on_target(rules: &mut Rules<'_>, flow: &Flow) {
         rules.add_for_flow(code, flow, at, format!("{text}{more}. {follows}."), next);
     }
     let workers = format!("{}-mm2", flow.name.source);
-    let groups = rules.cluster(&flow.name.target).and_then(ClusterFacts::groups).unwrap_or_default();
+    let groups = rules.cluster(&flow.name.target).and_then(MirrorClusterFacts::groups).unwrap_or_default();
     let members = groups.get(workers.as_str()).map_or(0, |group| group.members.len());
     let rest =
         rules.facts.properties.as_ref().and_then(|file| file.is_loosely_true("dedicated.mode.enable.internal.rest"));

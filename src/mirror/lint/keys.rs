@@ -1,7 +1,7 @@
 //! Rules for the keys of `mm2.properties`: flows that never start, ignored keys and invalid values.
 
-use super::rule::Rules;
-use crate::mirror::connectors::CONNECTORS_KEY;
+use super::Rules;
+use crate::mirror::deployment::CONNECTORS_KEY;
 use crate::mirror::flow::FlowState;
 use crate::mirror::properties::{MirrorProperties, MirrorProperty, flow_keys, reaches_every_flow};
 use crate::terms::KafkaVersion;

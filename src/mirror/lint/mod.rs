@@ -1,18 +1,151 @@
-//! The lint rules for MirrorMaker 2. A rule that lacks a fact is skipped, and the report names the missing fact.
+//! Runs the lint rules for MirrorMaker 2, and collects their findings.
+//!
+//! A rule that lacks a fact is skipped, and the report names the missing fact.
 
 mod config;
-mod connectors;
 mod copies;
-mod factors;
-mod foreign;
 mod groups;
 mod keys;
-mod live;
 mod names;
+mod other_writers;
 pub(crate) mod rate;
-pub(crate) mod rule;
-mod tasks;
+mod running_cluster;
 
-pub(crate) use connectors::POLICY_SPLIT;
-pub use rule::Lint;
-pub(crate) use rule::{LintSeverity, lint, lint_with_version};
+use std::collections::BTreeSet;
+
+use crate::mirror::facts::{MirrorClusterFacts, MirrorFacts};
+use crate::mirror::flow::{Flow, FlowName, FlowState};
+use crate::mirror::known_flows::{VersionSource, version_of};
+use crate::terms::Order;
+
+pub(crate) use config::POLICY_SPLIT;
+
+/// The severity of a finding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum LintSeverity {
+    /// Replication does not work, or records are lost.
+    Error,
+    /// The behavior is probably unintended.
+    Warning,
+    /// The finding is informational.
+    Info,
+}
+
+/// A finding of a rule.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Lint {
+    /// The rule: `E-`, `W-` or `I-` and a name.
+    pub code: &'static str,
+    pub flow: Option<FlowName>,
+    /// The file and line, topic or group concerned.
+    pub place: Option<String>,
+    /// The problem and its consequence.
+    pub text: String,
+    pub next: String,
+}
+
+impl Lint {
+    /// Returns the severity, which the first letter of the code gives.
+    pub(crate) fn severity(&self) -> LintSeverity {
+        match self.code.as_bytes().first() {
+            Some(b'E') => LintSeverity::Error,
+            Some(b'W') => LintSeverity::Warning,
+            _ => LintSeverity::Info,
+        }
+    }
+}
+
+/// A rule that was skipped because a fact is missing.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SkippedLint {
+    pub code: &'static str,
+    pub missing: String,
+}
+
+/// The result of all rules.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct LintReport {
+    /// The findings, most severe first.
+    pub lints: Vec<Lint>,
+    /// The rules that were skipped because a fact is missing.
+    pub silent: BTreeSet<SkippedLint>,
+}
+
+/// The inputs of the lint rules and the report that they add to.
+struct Rules<'a> {
+    facts: &'a MirrorFacts,
+    flows: &'a [Flow],
+    is_version_given: bool,
+    report: LintReport,
+}
+
+impl<'a> Rules<'a> {
+    /// Reports a finding that concerns no single flow.
+    fn add(&mut self, code: &'static str, place: Option<String>, text: impl Into<String>, next: impl Into<String>) {
+        self.report.lints.push(Lint { code, flow: None, place, text: text.into(), next: next.into() });
+    }
+
+    /// Reports a finding about `flow`.
+    fn add_for_flow(
+        &mut self,
+        code: &'static str,
+        flow: &Flow,
+        place: Option<String>,
+        text: impl Into<String>,
+        next: impl Into<String>,
+    ) {
+        self.report.lints.push(Lint {
+            code,
+            flow: Some(flow.name.clone()),
+            place,
+            text: text.into(),
+            next: next.into(),
+        });
+    }
+
+    /// Records that the rules `codes` were skipped because the fact `missing` is unknown.
+    fn skip(&mut self, codes: &[&'static str], missing: impl Into<String>) {
+        let missing = missing.into();
+        for code in codes {
+            self.report.silent.insert(SkippedLint { code, missing: missing.clone() });
+        }
+    }
+
+    /// Returns the flows that copy records.
+    fn active(&self) -> impl Iterator<Item = &'a Flow> + use<'a> {
+        let flows = self.flows.iter();
+        flows.filter(|flow| flow.state == FlowState::Active)
+    }
+
+    /// Returns how the version of `flow` is known.
+    fn version_source(&self, flow: &Flow) -> VersionSource {
+        version_of(self.cluster(&flow.name.target), self.is_version_given.then_some(flow.version)).1
+    }
+
+    /// Returns what is known of a cluster.
+    fn cluster(&self, alias: &str) -> Option<&'a MirrorClusterFacts> {
+        self.facts.clusters.get(alias)
+    }
+}
+
+/// Applies every rule. The version of each flow is taken as a fact.
+pub fn lint(facts: &MirrorFacts, flows: &[Flow]) -> LintReport {
+    lint_with_version(facts, flows, true)
+}
+
+/// Applies every rule. A version that is neither given nor reported is unknown.
+pub(crate) fn lint_with_version(facts: &MirrorFacts, flows: &[Flow], is_version_given: bool) -> LintReport {
+    let mut rules = Rules { facts, flows, is_version_given, report: LintReport::default() };
+    keys::apply(&mut rules);
+    config::apply(&mut rules);
+    names::apply(&mut rules);
+    groups::apply(&mut rules);
+    copies::apply(&mut rules);
+    other_writers::apply(&mut rules);
+    running_cluster::apply(&mut rules);
+    let mut report = rules.report;
+    report
+        .lints
+        .order_by(|a, b| (a.severity(), a.code, &a.flow, &a.place).cmp(&(b.severity(), b.code, &b.flow, &b.place)));
+    report
+}

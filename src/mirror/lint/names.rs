@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::rule::Rules;
+use super::Rules;
 use crate::mirror::content::InternalTopic;
 use crate::mirror::deployment::Deployment;
 use crate::mirror::flow::{Flow, TopicVerdict};

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::rule::Lint;
+use super::Lint;
 use crate::mirror::deployment::{Deployment, setting};
-use crate::mirror::{ConfigOrigin, Facts, Flow, PartitionLag, flow_status, partition_syncs};
+use crate::mirror::{Flow, FlowConfigOrigin, MirrorFacts, PartitionLag, flow_status, partition_syncs};
 use crate::terms::TopicPartition;
 
 /// A lag is only known to within the default `offset.lag.max`.
@@ -39,7 +39,7 @@ pub(crate) struct FlowRate {
 }
 
 /// Returns the partitions whose first uncopied record has waited for unusually long.
-pub(crate) fn lagging(facts: &Facts, flow: &Flow) -> Vec<PartitionLag> {
+pub(crate) fn lagging(facts: &MirrorFacts, flow: &Flow) -> Vec<PartitionLag> {
     let waited_ms = |lag: &PartitionLag| {
         let source = facts.clusters.get(&flow.name.source)?;
         let first = source.uncopied.get(&lag.topic)?.get(&lag.partition)?;
@@ -55,7 +55,7 @@ pub(crate) fn lagging(facts: &Facts, flow: &Flow) -> Vec<PartitionLag> {
 
 impl FlowRate {
     /// Returns `None` if no lagging partition was measured on both clusters.
-    pub(crate) fn of(facts: &Facts, flow: &Flow, source: &Growth, target: &Growth) -> Option<Self> {
+    pub(crate) fn of(facts: &MirrorFacts, flow: &Flow, source: &Growth, target: &Growth) -> Option<Self> {
         let mut rate = Self::default();
         for lag in lagging(facts, flow) {
             let of = |growth: &Growth, topic: &String| {
@@ -86,7 +86,7 @@ impl FlowRate {
 
     /// Returns the finding with the description `text`.
     pub(crate) fn lint(&self, flow: &Flow, text: String) -> Lint {
-        let tasks = if matches!(flow.origin, ConfigOrigin::Defaults) { None } else { flow.number("tasks.max", 1) };
+        let tasks = if matches!(flow.origin, FlowConfigOrigin::Defaults) { None } else { flow.number("tasks.max", 1) };
         let tasks =
             tasks.and_then(|count| u64::try_from(count).ok()).filter(|count| (1..self.partitions).contains(count));
         let (code, next) = match (self.trend(), tasks) {
@@ -115,7 +115,7 @@ impl FlowRate {
 }
 
 /// Transaction markers and compacted records take up offsets on the source, but are not copied.
-fn in_source_offsets(facts: &Facts, flow: &Flow, lag: &PartitionLag, copied: u64) -> Option<u64> {
+fn in_source_offsets(facts: &MirrorFacts, flow: &Flow, lag: &PartitionLag, copied: u64) -> Option<u64> {
     let history = &partition_syncs(facts, flow, &lag.topic, lag.partition)??.history;
     let first = history.get(history.len().saturating_sub(RECENT_SYNCS))?;
     let last = history.last()?;

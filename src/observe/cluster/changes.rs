@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::focus::concerns;
 use super::sample::ClusterSample;
 use crate::format::quantity::counted;
-use crate::observe::notice::{Notice, log_notice};
+use crate::observe::notice::{ChangeNotice, log_notice};
 
 /// The state of the cluster as it was last logged.
 #[derive(Debug, Default)]
@@ -41,7 +41,7 @@ impl ClusterChanges {
         }
     }
 
-    fn notices(&mut self, sample: &ClusterSample) -> Vec<Notice> {
+    fn notices(&mut self, sample: &ClusterSample) -> Vec<ChangeNotice> {
         let mut notices = Vec::new();
         self.compare_brokers(sample, &mut notices);
         self.compare_log_dirs(sample, &mut notices);
@@ -49,14 +49,14 @@ impl ClusterChanges {
         notices
     }
 
-    fn compare_brokers(&mut self, sample: &ClusterSample, notices: &mut Vec<Notice>) {
+    fn compare_brokers(&mut self, sample: &ClusterSample, notices: &mut Vec<ChangeNotice>) {
         let listed: BTreeSet<i32> = sample.brokers.keys().copied().collect();
         if let Some(before) = &self.brokers {
             for id in before.difference(&listed) {
-                notices.push(Notice::Warning(format!("Broker {id} has left the cluster: it is down or fenced.")));
+                notices.push(ChangeNotice::Warning(format!("Broker {id} has left the cluster: it is down or fenced.")));
             }
             for id in listed.difference(before) {
-                notices.push(Notice::Info(format!("Broker {id} has joined the cluster.")));
+                notices.push(ChangeNotice::Info(format!("Broker {id} has joined the cluster.")));
             }
         }
         self.unresponsive.retain(|id| listed.contains(id));
@@ -64,27 +64,27 @@ impl ClusterChanges {
         for (id, broker) in &sample.brokers {
             if let Some(failure) = &broker.failure {
                 if self.unresponsive.insert(*id) {
-                    notices.push(Notice::Warning(format!("Broker {id} does not respond: {failure}.")));
+                    notices.push(ChangeNotice::Warning(format!("Broker {id} does not respond: {failure}.")));
                 }
             } else if self.unresponsive.contains(id) && has_answered(sample, *id) {
                 self.unresponsive.remove(id);
-                notices.push(Notice::Info(format!("Broker {id} responds again.")));
+                notices.push(ChangeNotice::Info(format!("Broker {id} responds again.")));
             }
         }
     }
 
     /// A dir that its broker did not report keeps its last known state.
-    fn compare_log_dirs(&mut self, sample: &ClusterSample, notices: &mut Vec<Notice>) {
+    fn compare_log_dirs(&mut self, sample: &ClusterSample, notices: &mut Vec<ChangeNotice>) {
         for (id, broker) in &sample.brokers {
             for dir in broker.log_dirs.iter().flatten() {
                 let key = (*id, dir.path.clone());
                 let path = dir.path.display();
                 if dir.error.is_some() {
                     if self.offline_dirs.insert(key) {
-                        notices.push(Notice::Warning(format!("Log dir {path} of broker {id} is offline.")));
+                        notices.push(ChangeNotice::Warning(format!("Log dir {path} of broker {id} is offline.")));
                     }
                 } else if self.offline_dirs.remove(&key) {
-                    notices.push(Notice::Info(format!("Log dir {path} of broker {id} is online again.")));
+                    notices.push(ChangeNotice::Info(format!("Log dir {path} of broker {id} is online again.")));
                 }
             }
         }
@@ -92,7 +92,7 @@ impl ClusterChanges {
 
     /// Only the start and the end of a problem are reported, because the counts change with every sample in between.
     /// ACLs may hide topics, so the texts speak only of the partitions that krescue sees.
-    fn compare_partitions(&mut self, sample: &ClusterSample, notices: &mut Vec<Notice>) {
+    fn compare_partitions(&mut self, sample: &ClusterSample, notices: &mut Vec<ChangeNotice>) {
         let partitions = || {
             sample
                 .metadata
@@ -107,8 +107,8 @@ impl ClusterChanges {
             (&mut self.under_replicated, under_replicated, "under-replicated partition"),
         ] {
             match (std::mem::replace(before, now), now) {
-                (0, 1..) => notices.push(Notice::Warning(format!("krescue sees {}.", counted(now, problem)))),
-                (1.., 0) => notices.push(Notice::Info(format!("krescue no longer sees any {problem}."))),
+                (0, 1..) => notices.push(ChangeNotice::Warning(format!("krescue sees {}.", counted(now, problem)))),
+                (1.., 0) => notices.push(ChangeNotice::Info(format!("krescue no longer sees any {problem}."))),
                 _ => {}
             }
         }
@@ -147,9 +147,9 @@ mod tests {
         let healthy = sample(&[1, 2], &[1, 2]);
         let down = sample(&[1], &[1]);
         assert_eq!(changes.notices(&healthy), []);
-        assert!(matches!(changes.notices(&down)[..], [Notice::Warning(_), Notice::Warning(_)]));
+        assert!(matches!(changes.notices(&down)[..], [ChangeNotice::Warning(_), ChangeNotice::Warning(_)]));
         assert_eq!(changes.notices(&down), []);
-        assert!(matches!(changes.notices(&healthy)[..], [Notice::Info(_), Notice::Info(_)]));
+        assert!(matches!(changes.notices(&healthy)[..], [ChangeNotice::Info(_), ChangeNotice::Info(_)]));
         assert_eq!(changes.notices(&healthy), []);
     }
 
@@ -163,9 +163,9 @@ mod tests {
         };
         let mut changes = ClusterChanges::default();
         let offline = with_dir(Some(KafkaError(56)));
-        assert!(matches!(changes.notices(&offline)[..], [Notice::Warning(_)]));
+        assert!(matches!(changes.notices(&offline)[..], [ChangeNotice::Warning(_)]));
         assert_eq!(changes.notices(&sample(&[1, 2], &[1, 2])), []);
         assert_eq!(changes.notices(&offline), []);
-        assert!(matches!(changes.notices(&with_dir(None))[..], [Notice::Info(_)]));
+        assert!(matches!(changes.notices(&with_dir(None))[..], [ChangeNotice::Info(_)]));
     }
 }

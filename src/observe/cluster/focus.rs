@@ -10,9 +10,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::poll::{Coverage, add_eligible, measure};
 use super::row::ReplicaRow;
-use super::sample::{ClusterSample, Configs};
+use super::sample::{ClusterSample, Configs, Coverage, add_eligible, measure};
 use crate::client::{Client, ClientError, ClusterMetadata};
 use crate::terms::{Order, Timestamp, TopicPartition};
 

@@ -1,15 +1,15 @@
 //! Turns samples into rows with lag, rates, the time until in sync, and causes.
+//!
+//! A replica's lag in time comes from the history of the leader's log end offset.
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::backlog::BacklogMeter;
-use super::bursts::BurstEstimator;
 use super::changes::ClusterChanges;
-use super::lag_time::{EndHistory, lag_ms};
-use super::row::{Cause, InSyncIn, ReplicaRow};
-use super::sample::{ClusterSample, ReplicaSample};
+use super::estimator::{BacklogMeter, BurstEstimator};
+use super::row::{InSyncIn, LagCause, ReplicaRow};
+use super::sample::{ClusterSample, ReplicaSample, lists_replica};
 use crate::client::PartitionMetadata;
-use crate::log::catch_up::{FollowerEnd, LeaderLog, LogPart, bytes_to_fetch};
+use crate::log::catch_up::{FollowerEnd, FollowerPart, LeaderOnDisk, bytes_to_fetch};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The window of the rates in milliseconds.
@@ -17,6 +17,9 @@ const WINDOW_MS: i64 = 15_000;
 /// How long something must last before it is called a cause, in ms: longer than `replica.lag.time.max.ms / 2`, after
 /// which a leader checks its ISR again.
 const LASTING_MS: i64 = 20_000;
+
+/// The number of points kept for one log. Beyond it, every second point is dropped, so old history is coarse.
+const MAX_HISTORY_POINTS: usize = 96;
 
 /// Keeps the samples of each replica for the window of the rates.
 #[derive(Debug, Default)]
@@ -236,11 +239,11 @@ fn lag_bytes(replica: &ReplicaSample, leader: Option<&ReplicaSample>, lag_record
         return (Some(0), true);
     }
     let leader =
-        leader.and_then(|log| Some(LeaderLog { start: log.log_start?, end: log.log_end?.0, bytes: log.bytes? }));
+        leader.and_then(|log| Some(LeaderOnDisk { start: log.log_start?, end: log.log_end?.0, bytes: log.bytes? }));
     let (Some(leader), Some((end, _))) = (leader, replica.log_end) else {
         return (None, false);
     };
-    let log = replica.log_start.zip(replica.bytes).map(|(start, bytes)| LogPart { start, bytes });
+    let log = replica.log_start.zip(replica.bytes).map(|(start, bytes)| FollowerPart { start, bytes });
     let lag = bytes_to_fetch(log.as_slice(), FollowerEnd::Exact(end), leader);
     (Some(lag.bytes), lag.is_exact)
 }
@@ -257,7 +260,7 @@ fn in_sync_in(row: &ReplicaRow, track: &Track, appended_bytes: Option<f64>) -> I
         return InSyncIn::Unknown;
     };
     if lag == 0 {
-        let lasts = row.causes.iter().any(|cause| matches!(cause, Cause::NotTakenIn { .. }));
+        let lasts = row.causes.iter().any(|cause| matches!(cause, LagCause::NotTakenIn { .. }));
         return if lasts { InSyncIn::Never } else { InSyncIn::Seconds(0) };
     }
     // A throttle counts bytes, but only records are exact if the two logs start at different offsets.
@@ -295,17 +298,17 @@ pub(super) fn seconds(left: u64, per_second: f64) -> Option<u64> {
     (per_second > 0.0).then(|| (left as f64 / per_second).ceil() as u64)
 }
 
-fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<Cause> {
+fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<LagCause> {
     let mut causes = Vec::new();
     if row.leader.is_none() {
-        causes.push(Cause::NoLeader);
+        causes.push(LagCause::NoLeader);
     }
     let is_listed = sample.metadata.brokers.iter().any(|broker| broker.id == row.broker);
     let itself = sample.brokers.get(&row.broker);
     if !is_listed {
-        causes.push(Cause::BrokerGone);
+        causes.push(LagCause::BrokerGone);
     } else if let Some(failure) = itself.and_then(|broker| broker.failure.clone()) {
-        causes.push(Cause::NoAnswer { failure });
+        causes.push(LagCause::NoAnswer { failure });
     } else if row.offline {
         let dirs = itself.and_then(|broker| broker.log_dirs.as_ref());
         let mut gone = dirs.into_iter().flatten().filter(|dir| dir.error.is_some());
@@ -313,32 +316,32 @@ fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<Cause>
             (Some(only), None) => Some(only.path.clone()),
             _ => None,
         };
-        causes.push(Cause::DirOffline { dir });
+        causes.push(LagCause::DirOffline { dir });
     } else if row.log_end.is_none()
         && let Some(error) = sample.replicas.get(&(row.partition.clone(), row.broker)).and_then(|replica| replica.error)
     {
-        causes.push(Cause::Refused { error });
+        causes.push(LagCause::Refused { error });
     }
     let leader_silent = row.leader.is_some_and(|leader| {
         leader != row.broker && sample.brokers.get(&leader).is_some_and(|broker| broker.failure.is_some())
     });
     if leader_silent {
-        causes.push(Cause::LeaderSilent);
+        causes.push(LagCause::LeaderSilent);
     }
     if row.is_leader() || (row.is_in_sync() && row.lag_records == Some(0)) {
         return causes;
     }
     let is_exposed = !row.is_in_sync() && row.isr.len() <= 1;
     if is_exposed && sample.configs.unclean.contains(&row.partition.topic) {
-        causes.push(Cause::UncleanElection);
+        causes.push(LagCause::UncleanElection);
     }
     if let Some(records) = ahead(row, sample) {
-        causes.push(Cause::AheadOfLeader { records });
+        causes.push(LagCause::AheadOfLeader { records });
     }
     if !row.is_in_sync()
         && let Some(rate) = throttle(row, sample)
     {
-        causes.push(Cause::Throttled { rate });
+        causes.push(LagCause::Throttled { rate });
     }
     let since = |since: Option<Timestamp>| {
         let ms = sample.at.0.saturating_sub(since?.0);
@@ -349,20 +352,20 @@ fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<Cause>
         && row.log_end_at >= Some(sample.at)
         && let Some(seconds) = since(track.stalled_since)
     {
-        causes.push(Cause::StandsStill { seconds });
+        causes.push(LagCause::StandsStill { seconds });
     } else if let (true, false, Some(takes), Some(appends)) =
         (lags, row.is_in_sync(), row.records_per_s, row.leader_records_per_s)
         && takes > 0.0
         && takes <= appends
     {
-        causes.push(Cause::SlowerThanLeader { takes, appends });
+        causes.push(LagCause::SlowerThanLeader { takes, appends });
     }
     if !row.is_in_sync()
         && !row.offline
         && row.lag_records == Some(0)
         && let Some(seconds) = since(track.no_lag_since)
     {
-        causes.push(Cause::NotTakenIn { seconds });
+        causes.push(LagCause::NotTakenIn { seconds });
     }
     causes
 }
@@ -378,12 +381,83 @@ fn ahead(row: &ReplicaRow, sample: &ClusterSample) -> Option<u64> {
 /// Returns the throttle of a replica, if one is set for it on either side.
 fn throttle(row: &ReplicaRow, sample: &ClusterSample) -> Option<u64> {
     let (leaders, followers) = sample.configs.throttled.get(&row.partition.topic)?;
-    let named = |list: &str, broker| super::configs::lists_replica(list, row.partition.partition, broker);
+    let named = |list: &str, broker| lists_replica(list, row.partition.partition, broker);
     let of = |broker: i32| sample.configs.throttles.get(&broker).copied().unwrap_or_default();
     let follower = named(followers, row.broker).then(|| of(row.broker).follower);
     let leader = row.leader.filter(|leader| named(leaders, *leader)).map(|leader| of(leader).leader);
     // A list without a rate throttles nothing.
     follower.into_iter().chain(leader).flatten().min()
+}
+
+/// The log end offsets of one log since the first sample.
+#[derive(Debug, Clone, Default)]
+struct EndHistory {
+    points: VecDeque<(Timestamp, Offset)>,
+}
+
+impl EndHistory {
+    /// Adds a log end offset. A truncation restarts the history.
+    fn note(&mut self, at: Timestamp, end: Offset) {
+        if self.points.back().is_some_and(|(_, last)| *last > end) {
+            self.points.clear();
+        }
+        // While nothing is appended, only the first and the last point matter.
+        let last = self.points.len();
+        if let Some(before) = last.checked_sub(2).and_then(|place| self.points.get(place))
+            && before.1 == end
+        {
+            self.points.pop_back();
+        }
+        self.points.push_back((at, end));
+        if self.points.len() > MAX_HISTORY_POINTS {
+            let mut place = 0;
+            let newest = self.points.len() - 1;
+            self.points.retain(|_| {
+                place += 1;
+                place % 2 == 1 || place > newest
+            });
+        }
+    }
+
+    /// Returns when the log ended at `end`, interpolated between two samples. It is `None` if the log was already
+    /// longer at the first sample, or has never been that long.
+    fn ended_at(&self, end: Offset) -> Option<Timestamp> {
+        let after = self.points.partition_point(|(_, of)| *of <= end);
+        let (from, first) = self.points.get(after.checked_sub(1)?)?;
+        let (to, last) = self.points.get(after)?;
+        let span = i128::from(last.0 - first.0).max(1);
+        let share = i128::from(to.0 - from.0) * i128::from(end.0 - first.0) / span;
+        Some(Timestamp(from.0 + i64::try_from(share).unwrap_or(0)))
+    }
+}
+
+/// Returns the lag in ms, and whether it was observed rather than estimated. `own` is the replica's log end offset with
+/// the time of that answer, `lag` is in records, and `appends` is the leader's current rate in records per second.
+fn lag_ms(
+    leader: Option<&EndHistory>,
+    own: Option<(Offset, Timestamp)>,
+    lag: Option<u64>,
+    appends: Option<f64>,
+) -> (Option<u64>, bool) {
+    let (Some((end, at)), Some(lag)) = (own, lag) else {
+        return (None, false);
+    };
+    if lag == 0 {
+        return (Some(0), true);
+    }
+    if let Some(ended) = leader.and_then(|leader| leader.ended_at(end)) {
+        let ms = at.0.saturating_sub(ended.0);
+        return (Some(u64::try_from(ms).unwrap_or(0)), true);
+    }
+    #[expect(
+        clippy::cast_precision_loss,
+        clippy::cast_possible_truncation,
+        clippy::cast_sign_loss,
+        reason = "saturates; it is an estimate"
+    )]
+    let by_rate = |appends: f64| (lag as f64 * 1000.0 / appends) as u64;
+    let appends = appends.filter(|appends| *appends > 0.0);
+    (appends.map(by_rate), false)
 }
 
 #[cfg(test)]
@@ -392,8 +466,7 @@ mod tests {
     use crate::client::cluster::BrokerNode;
     use crate::client::{Address, ClusterMetadata, KafkaError};
     use crate::observe::cluster::Configs;
-    use crate::observe::cluster::sample::BrokerSample;
-    use crate::observe::cluster::sample::Throttle;
+    use crate::observe::cluster::sample::{BrokerSample, Throttle};
     use crate::terms::LeaderEpoch;
 
     /// A sample at second `s`: broker 1 leads with log end offset `leader`, and broker 2 follows with `follower`.
@@ -453,7 +526,7 @@ mod tests {
         meter.take(&sample_at(0, 1000, 100, &[1]));
         let row = follower(&mut meter, &sample_at(10, 2000, 200, &[1]));
         assert_eq!(row.in_sync_in, InSyncIn::Never);
-        assert_eq!(row.causes, [Cause::SlowerThanLeader { takes: 10.0, appends: 100.0 }]);
+        assert_eq!(row.causes, [LagCause::SlowerThanLeader { takes: 10.0, appends: 100.0 }]);
     }
 
     /// Returns broker 2's rows of two partitions at second `s`. Both leaders end at 1,000 + 10 `s`.
@@ -491,7 +564,7 @@ mod tests {
         two_followers(&mut meter, 0, [100, 100]);
         let rows = two_followers(&mut meter, 20, [1000, 100]);
         assert_eq!(InSyncIn::of_all(&rows), InSyncIn::Never);
-        assert_eq!(rows[1].causes, [Cause::StandsStill { seconds: 20 }]);
+        assert_eq!(rows[1].causes, [LagCause::StandsStill { seconds: 20 }]);
     }
 
     #[test]
@@ -501,7 +574,7 @@ mod tests {
         let row = follower(&mut meter, &sample_at(10, 1000, 100, &[1]));
         assert_eq!((row.in_sync_in, row.causes), (InSyncIn::Never, vec![]));
         let row = follower(&mut meter, &sample_at(20, 1000, 100, &[1]));
-        assert_eq!(row.causes, [Cause::StandsStill { seconds: 20 }]);
+        assert_eq!(row.causes, [LagCause::StandsStill { seconds: 20 }]);
     }
 
     #[test]
@@ -523,7 +596,7 @@ mod tests {
         assert_eq!((row.in_sync_in, row.causes), (InSyncIn::Seconds(0), vec![]));
         let row = follower(&mut meter, &sample_at(30, 100, 100, &[1]));
         assert_eq!(row.in_sync_in, InSyncIn::Never);
-        assert_eq!(row.causes, [Cause::NotTakenIn { seconds: 30 }]);
+        assert_eq!(row.causes, [LagCause::NotTakenIn { seconds: 30 }]);
     }
 
     #[test]
@@ -531,7 +604,7 @@ mod tests {
         let mut meter = ReplicaMeter::new();
         meter.take(&sample_at(0, 1000, 900, &[1]));
         let row = follower(&mut meter, &sample_at(5, 800, 900, &[1]));
-        assert_eq!(row.causes, [Cause::AheadOfLeader { records: 100 }]);
+        assert_eq!(row.causes, [LagCause::AheadOfLeader { records: 100 }]);
         let row = follower(&mut meter, &sample_at(10, 800, 800, &[1]));
         assert_eq!(row.records_per_s, None);
         assert_eq!(row.lag_records, Some(0));
@@ -555,7 +628,7 @@ mod tests {
         sample.brokers.get_mut(&2).unwrap().failure = Some(failure.clone());
         let row = follower(&mut ReplicaMeter::new(), &sample);
         assert_eq!((row.log_end, row.lag_records, row.lag_bytes), (None, None, None));
-        assert_eq!(row.causes, [Cause::NoAnswer { failure }]);
+        assert_eq!(row.causes, [LagCause::NoAnswer { failure }]);
         sample.replicas.clear();
         let rows = ReplicaMeter::new().take(&sample);
         assert!(rows.iter().all(|row| row.lag_records.is_none()));
@@ -570,7 +643,7 @@ mod tests {
         for (list, expected) in [("7:2", true), ("0:2,7:2", true), ("*", true), ("7:1", false), ("17:2", false)] {
             sample.configs.throttled.insert("orders".to_owned(), lists(list));
             let row = follower(&mut ReplicaMeter::new(), &sample);
-            let causes = if expected { vec![Cause::Throttled { rate: 1000 }] } else { vec![] };
+            let causes = if expected { vec![LagCause::Throttled { rate: 1000 }] } else { vec![] };
             assert_eq!(row.causes, causes, "{list}");
         }
     }
@@ -588,7 +661,7 @@ mod tests {
     }
 
     /// Returns the causes for a lagging follower after `change` has modified the sample.
-    fn causes_after(change: impl FnOnce(&mut ClusterSample)) -> Vec<Cause> {
+    fn causes_after(change: impl FnOnce(&mut ClusterSample)) -> Vec<LagCause> {
         let mut sample = sample_at(0, 1000, 900, &[1]);
         change(&mut sample);
         follower(&mut ReplicaMeter::new(), &sample).causes
@@ -605,28 +678,28 @@ mod tests {
     #[test]
     fn a_leader_that_is_missing_or_silent_is_a_cause() {
         let causes = causes_after(|sample| partition(sample).leader = None);
-        assert_eq!(causes, [Cause::NoLeader]);
+        assert_eq!(causes, [LagCause::NoLeader]);
         let causes = causes_after(|sample| {
             sample.brokers.get_mut(&1).unwrap().failure = Some("silent".to_owned());
         });
-        assert_eq!(causes, [Cause::LeaderSilent]);
+        assert_eq!(causes, [LagCause::LeaderSilent]);
     }
 
     #[test]
     fn an_offline_dir_or_an_error_code_is_a_cause() {
         let causes = causes_after(|sample| partition(sample).offline = vec![2]);
-        assert_eq!(causes, [Cause::DirOffline { dir: None }]);
+        assert_eq!(causes, [LagCause::DirOffline { dir: None }]);
         let error = KafkaError::UNKNOWN_TOPIC_OR_PARTITION;
         let causes = causes_after(|sample| {
             following(sample).log_end = None;
             following(sample).error = Some(error);
         });
-        assert_eq!(causes, [Cause::Refused { error }]);
+        assert_eq!(causes, [LagCause::Refused { error }]);
     }
 
     #[test]
     fn an_unclean_election_is_a_risk_only_with_one_in_sync_replica() {
-        for (isr, expected) in [(vec![1], vec![Cause::UncleanElection]), (vec![1, 3], vec![])] {
+        for (isr, expected) in [(vec![1], vec![LagCause::UncleanElection]), (vec![1, 3], vec![])] {
             let causes = causes_after(|sample| {
                 sample.configs.unclean.insert("orders".to_owned());
                 partition(sample).isr = isr;
@@ -645,5 +718,50 @@ mod tests {
             follower(&mut meter, &sample).moved_in_s
         });
         assert_eq!(expected, [None, Some(7), None, None]);
+    }
+
+    fn history(points: &[(i64, i64)]) -> EndHistory {
+        let mut history = EndHistory::default();
+        for (at, end) in points {
+            history.note(Timestamp(*at), Offset(*end));
+        }
+        history
+    }
+
+    #[test]
+    fn time_lag_starts_when_the_leader_passed_the_offset() {
+        let leader = history(&[(0, 100), (5_000, 600), (10_000, 600), (15_000, 1600)]);
+        let of = |end: i64, at: i64| {
+            let own = Some((Offset(end), Timestamp(at)));
+            let lag = u64::try_from(1600 - end).unwrap();
+            lag_ms(Some(&leader), own, Some(lag), Some(200.0))
+        };
+        assert_eq!(of(1600, 15_500), (Some(0), true));
+        assert_eq!(of(350, 15_500), (Some(13_000), true));
+        // The leader was idle for a while: the lag starts when it appended again.
+        assert_eq!(of(600, 15_500), (Some(5_500), true));
+        // The offset predates the first sample, so the lag comes from the leader's current rate.
+        assert_eq!(of(0, 15_500), (Some(8_000), false));
+    }
+
+    #[test]
+    fn time_lag_is_unknown_without_history_or_rate() {
+        let own = Some((Offset(5), Timestamp(0)));
+        for appends in [None, Some(0.0)] {
+            assert_eq!(lag_ms(None, own, Some(3), appends), (None, false));
+        }
+        assert_eq!(lag_ms(None, None, None, Some(1.0)), (None, false));
+    }
+
+    #[test]
+    fn the_history_is_bounded_and_a_truncation_clears_it() {
+        let points: Vec<_> = (0..100_000).map(|s| (s * 1000, s * 10)).collect();
+        let long = history(&points);
+        assert!(long.points.len() <= MAX_HISTORY_POINTS);
+        let ended = long.ended_at(Offset(400_000)).unwrap();
+        assert!((ended.0 - 40_000_000).abs() < 10_000, "{ended:?}");
+        let cut = history(&[(0, 100), (1_000, 200), (2_000, 50), (3_000, 90)]);
+        assert_eq!(cut.ended_at(Offset(100)), None);
+        assert_eq!(cut.ended_at(Offset(50)), Some(Timestamp(2_000)));
     }
 }

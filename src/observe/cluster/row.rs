@@ -61,7 +61,7 @@ pub struct ReplicaRow {
     pub leader_records_per_s: Option<f64>,
     pub in_sync_in: InSyncIn,
     /// The causes of its lag, most important first.
-    pub causes: Vec<Cause>,
+    pub causes: Vec<LagCause>,
 }
 
 /// The time until a replica is in sync.
@@ -107,7 +107,7 @@ impl InSyncIn {
 /// The reason why a replica is out of sync or keeps lagging.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Cause {
+pub enum LagCause {
     /// The cluster does not list its broker, which is down or fenced by the controller.
     BrokerGone,
     /// The cluster lists its broker, but the broker does not answer.
@@ -174,8 +174,8 @@ impl ReplicaRow {
 
     /// Checks whether it has a cause that more bandwidth would not remove.
     pub(crate) fn is_stalled(&self) -> bool {
-        let stalls = |cause: &Cause| {
-            matches!(cause, Cause::StandsStill { .. } | Cause::NotTakenIn { .. } | Cause::LeaderCorrupt { .. })
+        let stalls = |cause: &LagCause| {
+            matches!(cause, LagCause::StandsStill { .. } | LagCause::NotTakenIn { .. } | LagCause::LeaderCorrupt { .. })
         };
         self.causes.iter().any(stalls)
     }

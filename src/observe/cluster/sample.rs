@@ -1,10 +1,34 @@
-//! The raw answers of one sample of the cluster.
+//! Takes one sample of a cluster. All brokers are asked about their own replicas in parallel.
+//!
+//! A sample can also have the log dirs as their brokers report them (`DescribeLogDirs`), and the settings that affect
+//! replication: `min.insync.replicas` and throttles.
+//!
+//! Topics that ACLs hide must be searched for. A request for all topics silently leaves out those that the client may
+//! not describe; only a request that names a topic reports the refusal.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
-use crate::client::{ClusterMetadata, KafkaError, LogDirReport};
-use crate::terms::{Offset, Timestamp, TopicPartition};
+use serde::{Deserialize, Serialize};
+use tokio::task::JoinSet;
+
+use crate::client::{
+    Client, ClientError, ClusterMetadata, ConfigResource, KafkaError, LogDirReport, OffsetResult, OffsetSpec,
+    Recipient, ResourceConfigs,
+};
+use crate::terms::{Offset, Order, Timestamp, TopicPartition};
+
+/// The timeout of one request of a sample.
+pub(crate) const SAMPLE_TIMEOUT: Duration = Duration::from_secs(5);
+
+const MIN_ISR: &str = "min.insync.replicas";
+const UNCLEAN: &str = "unclean.leader.election.enable";
+pub(crate) const THROTTLED_LEADERS: &str = "leader.replication.throttled.replicas";
+pub(crate) const THROTTLED_FOLLOWERS: &str = "follower.replication.throttled.replicas";
+pub(crate) const LEADER_RATE: &str = "leader.replication.throttled.rate";
+pub(crate) const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
 
 /// One sample of the cluster's state.
 #[derive(Debug, Clone, PartialEq)]
@@ -90,4 +114,448 @@ pub struct Throttle {
     pub leader: Option<u64>,
     /// The broker's `follower.replication.throttled.rate`, in bytes per second.
     pub follower: Option<u64>,
+}
+
+type OffsetAnswers = BTreeMap<TopicPartition, OffsetResult>;
+
+/// Samples all topics, or those of `topics`. The leaders are asked before and after their followers, so that a lag
+/// has a lower and an upper bound. `clock` dates the answers.
+///
+/// # Errors
+///
+/// No broker answers at all. The failure of a single broker is part of the sample.
+pub(crate) async fn sample_cluster(
+    client: &Arc<Client>,
+    topics: Option<&[String]>,
+    configs: &Configs,
+    clock: fn() -> Timestamp,
+) -> Result<ClusterSample, ClientError> {
+    let described = async {
+        let mut metadata = client.metadata(topics).await?;
+        add_eligible(client, &mut metadata, topics).await?;
+        Ok((metadata, Coverage::AllBrokers))
+    };
+    measure(client, described, configs, clock).await
+}
+
+/// Whose log dirs a sample lists.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Coverage {
+    AllBrokers,
+    /// This broker lists all its replicas, and the others only those of the sampled partitions.
+    Around(i32),
+}
+
+/// Measures the replicas of the partitions that `described` returns.
+#[tracing::instrument(level = "debug", target = "cluster", name = "sample_cluster", skip_all)]
+pub(super) async fn measure(
+    client: &Arc<Client>,
+    described: impl Future<Output = Result<(ClusterMetadata, Coverage), ClientError>>,
+    configs: &Configs,
+    clock: fn() -> Timestamp,
+) -> Result<ClusterSample, ClientError> {
+    let begin = Instant::now();
+    let requests = client.requests();
+    let at = clock();
+    let (metadata, coverage) = described.await?;
+    let mut sampling = Sampling {
+        client,
+        clock,
+        brokers: metadata.brokers.iter().map(|broker| (broker.id, BrokerSample::default())).collect(),
+        replicas: BTreeMap::new(),
+    };
+    let led = by_broker(&metadata, ReplicaRole::Leader);
+    let followed = by_broker(&metadata, ReplicaRole::Follower);
+    let held = by_broker(&metadata, ReplicaRole::Any);
+    for (broker, (answered, answers)) in sampling.ask(&led, OffsetSpec::LogEnd).await {
+        sampling.note(broker, answers, |replica, end| {
+            replica.log_end = Some((end, answered));
+        });
+    }
+    for (broker, (answered, answers)) in sampling.ask(&followed, OffsetSpec::LogEnd).await {
+        sampling.note(broker, answers, |replica, end| {
+            replica.log_end = Some((end, answered));
+        });
+    }
+    for (broker, (answered, answers)) in sampling.ask(&led, OffsetSpec::LogEnd).await {
+        sampling.note(broker, answers, |replica, end| {
+            replica.log_end_after = Some((end, answered));
+        });
+    }
+    for (broker, (_, answers)) in sampling.ask(&held, OffsetSpec::LocalLogStart).await {
+        sampling.note(broker, answers, |replica, start| {
+            replica.log_start = Some(start);
+        });
+    }
+    let mut high_watermarks = BTreeMap::new();
+    for (_, (_, answers)) in sampling.ask(&led, OffsetSpec::HighWatermark).await {
+        let known = answers.into_iter().filter_map(|(key, answer)| Some((key, answer.ok()??)));
+        high_watermarks.extend(known);
+    }
+    sampling.log_dirs(held, coverage).await;
+    Ok(ClusterSample {
+        at,
+        took_ms: u64::try_from(begin.elapsed().as_millis()).unwrap_or(u64::MAX),
+        requests: client.requests() - requests,
+        brokers: sampling.brokers,
+        replicas: sampling.replicas,
+        metadata,
+        high_watermarks,
+        configs: configs.clone(),
+    })
+}
+
+/// Adds the eligible leader replicas, where the brokers know them.
+pub(super) async fn add_eligible(
+    client: &Client,
+    metadata: &mut ClusterMetadata,
+    topics: Option<&[String]>,
+) -> Result<(), ClientError> {
+    let eligible = match client.eligible_replicas(topics).await {
+        Ok(eligible) => eligible,
+        Err(ClientError::Unsupported { .. } | ClientError::Refused { .. }) => return Ok(()),
+        Err(error) if error.is_retriable() => return Ok(()),
+        Err(error) => return Err(error),
+    };
+    for (partition, list) in eligible {
+        if let Some(known) = metadata.partitions.get_mut(&partition) {
+            known.eligible = Some(list);
+        }
+    }
+    Ok(())
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ReplicaRole {
+    Leader,
+    Follower,
+    Any,
+}
+
+/// Returns the partitions of each listed broker, in a role.
+fn by_broker(metadata: &ClusterMetadata, role: ReplicaRole) -> BTreeMap<i32, Vec<TopicPartition>> {
+    let mut brokers: BTreeMap<i32, Vec<_>> = metadata.brokers.iter().map(|broker| (broker.id, Vec::new())).collect();
+    for (partition, known) in &metadata.partitions {
+        for broker in &known.replicas {
+            let leads = known.leader == Some(*broker);
+            let wanted = match role {
+                ReplicaRole::Leader => leads,
+                ReplicaRole::Follower => !leads,
+                ReplicaRole::Any => true,
+            };
+            if let (true, Some(list)) = (wanted, brokers.get_mut(broker)) {
+                list.push(partition.clone());
+            }
+        }
+    }
+    brokers
+}
+
+struct Sampling<'a> {
+    client: &'a Arc<Client>,
+    clock: fn() -> Timestamp,
+    brokers: BTreeMap<i32, BrokerSample>,
+    replicas: BTreeMap<(TopicPartition, i32), ReplicaSample>,
+}
+
+impl Sampling<'_> {
+    /// Asks each broker that has answered so far for an offset of its partitions, all at once.
+    async fn ask(
+        &mut self,
+        partitions: &BTreeMap<i32, Vec<TopicPartition>>,
+        special: OffsetSpec,
+    ) -> Vec<(i32, (Timestamp, OffsetAnswers))> {
+        let mut asked = JoinSet::new();
+        for (broker, list) in partitions {
+            if list.is_empty() || self.has_failed(*broker) {
+                continue;
+            }
+            let client = Arc::clone(self.client);
+            let broker = *broker;
+            let list = list.clone();
+            asked.spawn(async move { (broker, client.offsets(broker, special, &list).await) });
+        }
+        let mut answers = Vec::new();
+        while let Some(Ok((broker, answer))) = asked.join_next().await {
+            match answer {
+                Ok(answer) => answers.push((broker, ((self.clock)(), answer))),
+                Err(error) => self.fail(broker, &error),
+            }
+        }
+        answers
+    }
+
+    fn has_failed(&self, broker: i32) -> bool {
+        self.brokers.get(&broker).is_some_and(|broker| broker.failure.is_some())
+    }
+
+    fn fail(&mut self, broker: i32, error: &ClientError) {
+        let broker = self.brokers.entry(broker).or_default();
+        broker.failure.get_or_insert_with(|| error.in_one_line());
+    }
+
+    fn note(&mut self, broker: i32, answers: OffsetAnswers, take: impl Fn(&mut ReplicaSample, Offset)) {
+        for (partition, answer) in answers {
+            let replica = self.replicas.entry((partition, broker)).or_default();
+            match answer {
+                Ok(Some(offset)) => take(replica, offset),
+                Ok(None) => {}
+                Err(error) => replica.error = Some(error),
+            }
+        }
+    }
+
+    async fn log_dirs(&mut self, held: BTreeMap<i32, Vec<TopicPartition>>, coverage: Coverage) {
+        let mut asked = JoinSet::new();
+        for (broker, partitions) in held {
+            let wanted = matches!(coverage, Coverage::Around(own) if own != broker).then_some(partitions);
+            if !self.has_failed(broker) && wanted.as_ref().is_none_or(|partitions| !partitions.is_empty()) {
+                let client = Arc::clone(self.client);
+                asked.spawn(async move { (broker, client.log_dirs_with(broker, wanted.as_deref()).await) });
+            }
+        }
+        while let Some(Ok((broker, answer))) = asked.join_next().await {
+            let dirs = match answer {
+                Ok(dirs) => dirs,
+                // ACLs may allow the topics and deny the cluster. The sizes are then unknown.
+                Err(ClientError::Refused { .. } | ClientError::Unsupported { .. }) => continue,
+                Err(error) => {
+                    self.fail(broker, &error);
+                    continue;
+                }
+            };
+            for dir in &dirs {
+                for found in &dir.replicas {
+                    let key = (found.partition.clone(), broker);
+                    let Some(replica) = self.replicas.get_mut(&key) else {
+                        continue;
+                    };
+                    if found.is_future {
+                        replica.moving = Some((dir.path.clone(), found.offset_lag));
+                    } else {
+                        replica.bytes = Some(found.bytes);
+                        replica.dir = Some(dir.path.clone());
+                    }
+                }
+            }
+            self.brokers.entry(broker).or_default().log_dirs = Some(dirs);
+        }
+    }
+}
+
+/// Reads the settings of the topics and brokers of `metadata`. Settings that ACLs hide stay unknown.
+///
+/// # Errors
+///
+/// No broker answers.
+pub(crate) async fn read_configs(
+    client: &Arc<Client>,
+    metadata: &ClusterMetadata,
+    at: Timestamp,
+) -> Result<Configs, ClientError> {
+    let mut configs = Configs { at: Some(at), ..Configs::default() };
+    let mut topics: Vec<_> = metadata.partitions.keys().map(|key| key.topic.clone()).collect();
+    topics.dedup();
+    if !topics.is_empty() {
+        let resources: Vec<_> = topics.into_iter().map(ConfigResource::Topic).collect();
+        let keys = [MIN_ISR, UNCLEAN, THROTTLED_LEADERS, THROTTLED_FOLLOWERS];
+        for (resource, found) in client.configs(Recipient::Any, &resources, &keys).await? {
+            if let ConfigResource::Topic(topic) = resource {
+                note_topic(&mut configs, topic, &found);
+            }
+        }
+    }
+    // A throttle applies only to the replicas that a topic lists.
+    if !configs.throttled.is_empty() {
+        let holders: BTreeSet<_> = metadata.partitions.values().flat_map(|partition| &partition.replicas).collect();
+        for broker in metadata.brokers.iter().filter(|broker| holders.contains(&broker.id)) {
+            let resource = ConfigResource::Broker(broker.id);
+            let keys = [LEADER_RATE, FOLLOWER_RATE];
+            let found = client.configs(Recipient::Broker(broker.id), std::slice::from_ref(&resource), &keys).await;
+            // The sample already reports a broker that does not answer.
+            let Some(Ok(found)) = found.ok().and_then(|mut found| found.remove(&resource)) else {
+                continue;
+            };
+            let rate = |key| {
+                let value: u64 = found.get(key)?.value.as_ref()?.parse().ok()?;
+                // Kafka's default, the largest number, means no limit.
+                (value < i64::MAX.unsigned_abs()).then_some(value)
+            };
+            let throttle = Throttle { leader: rate(LEADER_RATE), follower: rate(FOLLOWER_RATE) };
+            configs.throttles.insert(broker.id, throttle);
+        }
+    }
+    Ok(configs)
+}
+
+fn note_topic(configs: &mut Configs, topic: String, found: &ResourceConfigs) {
+    let Ok(found) = found else { return };
+    let text = |key: &str| found.get(key).and_then(|entry| entry.value.clone());
+    let least = text(MIN_ISR).and_then(|text| text.parse().ok());
+    if let Some(least) = least {
+        configs.min_isr.insert(topic.clone(), least);
+    }
+    if text(UNCLEAN).as_deref() == Some("true") {
+        configs.unclean.insert(topic.clone());
+    }
+    let lists = [THROTTLED_LEADERS, THROTTLED_FOLLOWERS].map(|key| text(key).unwrap_or_default());
+    let [leaders, followers] = lists;
+    if !(leaders.is_empty() && followers.is_empty()) {
+        configs.throttled.insert(topic, (leaders, followers));
+    }
+}
+
+/// Checks whether a topic's list of throttled replicas has the replica of `partition` on `broker`.
+pub(crate) fn lists_replica(list: &str, partition: i32, broker: i32) -> bool {
+    let entry = format!("{partition}:{broker}");
+    list.split(',').map(str::trim).any(|item| item == "*" || item == entry)
+}
+
+/// What ACLs keep out of a sample of the cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct HiddenTopics {
+    /// The topics that are on a broker's disk and that the client may not describe, sorted.
+    pub topics: Vec<String>,
+    /// The number of their partitions that were found.
+    pub partitions: u64,
+    /// Whether more topics may be hidden: the client is not proved to see all, and a disk may not have been listed.
+    pub may_be_more: bool,
+    /// Whether all partitions of this host's broker are known to be visible.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_elsewhere: bool,
+}
+
+impl HiddenTopics {
+    /// Checks whether the verdict on this host's broker may lack partitions.
+    pub(crate) fn affects_verdict(&self) -> bool {
+        !self.is_empty() && !self.is_elsewhere
+    }
+
+    /// Returns whether the sample is complete.
+    pub fn is_empty(&self) -> bool {
+        self.topics.is_empty() && !self.may_be_more
+    }
+}
+
+/// The partitions on this host's disks.
+pub(crate) struct LocalPartitions {
+    /// The id of this host's broker.
+    pub(crate) broker: i32,
+    /// The partitions of each log dir; `None` for a dir that cannot be listed.
+    pub(crate) log_dirs: Vec<Option<BTreeSet<TopicPartition>>>,
+}
+
+/// Compares a sample of all topics with the partitions that `broker`, or every broker, has on disk. These are known from
+/// `local` and from the brokers' own log dir reports, which topic ACLs do not filter.
+pub(crate) async fn find_hidden_topics(
+    client: &Client,
+    sample: &ClusterSample,
+    local: Option<LocalPartitions>,
+    broker: Option<i32>,
+) -> Result<HiddenTopics, ClientError> {
+    let mut is_listed = false;
+    let in_scope = |id: i32| broker.is_none_or(|wanted| wanted == id);
+    let mut on_disk: BTreeSet<&TopicPartition> = BTreeSet::new();
+    for (_, answer) in sample.brokers.iter().filter(|(id, _)| in_scope(**id)) {
+        // Before version 3 of DescribeLogDirs, a refusal is an empty list.
+        if let Some(dirs) = answer.log_dirs.as_ref().filter(|dirs| !dirs.is_empty()) {
+            let replicas = dirs.iter().flat_map(|dir| &dir.replicas);
+            on_disk.extend(replicas.map(|replica| &replica.partition));
+            // An offline dir reports no replicas.
+            is_listed |= dirs.iter().all(|dir| dir.error.is_none());
+        }
+    }
+    if let Some(local) = local.as_ref().filter(|local| in_scope(local.broker)) {
+        let mut partitions = local.log_dirs.iter().flatten().flatten().peekable();
+        // A new, empty disk does not show which replicas the broker is assigned.
+        is_listed |= partitions.peek().is_some() && local.log_dirs.iter().all(Option::is_some);
+        on_disk.extend(partitions);
+    }
+    on_disk.retain(|partition| !sample.metadata.partitions.contains_key(partition));
+    let mut names: Vec<String> = on_disk.iter().map(|partition| partition.topic.clone()).collect();
+    names.dedup();
+    // A topic that was deleted while its files stayed is unknown to the brokers, not denied.
+    let denied = client.denied_topics(&names).await?;
+    // The cluster does not list a broker that is down, and a partition without a leader may be on no other disk.
+    let has_unlisted_disk = broker.is_none() || !is_listed;
+    let may_be_more = has_unlisted_disk && !client.sees_all_topics().await?;
+    on_disk.retain(|partition| denied.contains(&partition.topic));
+    Ok(HiddenTopics {
+        topics: denied.into_iter().collect(),
+        partitions: on_disk.len() as u64,
+        may_be_more,
+        is_elsewhere: false,
+    })
+}
+
+/// A log dir as its broker reports it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BrokerVolume {
+    /// The id of the broker that has the log dir.
+    pub broker: i32,
+    /// The path on the broker's host.
+    pub dir: String,
+    /// Whether the broker serves from it.
+    pub state: BrokerDirState,
+    /// Bytes of its volume; `None` before 3.3 and for an offline dir.
+    pub total: Option<u64>,
+    /// Bytes of it that the broker can use.
+    pub free: Option<u64>,
+    /// The used share in percent, rounded down.
+    pub used_percent: Option<u64>,
+    /// Bytes of segments; indexes and files that await deletion are not counted.
+    pub kafka: Option<u64>,
+    /// Replicas that it holds.
+    pub replicas: u64,
+    /// Replicas that are being moved here.
+    pub moving_here: u64,
+}
+
+impl BrokerVolume {
+    /// Returns the log dirs that the brokers reported: the offline ones first, then from the fullest down.
+    pub(crate) fn worst_first<'a>(reports: impl Iterator<Item = (i32, &'a [LogDirReport])>) -> Vec<Self> {
+        let mut all: Vec<Self> =
+            reports.flat_map(|(broker, dirs)| dirs.iter().map(move |dir| Self::of(broker, dir))).collect();
+        all.order_by_key(|volume| std::cmp::Reverse((volume.state, volume.used_percent)));
+        all
+    }
+
+    /// Returns whether it is offline, or used to `full_at` percent or more.
+    pub(crate) fn needs_attention(&self, full_at: u8) -> bool {
+        self.state == BrokerDirState::Offline || self.used_percent >= Some(u64::from(full_at))
+    }
+
+    fn of(broker: i32, dir: &LogDirReport) -> Self {
+        let used = dir.total.zip(dir.usable).filter(|(total, _)| *total > 0);
+        let current = || dir.replicas.iter().filter(|replica| !replica.is_future);
+        Self {
+            broker,
+            dir: dir.path.display().to_string(),
+            state: match dir.error {
+                Some(_) => BrokerDirState::Offline,
+                None => BrokerDirState::Online,
+            },
+            total: dir.total,
+            free: dir.usable,
+            used_percent: used.map(|(total, free)| {
+                let used = u128::from(total.saturating_sub(free)) * 100 / u128::from(total);
+                u64::try_from(used).unwrap_or(100)
+            }),
+            kafka: dir.error.is_none().then(|| current().map(|replica| replica.bytes).sum()),
+            replicas: current().count() as u64,
+            moving_here: dir.replicas.len() as u64 - current().count() as u64,
+        }
+    }
+}
+
+/// Whether a broker serves from a log dir.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BrokerDirState {
+    /// The broker serves from the dir.
+    Online,
+    /// The broker took the dir offline after an I/O error.
+    Offline,
 }

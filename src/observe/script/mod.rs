@@ -1,23 +1,48 @@
 //! Reads a wrapper script or an init script, without running it, to find the commands that start a broker.
 //!
-//! Conditions are not evaluated and functions are not called. The script is read from top to bottom, once for each value
-//! that a branch gives a variable. What is not modeled makes the variables that it may change, or the command, unknown.
+//! Conditions are not evaluated and functions are not called. The script is read from top to bottom, with the files
+//! that it sources or runs, once for each value that a branch gives a variable. What is not modeled makes the variables
+//! that it may change, or the command, unknown. A value with `DOUBT` in it is a guess.
 
-mod reader;
 pub(super) mod supervisord;
 mod syntax;
-mod variables;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
+use std::{io, mem};
 
-use self::reader::Reader;
+use self::syntax::{assignment, base_name, expand, is_in, is_name_char, tokens};
 use super::open_under;
-use super::start_command::{StartCommand, UNKNOWN, is_start};
+use super::start_command::{DOUBT, StartCommand, UNKNOWN, best_guess, is_known, is_start};
+use super::unit::read_text;
 
 /// The most assignments in branches that are tried apart.
 const MAX_BRANCHES: usize = 256;
+
+/// The most files and nested command lines that are read for one script.
+const MAX_READS: usize = 32;
+const ARGUMENTS: &str = "@ 1 2 3 4 5 6 7 8 9";
+/// The words that may come before a command or an assignment.
+const PREFIXES: &str =
+    "{ ! if then elif else while until do exec builtin command time export local readonly declare typeset";
+/// The commands that change no variable and whose arguments are never run.
+const INERT: &str =
+    ": [ [[ test case echo printf grep pgrep pkill ls chmod chown killproc pidofproc status status_of_proc";
+/// The commands that set the variables which they name.
+const SETTERS: &str = "read unset let getopts mapfile readarray select";
+/// The programs that may change the files which they are given.
+const WRITERS: &str = "cp mv ln tee install rsync curl wget crudini";
+/// The programs that only read a configuration. Any other one that is given the file may rewrite it.
+const READERS: &str =
+    "cat awk sed cut head tail egrep diff cmp stat logger kafka-storage kafka-storage.sh kafka-server-stop.sh";
+/// Bitnami's `run.sh` computes the names of its variables, so the command that it ends in is read in its place.
+const BITNAMI_SCRIPT: &str = "/opt/bitnami/scripts/kafka/run.sh";
+const BITNAMI_COMMAND: &str = "/opt/bitnami/kafka/bin/kafka-server-start.sh \
+    /opt/bitnami/kafka/config/server.properties $KAFKA_EXTRA_FLAGS \"$@\"";
+
+/// Stands for the name of every variable.
+const ANY_VARIABLE: &str = "*";
 
 /// What a script starts.
 #[derive(Default)]
@@ -30,7 +55,7 @@ pub(crate) struct Script {
 
 /// What a unit sets up for its command.
 #[derive(Clone, Copy)]
-pub(super) struct Environment<'a> {
+pub(super) struct UnitEnvironment<'a> {
     pub(super) variables: &'a BTreeMap<String, String>,
     /// Whether all files that can set one were read.
     pub(super) is_complete: bool,
@@ -53,7 +78,7 @@ impl Script {
     pub(super) fn of_command(
         root: &Path,
         (file, words): (&Path, &[String]),
-        environment: Environment<'_>,
+        environment: UnitEnvironment<'_>,
         cwd: Option<&Path>,
     ) -> Self {
         Self::explore(root, |reader| {
@@ -72,7 +97,7 @@ impl Script {
 
     /// Returns the only start of a broker in the command of a container. It reads none of the container's scripts.
     pub(crate) fn of_container(words: &[String], variables: &BTreeMap<String, String>) -> Option<StartCommand> {
-        let environment = Environment { variables, is_complete: true, preparations: &[] };
+        let environment = UnitEnvironment { variables, is_complete: true, preparations: &[] };
         let mut found =
             Self::of_command(Path::new("/dev/null"), (Path::new("/command"), words), environment, None).found;
         // Bitnami's script is known without being read, but writes the file first.
@@ -89,9 +114,9 @@ impl Script {
     }
 
     /// Calls `read` with every assignment, and again without each one that is in a branch.
-    fn explore(root: &Path, read: impl Fn(&mut Reader)) -> Self {
+    fn explore(root: &Path, read: impl Fn(&mut ScriptReader)) -> Self {
         let pass = |left_out, late| {
-            let mut reader = Reader::new(root, left_out);
+            let mut reader = ScriptReader::new(root, left_out);
             reader.variables.unordered = late;
             read(&mut reader);
             reader
@@ -172,6 +197,461 @@ fn as_script(file: &Path, text: &str) -> String {
 pub(super) fn is_script_option(option: &str) -> bool {
     let letters = option.strip_prefix('-').unwrap_or_default();
     option == "--command" || letters.contains('c') && letters.chars().all(|c| "celux".contains(c))
+}
+
+/// One pass over a script and the files that it sources or runs.
+#[derive(Default)]
+struct ScriptReader {
+    root: PathBuf,
+    script: Script,
+    variables: Variables,
+    reads: usize,
+    /// The words of the test that comes right before the current command.
+    test: String,
+    /// The number of conditions around the current command.
+    depth: usize,
+    /// The variable of each assignment in a branch, in order.
+    branches: Vec<String>,
+    /// The index in `branches` from which on the assignments to its variable are left out.
+    left_out: Option<usize>,
+    /// The index in the history of variables at which a function or a loop starts the broker.
+    deferred: Option<usize>,
+    /// The assignments after that index. They may run before the start.
+    late: BTreeSet<(String, String)>,
+    functions: BTreeSet<String>,
+    written: Vec<PathBuf>,
+    /// Whether the current command may differ from what was read.
+    is_guess: bool,
+    /// How often code was skipped that may start a broker.
+    skips: usize,
+    /// The first file that names Kafka's start script or starts a broker.
+    naming: Option<PathBuf>,
+}
+
+impl ScriptReader {
+    fn new(root: &Path, left_out: Option<usize>) -> Self {
+        Self { root: root.to_owned(), left_out, ..Self::default() }
+    }
+
+    fn absolute(&self, path: &str) -> PathBuf {
+        Path::new(&self.variables.get("PWD").unwrap_or("/".into())).join(path)
+    }
+
+    /// Checks whether `file` names one file, which the script leaves as it is now.
+    fn is_stable(&self, file: &Path) -> bool {
+        !file.to_string_lossy().contains([UNKNOWN, DOUBT, '*', '?', '[', '{'])
+            && !self.written.iter().any(|target| file.starts_with(target))
+    }
+
+    fn text_of(&mut self, file: &Path) -> Option<String> {
+        match read_text(&open_under(&self.root, file)) {
+            Ok(text) => return Some(text).filter(|text| !text.contains('\0')),
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+                self.script.unreadable.retain(|unreadable| unreadable.0 != file);
+                self.script.unreadable.push((file.to_owned(), error));
+            }
+            // The word names no file, or a directory or a large program.
+            Err(_) => {}
+        }
+        None
+    }
+
+    fn run(&mut self, file: &Path, text: &str) {
+        self.reads += 1;
+        if self.reads > MAX_READS {
+            self.skips += 1;
+            return;
+        }
+        let mut code = text.lines().filter(|line| !line.trim().starts_with('#'));
+        if code.any(|line| line.contains("kafka-server-start")) {
+            self.naming.get_or_insert_with(|| file.to_owned());
+        }
+        let text = text.replace("\\\n", " ") + "\n";
+        // Each open block has its last word and, unless it is a branch, the variables from before it.
+        let mut blocks: Vec<(&str, Option<_>)> = Vec::new();
+        let mut outer = self.depth;
+        let mut before = "";
+        let mut is_in_test = false;
+        let ends_command = |token: &&str| {
+            is_in_test = *token == "[[" || is_in_test && *token != "]]";
+            !is_in_test && is_in("\n ; & && | || ( ) ()", token)
+        };
+        for command in tokens(&text).split_inclusive(ends_command) {
+            if command == ["\n"] {
+                continue;
+            }
+            let Some((&after, mut words)) = command.split_last() else {
+                continue;
+            };
+            if let (["function", name, rest @ ..], _) | ([name, rest @ ..], "()") = (words, after) {
+                self.functions.insert((*name).to_owned());
+                (words, before) = (rest, "()");
+            }
+            let prefixes = words.iter().take_while(|word| is_in(PREFIXES, word)).count();
+            for &word in words.iter().take(prefixes + 1) {
+                self.block(&mut blocks, word, before == "()");
+            }
+            let branches = blocks.iter().filter(|block| block.1.is_none()).count();
+            self.depth = outer + branches + usize::from(is_in("&& ||", before));
+            let found = self.script.found.len();
+            let was_guess = self.is_guess;
+            // A pipeline or a background job may have a shell of its own.
+            self.depth += usize::from(before == "|" || is_in("| &", after));
+            if before == "||" || words.contains(&"else") {
+                self.test.insert(0, '!');
+            }
+            self.variables.values.insert("BASH_SOURCE".into(), file.display().to_string());
+            self.command(file, words);
+            self.is_guess = was_guess;
+            if branches == blocks.len() {
+                outer += usize::from(words.contains(&"return"));
+            } else if self.script.found.len() > found {
+                self.deferred.get_or_insert(self.variables.history.len());
+            }
+            self.block(&mut blocks, after, before == "()" && words.is_empty());
+            if before != "()" || !words.is_empty() || after == "(" {
+                before = after;
+            }
+        }
+        self.skips += blocks.len();
+        let late = self.variables.history.iter().skip(self.deferred.unwrap_or(usize::MAX));
+        self.late.extend(late.cloned());
+    }
+
+    /// Opens or closes a block. Nothing tells if or when the assignments of a function, loop or subshell apply.
+    fn block(&mut self, blocks: &mut Vec<(&str, Option<Variables>)>, word: &str, is_function: bool) {
+        match word {
+            _ if blocks.len() > MAX_READS => {}
+            "if" => blocks.push(("fi", None)),
+            "case" => blocks.push(("esac", None)),
+            "{" => blocks.push(("}", is_function.then(|| self.variables.clone()))),
+            "(" => blocks.push((")", Some(self.variables.clone()))),
+            "do" => blocks.push(("done", Some(self.variables.clone()))),
+            _ => {
+                if let Some((_, Some(outer))) = blocks.pop_if(|block| block.0 == word) {
+                    let made = self.variables.history.iter().skip(outer.history.len());
+                    self.variables.unordered.extend(made.cloned());
+                    self.variables.values = outer.values;
+                }
+            }
+        }
+        if is_function && is_in("{ (", word) {
+            self.variables.set_arguments(None);
+        }
+    }
+
+    /// Makes an assignment, unless it is in a branch that this pass leaves out or it only sets an unused default.
+    fn assign(&mut self, name: &str, value: &str) {
+        if self.depth > 0 {
+            let test = self.test.replace(['"', '{', '}', '[', ']', ' '], "").replace(":-", "");
+            let is_default = is_in(&format!("-z${name} test-z${name} x${name}=x x${name}==x"), &test);
+            self.branches.push(name.to_owned());
+            let left_out = self.left_out.and_then(|branch| self.branches.get(branch));
+            if is_default && self.variables.get(name).is_some_and(|current| !current.is_empty())
+                || left_out.is_some_and(|branch| branch == name)
+            {
+                return;
+            }
+        }
+        self.variables.set(name, value);
+    }
+
+    /// Expands the `written` words, and notes the files that their redirections write.
+    fn words(&mut self, written: &[&str]) -> Vec<String> {
+        let mut words = Vec::new();
+        let mut written = written.iter();
+        while let Some(word) = written.next() {
+            let value = expand(word, &mut self.variables);
+            if word.trim_start_matches(['1', '2', '&']).starts_with(['<', '>']) {
+                let target = expand(written.next().unwrap_or(&""), &mut self.variables);
+                if word.contains('>') && !best_guess(&target).is_empty() {
+                    self.written.push(self.absolute(&best_guess(&target)));
+                }
+            } else if word.contains(['"', '\'', '\\']) && !is_in("\"$@\" \"${@}\"", word) || assignment(word).is_some()
+            {
+                words.push(value);
+            } else {
+                words.extend(value.split_whitespace().map(str::to_owned));
+            }
+        }
+        words
+    }
+
+    fn command(&mut self, file: &Path, written: &[&str]) {
+        let (prefixes, written) = written.split_at(written.iter().take_while(|word| is_in(PREFIXES, word)).count());
+        let declares = prefixes.iter().any(|prefix| is_in("export local readonly declare typeset", prefix));
+        if declares || written.iter().all(|word| assignment(word).is_some()) {
+            for word in written.iter().filter(|word| !is_in("-r -a -i -x", word)) {
+                let (name, rest) = word.split_at(word.find(|c| !is_name_char(c)).unwrap_or(word.len()));
+                match expand(rest, &mut self.variables).strip_prefix('=') {
+                    Some(value) if !name.is_empty() => self.assign(name, value),
+                    _ if word.starts_with('-') => self.skips += 1,
+                    _ if name.is_empty() || rest.starts_with('$') => self.variables.doubt_all(),
+                    _ if rest.is_empty() && !prefixes.contains(&"local") => {}
+                    _ => self.forget(name),
+                }
+                self.variables.exported.extend(prefixes.contains(&"export").then(|| name.into()));
+            }
+            return;
+        }
+        let test = mem::take(&mut self.test);
+        let all = self.words(written);
+        self.is_guess |= all.iter().any(|word| word.contains(DOUBT));
+        let words: Vec<&str> = all.iter().map(String::as_str).skip_while(|word| assignment(word).is_some()).collect();
+        match words.as_slice() {
+            [] => self.forget(&all.join(" ")),
+            ["[" | "[[" | "test", ..] => self.test = written.join(" "),
+            ["cd" | "pushd", dir] if *dir != "-" => {
+                self.assign("PWD", &self.absolute(dir).to_string_lossy());
+            }
+            ["cd" | "pushd" | "popd", ..] => self.forget("PWD"),
+            ["." | "source", other] => {
+                let is_tested = written.get(1).is_some_and(|word| test.contains(word.trim_matches('"')));
+                self.source(&self.absolute(other), is_tested);
+            }
+            ["." | "source" | "alias", ..] => self.variables.doubt_all(),
+            ["eval", code @ ..] if code.iter().all(|word| is_known(word)) => {
+                self.run(file, &code.join(" "));
+            }
+            ["eval", ..] => {
+                self.follow(file, &all);
+                self.variables.doubt_all();
+            }
+            ["set", option @ ("-a" | "+a")] | ["set", option, "allexport"] => {
+                self.variables.exports_all = option.starts_with('-');
+            }
+            ["set", option, ..] if option.starts_with(['-', '+']) && !words.contains(&"--") => {}
+            ["set" | "shift", ..] => self.forget(ARGUMENTS),
+            ["for", name, ..] | ["printf", "-v", name, ..] => self.forget(name),
+            [program, names @ ..] if is_in(SETTERS, program) => self.forget(&names.join(" ")),
+            [program, ..] if is_in(INERT, program) => {}
+            _ if written.iter().any(|word| word.starts_with("((")) => self.forget(&written.join(" ")),
+            // `NAME+=VALUE` and `NAME[0]=VALUE`
+            [word] if word.contains('=') => self.forget(word.split('=').next().unwrap_or(word)),
+            [program, ..] => {
+                let is_unread = base_name(program).contains([UNKNOWN, '=']);
+                self.skips += usize::from(is_unread && !words.iter().any(|word| is_start(word)));
+                self.is_guess |= self.functions.contains(*program);
+                self.follow(file, &all);
+            }
+        }
+    }
+
+    /// Makes every variable unknown that `text` names.
+    fn forget(&mut self, text: &str) {
+        let is_name = |word: &&str| text == ARGUMENTS || word.contains(char::is_alphabetic);
+        for name in text.split(|c| !is_name_char(c) && c != '@').filter(is_name) {
+            let guess = self.variables.get(name).unwrap_or_default();
+            self.variables.set(name, &format!("{guess}{DOUBT}"));
+        }
+    }
+
+    /// Reads a sourced file. If `is_tested`, the innermost condition only asks whether it exists.
+    fn source(&mut self, file: &Path, is_tested: bool) {
+        // The function libraries of init systems start nothing.
+        let libraries = ["init.d/functions", "init-functions", "init/vars.sh", "rc.status"];
+        if libraries.iter().any(|library| file.ends_with(library)) {
+            return;
+        }
+        // A service writes its files in `/run` as it starts.
+        let is_stable =
+            self.is_stable(file) && !["/run", "/var/run", "/dev", "/proc"].iter().any(|dir| file.starts_with(dir));
+        let is_missing = matches!(open_under(&self.root, file).try_exists(), Ok(false));
+        self.depth = self.depth.saturating_sub(is_tested.into());
+        match is_stable.then(|| self.text_of(file)) {
+            Some(Some(text)) => self.run(file, &text),
+            Some(None) if is_tested && is_missing => {}
+            _ => self.variables.doubt_all(),
+        }
+    }
+
+    /// Records the command if it starts a broker. Otherwise it reads the scripts and command lines among its words.
+    fn follow(&mut self, file: &Path, words: &[String]) {
+        let words: Vec<String> = words.iter().map(|word| best_guess(word)).collect();
+        let outer = (self.variables.clone(), self.deferred.take());
+        let mut previous = "";
+        let found = self.script.found.len();
+        for (at, word) in words.iter().enumerate() {
+            let name = base_name(word);
+            let rest = words.get(at + 1..).unwrap_or_default();
+            if is_script_option(previous) && word.contains([' ', '$'])
+                || word.split_whitespace().any(is_start) && !is_start(word)
+            {
+                // `su kafka -c "..."`
+                self.child(file, word, rest.get(1..).unwrap_or_default());
+                break;
+            } else if is_start(word) {
+                self.record(file, &words, rest);
+                break;
+            } else if let Some((name, value)) = assignment(word) {
+                self.variables.set(name, value);
+                self.variables.exported.insert(name.into());
+            } else if is_in(WRITERS, name)
+                || name == "sed" && rest.iter().any(|word| word.starts_with('-') && word.contains('i'))
+            {
+                for target in rest.iter().filter(|word| !word.is_empty()) {
+                    self.written.push(self.absolute(target));
+                }
+                break;
+            } else if is_in("su sudo runuser envdir chpst -i -u -l -lc --login", name) || !is_known(word) {
+                let cwd = self.absolute("");
+                self.variables.doubt_all();
+                self.variables.set("PWD", &cwd.to_string_lossy());
+            } else {
+                self.call(word, rest);
+            }
+            if is_in("- -l --login -i -d -C", word) || word.starts_with("--chdir") {
+                self.forget("PWD");
+            }
+            self.is_guess |= is_in("xargs chroot", name);
+            previous = word;
+        }
+        if self.script.found.len() == found {
+            self.note_changes(&words);
+        }
+        (self.variables, self.deferred) = outer;
+    }
+
+    /// Notes the files that a command may change, if it has not started the broker.
+    fn note_changes(&mut self, words: &[String]) {
+        let only_reads =
+            |word: &String| is_start(word) || [READERS, INERT].iter().any(|list| is_in(list, base_name(word)));
+        if matches!(words, [program, _, ..] if base_name(program) == "mount") {
+            self.written.push("/".into());
+        } else if !words.iter().any(only_reads) {
+            let names = words.iter().filter_map(|word| word.rsplit('=').next());
+            for name in names.filter(|name| name.ends_with(".properties")) {
+                self.written.push(self.absolute(name));
+            }
+        }
+    }
+
+    /// Reads a command that runs before the service's own, only for the files that it changes.
+    fn prepare(&mut self, file: &Path, words: &[String]) {
+        let mut other = Self::new(&self.root, None);
+        other.variables = self.variables.clone();
+        other.follow(file, words);
+        self.written.append(&mut other.written);
+    }
+
+    fn record(&mut self, file: &Path, words: &[String], arguments: &[String]) {
+        // Scripts also pass the start script's name to tools that stop a process or check for it.
+        let is_config = |argument: &String| argument.contains(['/', '.', UNKNOWN]) && !argument.ends_with("pid");
+        let starts = (self.is_guess || arguments.iter().any(is_config))
+            && !words.iter().any(|word| is_in("--stop --status -K", word));
+        let cwd = self.variables.get("PWD").filter(|dir| dir != "/");
+        let cwd = cwd.as_deref().map(Path::new);
+        let values = &self.variables.values;
+        if starts && let Some(mut command) = StartCommand::parse(&self.root, file, words, values, cwd) {
+            command.config.take_if(|config| self.is_guess || !self.is_stable(config) || self.uses_guess(config));
+            self.naming.get_or_insert_with(|| file.to_owned());
+            self.script.found.push(command);
+        }
+    }
+
+    /// Checks whether the log dirs in `config` refer to a variable that is not known, as in `${env:NAME}`.
+    fn uses_guess(&self, config: &Path) -> bool {
+        let text = read_text(&open_under(&self.root, config)).unwrap_or_default();
+        text.lines()
+            .filter(|line| line.contains("log.dir") && !line.starts_with('#'))
+            .flat_map(|line| line.split([':', '}']).skip(1))
+            .any(|name| self.variables.get(name).is_some_and(|value| !is_known(&value)))
+    }
+
+    /// Reads `program` with its `arguments`, if it is a script other than Kafka's own tools.
+    fn call(&mut self, program: &str, arguments: &[String]) {
+        let named = self.absolute(program);
+        let path = PathBuf::from(best_guess(&named.to_string_lossy()));
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let here = open_under(&self.root, &path);
+        let is_tool = ["kafka-", "zookeeper-", "connect-"].iter().any(|prefix| name.starts_with(prefix))
+            && ["kafka-run-class.sh", "kafka-run-class"].iter().any(|script| here.with_file_name(script).exists());
+        let is_program = program.contains('/')
+            && here.metadata().is_ok_and(|stat| stat.is_file() && stat.permissions().mode() & 0o111 != 0)
+            || path.extension().is_some_and(|extension| extension == "sh");
+        // `restart) $0 stop; $0 start` adds nothing, because every arm of a `case` is read.
+        let is_own_action = self.variables.get("0").is_some_and(|script| best_guess(&script) == program)
+            && matches!(arguments, [action] if !action.contains(['/', '.', '=']));
+        if path == Path::new(BITNAMI_SCRIPT) {
+            self.child(&path, BITNAMI_COMMAND, arguments);
+        } else if is_program
+            && !is_own_action
+            && let Some(text) = self.text_of(&path)
+            && (!is_tool || text.contains("kafka-server-start") && !name.contains("run-class"))
+        {
+            self.is_guess |= !self.is_stable(&named);
+            self.child(&path, &text, arguments);
+        }
+    }
+
+    /// Reads `text` as a shell of its own does, which gets only the exported variables.
+    fn child(&mut self, file: &Path, text: &str, arguments: &[String]) {
+        let outer = self.variables.clone();
+        let found = self.script.found.len();
+        let skips = self.skips;
+        for (name, value) in &mut self.variables.values {
+            if name != "PWD" && !outer.exported.contains(name) {
+                value.push(DOUBT);
+            }
+        }
+        self.variables.set("0", &file.to_string_lossy());
+        self.variables.set_arguments(Some(arguments));
+        self.depth = 0;
+        self.run(file, text);
+        self.variables = outer;
+        // What is skipped in a helper that has no part in the start does not matter.
+        let has_part = self.script.found.len() > found
+            || text.contains("kafka-server-start")
+            || arguments.iter().any(|argument| is_start(argument));
+        if !has_part && self.reads <= MAX_READS {
+            self.skips = skips;
+        }
+    }
+}
+
+/// The variables of a script. A value with `DOUBT` in it is a guess.
+#[derive(Clone, Default)]
+struct Variables {
+    values: BTreeMap<String, String>,
+    exported: BTreeSet<String>,
+    exports_all: bool,
+    /// Every assignment so far, in order.
+    history: Vec<(String, String)>,
+    /// The assignments that may happen at any time, such as those in a function.
+    unordered: BTreeSet<(String, String)>,
+}
+
+impl Variables {
+    fn get(&self, name: &str) -> Option<String> {
+        let value = self.values.get(name);
+        let mut others = self.unordered.iter();
+        match others.find(|other| other.0 == ANY_VARIABLE || other.0 == name && Some(&other.1) != value) {
+            Some((_, other)) => Some(format!("{}{DOUBT}", value.unwrap_or(other))),
+            None if value.is_none() && is_in("HOME HOSTNAME USER UID", name) => Some(UNKNOWN.into()),
+            None => value.or(self.values.get(ANY_VARIABLE)).cloned(),
+        }
+    }
+
+    fn set(&mut self, name: &str, value: &str) {
+        self.values.insert(name.into(), value.into());
+        self.history.push((name.into(), value.into()));
+        self.exported.extend(self.exports_all.then(|| name.into()));
+    }
+
+    /// Sets `$@` and `$1` to `$9`. `None` makes them unknown.
+    fn set_arguments(&mut self, arguments: Option<&[String]>) {
+        let unknown = vec![UNKNOWN.to_string(); 9];
+        let arguments = arguments.unwrap_or(&unknown);
+        self.values.retain(|name, _| !matches!(name.parse(), Ok(1_u8..)));
+        self.values.insert("@".into(), arguments.join(" "));
+        self.values.extend((1..10).map(|number| number.to_string()).zip(arguments.to_vec()));
+    }
+
+    /// Makes a guess of every variable, set or not.
+    fn doubt_all(&mut self) {
+        self.values.values_mut().for_each(|value| value.push(DOUBT));
+        self.set(ANY_VARIABLE, &DOUBT.to_string());
+    }
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::variables::Variables;
+use super::Variables;
 use crate::observe::start_command::{DOUBT, UNKNOWN, is_known};
 
 /// The deepest nesting of `$(...)` and `${...}` that is expanded.

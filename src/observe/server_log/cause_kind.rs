@@ -1,13 +1,18 @@
-//! Sorts a broker's errors by what must change.
+//! Sorts a broker's errors by what must change, with `assets/signatures.toml`, the one table of known errors.
+
+use std::sync::LazyLock;
 
 use serde::Deserialize;
 
-use super::signature::Signature;
+use super::failure::errors_in;
+
+const SIGNATURES_TOML: &str = include_str!("../../../assets/signatures.toml");
+static SIGNATURES: LazyLock<SignatureTable> = LazyLock::new(|| toml::from_str(SIGNATURES_TOML).unwrap_or_default());
 
 /// What an error is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum CauseKind {
+pub(crate) enum ErrorCauseKind {
     Heap,
     OpenFiles,
     MapCount,
@@ -39,7 +44,7 @@ pub(crate) enum CauseKind {
     Other,
 }
 
-impl CauseKind {
+impl ErrorCauseKind {
     /// Returns the kind of an error with its exceptions.
     pub(crate) fn of(cause: &str) -> Self {
         Signature::of(cause).map_or(Self::Other, |signature| signature.kind)
@@ -47,7 +52,7 @@ impl CauseKind {
 
     /// Checks whether a full volume is among the errors of a run. Any later error may only follow from that.
     pub(crate) fn has_full_volume(cause: &str) -> bool {
-        super::errors_in(cause).any(|error| Self::of(error) == Self::Volume)
+        errors_in(cause).any(|error| Self::of(error) == Self::Volume)
     }
 }
 
@@ -61,4 +66,66 @@ pub(crate) fn paths_in(cause: &str) -> impl Iterator<Item = &std::path::Path> {
 /// Checks whether an error only says that a log dir had failed before, and not why.
 pub(crate) fn is_about_failed_dir(cause: &str) -> bool {
     cause.contains("is already offline due to a previous IO exception")
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct SignatureTable {
+    frames: Vec<String>,
+    signature: Vec<Signature>,
+}
+
+/// A known error. The head of the table describes the fields.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Signature {
+    when: Vec<Vec<String>>,
+    unless: Vec<String>,
+    is_general: bool,
+    pub(super) kind: ErrorCauseKind,
+    pub(crate) next: Option<String>,
+}
+
+impl Signature {
+    /// Returns the signature of an error, or of the cause of a failed startup. An earlier error counts only if the fatal
+    /// one has no reason of its own.
+    pub(crate) fn of(cause: &str) -> Option<&'static Self> {
+        let mut general = None;
+        for error in errors_in(cause) {
+            match SIGNATURES.signature.iter().find(|signature| signature.matches(error)) {
+                Some(found) if found.is_general => general = general.or(Some(found)),
+                Some(found) => return Some(found),
+                None if error.contains("Exception") || error.contains("Error:") => break,
+                None => {}
+            }
+        }
+        general
+    }
+
+    fn matches(&self, error: &str) -> bool {
+        let has = |part: &String| error.contains(part.as_str());
+        self.when.iter().any(|parts| parts.iter().all(has)) && !self.unless.iter().any(has)
+    }
+}
+
+/// Checks whether a signature needs this stack frame.
+pub(super) fn needs_frame(frame: &str) -> bool {
+    SIGNATURES.frames.iter().any(|needed| frame.contains(needed.as_str()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_signature_is_hidden_by_an_earlier_one() {
+        let all = toml::from_str::<SignatureTable>(SIGNATURES_TOML).unwrap().signature;
+        for (at, signature) in all.iter().enumerate() {
+            assert!(!signature.when.is_empty(), "{signature:?}");
+            for error in signature.when.iter().map(|parts| parts.join(" ")) {
+                let first = all.iter().position(|signature| signature.matches(&error));
+                assert_eq!(first, Some(at), "{error}");
+            }
+        }
+    }
 }

@@ -5,11 +5,11 @@ use std::io::{Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
-use super::cause::java_line;
 use super::event::is_process_start;
-use super::layout::{Entry, Splitter};
+use super::exception::java_line;
+use super::files::open_log;
+use super::layout::{RedactedLine, Splitter};
 use super::line::LineTime;
-use super::tail::open_log;
 use crate::terms::{TopicPartition, limits};
 
 /// The cleaner's log file, which Kafka's log4j configuration puts next to `server.log`.
@@ -124,10 +124,10 @@ impl OneFile {
         file
     }
 
-    fn take(&mut self, entry: Entry<'_>) {
+    fn take(&mut self, entry: RedactedLine<'_>) {
         let (at, parsed) = match entry {
-            Entry::Line(at, parsed) => (at, parsed),
-            Entry::Text(line) => {
+            RedactedLine::Line(at, parsed) => (at, parsed),
+            RedactedLine::Text(line) => {
                 // The cleaner's report starts on a new line, without a time.
                 if let Some((partition, at)) = cleaned(line).zip(self.last) {
                     self.cleaned.insert(partition, at);

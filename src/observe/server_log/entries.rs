@@ -1,18 +1,24 @@
 //! Keeps the newest entries of a server log for display, each with its stack trace.
+//!
+//! [`LogFollower`] reads the end of the log, and then what is added to it.
 
 use std::collections::VecDeque;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::boot::Boots;
-use super::cause::{cause, java_line, jvm_failure, nested_cause};
-use super::event::BootEvent;
+use super::event::StartupEvent;
+use super::exception::{cause, java_line, jvm_failure, nested_cause};
 use super::failed_start::is_error;
-use super::last_run::newest_failure;
-use super::layout::{Entry, pattern};
-use super::line::{Level, LineTime, LogLine};
-use super::reader::LogReader;
+use super::files::{self, FileTail};
+use super::last_run::{ends_of, journal_lines, newest_failure};
+use super::layout::{RedactedLine, pattern};
+use super::line::{LineTime, LogLevel, LogLine};
+use super::reader::ServerLogReader;
+use super::startup::LoggedStartups;
+use crate::observe::container_engine::refresh_output;
 use crate::terms::limits;
 
 /// The characters of a line that are kept.
@@ -24,6 +30,11 @@ const OVERHEAD_BYTES: usize = 32;
 
 static NEXT_ID: AtomicU64 = AtomicU64::new(0);
 
+/// The most bytes that one poll reads. The last run is read as far, so the cause of its failure is among them.
+const MAX_POLL_BYTES: u64 = limits::LAST_RUN.bytes();
+/// Starts the last line of `journalctl --show-cursor`.
+const CURSOR_LINE: &[u8] = b"-- cursor: ";
+
 /// A message of the log, with the lines that belong to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LogEntry {
@@ -31,7 +42,7 @@ pub(crate) struct LogEntry {
     pub(crate) id: u64,
     /// The JVM and the start scripts print lines without a time.
     pub(crate) time: Option<LineTime>,
-    pub(crate) level: Option<Level>,
+    pub(crate) level: Option<LogLevel>,
     pub(crate) message: String,
     pub(crate) logger: String,
     /// The lines after the message. They are usually a stack trace.
@@ -47,7 +58,7 @@ pub(crate) struct LogEntry {
 impl LogEntry {
     /// Checks whether the entry is a warning or an error.
     pub(crate) fn is_problem(&self) -> bool {
-        self.level >= Some(Level::Warn)
+        self.level >= Some(LogLevel::Warn)
     }
 
     fn fold(&mut self, line: &str) {
@@ -87,8 +98,8 @@ pub(crate) struct LogEntries {
 /// Turns the bytes of a log into entries. It forgets the oldest ones, so its memory is bounded.
 #[derive(Debug, Default)]
 pub(crate) struct EntryReader {
-    reader: LogReader,
-    boots: Boots,
+    reader: ServerLogReader,
+    startups: LoggedStartups,
     window: Window,
     /// Whether the bytes up to the next line end are the rest of a line that was skipped.
     is_inside_line: bool,
@@ -105,14 +116,14 @@ struct Window {
 
 impl EntryReader {
     /// Returns a reader for a log that was last written at `written_ms`, which dates a layout without dates.
-    pub(super) fn written_around(written_ms: i64) -> Self {
+    fn written_around(written_ms: i64) -> Self {
         let mut reader = Self::default();
         reader.reader.written_around(written_ms);
         reader
     }
 
     /// Notes that bytes were skipped before the next ones.
-    pub(super) fn skip_to_next_line(&mut self) {
+    fn skip_to_next_line(&mut self) {
         self.is_inside_line = true;
     }
 
@@ -124,11 +135,11 @@ impl EntryReader {
             self.is_inside_line = false;
             bytes = bytes.get(end + 1..).unwrap_or_default();
         }
-        self.reader.feed_entries(bytes, |entry| self.window.take(entry), |event| self.boots.take(event));
+        self.reader.feed_entries(bytes, |entry| self.window.take(entry), |event| self.startups.take(event));
     }
 
     /// Ends a file. The next bytes begin a new line.
-    pub(super) fn end_file(&mut self) {
+    fn end_file(&mut self) {
         self.feed(b"\n");
     }
 
@@ -140,8 +151,8 @@ impl EntryReader {
     }
 
     fn logged_cause(&self) -> Option<u64> {
-        let problem = newest_failure(&self.boots)?;
-        let (BootEvent::Error(text) | BootEvent::Fatal(text) | BootEvent::MetadataNotApplied { what: text }) =
+        let problem = newest_failure(&self.startups)?;
+        let (StartupEvent::Error(text) | StartupEvent::Fatal(text) | StartupEvent::MetadataNotApplied { what: text }) =
             &problem.event
         else {
             return None;
@@ -157,14 +168,14 @@ impl EntryReader {
 }
 
 impl Window {
-    fn take(&mut self, entry: Entry<'_>) {
+    fn take(&mut self, entry: RedactedLine<'_>) {
         match entry {
-            Entry::Line(time, line) => {
+            RedactedLine::Line(time, line) => {
                 self.has_dated_line = true;
                 self.add_line(Some(time), line);
             }
-            Entry::Text(text) if text.trim().is_empty() => {}
-            Entry::Text(text) => self.add_text(text),
+            RedactedLine::Text(text) if text.trim().is_empty() => {}
+            RedactedLine::Text(text) => self.add_text(text),
         }
         while self.bytes > limits::LAST_RUN.len()
             && let Some(oldest) = self.entries.pop_front()
@@ -187,7 +198,7 @@ impl Window {
         }
         let last_level = self.entries.back().and_then(|last| last.level);
         if let Some(error) = outside_error(text, last_level) {
-            let id = self.push(None, Some(Level::Error), error, "");
+            let id = self.push(None, Some(LogLevel::Error), error, "");
             self.outside_error.get_or_insert(id);
             return;
         }
@@ -204,7 +215,7 @@ impl Window {
         }
     }
 
-    fn push(&mut self, time: Option<LineTime>, level: Option<Level>, message: &str, logger: &str) -> u64 {
+    fn push(&mut self, time: Option<LineTime>, level: Option<LogLevel>, message: &str, logger: &str) -> u64 {
         let id = NEXT_ID.fetch_add(1, Ordering::Relaxed);
         let mut entry = LogEntry {
             id,
@@ -226,13 +237,13 @@ impl Window {
 
 /// Returns the error that the JVM or a script has printed outside Kafka's logging. It would be hidden if it were folded
 /// into the entry before it, which has `last_level`.
-fn outside_error(text: &str, last_level: Option<Level>) -> Option<&str> {
+fn outside_error(text: &str, last_level: Option<LogLevel>) -> Option<&str> {
     if let Some(failure) = jvm_failure(text) {
         return Some(failure);
     }
     let is_in_trace = last_level.is_some() && java_line(text).is_some();
     let is_indented = text.starts_with(char::is_whitespace);
-    if last_level >= Some(Level::Warn) || is_in_trace || is_indented {
+    if last_level >= Some(LogLevel::Warn) || is_in_trace || is_indented {
         return None;
     }
     is_error(text).then_some(text)
@@ -266,8 +277,128 @@ fn size_of_line(line: &str) -> usize {
     line.len() + OVERHEAD_BYTES
 }
 
+/// Where a broker logs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum LogLocation {
+    File(PathBuf),
+    /// The journal of this unit.
+    Journal(String),
+}
+
+/// Follows a server log across rotations.
+#[derive(Debug)]
+pub(crate) struct LogFollower {
+    input: Input,
+    reader: EntryReader,
+}
+
+#[derive(Debug)]
+enum Input {
+    File(FileTail),
+    /// `cursor` names the last entry that was read.
+    Journal {
+        unit: String,
+        cursor: Option<String>,
+    },
+}
+
+impl LogFollower {
+    /// Opens the log. If its file is short, the ends of its rotated files are read first.
+    pub(crate) fn open(location: &LogLocation) -> io::Result<Self> {
+        match location {
+            LogLocation::File(path) => Self::of_file(path),
+            LogLocation::Journal(unit) => Ok(Self {
+                input: Input::Journal { unit: unit.clone(), cursor: None },
+                reader: EntryReader::written_around(jiff::Timestamp::now().as_millisecond()),
+            }),
+        }
+    }
+
+    fn of_file(path: &Path) -> io::Result<Self> {
+        let tail = FileTail::open(path)?;
+        let mut reader = EntryReader::written_around(tail.written_at()?);
+        let left = MAX_POLL_BYTES.saturating_sub(tail.unread()?);
+        if left > 0 {
+            // The newest lines are worth showing even if an older file cannot be read.
+            let (older, _) = ends_of(&files::rotated_files(path), left).unwrap_or_default();
+            if older.iter().map(|text| text.len() as u64).sum::<u64>() == left {
+                reader.skip_to_next_line();
+            }
+            for text in older {
+                reader.feed(&text);
+                reader.end_file();
+            }
+        }
+        Ok(Self { input: Input::File(tail), reader })
+    }
+
+    /// Reads the new lines, and returns whether there were any.
+    pub(crate) fn poll(&mut self) -> io::Result<bool> {
+        match &mut self.input {
+            Input::File(tail) => poll_file(tail, &mut self.reader),
+            Input::Journal { unit, cursor } => poll_journal(unit, cursor, &mut self.reader),
+        }
+    }
+
+    pub(crate) fn entries(&self) -> LogEntries {
+        self.reader.entries()
+    }
+
+    /// Checks whether the log's path no longer exists.
+    pub(crate) fn is_gone(&self) -> bool {
+        matches!(&self.input, Input::File(tail) if tail.is_gone())
+    }
+}
+
+fn poll_file(tail: &mut FileTail, reader: &mut EntryReader) -> io::Result<bool> {
+    refresh_output(tail.path());
+    if tail.skip_to_last(MAX_POLL_BYTES)? {
+        reader.end_file();
+        reader.skip_to_next_line();
+    }
+    let mut buffer = Vec::new();
+    let mut read = 0;
+    while read < MAX_POLL_BYTES {
+        let rotations = tail.turned();
+        tail.read(&mut buffer)?;
+        if tail.turned() != rotations {
+            reader.end_file();
+        }
+        if buffer.is_empty() {
+            break;
+        }
+        reader.feed(&buffer);
+        read += buffer.len() as u64;
+    }
+    Ok(read > 0)
+}
+
+fn poll_journal(unit: &str, cursor: &mut Option<String>, reader: &mut EntryReader) -> io::Result<bool> {
+    let after = cursor.as_ref().map(|cursor| format!("--after-cursor={cursor}"));
+    let options: Vec<&str> = std::iter::once("--show-cursor").chain(after.as_deref()).collect();
+    let output = journal_lines(unit, &options).ok_or_else(|| io::Error::other("journalctl cannot be run"))?;
+    let Some((lines, newest)) = split_cursor(&output) else {
+        return Ok(false);
+    };
+    *cursor = Some(newest);
+    reader.feed(lines);
+    Ok(!lines.is_empty())
+}
+
+/// Splits the output of `journalctl` into its lines and the cursor after them. An empty journal has no cursor.
+fn split_cursor(output: &[u8]) -> Option<(&[u8], String)> {
+    let output = output.trim_ascii_end();
+    let last_line = memchr::memrchr(b'\n', output).map_or(0, |end| end + 1);
+    let (lines, last) = output.split_at_checked(last_line)?;
+    Some((lines, String::from_utf8_lossy(last.strip_prefix(CURSOR_LINE)?).into_owned()))
+}
+
 #[cfg(test)]
 mod tests {
+    use std::fs::{self, File};
+    use std::io::Write as _;
+    use std::os::unix::fs::FileExt as _;
+
     use super::*;
 
     const START: &str = "[2026-11-30 07:51:10,000] INFO Registered `kafka:type=kafka.Log4jController` MBean (k.L)\n";
@@ -344,5 +475,55 @@ mod tests {
         let log = reader.entries();
         assert!((3900..=4096).contains(&log.all.len()), "8 MiB hold 4,096 such lines, not {}", log.all.len());
         assert_eq!(log.all.back().map(|last| (last.folded.len(), last.omitted)), Some((1000, 200)));
+    }
+
+    fn line(message: &str) -> String {
+        format!("[2026-11-30 07:51:11,146] WARN {message} (k.L)\n")
+    }
+
+    fn messages(log: &mut LogFollower) -> Vec<String> {
+        log.poll().unwrap();
+        log.entries().all.iter().map(|entry| entry.message.clone()).collect()
+    }
+
+    fn bytes_read_by_this_thread() -> u64 {
+        let counters = fs::read_to_string("/proc/thread-self/io").unwrap();
+        counters.lines().find_map(|line| line.strip_prefix("rchar: ")).unwrap().parse().unwrap()
+    }
+
+    #[test]
+    fn rotated_files_come_first_and_a_rotation_loses_no_line() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("server.log");
+        fs::write(folder.path().join("server.log.2026-11-30-06"), line("old").trim_end()).unwrap();
+        fs::write(&path, line("one")).unwrap();
+        let mut log = LogFollower::open(&LogLocation::File(path.clone())).unwrap();
+        assert_eq!(messages(&mut log), ["old", "one"]);
+        assert!(!log.poll().unwrap());
+
+        File::options().append(true).open(&path).unwrap().write_all(line("two").as_bytes()).unwrap();
+        fs::rename(&path, folder.path().join("server.log.2026-11-30-07")).unwrap();
+        fs::write(&path, line("three")).unwrap();
+        log.poll().unwrap();
+        assert_eq!(messages(&mut log), ["old", "one", "two", "three"]);
+    }
+
+    #[test]
+    fn only_the_end_of_a_huge_log_is_read() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("server.log");
+        fs::write(folder.path().join("server.log.1"), line("old")).unwrap();
+        File::create(&path).unwrap().write_all_at(format!("\n{}", line("last")).as_bytes(), 50 << 30).unwrap();
+        let before = bytes_read_by_this_thread();
+        let mut log = LogFollower::open(&LogLocation::File(path)).unwrap();
+        assert_eq!(messages(&mut log), ["last"]);
+        assert!(bytes_read_by_this_thread() - before < 9 << 20);
+    }
+
+    #[test]
+    fn the_cursor_of_the_journal_is_not_a_line_of_the_log() {
+        assert_eq!(split_cursor(b"a\nb\n-- cursor: s=1;i=2\n"), Some((&b"a\nb\n"[..], "s=1;i=2".to_owned())));
+        assert_eq!(split_cursor(b"-- cursor: s=1\n"), Some((&b""[..], "s=1".to_owned())));
+        assert_eq!(split_cursor(b""), None);
     }
 }

@@ -1,14 +1,10 @@
-//! Parses the startup messages of Kafka 2.8 to 4.4 into events.
+//! Parses the startup messages of Kafka 2.8 to 4.4 into events, in KRaft mode and in ZooKeeper mode.
 
 use serde::{Deserialize, Serialize};
 
+use super::line::{LogLevel, LogLine};
+use super::reader::METADATA_LOG;
 use crate::terms::{Offset, Position, TopicPartition};
-
-use super::entities::{LoadedLog, RemovedSegment};
-use super::line::{Level, LogLine};
-use super::loader_event::loader;
-use super::metadata_log::METADATA_LOG;
-use super::older_event::older_event;
 
 /// The bytes that are kept of an error's text.
 const TEXT_CAP: usize = 2048;
@@ -23,7 +19,7 @@ pub(super) const RAFT_CLIENT: &str = "[RaftManager ";
 /// A startup event in the server log. Paths are as the broker sees them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum BootEvent {
+pub enum StartupEvent {
     /// The process has started. This is the first line of a startup.
     ProcessStarted,
     /// Kafka is about to load the partitions.
@@ -171,7 +167,7 @@ pub enum BootEvent {
     Cause(String),
 }
 
-impl BootEvent {
+impl StartupEvent {
     /// Returns the startup event in `line`. Most lines have none.
     pub fn parse(line: &LogLine<'_>) -> Option<Self> {
         let message = line.message;
@@ -185,7 +181,7 @@ impl BootEvent {
             if is_fatal(line) {
                 return Some(Self::Fatal(capped(message).to_owned()));
             }
-            let is_relevant = line.level >= Level::Error && !is_noise(line);
+            let is_relevant = line.level >= LogLevel::Error && !is_noise(line);
             // The dump of a controller's response differs at each retry.
             is_relevant
                 .then(|| message.split(": InboundResponse(").next())
@@ -208,9 +204,28 @@ impl BootEvent {
     }
 }
 
+/// A partition that Kafka loaded at startup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LoadedLog {
+    /// Its partition dir, as a path.
+    pub path: String,
+    pub partition: TopicPartition,
+    pub segments: u64,
+    /// Its log end offset after loading.
+    pub log_end_offset: Offset,
+    pub took_ms: u64,
+}
+
+/// A segment that recovery deletes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RemovedSegment {
+    pub base_offset: Offset,
+    pub bytes: u64,
+}
+
 /// Returns whether a line announces the end of the process, in the words of any release or distribution.
 fn is_fatal(line: &LogLine<'_>) -> bool {
-    line.level == Level::Fatal || (line.level == Level::Error && announces_exit(line.message))
+    line.level == LogLevel::Fatal || (line.level == LogLevel::Error && announces_exit(line.message))
 }
 
 pub(crate) fn announces_exit(message: &str) -> bool {
@@ -242,7 +257,7 @@ fn is_noise(line: &LogLine<'_>) -> bool {
     )
 }
 
-fn plain(message: &str) -> Option<BootEvent> {
+fn plain(message: &str) -> Option<StartupEvent> {
     if let Some(event) = older_event(message) {
         return Some(event);
     }
@@ -254,48 +269,48 @@ fn plain(message: &str) -> Option<BootEvent> {
             .rsplit_once("ms (")
             .and_then(|(front, rest)| front.rsplit_once(" in ").map(|(path, _)| (path, rest)))?;
         let (done, total, dir) = completed_in(rest)?;
-        return Some(BootEvent::LogFailed { path: path.to_owned(), dir, done, total });
+        return Some(StartupEvent::LogFailed { path: path.to_owned(), dir, done, total });
     }
     if let Some(rest) = message.strip_prefix("Loaded ") {
         let (logs, rest) = rest.split_once(" logs in ")?;
         let took = rest.split("ms").next()?;
-        return Some(BootEvent::LogsLoaded { logs: logs.parse().ok()?, took_ms: took.parse().ok()? });
+        return Some(StartupEvent::LogsLoaded { logs: logs.parse().ok()?, took_ms: took.parse().ok()? });
     }
     if message.starts_with("Loading logs from log dirs ") {
-        return Some(BootEvent::LoadingLogs);
+        return Some(StartupEvent::LoadingLogs);
     }
     if let Some(rest) = message.strip_prefix("Recovering ") {
         let (logs, dir) = logs_of_dir(rest, " since no clean shutdown file was found")?;
-        return Some(BootEvent::DirUnclean { dir, logs });
+        return Some(StartupEvent::DirUnclean { dir, logs });
     }
     if let Some(dir) = message.strip_prefix("No logs found to be loaded in ") {
         let dir = dir.to_owned();
-        return Some(BootEvent::DirEmpty { dir });
+        return Some(StartupEvent::DirEmpty { dir });
     }
     if let Some(rest) = message.strip_prefix("Found invalid messages in log segment ") {
         let (file, rest) = rest.rsplit_once(" at byte offset ")?;
         let digits = rest.split(|c: char| !c.is_ascii_digit()).next()?;
-        return Some(BootEvent::InvalidMessages { file: file.to_owned(), position: Position(digits.parse().ok()?) });
+        return Some(StartupEvent::InvalidMessages { file: file.to_owned(), position: Position(digits.parse().ok()?) });
     }
     if let Some(rest) = message.strip_prefix("Log in ") {
         let (from, to) = rest.split_once(" marked stray and renamed to ")?;
-        return Some(BootEvent::Stray { from: from.to_owned(), to: to.to_owned() });
+        return Some(StartupEvent::Stray { from: from.to_owned(), to: to.to_owned() });
     }
     if let Some(version) = message.strip_prefix("Kafka version: ") {
-        return Some(BootEvent::Version(version.trim().to_owned()));
+        return Some(StartupEvent::Version(version.trim().to_owned()));
     }
     if is_process_start(message) {
-        return Some(BootEvent::ProcessStarted);
+        return Some(StartupEvent::ProcessStarted);
     }
     if let Some(signal) = message.strip_prefix("Terminating process due to signal ") {
-        return Some(BootEvent::Signal(signal.trim().to_owned()));
+        return Some(StartupEvent::Signal(signal.trim().to_owned()));
     }
     if let Some(what) = message.strip_prefix("Encountered metadata publishing fault: ") {
         let what = what.to_owned();
-        return Some(BootEvent::MetadataNotApplied { what });
+        return Some(StartupEvent::MetadataNotApplied { what });
     }
     if message.starts_with("Exiting Kafka due to fatal exception") || message.starts_with("Encountered fatal fault: ") {
-        return Some(BootEvent::Fatal(message.to_owned()));
+        return Some(StartupEvent::Fatal(message.to_owned()));
     }
     None
 }
@@ -305,18 +320,18 @@ pub(super) fn is_process_start(message: &str) -> bool {
     message.starts_with("Registered ") && message.contains("kafka.Log4jController")
 }
 
-fn shutdown_event(message: &str) -> Option<BootEvent> {
+fn shutdown_event(message: &str) -> Option<StartupEvent> {
     if let Some(rest) = message.strip_prefix("Skipping recovery of ") {
         let (logs, dir) = logs_of_dir(rest, " since clean shutdown file was found")?;
-        return Some(BootEvent::DirClean { dir, logs });
+        return Some(StartupEvent::DirClean { dir, logs });
     }
     if message.starts_with("Shutdown broker because ") {
-        return Some(BootEvent::Fatal(message.to_owned()));
+        return Some(StartupEvent::Fatal(message.to_owned()));
     }
     let Some(dir) = message.strip_prefix("Stopped serving replicas in dir ") else {
         return older_event(message);
     };
-    Some(BootEvent::DirOffline { dir: dir.to_owned() })
+    Some(StartupEvent::DirOffline { dir: dir.to_owned() })
 }
 
 /// Reads "N logs from DIR" before `why`.
@@ -333,7 +348,7 @@ fn completed_in(rest: &str) -> Option<(u64, u64, String)> {
     Some((done.parse().ok()?, total.parse().ok()?, dir.to_owned()))
 }
 
-fn log_loaded(rest: &str) -> Option<BootEvent> {
+fn log_loaded(rest: &str) -> Option<StartupEvent> {
     // Parse from the end: the path may contain any text, but the fields after it are fixed.
     let (front, counts) = rest.rsplit_once("ms (")?;
     let (done, total, dir) = completed_in(counts)?;
@@ -346,7 +361,7 @@ fn log_loaded(rest: &str) -> Option<BootEvent> {
     let (front, partition) = front.rsplit_once(", partition=")?;
     let (front, topic) = front.rsplit_once(", topic=")?;
     let path = front.rsplit_once(", topicId=").map_or(front, |(path, _)| path);
-    Some(BootEvent::LogLoaded {
+    Some(StartupEvent::LogLoaded {
         log: LoadedLog {
             path: path.to_owned(),
             partition: TopicPartition::new(topic, partition.parse().ok()?),
@@ -360,62 +375,143 @@ fn log_loaded(rest: &str) -> Option<BootEvent> {
     })
 }
 
-fn prefixed(message: &str) -> Option<BootEvent> {
+fn prefixed(message: &str) -> Option<StartupEvent> {
     // Kafka 2.8 has no separate loader.
     let of_log = message.strip_prefix("[LogLoader partition=");
     if let Some(rest) = of_log.or_else(|| message.strip_prefix("[Log partition=")) {
         let (log, rest) = rest.split_once(", dir=")?;
         let (dir, text) = rest.split_once("] ")?;
-        return loader(log, dir, text);
+        return loader_event(log, dir, text);
     }
     if let Some(rest) = message.strip_prefix("[ProducerStateManager partition=") {
         // 3.5 and 3.6 log no space after the bracket, and 2.8 logs "Writing".
         let (log, text) = rest.split_once(']')?;
         let (verb, rest) = text.split_once(" producer snapshot at offset ")?;
         let rest = matches!(verb.trim_start(), "Wrote" | "Writing").then_some(rest)?;
-        return Some(BootEvent::SnapshotWritten {
+        return Some(StartupEvent::SnapshotWritten {
             log: log.to_owned(),
             offset: Offset(rest.split(' ').next()?.parse().ok()?),
         });
     }
     if message.starts_with("[kafka-log-cleaner-thread-") {
-        return message.ends_with("]: Error due to").then_some(BootEvent::CleanerDead);
+        return message.ends_with("]: Error due to").then_some(StartupEvent::CleanerDead);
     }
     let (component, text) = message.split_once("] ")?;
     let component = component.split([' ', '=']).next()?;
     match component {
         "[BrokerLifecycleManager" => lifecycle(text),
-        "[KafkaRaftServer" => (text == "Kafka Server started").then_some(BootEvent::Started),
-        "[KafkaServer" => (text == "started").then_some(BootEvent::Started),
+        "[KafkaRaftServer" => (text == "Kafka Server started").then_some(StartupEvent::Started),
+        "[KafkaServer" => (text == "started").then_some(StartupEvent::Started),
         "[BrokerServer" if text.starts_with("Fatal error during broker startup") => {
-            Some(BootEvent::Fatal(message.to_owned()))
+            Some(StartupEvent::Fatal(message.to_owned()))
         }
         "[Broker" => {
             let rest = text.strip_prefix("Expected partition ")?;
             let (log, rest) = rest.split_once(' ')?;
-            rest.contains("Creating...").then(|| BootEvent::RecreatedEmpty { log: log.to_owned() })
+            rest.contains("Creating...").then(|| StartupEvent::RecreatedEmpty { log: log.to_owned() })
         }
         // A broker opens its listeners once it is unfenced. This line remains if `kafka.server` logs only warnings.
         "[SocketServer" if text == "Enabling request processing." => {
-            message.contains("BROKER, ").then_some(BootEvent::Unfenced)
+            message.contains("BROKER, ").then_some(StartupEvent::Unfenced)
         }
         "[ReplicaManager" => shutdown_event(text),
         _ => None,
     }
 }
 
-fn lifecycle(text: &str) -> Option<BootEvent> {
+fn lifecycle(text: &str) -> Option<StartupEvent> {
     if text.starts_with("Unable to register broker ") {
         let (_, error) = text.split_once("returned error ")?;
-        return Some(BootEvent::RegistrationRefused { error: error.trim().to_owned() });
+        return Some(StartupEvent::RegistrationRefused { error: error.trim().to_owned() });
     }
     if let Some(rest) = text.strip_prefix("Incarnation ") {
         let (incarnation, rest) = rest.split_once(" of broker ")?;
         let starts = rest.ends_with("is now STARTING.");
-        return starts.then(|| BootEvent::Registering(incarnation.to_owned()));
+        return starts.then(|| StartupEvent::Registering(incarnation.to_owned()));
     }
     if text.starts_with("The broker has been unfenced.") {
-        return Some(BootEvent::Unfenced);
+        return Some(StartupEvent::Unfenced);
     }
-    text.starts_with(NOT_REGISTERED).then(|| BootEvent::Fatal(text.to_owned()))
+    text.starts_with(NOT_REGISTERED).then(|| StartupEvent::Fatal(text.to_owned()))
+}
+
+/// Returns the event in a message of Kafka's `LogLoader` about the partition `log` in the log dir `dir`.
+fn loader_event(log: &str, dir: &str, text: &str) -> Option<StartupEvent> {
+    let log = log.to_owned();
+    let dir = dir.to_owned();
+    if let Some(rest) = text.strip_prefix("Recovering unflushed segment ") {
+        let (base, rest) = rest.split_once(". ").unwrap_or((rest, ""));
+        let count = rest.split(' ').next()?;
+        // Before 3.3 there is no count, and from 4.0 on it is always a bare 0.
+        let of = match count.split_once('/') {
+            Some((done, total)) => Some((done.parse().ok()?, total.parse().ok()?)),
+            None => None,
+        };
+        return Some(StartupEvent::SegmentBegun { log, dir, base_offset: Offset(base.parse().ok()?), of });
+    }
+    if let Some(rest) = text.strip_prefix("Corruption found in segment ") {
+        let (base, offset) = rest.split_once(", truncating to offset ")?;
+        return Some(StartupEvent::Cut {
+            log,
+            dir,
+            base_offset: Offset(base.parse().ok()?),
+            offset: Offset(offset.trim().parse().ok()?),
+        });
+    }
+    if let Some(rest) = text.strip_prefix("Found invalid offset during recovery.") {
+        let (_, base) = rest.rsplit_once(" starting offset ")?;
+        return Some(StartupEvent::EmptyTried { log, dir, base_offset: Offset(base.trim().parse().ok()?) });
+    }
+    if let Some(rest) = text.strip_prefix("Deleting segments as part of log recovery: ") {
+        let segments = rest.split("LogSegment(").filter_map(removed_segment).collect();
+        return Some(StartupEvent::SegmentsDeleted { log, dir, segments });
+    }
+    let rest = text.strip_prefix("Deleting all segments because logEndOffset (")?;
+    let (end, rest) = rest.split_once(") is smaller than logStartOffset ")?;
+    let start = rest.split(". ").next()?.trim_matches(['(', ')']);
+    Some(StartupEvent::AllDeleted {
+        log,
+        dir,
+        log_end_offset: Offset(end.parse().ok()?),
+        log_start_offset: Offset(start.parse().ok()?),
+    })
+}
+
+/// Reads "baseOffset=B, size=S, ...".
+fn removed_segment(text: &str) -> Option<RemovedSegment> {
+    let field = |name: &str| {
+        let (_, rest) = text.split_once(name)?;
+        rest.split([',', ')']).next()
+    };
+    Some(RemovedSegment {
+        base_offset: Offset(field("baseOffset=")?.parse().ok()?),
+        bytes: field("size=")?.parse().ok()?,
+    })
+}
+
+/// Returns the event in a message without a prefix that only older releases, or brokers in ZooKeeper mode, log.
+fn older_event(message: &str) -> Option<StartupEvent> {
+    let dir = |start: &str, end: &str| {
+        let dir = message.strip_prefix(start)?.strip_suffix(end)?;
+        Some(dir.to_owned())
+    };
+    // Before 3.5 the number of partitions follows only with the first one that is loaded.
+    if let Some(dir) = dir("Attempting recovery for all logs in ", " since no clean shutdown file was found") {
+        return Some(StartupEvent::DirUnclean { dir, logs: 0 });
+    }
+    if let Some(dir) = dir("Skipping recovery for all logs in ", " since clean shutdown file was found") {
+        return Some(StartupEvent::DirClean { dir, logs: 0 });
+    }
+    let is_registered = message.starts_with("Registered broker ") && message.contains(" at path /brokers/ids/");
+    is_registered.then_some(StartupEvent::Unfenced)
+}
+
+/// Returns the cause that Kafka up to 3.6 logs within its message about an invalid batch, not as an exception after it.
+pub(super) fn inline_cause(message: &str) -> Option<StartupEvent> {
+    let rest = message.strip_prefix("Found invalid messages in log segment ")?;
+    let (_, rest) = rest.rsplit_once(" at byte offset ")?;
+    let cause = rest.trim_start_matches(|c: char| c.is_ascii_digit()).strip_prefix(": ")?;
+    // The message ends with the exception's own cause, which is usually absent.
+    let cause = cause.strip_suffix(". null").unwrap_or(cause);
+    Some(StartupEvent::Cause(capped(cause).to_owned()))
 }

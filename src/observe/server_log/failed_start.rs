@@ -4,13 +4,12 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::cause::detail;
-use super::cause_kind::CauseKind;
+use super::cause_kind::ErrorCauseKind;
 use super::event::capped;
-use super::excerpt::VM_FAILED;
+use super::exception::{VM_FAILED, detail};
 use super::failure::add_detail;
 use super::journal::{self, STARTED_ID, STARTING_ID, field, time};
-use super::last_run::{LastRun, RunEnd, log_end};
+use super::last_run::{LastRun, ProcessEnd, log_end};
 use crate::format::harmless::without_secrets;
 use crate::format::text::without_colors;
 use crate::terms::Timestamp;
@@ -126,8 +125,8 @@ impl FailedStart {
     fn new(started_at: Timestamp, at: Timestamp, cause: String) -> Self {
         let run = LastRun {
             has_served_until_full: false,
-            out_of_space_at: (CauseKind::of(&cause) == CauseKind::Volume).then_some(at),
-            end: RunEnd::Error(cause),
+            out_of_space_at: (ErrorCauseKind::of(&cause) == ErrorCauseKind::Volume).then_some(at),
+            end: ProcessEnd::Error(cause),
             began_at: None,
             earlier_error: None,
             at,
@@ -174,7 +173,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::observe::server_log::CauseKind;
+    use crate::observe::server_log::ErrorCauseKind;
 
     #[test]
     fn the_reason_of_a_jvm_without_memory_is_kept() {
@@ -202,6 +201,9 @@ mod tests {
             entry["__REALTIME_TIMESTAMP"] = json!("1796025071146000");
         }
         let end = FailedStart::in_entries(&entries).unwrap().run.end;
-        assert!(matches!(&end, RunEnd::Error(cause) if CauseKind::of(cause) == CauseKind::AgentPort), "{end:?}");
+        assert!(
+            matches!(&end, ProcessEnd::Error(cause) if ErrorCauseKind::of(cause) == ErrorCauseKind::AgentPort),
+            "{end:?}"
+        );
     }
 }

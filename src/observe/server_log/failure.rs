@@ -1,8 +1,13 @@
-//! Finds the error that made a startup fail, among the errors that it logged.
+//! Finds the error that made a startup fail, among the lines that it logged.
+//!
+//! A broker that could not register is a special case. Kafka's fatal error is the same for every cause, and the lines
+//! that have the cause are often no errors.
 
-use super::event::{BootEvent, NOT_REGISTERED};
-use super::line::LineTime;
-use super::problem::BootProblem;
+use super::cause_kind::ErrorCauseKind;
+use super::event::{NOT_REGISTERED, RAFT_CLIENT, StartupEvent, capped};
+use super::exception::cause;
+use super::line::{LineTime, LogLevel, LogLine};
+use super::startup::LoggedProblem;
 
 /// Separates a fatal error from an earlier error that may or may not have caused it.
 const EARLIER_ERROR: &str = "; earlier error: ";
@@ -31,6 +36,9 @@ const HARMLESS: [&str; 12] = [
     "Exception while processing request",
 ];
 
+/// A broker tries again at least every 9 seconds, so an obstacle that was not logged for this long has ended.
+const MAX_OBSTACLE_AGE_MS: i64 = 20_000;
+
 /// Checks whether the cause of a failed startup says that it hangs. Recordings hold the cause only as text.
 pub(crate) fn is_hang(cause: &str) -> bool {
     cause.starts_with(HANGS)
@@ -43,27 +51,19 @@ pub(crate) fn errors_in(cause: &str) -> impl Iterator<Item = &str> {
 
 /// What the log shows so far about the reason for a failure.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct Failure {
-    /// The number of troubles after which the startup still reached its next phase.
+pub(super) struct FailureEvidence {
+    /// The number of problems after which the startup still reached its next phase.
     pub(super) survived: usize,
-    /// The index of the trouble that is the first fault in loading the metadata log.
+    /// The index of the problem that is the first fault in loading the metadata log.
     pub(super) loading_fault: Option<usize>,
     /// Whether Kafka failed to pass the metadata on to the broker, which then waits forever.
     pub(super) hangs: bool,
 }
 
-/// The lines that explain a fatal error.
-struct FatalLines<'a> {
-    /// The fatal line, or the error that it only repeats.
-    main: &'a BootProblem,
-    /// An error before it that may or may not have caused it.
-    earlier: Option<&'a BootProblem>,
-}
-
-impl Failure {
+impl FailureEvidence {
     /// Returns the first fatal error, with the error that explains it; `None` if no line is fatal.
-    pub(super) fn fatal(&self, troubles: &[BootProblem]) -> Option<String> {
-        let FatalLines { main, earlier } = self.fatal_lines(troubles)?;
+    pub(super) fn fatal(&self, problems: &[LoggedProblem]) -> Option<String> {
+        let FatalLines { main, earlier } = self.fatal_lines(problems)?;
         Some(match earlier {
             Some(error) => format!("{}{EARLIER_ERROR}{}", describe(main), describe(error)),
             None => describe(main),
@@ -71,30 +71,30 @@ impl Failure {
     }
 
     /// Returns why the startup hangs; `None` if it does not.
-    pub(super) fn hang(&self, troubles: &[BootProblem]) -> Option<String> {
-        Some(format!("{HANGS}: {}", describe(self.hang_line(troubles)?)))
+    pub(super) fn hang(&self, problems: &[LoggedProblem]) -> Option<String> {
+        Some(format!("{HANGS}: {}", describe(self.hang_line(problems)?)))
     }
 
     /// Returns the error after which a log breaks off at `last` without a fatal line.
-    pub(super) fn last_error(&self, troubles: &[BootProblem], last: LineTime) -> Option<String> {
-        Some(format!("{} (the log ends after this error)", describe(self.last_error_line(troubles, last)?)))
+    pub(super) fn last_error(&self, problems: &[LoggedProblem], last: LineTime) -> Option<String> {
+        Some(format!("{} (the log ends after this error)", describe(self.last_error_line(problems, last)?)))
     }
 
     /// Returns the line that one of the three causes above begins with.
-    pub(super) fn main_line<'a>(&self, troubles: &'a [BootProblem], last: LineTime) -> Option<&'a BootProblem> {
-        let fatal = self.fatal_lines(troubles).map(|lines| lines.main);
-        fatal.or_else(|| self.hang_line(troubles)).or_else(|| self.last_error_line(troubles, last))
+    pub(super) fn main_line<'a>(&self, problems: &'a [LoggedProblem], last: LineTime) -> Option<&'a LoggedProblem> {
+        let fatal = self.fatal_lines(problems).map(|lines| lines.main);
+        fatal.or_else(|| self.hang_line(problems)).or_else(|| self.last_error_line(problems, last))
     }
 
-    fn fatal_lines<'a>(&self, troubles: &'a [BootProblem]) -> Option<FatalLines<'a>> {
-        let is_fatal = |trouble: &BootProblem| matches!(trouble.event, BootEvent::Fatal(_));
-        let at = troubles.iter().position(is_fatal)?;
-        let before = troubles.get(..at)?;
-        let fatal = troubles.get(at)?;
+    fn fatal_lines<'a>(&self, problems: &'a [LoggedProblem]) -> Option<FatalLines<'a>> {
+        let is_fatal = |problem: &LoggedProblem| matches!(problem.event, StartupEvent::Fatal(_));
+        let at = problems.iter().position(is_fatal)?;
+        let before = problems.get(..at)?;
+        let fatal = problems.get(at)?;
         let text = describe(fatal);
         if text.starts_with("Shutdown broker because ") {
             // A log dir failed earlier, possibly in an earlier phase.
-            let names_dir = |error: &&BootProblem| {
+            let names_dir = |error: &&LoggedProblem| {
                 let message = describe(error);
                 let mut dirs = text.split([' ', ',']).filter(|word| word.starts_with('/'));
                 dirs.any(|dir| message.contains(dir))
@@ -109,26 +109,34 @@ impl Failure {
         Some(FatalLines { main: fatal, earlier })
     }
 
-    fn hang_line<'a>(&self, troubles: &'a [BootProblem]) -> Option<&'a BootProblem> {
-        if self.hangs { troubles.get(self.loading_fault?) } else { None }
+    fn hang_line<'a>(&self, problems: &'a [LoggedProblem]) -> Option<&'a LoggedProblem> {
+        if self.hangs { problems.get(self.loading_fault?) } else { None }
     }
 
-    fn last_error_line<'a>(&self, troubles: &'a [BootProblem], last: LineTime) -> Option<&'a BootProblem> {
-        let recent = troubles.get(self.survived..)?;
+    fn last_error_line<'a>(&self, problems: &'a [LoggedProblem], last: LineTime) -> Option<&'a LoggedProblem> {
+        let recent = problems.get(self.survived..)?;
         errors(recent).last().filter(|error| last.0 - error.time.0 <= SURVIVED_MS)?;
         errors(recent).next()
     }
 }
 
-/// Adds an exception or a stack frame to a trouble.
-pub(super) fn add_exception(trouble: &mut BootProblem, exception: String) {
-    match (&mut trouble.cause, &mut trouble.event) {
+/// The lines that explain a fatal error.
+struct FatalLines<'a> {
+    /// The fatal line, or the error that it only repeats.
+    main: &'a LoggedProblem,
+    /// An error before it that may or may not have caused it.
+    earlier: Option<&'a LoggedProblem>,
+}
+
+/// Adds an exception or a stack frame to a problem.
+pub(super) fn add_exception(problem: &mut LoggedProblem, exception: String) {
+    match (&mut problem.cause, &mut problem.event) {
         (Some(known), _) => add_detail(known, &exception),
         // The event itself is an exception that was printed outside Kafka's logging.
-        (None, BootEvent::Error(text) | BootEvent::Fatal(text)) if exception.starts_with("at ") => {
+        (None, StartupEvent::Error(text) | StartupEvent::Fatal(text)) if exception.starts_with("at ") => {
             add_detail(text, &exception);
         }
-        (None, _) => trouble.cause = Some(exception),
+        (None, _) => problem.cause = Some(exception),
     }
 }
 
@@ -147,16 +155,16 @@ pub(super) fn add_detail(known: &mut String, detail: &str) {
 }
 
 /// Returns the errors that can end a startup.
-fn errors(troubles: &[BootProblem]) -> impl Iterator<Item = &BootProblem> {
-    troubles.iter().filter(|trouble| match &trouble.event {
-        BootEvent::Error(text) => !HARMLESS.iter().any(|part| text.contains(part)),
-        BootEvent::MetadataNotApplied { .. } => true,
+fn errors(problems: &[LoggedProblem]) -> impl Iterator<Item = &LoggedProblem> {
+    problems.iter().filter(|problem| match &problem.event {
+        StartupEvent::Error(text) => !HARMLESS.iter().any(|part| text.contains(part)),
+        StartupEvent::MetadataNotApplied { .. } => true,
         _ => false,
     })
 }
 
 /// Returns whether `fatal` only repeats an exception of `error`.
-fn has_same_exception(error: &BootProblem, fatal: &BootProblem) -> bool {
+fn has_same_exception(error: &LoggedProblem, fatal: &LoggedProblem) -> bool {
     let text = describe(error);
     // Kafka 4 fails to rethrow a `java.lang.Error` and logs the failed cast instead.
     let miscast = fatal.cause.as_deref().and_then(|cause| {
@@ -178,17 +186,71 @@ fn message_of(exception: &str) -> &str {
 }
 
 /// Returns an error with its exception, as one line.
-fn describe(trouble: &BootProblem) -> String {
-    let text = match &trouble.event {
-        BootEvent::Error(text) | BootEvent::Fatal(text) | BootEvent::MetadataNotApplied { what: text } => text.as_str(),
+fn describe(problem: &LoggedProblem) -> String {
+    let text = match &problem.event {
+        StartupEvent::Error(text) | StartupEvent::Fatal(text) | StartupEvent::MetadataNotApplied { what: text } => {
+            text.as_str()
+        }
         _ => "",
     };
-    match &trouble.cause {
+    match &problem.cause {
         Some(cause) if text.starts_with(NOT_REGISTERED) => {
             format!("{}: {cause}", text.trim_end_matches('.'))
         }
         Some(cause) => format!("{text}: {cause}"),
         None => text.to_owned(),
+    }
+}
+
+/// The newest obstacles between a broker and its controllers.
+#[derive(Debug, Default)]
+pub(super) struct RegistrationObstacles {
+    /// An error from a controller. It wins, because the broker needs only one of its connections.
+    answer: Option<(LineTime, String)>,
+    connection: Option<(LineTime, String)>,
+    expects_exception: bool,
+}
+
+impl RegistrationObstacles {
+    /// Notes a line and its event. Returns the cause if the broker gives up with this line.
+    pub(super) fn line(
+        &mut self,
+        time: LineTime,
+        line: &LogLine<'_>,
+        event: Option<&StartupEvent>,
+    ) -> Option<StartupEvent> {
+        let first_sentence = |text: &str| Some((time, capped(text).split(". ").next()?.to_owned()));
+        let is_known = |text: &str| ErrorCauseKind::of(text) == ErrorCauseKind::Registration;
+        self.expects_exception = false;
+        match event {
+            Some(StartupEvent::ProcessStarted) => *self = Self::default(),
+            Some(StartupEvent::RegistrationRefused { .. }) => {
+                self.answer = first_sentence(line.message);
+            }
+            Some(StartupEvent::Error(text)) if text.starts_with(RAFT_CLIENT) && is_known(text) => {
+                self.answer = first_sentence(text);
+            }
+            Some(StartupEvent::Fatal(text)) if text.starts_with(NOT_REGISTERED) => {
+                let mut both = self.answer.take().into_iter().chain(self.connection.take());
+                let found = both.find(|(at, text)| time.0 - at.0 <= MAX_OBSTACLE_AGE_MS && is_known(text));
+                return found.map(|(_, text)| StartupEvent::Cause(text));
+            }
+            None if line.level == LogLevel::Warn && line.message.starts_with(RAFT_CLIENT) => {
+                self.connection = first_sentence(line.message);
+                self.expects_exception = true;
+            }
+            _ => {}
+        }
+        None
+    }
+
+    /// Notes a line without a time and a level.
+    pub(super) fn continuation(&mut self, text: &str) {
+        if std::mem::take(&mut self.expects_exception)
+            && let (Some((_, known)), Some(exception)) = (&mut self.connection, cause(text))
+        {
+            *known = format!("{known}: {exception}");
+        }
     }
 }
 

@@ -4,15 +4,12 @@ use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use super::boot::{Boot, BootEnd, BootPhase, Boots};
-use super::cause_kind::CauseKind;
+use super::cause_kind::ErrorCauseKind;
+use super::files::{self, open_log};
 use super::line::LineTime;
-use super::problem::BootProblem;
-use super::reader::LogReader;
-use super::rotated;
-use super::tail::open_log;
-use crate::observe::Attempt;
-use crate::observe::protected_program;
+use super::reader::ServerLogReader;
+use super::startup::{LoggedProblem, LoggedStartup, LoggedStartups, StartupEnd, StartupPhase};
+use crate::observe::{StartupAttempt, protected_program};
 use crate::terms::{KafkaVersion, Timestamp, limits};
 
 /// The number of lines that are read from the end of a journal.
@@ -24,7 +21,7 @@ const MAX_ZONE_MS: u64 = 14 * 3_600_000;
 
 /// How a broker's process ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum RunEnd {
+pub(crate) enum ProcessEnd {
     /// The process got this signal, and Kafka began to shut down.
     Signal(String),
     /// Kafka logged this fatal error.
@@ -38,7 +35,7 @@ pub(crate) enum RunEnd {
 /// The last process in a server log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LastRun {
-    pub(crate) end: RunEnd,
+    pub(crate) end: ProcessEnd,
     /// The time of the signal or the error, or else of the last line.
     pub(crate) at: Timestamp,
     /// The time of the first line of the process, if the log has it.
@@ -54,7 +51,7 @@ pub(crate) struct LastRun {
     /// The number of startups in a row that did not finish, this one included. It is 0 if the broker was up.
     pub(crate) failed_startups: u64,
     /// Those startups, as far as the log shows them, oldest first.
-    pub(crate) failed: Vec<Attempt>,
+    pub(crate) failed: Vec<StartupAttempt>,
     /// The log dirs that the newest startup with any names, as the broker sees them.
     pub(crate) log_dirs: Vec<String>,
     /// The Kafka version that the last process has logged.
@@ -65,16 +62,16 @@ impl LastRun {
     /// Returns the newest error that no finished startup has followed.
     pub(crate) fn error(&self) -> Option<&str> {
         match &self.end {
-            RunEnd::Error(cause) => Some(cause),
-            RunEnd::Signal(_) | RunEnd::Silent => self.earlier_error.as_deref(),
-            RunEnd::Clean => None,
+            ProcessEnd::Error(cause) => Some(cause),
+            ProcessEnd::Signal(_) | ProcessEnd::Silent => self.earlier_error.as_deref(),
+            ProcessEnd::Clean => None,
         }
     }
 
     /// Checks whether the broker stopped because a disk failed a call.
     pub(crate) fn ended_with_disk_error(&self) -> bool {
         const ERRORS: [&str; 3] = ["Input/output error", "I/O error", "Structure needs cleaning"];
-        matches!(&self.end, RunEnd::Error(text) if ERRORS.iter().any(|error| text.contains(error)))
+        matches!(&self.end, ProcessEnd::Error(text) if ERRORS.iter().any(|error| text.contains(error)))
     }
 
     /// Reads the end of the log at `path` and of its rotated files. Returns `None` if that has no line of a broker.
@@ -89,12 +86,12 @@ impl LastRun {
     }
 
     fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Option<Self> {
-        let mut reader = LogReader::new();
-        let mut boots = Boots::default();
+        let mut reader = ServerLogReader::new();
+        let mut startups = LoggedStartups::default();
         reader.written_around(written_at.map_or_else(|| jiff::Timestamp::now().as_millisecond(), |at| at.0));
         for text in texts {
-            reader.feed(text, |event| boots.take(event));
-            reader.finish(|event| boots.take(event));
+            reader.feed(text, |event| startups.take(event));
+            reader.finish(|event| startups.take(event));
         }
         let last = reader.last_time()?;
         let is_dated = last != LineTime::UNKNOWN;
@@ -102,15 +99,15 @@ impl LastRun {
             LineTime::UNKNOWN => written_at,
             time => Some(Timestamp(time.0 - zone_ms(last, written_at)?)),
         };
-        let ends = boots.last().map(|boot| end_of_boot(boot, !is_dated));
-        let (end, time) = ends.unwrap_or((RunEnd::Silent, None));
-        let all = || boots.all().iter().rev();
-        let failed = all().take_while(|boot| !is_dated || is_unfinished(boot));
-        let named = all().find(|boot| !boot.dirs.is_empty());
-        let was_ended = !matches!(end, RunEnd::Error(_)) && boots.last().is_some_and(is_unfinished);
+        let ends = startups.last().map(|startup| end_of_startup(startup, !is_dated));
+        let (end, time) = ends.unwrap_or((ProcessEnd::Silent, None));
+        let all = || startups.all().iter().rev();
+        let failed = all().take_while(|startup| !is_dated || is_unfinished(startup));
+        let named = all().find(|startup| !startup.dirs.is_empty());
+        let was_ended = !matches!(end, ProcessEnd::Error(_)) && startups.last().is_some_and(is_unfinished);
         let earlier_error = if was_ended
-            && let Some(boot) = all().nth(1)
-            && let RunEnd::Error(cause) = end_of_boot(boot, false).0
+            && let Some(startup) = all().nth(1)
+            && let ProcessEnd::Error(cause) = end_of_startup(startup, false).0
         {
             Some(cause)
         } else {
@@ -120,21 +117,21 @@ impl LastRun {
             earlier_error,
             end,
             at: to_utc(time.unwrap_or(last))?,
-            began_at: boots.last().and_then(|boot| to_utc(boot.began?)),
-            out_of_space_at: out_of_space_at(&boots).and_then(to_utc),
-            has_served_until_full: has_served_until_full(&boots),
+            began_at: startups.last().and_then(|startup| to_utc(startup.began?)),
+            out_of_space_at: out_of_space_at(&startups).and_then(to_utc),
+            has_served_until_full: has_served_until_full(&startups),
             written_at: written_at.or_else(|| to_utc(last))?,
             failed_startups: failed.count() as u64,
-            failed: Attempt::last_of(&boots),
-            version: boots.last().and_then(|boot| boot.version.as_ref()?.parse().ok()),
-            log_dirs: named.map_or_else(Vec::new, |boot| boot.dirs.iter().map(|dir| dir.path.clone()).collect()),
+            failed: StartupAttempt::last_of(&startups),
+            version: startups.last().and_then(|startup| startup.version.as_ref()?.parse().ok()),
+            log_dirs: named.map_or_else(Vec::new, |startup| startup.dirs.iter().map(|dir| dir.path.clone()).collect()),
         })
     }
 }
 
 /// Returns the last `limit` bytes of a log and its rotated files, oldest file first, and the time of the last write.
 pub(super) fn log_end(path: &Path, limit: u64) -> io::Result<(Vec<Vec<u8>>, Option<Timestamp>)> {
-    let mut files = rotated::rotated_files(path);
+    let mut files = files::rotated_files(path);
     files.push(path.to_owned());
     ends_of(&files, limit)
 }
@@ -182,7 +179,7 @@ fn end_of(path: &Path, limit: u64) -> io::Result<(Vec<u8>, Timestamp)> {
     let mut file = open_log(path)?;
     let meta = file.metadata()?;
     let mut text = Vec::new();
-    if rotated::is_compressed(path) {
+    if files::is_compressed(path) {
         let plain = flate2::read::MultiGzDecoder::new(file);
         if plain.take(limit + 1).read_to_end(&mut text)? as u64 > limit {
             return Err(io::ErrorKind::FileTooLarge.into());
@@ -210,21 +207,22 @@ pub(super) fn zone_ms(last: LineTime, written_at: Option<Timestamp>) -> Option<i
 
 /// Checks whether the lines are those of a startup that did not finish. Without the first line of the process, they may also
 /// be those of a broker that was up.
-fn is_unfinished(boot: &Boot) -> bool {
-    let is_loading = boot.phase == BootPhase::Loading || boot.logs().1 > 0;
-    let says_so = boot.fatal_error().is_some_and(|error| error.contains("startup"));
-    boot.end_if_gone() != BootEnd::Up && (boot.began.is_some() || is_loading || says_so)
+fn is_unfinished(startup: &LoggedStartup) -> bool {
+    let is_loading = startup.phase == StartupPhase::Loading || startup.logs().1 > 0;
+    let says_so = startup.fatal_error().is_some_and(|error| error.contains("startup"));
+    startup.end_if_gone() != StartupEnd::Up && (startup.began.is_some() || is_loading || says_so)
 }
 
 /// Returns the last death on a full volume, unless a later run has lasted. A run that the operator ended early
 /// does not hide the ones before it.
-fn out_of_space_at(boots: &Boots) -> Option<LineTime> {
+fn out_of_space_at(startups: &LoggedStartups) -> Option<LineTime> {
     const LASTING_RUN_MS: i64 = 60_000;
-    for boot in boots.all().iter().rev() {
-        if matches!(end_of_boot(boot, false).0, RunEnd::Error(cause) if CauseKind::has_full_volume(&cause)) {
-            return boot.ended_at();
+    for startup in startups.all().iter().rev() {
+        if matches!(end_of_startup(startup, false).0, ProcessEnd::Error(cause) if ErrorCauseKind::has_full_volume(&cause))
+        {
+            return startup.ended_at();
         }
-        if !is_unfinished(boot) && boot.ended_at()?.0 - boot.began?.0 > LASTING_RUN_MS {
+        if !is_unfinished(startup) && startup.ended_at()?.0 - startup.began?.0 > LASTING_RUN_MS {
             break;
         }
     }
@@ -232,20 +230,20 @@ fn out_of_space_at(boots: &Boots) -> Option<LineTime> {
 }
 
 /// A startup that fails on a full volume says nothing about the end of the run before it, which may have been a power cut.
-fn has_served_until_full(boots: &Boots) -> bool {
-    let served = boots.all().iter().rev().filter(|boot| !is_unfinished(boot));
-    let end = served.map(|boot| end_of_boot(boot, false).0).find(|end| !matches!(end, RunEnd::Signal(_)));
-    matches!(end, Some(RunEnd::Error(cause)) if CauseKind::has_full_volume(&cause))
+fn has_served_until_full(startups: &LoggedStartups) -> bool {
+    let served = startups.all().iter().rev().filter(|startup| !is_unfinished(startup));
+    let end = served.map(|startup| end_of_startup(startup, false).0).find(|end| !matches!(end, ProcessEnd::Signal(_)));
+    matches!(end, Some(ProcessEnd::Error(cause)) if ErrorCauseKind::has_full_volume(&cause))
 }
 
 /// Returns the line with the error that has ended the last run. If that run is a startup without an error so far, this
 /// is the error of the run before it.
-pub(super) fn newest_failure(boots: &Boots) -> Option<&BootProblem> {
-    fn failure(boot: &Boot) -> Option<&BootProblem> {
-        let (end, _) = end_of_boot(boot, boot.ended_at().is_none());
-        if matches!(end, RunEnd::Error(_)) { boot.failure_line() } else { None }
+pub(super) fn newest_failure(startups: &LoggedStartups) -> Option<&LoggedProblem> {
+    fn failure(startup: &LoggedStartup) -> Option<&LoggedProblem> {
+        let (end, _) = end_of_startup(startup, startup.ended_at().is_none());
+        if matches!(end, ProcessEnd::Error(_)) { startup.failure_line() } else { None }
     }
-    let mut newest_first = boots.all().iter().rev();
+    let mut newest_first = startups.all().iter().rev();
     let last = newest_first.next()?;
     if failure(last).is_none() && is_unfinished(last) {
         return failure(newest_first.next()?);
@@ -253,19 +251,19 @@ pub(super) fn newest_failure(boots: &Boots) -> Option<&BootProblem> {
     failure(last)
 }
 
-/// Returns how the process of `boot` ended, and the time if a line shows it.
-fn end_of_boot(boot: &Boot, is_excerpt: bool) -> (RunEnd, Option<LineTime>) {
-    let fatal_at = boot.fatal_at();
-    if let BootEnd::Died { cause } = boot.end_if_gone()
-        && (is_excerpt || fatal_at.is_some() || is_unfinished(boot))
+/// Returns how the process of `startup` ended, and the time if a line shows it.
+fn end_of_startup(startup: &LoggedStartup, is_excerpt: bool) -> (ProcessEnd, Option<LineTime>) {
+    let fatal_at = startup.fatal_at();
+    if let StartupEnd::Died { cause } = startup.end_if_gone()
+        && (is_excerpt || fatal_at.is_some() || is_unfinished(startup))
     {
-        return (RunEnd::Error(cause), fatal_at);
+        return (ProcessEnd::Error(cause), fatal_at);
     }
-    match (boot.signal(), boot.fatal_error()) {
+    match (startup.signal(), startup.fatal_error()) {
         (Some((at, signal)), _) if fatal_at.is_none_or(|fatal_at| at <= fatal_at) => {
-            (RunEnd::Signal(signal.to_owned()), Some(at))
+            (ProcessEnd::Signal(signal.to_owned()), Some(at))
         }
-        (_, Some(cause)) => (RunEnd::Error(cause), fatal_at),
-        (_, None) => (RunEnd::Silent, None),
+        (_, Some(cause)) => (ProcessEnd::Error(cause), fatal_at),
+        (_, None) => (ProcessEnd::Silent, None),
     }
 }

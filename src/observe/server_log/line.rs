@@ -19,7 +19,7 @@ const QUARTER_MS: i64 = 15 * 60 * 1000;
 
 /// A line's level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Level {
+pub enum LogLevel {
     /// `TRACE`.
     Trace,
     /// `DEBUG`.
@@ -34,7 +34,7 @@ pub enum Level {
     Fatal,
 }
 
-impl Level {
+impl LogLevel {
     const NAMES: [(&str, Self); 6] = [
         ("INFO", Self::Info),
         ("WARN", Self::Warn),
@@ -95,7 +95,7 @@ impl fmt::Display for LineTime {
 pub struct LogLine<'a> {
     /// The time, as text.
     pub time: &'a str,
-    pub level: Level,
+    pub level: LogLevel,
     /// The message, without the logger's name.
     pub message: &'a str,
     /// The logger's name; empty if the layout has none.
@@ -132,7 +132,7 @@ mod tests {
             let parsed = LogLine::parse(&line).unwrap_or_else(|| panic!("{line}"));
             assert_eq!(parsed.message, SAID, "{line}");
             assert_eq!(parsed.logger, "kafka.log.LogManager", "{line}");
-            assert_eq!(parsed.level, Level::Info);
+            assert_eq!(parsed.level, LogLevel::Info);
             assert_eq!(LineTime::parse(parsed.time).unwrap().0, 1_796_025_071_146);
         }
     }

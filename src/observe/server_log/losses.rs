@@ -1,28 +1,38 @@
-//! Finds the records that Kafka's log recovery has deleted, in any startup that the server log still shows, and the
-//! partitions that Kafka has created.
+//! Finds the records that Kafka has deleted from its partitions, as far as the server log still shows them.
 //!
-//! The first startup that succeeds lowers the checkpoints. After that, no file in the log dir shows the loss.
+//! Log recovery deletes records during a startup. The first startup that succeeds lowers the checkpoints, and after
+//! that no file in the log dir shows the loss. The search for these losses also finds the partitions that Kafka has
+//! created.
+//!
+//! A follower deletes records when it truncates to match its leader:
+//!
+//! ```text
+//! INFO [UnifiedLog partition=orders-7, dir=/data] Truncating to offset 1200
+//! ```
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use memchr::memmem;
+use memchr::{memmem, memrchr};
 use serde::{Deserialize, Serialize};
 
-use super::event::BootEvent;
+use super::event::StartupEvent;
 use super::last_run::{journal_end, log_end};
 use super::line::LineTime;
-use super::problem::is_checksum_error;
-use super::reader::{LogReader, TimedEvent};
+use super::reader::{ServerLogReader, TimedEvent};
+use super::startup::is_checksum_error;
 use crate::terms::{Offset, limits};
 
 /// Each loss has a line with these words. A log without them is not parsed.
-const TRUNCATION: &[u8] = b"Corruption found in segment ";
+const RECOVERY_TRUNCATION: &[u8] = b"Corruption found in segment ";
 /// These words are followed by the name of a partition whose earlier records no longer matter.
 const CREATION: &[u8] = b"Created log for partition ";
 /// One of these is in the lines of any startup.
 const STARTUP: [&[u8]; 3] = [b"Log4jController", b"Completed load of ", b"Kafka Server started"];
+
+/// These words are followed by the offset to which a follower truncates.
+const FOLLOWER_TRUNCATION: &[u8] = b"] Truncating to offset ";
 
 /// Why a truncation has deleted more than a torn tail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,26 +77,26 @@ impl LoggedLoss {
     }
 
     fn parse(texts: &[Vec<u8>], written_ms: i64) -> Vec<Self> {
-        if !contains(texts, TRUNCATION) {
+        if !contains(texts, RECOVERY_TRUNCATION) {
             return Vec::new();
         }
-        let mut reader = LogReader::new();
+        let mut reader = ServerLogReader::new();
         reader.written_around(written_ms);
-        let mut history = History::default();
+        let mut collector = LossCollector::default();
         let creation = memmem::Finder::new(CREATION);
         for text in texts {
             let mut rest = text.as_slice();
             while let Some(at) = creation.find(rest) {
                 let (before, after) = rest.split_at(at + CREATION.len());
-                reader.feed(before, |event| history.take(event));
+                reader.feed(before, |event| collector.take(event));
                 let name = after.split(|byte| *byte == b' ').next().unwrap_or_default();
-                history.losses.remove(&*String::from_utf8_lossy(name));
+                collector.losses.remove(&*String::from_utf8_lossy(name));
                 rest = after;
             }
-            reader.feed(rest, |event| history.take(event));
-            reader.finish(|event| history.take(event));
+            reader.feed(rest, |event| collector.take(event));
+            reader.finish(|event| collector.take(event));
         }
-        history.losses.into_values().flatten().collect()
+        collector.losses.into_values().flatten().collect()
     }
 }
 
@@ -135,7 +145,7 @@ fn contains(texts: &[Vec<u8>], words: &[u8]) -> bool {
 
 /// Joins the lines about each partition, which the recovery threads interleave.
 #[derive(Default)]
-struct History {
+struct LossCollector {
     losses: BTreeMap<String, Vec<LoggedLoss>>,
     /// The partition whose invalid bytes the previous event has reported. The exception follows.
     invalid: Option<String>,
@@ -145,22 +155,22 @@ struct History {
     torn: HashMap<String, LoggedLoss>,
 }
 
-impl History {
+impl LossCollector {
     fn take(&mut self, TimedEvent { time, event }: TimedEvent) {
         let invalid = self.invalid.take();
         match event {
-            BootEvent::ProcessStarted | BootEvent::LoadingLogs => {
+            StartupEvent::ProcessStarted | StartupEvent::LoadingLogs => {
                 self.announced.clear();
                 self.torn.clear();
             }
-            BootEvent::InvalidMessages { file, .. } => self.invalid = file.rsplit('/').nth(1).map(str::to_owned),
-            BootEvent::Cause(exception) if is_checksum_error(&exception) => {
+            StartupEvent::InvalidMessages { file, .. } => self.invalid = file.rsplit('/').nth(1).map(str::to_owned),
+            StartupEvent::Cause(exception) if is_checksum_error(&exception) => {
                 self.announced.extend(invalid.map(|partition| (partition, LoggedCause::CorruptBatch)));
             }
-            BootEvent::EmptyTried { log, .. } => {
+            StartupEvent::EmptyTried { log, .. } => {
                 self.announced.insert(log, LoggedCause::EmptiedSegment);
             }
-            BootEvent::Cut { log, dir, base_offset, offset } => {
+            StartupEvent::Cut { log, dir, base_offset, offset } => {
                 let announced = self.announced.remove(&log);
                 let loss = LoggedLoss {
                     partition: log.clone(),
@@ -177,11 +187,11 @@ impl History {
                     self.torn.insert(log, loss);
                 }
             }
-            BootEvent::SegmentsDeleted { log, segments, .. } if segments.iter().any(|segment| segment.bytes > 0) => {
+            StartupEvent::SegmentsDeleted { log, segments, .. } if segments.iter().any(|segment| segment.bytes > 0) => {
                 let loss = self.torn.remove(&log);
                 self.losses.entry(log).or_default().extend(loss);
             }
-            BootEvent::Unfenced | BootEvent::Started => {
+            StartupEvent::Unfenced | StartupEvent::Started => {
                 for loss in self.losses.values_mut().flatten() {
                     loss.has_served_since = true;
                 }
@@ -189,4 +199,32 @@ impl History {
             _ => {}
         }
     }
+}
+
+/// Returns the offsets of the truncations at the end of `logs`, by partition. Without a log, it reads the journal of `unit`.
+pub(crate) fn logged_truncations(logs: &[PathBuf], unit: Option<&str>) -> HashMap<String, Vec<Offset>> {
+    let ends = logs.iter().filter_map(|log| log_end(log, limits::LAST_RUN.bytes()).ok());
+    let mut texts: Vec<_> = ends.flat_map(|(texts, _)| texts).collect();
+    if texts.is_empty() {
+        texts.extend(unit.and_then(journal_end));
+    }
+    let mut truncations: HashMap<_, Vec<_>> = HashMap::new();
+    for text in &texts {
+        for (partition, offset) in
+            memmem::find_iter(text, FOLLOWER_TRUNCATION).filter_map(|at| parse_follower_truncation(text, at))
+        {
+            truncations.entry(partition).or_default().push(offset);
+        }
+    }
+    truncations
+}
+
+/// Parses the line of `text` that has [`FOLLOWER_TRUNCATION`] at the position `at`.
+fn parse_follower_truncation(text: &[u8], at: usize) -> Option<(String, Offset)> {
+    let before = text.get(..at)?;
+    let line = String::from_utf8_lossy(before.get(memrchr(b'\n', before).unwrap_or(0)..)?);
+    let (_, rest) = line.split_once("Log partition=")?;
+    let (partition, _) = rest.split_once(',')?;
+    let digits = text.get(at + FOLLOWER_TRUNCATION.len()..)?.split(|byte| !byte.is_ascii_digit()).next()?;
+    Some((partition.to_owned(), Offset(str::from_utf8(digits).ok()?.parse().ok()?)))
 }

@@ -1,13 +1,14 @@
 //! Turns chunks of a server log into events.
+//!
+//! A truncation of the KRaft metadata log during startup is not always a loss: a node fetches the truncated records
+//! again if another node is a voter. Kafka logs the voters shortly after the truncation, so the events of a truncation
+//! are held back until then.
 
-use super::cause::{cause, detail, jvm_failure};
-use super::event::BootEvent;
-use super::excerpt::{COMMIT_FAILED, Excerpt};
-use super::layout::{Entry, FIRST_MESSAGE, Splitter, pattern};
+use super::event::{StartupEvent, inline_cause};
+use super::exception::{COMMIT_FAILED, Excerpt, cause, detail, jvm_failure};
+use super::failure::RegistrationObstacles;
+use super::layout::{FIRST_MESSAGE, RedactedLine, Splitter, pattern};
 use super::line::{LineTime, LogLine};
-use super::metadata_log::TruncationFilter;
-use super::older_event::inline_cause;
-use super::registration::Obstacles;
 use super::symptoms::Symptoms;
 
 /// The number of lines without a time and a level after which the input is refused. A container's start script prints
@@ -18,12 +19,19 @@ const LANDMARKS: [&str; 3] = [FIRST_MESSAGE, "Loading logs from log dirs", "Kafk
 /// The characters of a line that an error quotes.
 const QUOTED_CHARS: usize = 160;
 
+/// The name of the metadata log's directory.
+pub(crate) const METADATA_LOG: &str = "__cluster_metadata-0";
+const FETCHED_AGAIN: &str =
+    "this node is not the only voter, so it fetches the truncated records again from the quorum leader";
+/// The most events of a metadata log truncation that are held back. It logs about five.
+const MAX_HELD: usize = 32;
+
 /// An event with its time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TimedEvent {
     /// The time of the line. An exception gets the time of the line before it.
     pub time: LineTime,
-    pub event: BootEvent,
+    pub event: StartupEvent,
 }
 
 /// Which exception lines belong to the last event.
@@ -41,7 +49,7 @@ enum Expected {
 
 /// Whether the layout is known to be read correctly.
 #[derive(Debug, Default)]
-enum Layout {
+enum LayoutProof {
     #[default]
     Unproven,
     /// A line of a startup was recognized.
@@ -52,7 +60,7 @@ enum Layout {
 
 /// Reads a log of any layout as it grows; holds at most one entry.
 #[derive(Debug, Default)]
-pub struct LogReader {
+pub struct ServerLogReader {
     splitter: Splitter,
     events: Events,
 }
@@ -64,8 +72,8 @@ struct Events {
     last: Option<LineTime>,
     expected: Expected,
     truncation: TruncationFilter,
-    obstacles: Obstacles,
-    layout: Layout,
+    obstacles: RegistrationObstacles,
+    layout: LayoutProof,
     /// Whether the layout has `[thread]: ` before each message. Some of Kafka's own messages start like that.
     has_thread_label: bool,
     excerpt: Excerpt,
@@ -74,7 +82,7 @@ struct Events {
     has_reported: bool,
 }
 
-impl LogReader {
+impl ServerLogReader {
     /// Creates a reader at the start of a log.
     pub fn new() -> Self {
         Self::default()
@@ -94,7 +102,7 @@ impl LogReader {
     pub(super) fn feed_entries(
         &mut self,
         bytes: &[u8],
-        mut see: impl FnMut(Entry<'_>),
+        mut see: impl FnMut(RedactedLine<'_>),
         mut emit: impl FnMut(TimedEvent),
     ) {
         self.splitter.feed(bytes, &mut |entry| {
@@ -145,7 +153,7 @@ impl LogReader {
     /// Returns why reading on is useless, however the input continues.
     pub(crate) fn problem(&self) -> Option<String> {
         self.splitter.problem().or_else(|| match &self.events.layout {
-            Layout::Unknown(line) => Some(format!(
+            LayoutProof::Unknown(line) => Some(format!(
                 "the layout of the log is unknown; krescue needs a time, a level and the message, but found {line:?}"
             )),
             _ => (self.is_foreign() && self.lines() >= MAX_FOREIGN_LINES)
@@ -156,16 +164,16 @@ impl LogReader {
     /// Forgets the problems of the files that were read so far.
     pub(super) fn clear_problem(&mut self) {
         self.splitter.clear_problem();
-        self.events.layout = Layout::Unproven;
+        self.events.layout = LayoutProof::Unproven;
     }
 }
 
 impl Events {
-    fn entry(&mut self, entry: Entry<'_>, emit: &mut impl FnMut(TimedEvent)) {
+    fn entry(&mut self, entry: RedactedLine<'_>, emit: &mut impl FnMut(TimedEvent)) {
         self.symptoms.take(entry);
         match entry {
-            Entry::Line(time, line) => self.line(time, line, emit),
-            Entry::Text(text) => {
+            RedactedLine::Line(time, line) => self.line(time, line, emit),
+            RedactedLine::Text(text) => {
                 let is_undated = self.last.is_none_or(|time| time == LineTime::UNKNOWN);
                 if let Some(line) = is_undated.then(|| pattern::without_time(text)).flatten() {
                     return self.undated_line(line, emit);
@@ -186,11 +194,11 @@ impl Events {
 
     /// Handles a line with a level and no time. Scripts print such lines too, so only a known message shows that it is Kafka's.
     fn undated_line(&mut self, line: LogLine<'_>, emit: &mut impl FnMut(TimedEvent)) {
-        match BootEvent::parse(&line) {
+        match StartupEvent::parse(&line) {
             _ if self.last.is_some() => self.line(LineTime::UNKNOWN, line, emit),
-            Some(event @ BootEvent::Error(_)) => self.excerpt.line(event),
+            Some(event @ StartupEvent::Error(_)) => self.excerpt.line(event),
             Some(event) => {
-                if event != BootEvent::ProcessStarted {
+                if event != StartupEvent::ProcessStarted {
                     self.flush_excerpt(emit);
                 }
                 self.line(LineTime::UNKNOWN, line, emit);
@@ -220,17 +228,17 @@ impl Events {
         {
             line.message = message;
         }
-        let event = BootEvent::parse(&line);
+        let event = StartupEvent::parse(&line);
         let obstacle = self.obstacles.line(time, &line, event.as_ref());
         self.expected = match event {
             None => Expected::Nothing,
-            Some(BootEvent::Error(_) | BootEvent::Fatal(_)) => Expected::ExceptionAndCauses,
+            Some(StartupEvent::Error(_) | StartupEvent::Fatal(_)) => Expected::ExceptionAndCauses,
             Some(_) => Expected::Exception,
         };
         match event {
             None => self.check_landmark(line.message),
-            Some(BootEvent::Error(_)) => {}
-            Some(_) => self.layout = Layout::Proven,
+            Some(StartupEvent::Error(_)) => {}
+            Some(_) => self.layout = LayoutProof::Proven,
         }
         self.last = Some(time);
         self.has_reported |= event.is_some();
@@ -245,25 +253,108 @@ impl Events {
 
     /// Notes text that should have been an event.
     fn check_landmark(&mut self, text: &str) {
-        if matches!(self.layout, Layout::Unproven) && LANDMARKS.iter().any(|landmark| text.contains(landmark)) {
-            self.layout = Layout::Unknown(text.chars().take(QUOTED_CHARS).collect());
+        if matches!(self.layout, LayoutProof::Unproven) && LANDMARKS.iter().any(|landmark| text.contains(landmark)) {
+            self.layout = LayoutProof::Unknown(text.chars().take(QUOTED_CHARS).collect());
         }
     }
 
     /// Returns the event in a line without time and level.
-    fn continuation(&mut self, text: &str) -> Option<BootEvent> {
+    fn continuation(&mut self, text: &str) -> Option<StartupEvent> {
         self.obstacles.continuation(text);
         if let Some(failure) = jvm_failure(text) {
             self.expected = Expected::Causes;
-            return Some(BootEvent::Fatal(failure.to_owned()));
+            return Some(StartupEvent::Fatal(failure.to_owned()));
         }
         let (exception, expected) = match self.expected {
             Expected::Nothing => return None,
             Expected::Exception => (cause(text)?, Expected::Nothing),
             Expected::ExceptionAndCauses => (cause(text)?, Expected::Causes),
-            Expected::Causes => return detail(text).map(BootEvent::Cause),
+            Expected::Causes => return detail(text).map(StartupEvent::Cause),
         };
         self.expected = expected;
-        Some(BootEvent::Cause(exception.to_owned()))
+        Some(StartupEvent::Cause(exception.to_owned()))
+    }
+}
+
+/// Holds back the events of a metadata log truncation until the node's role is known.
+#[derive(Debug, Default)]
+struct TruncationFilter {
+    held: Vec<TimedEvent>,
+}
+
+impl TruncationFilter {
+    /// Passes an event on, or holds it back.
+    fn event(&mut self, timed: TimedEvent, emit: &mut impl FnMut(TimedEvent)) {
+        let continues = matches!(timed.event, StartupEvent::Cause(_)) && !self.held.is_empty();
+        if (continues || timed.event.truncates_metadata_log()) && self.held.len() < MAX_HELD {
+            return self.held.push(timed);
+        }
+        let is_progress =
+            matches!(timed.event, StartupEvent::SegmentBegun { .. } | StartupEvent::SnapshotWritten { .. });
+        if !is_progress {
+            self.flush(emit);
+        }
+        emit(timed);
+    }
+
+    /// Releases the held events if `message` names the voters.
+    fn message(&mut self, message: &str, emit: &mut impl FnMut(TimedEvent)) {
+        if self.held.is_empty() {
+            return;
+        }
+        match has_other_voter(message) {
+            Some(true) => self.flush_as_harmless(emit),
+            Some(false) => self.flush(emit),
+            None => {}
+        }
+    }
+
+    /// Releases the held events unchanged: without evidence of another voter, the truncation is a loss.
+    fn flush(&mut self, emit: &mut impl FnMut(TimedEvent)) {
+        self.held.drain(..).for_each(emit);
+    }
+
+    /// Reports only the truncation point, with the reason why nothing is lost.
+    fn flush_as_harmless(&mut self, emit: &mut impl FnMut(TimedEvent)) {
+        for timed in self.held.drain(..) {
+            if matches!(timed.event, StartupEvent::Cut { .. }) {
+                let time = timed.time;
+                emit(timed);
+                let event = StartupEvent::Cause(FETCHED_AGAIN.to_owned());
+                emit(TimedEvent { time, event });
+            }
+        }
+    }
+}
+
+/// Returns whether the quorum has a voter other than this node; `None` if `message` does not name the voters.
+fn has_other_voter(message: &str) -> Option<bool> {
+    let (node, text) = message.strip_prefix("[RaftManager id=")?.split_once("] ")?;
+    let voters: Vec<&str> = if text.starts_with("Starting voters are ") {
+        let keys = text.split("ReplicaKey(id=").skip(1);
+        keys.filter_map(|key| key.split(',').next()).collect()
+    } else {
+        // Releases before 3.8 name the voters only in state transitions.
+        let (list, _) = text.split_once(" voters=[")?.1.split_once(']')?;
+        list.split(", ").filter(|id| !id.is_empty()).collect()
+    };
+    (!voters.is_empty()).then(|| voters.iter().any(|id| *id != node))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn voters_are_read_from_a_state_transition() {
+        let transition = |voters: &str| {
+            has_other_voter(&format!(
+                "[RaftManager id=1] Completed transition to Unattached(epoch=3, voters=[{voters}], electionTimeoutMs=1849) from null"
+            ))
+        };
+        assert_eq!(transition("1"), Some(false));
+        assert_eq!(transition("1, 2, 3"), Some(true));
+        assert_eq!(transition("11"), Some(true));
+        assert_eq!(transition(""), None);
     }
 }

@@ -1,4 +1,6 @@
 //! Reads a server log from a growing file or from standard input.
+//!
+//! It waits for a write to the file with inotify, or sleeps for the timeout if that is unavailable.
 
 use std::fs::File;
 use std::io;
@@ -7,13 +9,13 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::Duration;
 
-use super::boot::Boots;
+use notify::{RecommendedWatcher, RecursiveMode, Watcher as _};
+
+use super::files::{self, FileTail, open_log};
 use super::line::LineTime;
-use super::reader::LogReader;
-use super::rotated;
+use super::reader::ServerLogReader;
+use super::startup::LoggedStartups;
 use super::symptoms::Symptoms;
-use super::tail::{Tail, open_log};
-use super::wait::FileWait;
 use crate::observe::container_engine::refresh_output;
 
 /// The bytes of one read of the standard input.
@@ -31,7 +33,7 @@ const MAX_ZONE_OFFSET_MS: i64 = 15 * 3_600_000;
 #[derive(Debug)]
 pub(crate) struct LogSource {
     from: LogInput,
-    reader: LogReader,
+    reader: ServerLogReader,
     /// The rotated files, until they are read.
     older: Vec<PathBuf>,
     /// The number of lines in the rotated files.
@@ -54,7 +56,7 @@ enum Reach {
 
 #[derive(Debug)]
 enum LogInput {
-    File(Tail, FileWait),
+    File(FileTail, FileWait),
     Input(Receiver<Vec<u8>>),
 }
 
@@ -78,11 +80,11 @@ impl LogSource {
     ///
     /// Fails if the file cannot be opened, or is not a regular file.
     pub(crate) fn file(path: &Path) -> io::Result<Self> {
-        if rotated::is_compressed(path) {
+        if files::is_compressed(path) {
             return Ok(Self::reader(open_log(path)?));
         }
-        let from = LogInput::File(Tail::open(path)?, FileWait::of(path));
-        let older = rotated::rotated_files(path);
+        let from = LogInput::File(FileTail::open(path)?, FileWait::of(path));
+        let older = files::rotated_files(path);
         tracing::debug!(target: "server_log", path = %path.display(), rotated_files = older.len(), "Opened the server log.");
         Ok(Self { older, ..Self::of(from) })
     }
@@ -122,7 +124,7 @@ impl LogSource {
             LogInput::File(tail, _) => tail.written_at().ok(),
             LogInput::Input(_) => None,
         };
-        let mut reader = LogReader::new();
+        let mut reader = ServerLogReader::new();
         reader.written_around(written_at.unwrap_or_else(|| jiff::Timestamp::now().as_millisecond()));
         Self { from, reader, older: Vec::new(), older_lines: 0, buffer: Vec::new(), reach: Reach::Begun }
     }
@@ -230,8 +232,8 @@ impl LogSource {
     ///
     /// Fails if the file cannot be read. Fails with [`io::ErrorKind::InvalidData`] as soon as it is certain that the input
     /// is not the readable log of one broker.
-    pub(crate) fn take(&mut self, boots: &mut Boots, timeout: Duration) -> io::Result<bool> {
-        self.read_rotated(boots);
+    pub(crate) fn take(&mut self, startups: &mut LoggedStartups, timeout: Duration) -> io::Result<bool> {
+        self.read_rotated(startups);
         if let Some(path) = self.path() {
             refresh_output(path);
         }
@@ -242,7 +244,7 @@ impl LogSource {
         let mut timeout = timeout;
         let mut took = false;
         while rest > 0 {
-            let piece = self.read_chunk(boots, timeout)?;
+            let piece = self.read_chunk(startups, timeout)?;
             if piece == 0 {
                 break;
             }
@@ -262,14 +264,14 @@ impl LogSource {
     }
 
     /// Reads the rotated files on the first call.
-    fn read_rotated(&mut self, boots: &mut Boots) {
+    fn read_rotated(&mut self, startups: &mut LoggedStartups) {
         let files = std::mem::take(&mut self.older);
         let reader = &mut self.reader;
-        rotated::read_all(&files, |piece| {
+        files::read_all(&files, |piece| {
             if piece.is_empty() {
-                reader.finish(|event| boots.take(event));
+                reader.finish(|event| startups.take(event));
             } else {
-                reader.feed(piece, |event| boots.take(event));
+                reader.feed(piece, |event| startups.take(event));
             }
         });
         if !files.is_empty() {
@@ -279,7 +281,7 @@ impl LogSource {
     }
 
     /// Reads the next chunk and returns its size, or 0 if there is none.
-    fn read_chunk(&mut self, boots: &mut Boots, timeout: Duration) -> io::Result<u64> {
+    fn read_chunk(&mut self, startups: &mut LoggedStartups, timeout: Duration) -> io::Result<u64> {
         match &mut self.from {
             LogInput::File(tail, wait) => {
                 tail.read(&mut self.buffer)?;
@@ -287,17 +289,17 @@ impl LogSource {
                     wait.wait(timeout);
                     return Ok(0);
                 }
-                self.reader.feed(&self.buffer, |event| boots.take(event));
+                self.reader.feed(&self.buffer, |event| startups.take(event));
                 Ok(self.buffer.len() as u64)
             }
             LogInput::Input(receiver) => match receiver.recv_timeout(timeout) {
                 Ok(piece) => {
-                    self.reader.feed(&piece, |event| boots.take(event));
+                    self.reader.feed(&piece, |event| startups.take(event));
                     Ok(piece.len() as u64)
                 }
                 Err(RecvTimeoutError::Timeout) => Ok(0),
                 Err(RecvTimeoutError::Disconnected) => {
-                    self.finish(boots);
+                    self.finish(startups);
                     Ok(0)
                 }
             },
@@ -305,17 +307,79 @@ impl LogSource {
     }
 
     /// Ends the log. A last line without a newline is parsed too.
-    pub(crate) fn finish(&mut self, boots: &mut Boots) {
+    pub(crate) fn finish(&mut self, startups: &mut LoggedStartups) {
         self.reach = Reach::Ended;
-        self.reader.finish(|event| boots.take(event));
+        self.reader.finish(|event| startups.take(event));
     }
+}
+
+/// Waits for writes to a path, across rotations.
+#[derive(Debug)]
+struct FileWait {
+    /// The path, until the first wait. The watch starts late because it costs a wake-up for each line.
+    unwatched: Option<PathBuf>,
+    /// `None` if inotify is unavailable: the watch limit is reached, or the file system lacks support.
+    notifications: Option<(RecommendedWatcher, Receiver<()>)>,
+}
+
+impl FileWait {
+    /// Creates a waiter for `path`. It watches the parent dir, because rotation replaces the file.
+    fn of(path: &Path) -> Self {
+        Self { unwatched: Some(path.to_owned()), notifications: None }
+    }
+
+    /// Waits until the file may have been written, at most `timeout`. Network file systems send no notifications.
+    fn wait(&mut self, timeout: Duration) {
+        if timeout.is_zero() {
+            return;
+        }
+        if let Some(path) = self.unwatched.take() {
+            // Earlier writes cause no notification, so return and let the caller read first.
+            let watched = watch(&path).inspect_err(|error| {
+                tracing::debug!(target: "server_log", %error, "Polling the server log because inotify is unavailable.");
+            });
+            self.notifications = watched.ok();
+            return;
+        }
+        let notifications = self.notifications.as_ref().map(|(_, notifications)| notifications.recv_timeout(timeout));
+        match notifications {
+            Some(Ok(()) | Err(RecvTimeoutError::Timeout)) => {}
+            Some(Err(RecvTimeoutError::Disconnected)) => {
+                self.notifications = None;
+                std::thread::sleep(timeout);
+            }
+            None => std::thread::sleep(timeout),
+        }
+    }
+}
+
+fn watch(path: &Path) -> notify::Result<(RecommendedWatcher, Receiver<()>)> {
+    let name = path.file_name().unwrap_or_default().to_owned();
+    let dir = match path.parent() {
+        Some(dir) if !dir.as_os_str().is_empty() => dir,
+        _ => Path::new("."),
+    };
+    // One pending notification is enough, because the caller reads all new data.
+    let (sender, receiver) = sync_channel(1);
+    let mut watcher = notify::recommended_watcher(move |event: notify::Result<notify::Event>| {
+        let is_of_it = event.is_ok_and(|event| {
+            let mut paths = event.paths.iter();
+            !event.kind.is_access() && paths.any(|path| path.file_name() == Some(&name))
+        });
+        if is_of_it {
+            let _ = sender.try_send(());
+        }
+    })?;
+    watcher.watch(dir, RecursiveMode::NonRecursive)?;
+    Ok((watcher, receiver))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::io::Write as _;
     use std::time::{Duration as StdDuration, SystemTime};
+
+    use super::*;
 
     const LINE: &str = "[2026-11-30 07:51:11,146] INFO Starting controller (kafka.server.X)\n";
 
@@ -326,7 +390,7 @@ mod tests {
         let written = StdDuration::from_millis(written_ms.unsigned_abs());
         file.set_modified(SystemTime::UNIX_EPOCH + written).unwrap();
         let mut log = LogSource::file(path).unwrap();
-        log.take(&mut Boots::default(), Duration::ZERO).unwrap();
+        log.take(&mut LoggedStartups::default(), Duration::ZERO).unwrap();
         (log, file)
     }
 
@@ -342,7 +406,7 @@ mod tests {
         assert!(!log.is_over(written + ABANDONED_MS));
         assert!(log.is_over(written + ABANDONED_MS + 1), "the file is abandoned");
         file.write_all(LINE.as_bytes()).unwrap();
-        log.take(&mut Boots::default(), Duration::ZERO).unwrap();
+        log.take(&mut LoggedStartups::default(), Duration::ZERO).unwrap();
         assert!(!log.is_over(written + ABANDONED_MS + 1));
         // The file was just copied, but its lines are a day old.
         let (log, _) = read(&path, LINE, logged_at + 24 * 3_600_000);
@@ -351,5 +415,36 @@ mod tests {
         assert!(log.is_over(written), "no broker's log");
         let (log, _) = read(&path, "", written);
         assert!(!log.is_over(written), "a new broker has not logged yet");
+    }
+
+    const LONG: Duration = Duration::from_mins(10);
+
+    #[test]
+    fn a_write_or_a_new_file_ends_the_wait() {
+        let tmp = tempfile::tempdir().unwrap();
+        let path = tmp.path().join("server.log");
+        std::fs::write(&path, "a").unwrap();
+        let mut wait = FileWait::of(&path);
+        wait.wait(Duration::ZERO);
+        assert!(wait.notifications.is_none(), "the watch starts with the first wait");
+        wait.wait(LONG);
+        assert!(wait.notifications.is_some(), "inotify is unavailable");
+        std::fs::write(&path, "ab").unwrap();
+        wait.wait(LONG);
+        std::fs::rename(&path, tmp.path().join("server.log.1")).unwrap();
+        std::fs::write(&path, "c").unwrap();
+        wait.wait(LONG);
+        // A write to another file does not end the wait, so it times out.
+        while wait.notifications.as_ref().is_some_and(|(_, notifications)| notifications.try_recv().is_ok()) {}
+        std::fs::write(tmp.path().join("other"), "a").unwrap();
+        wait.wait(Duration::from_millis(1));
+    }
+
+    #[test]
+    fn the_wait_times_out_without_inotify() {
+        let mut wait = FileWait::of(Path::new("/nowhere/at/all"));
+        wait.wait(LONG);
+        assert!(wait.notifications.is_none());
+        wait.wait(Duration::from_millis(1));
     }
 }

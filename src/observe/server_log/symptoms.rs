@@ -1,15 +1,18 @@
 //! Collects what the log of a running broker shows about its health.
+//!
+//! That includes the log dirs that went offline in the current run, each with the time and the first error.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use super::cause::{cause, nested_cause};
-use super::cause_kind::CauseKind;
-use super::event::{RAFT_CLIENT, capped};
+use super::cause_kind::ErrorCauseKind;
+use super::event::{RAFT_CLIENT, StartupEvent, capped};
+use super::exception::{cause, nested_cause};
 use super::last_run::{journal_end, log_end, zone_ms};
-use super::layout::{Entry, FIRST_MESSAGE, Splitter, pattern};
-use super::line::{Level, LineTime, LogLine};
+use super::layout::{FIRST_MESSAGE, RedactedLine, Splitter, pattern};
+use super::line::{LineTime, LogLevel, LogLine};
+use super::startup::LoggedStartups;
 use crate::terms::{IsrExits, Recurrence, Timestamp, TopicPartition, limits};
 
 /// The number of different errors and partitions that are kept.
@@ -79,8 +82,8 @@ pub(crate) struct FailedPartition {
 /// The warnings or errors with the same cause.
 #[derive(Debug)]
 pub(crate) struct LoggedError {
-    pub(crate) kind: CauseKind,
-    pub(crate) level: Level,
+    pub(crate) kind: ErrorCauseKind,
+    pub(crate) level: LogLevel,
     /// The newest message, with its exception.
     pub(crate) text: String,
     pub(crate) times: Recurrence,
@@ -90,7 +93,7 @@ pub(crate) struct LoggedError {
 /// The line to which the following exceptions belong.
 #[derive(Debug)]
 struct OpenLine {
-    level: Level,
+    level: LogLevel,
     message: String,
     exception: String,
 }
@@ -153,7 +156,7 @@ impl Symptoms {
     }
 
     /// Returns the newest error of a kind.
-    pub(crate) fn error(&self, kind: CauseKind) -> Option<&LoggedError> {
+    pub(crate) fn error(&self, kind: ErrorCauseKind) -> Option<&LoggedError> {
         self.errors.iter().rfind(|error| error.kind == kind)
     }
 
@@ -162,11 +165,11 @@ impl Symptoms {
         Timestamp(self.last.unwrap_or(LineTime::UNKNOWN).0)
     }
 
-    pub(super) fn take(&mut self, entry: Entry<'_>) {
+    pub(super) fn take(&mut self, entry: RedactedLine<'_>) {
         match entry {
-            Entry::Line(time, line) => self.line(Some(time), &line),
-            Entry::Text(_) if self.is_starting => {}
-            Entry::Text(text) => match self.last.is_none().then(|| pattern::without_time(text)).flatten() {
+            RedactedLine::Line(time, line) => self.line(Some(time), &line),
+            RedactedLine::Text(_) if self.is_starting => {}
+            RedactedLine::Text(text) => match self.last.is_none().then(|| pattern::without_time(text)).flatten() {
                 Some(line) => self.line(None, &line),
                 None => self.stack_line(text),
             },
@@ -186,7 +189,7 @@ impl Symptoms {
             // The fetchers and the coordinators begin before the startup ends.
             let failed_partitions = std::mem::take(&mut self.failed_partitions);
             let mut errors = std::mem::take(&mut self.errors);
-            errors.retain(|error| error.kind == CauseKind::CoordinatorState);
+            errors.retain(|error| error.kind == ErrorCauseKind::CoordinatorState);
             *self = Self { is_serving: true, is_known_up, failed_partitions, errors, ..Self::default() };
         }
         self.last = time;
@@ -200,11 +203,11 @@ impl Symptoms {
         if message.contains("]: Starting") {
             self.fetcher_start(message);
         }
-        let level = if self.shows_lost_quorum(message) { Level::Error } else { level };
+        let level = if self.shows_lost_quorum(message) { LogLevel::Error } else { level };
         if message.ends_with(" marked as failed") {
             self.failed_partition(message);
         }
-        if level >= Level::Warn {
+        if level >= LogLevel::Warn {
             let message = capped(message).to_owned();
             let exception = String::new();
             self.open = Some(OpenLine { level, message, exception });
@@ -216,11 +219,11 @@ impl Symptoms {
         let is_of_raft = message.starts_with(RAFT_CLIENT);
         if is_of_raft && let Some(state) = after(message, "Completed transition to ") {
             self.lacks_raft_leader = !state.starts_with("Leader") && !state.starts_with("Follower");
-            self.errors.retain(|error| self.lacks_raft_leader || error.kind != CauseKind::LostQuorum);
+            self.errors.retain(|error| self.lacks_raft_leader || error.kind != ErrorCauseKind::LostQuorum);
         }
         // With a leader, a heartbeat can also time out under load.
         let may_show = is_of_raft || self.lacks_raft_leader && message.starts_with("[BrokerLifecycleManager");
-        let is_lost = may_show && CauseKind::of(message) == CauseKind::LostQuorum;
+        let is_lost = may_show && ErrorCauseKind::of(message) == ErrorCauseKind::LostQuorum;
         self.is_serving |= is_lost;
         is_lost
     }
@@ -236,7 +239,7 @@ impl Symptoms {
         }
         if let Some(exception) = cause(text).or_else(|| nested_cause(text)) {
             // A pasted stack trace has no line before it.
-            let bare = || OpenLine { level: Level::Error, message: String::new(), exception: String::new() };
+            let bare = || OpenLine { level: LogLevel::Error, message: String::new(), exception: String::new() };
             exception.clone_into(&mut self.open.get_or_insert_with(bare).exception);
         }
     }
@@ -261,10 +264,10 @@ impl Symptoms {
         let text = format!("{message}{separator}{exception}");
         let filed =
             self.refused_write(&text).or_else(|| self.failed_append(&text)).or_else(|| self.failed_fetch(&text));
-        if filed.is_some() || level == Level::Warn && exception.is_empty() {
+        if filed.is_some() || level == LogLevel::Warn && exception.is_empty() {
             return;
         }
-        let kind = CauseKind::of(&text);
+        let kind = ErrorCauseKind::of(&text);
         let exception_class = exception.split(':').next().unwrap_or_default().to_owned();
         let known = self
             .errors
@@ -313,8 +316,10 @@ impl Symptoms {
         let partition = partition_after(after(message, "[ReplicaFetcher ")?, "] Partition ")?;
         let at = self.now();
         let name = partition.to_string();
-        let mut errors =
-            self.errors.iter().filter(|error| error.level > Level::Warn && at.seconds_since(error.times.last()) == 0);
+        let mut errors = self
+            .errors
+            .iter()
+            .filter(|error| error.level > LogLevel::Warn && at.seconds_since(error.times.last()) == 0);
         let error = errors.rfind(|error| error.text.split([' ', ':']).any(|word| word == name))?;
         let exception = error.text.find(&error.exception_class).and_then(|at| error.text.get(at..))?;
         if self.failed_partitions.len() < MAX_KEPT {
@@ -393,9 +398,61 @@ fn address(text: &str) -> Option<String> {
     Some(word.trim_start_matches('/').to_owned())
 }
 
+/// A log dir that the broker took offline.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct DirFailure {
+    /// The log dir, as the broker names it.
+    pub dir: String,
+    /// The time of the failure, in the log's time zone.
+    pub at: LineTime,
+    /// The first error that names it, with its exception.
+    pub cause: Option<String>,
+}
+
+/// Returns the log dirs that went offline since the broker last started.
+pub(crate) fn dir_failures(startups: &LoggedStartups) -> Vec<DirFailure> {
+    let Some(startup) = startups.last() else {
+        return Vec::new();
+    };
+    let mut failures: Vec<DirFailure> = Vec::new();
+    for (number, problem) in startup.troubles.iter().enumerate() {
+        let dir = match &problem.event {
+            StartupEvent::DirOffline { dir } => dir.clone(),
+            StartupEvent::Fatal(text) => match metadata_dir_of(text) {
+                Some(dir) => dir.to_owned(),
+                None => continue,
+            },
+            _ => continue,
+        };
+        if failures.iter().any(|failure| failure.dir == dir) {
+            continue;
+        }
+        let before = startup.troubles.iter().take(number);
+        let cause = before.clone().find_map(|before| {
+            let text = match &before.event {
+                StartupEvent::Error(text) => text.clone(),
+                StartupEvent::LogFailed { path, .. } => format!("could not load {path}"),
+                _ => return None,
+            };
+            text.contains(&dir).then(|| match &before.cause {
+                Some(cause) => format!("{text}: {cause}"),
+                None => text,
+            })
+        });
+        failures.push(DirFailure { dir, at: problem.time, cause });
+    }
+    failures
+}
+
+/// Reads the dir of "Shutdown broker because the metadata log dir D has failed".
+fn metadata_dir_of(text: &str) -> Option<&str> {
+    text.split_once("because the metadata log dir ")?.1.strip_suffix(" has failed")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::observe::server_log::reader::ServerLogReader;
 
     const REFUSAL: &str = "WARN [ReplicaFetcher replicaId=1, leaderId=2, fetcherId=0] Connection to node 2 \
         (/127.0.0.1:9092) could not be established. Node may not be available. (org.apache.kafka.clients.NetworkClient)";
@@ -422,5 +479,36 @@ mod tests {
         assert_eq!(outage(&[0, 15, 30].map(|second| (second, REFUSAL))), 30);
         let other = START.replace("-0-2", "-2-3");
         assert_eq!(outage(&[(4, TIMEOUT), (20, &other), (35, TIMEOUT)]), 31);
+    }
+
+    fn failures(log: &str) -> Vec<(String, Option<String>)> {
+        let mut reader = ServerLogReader::new();
+        let mut startups = LoggedStartups::default();
+        reader.feed(log.as_bytes(), |event| startups.take(event));
+        reader.finish(|event| startups.take(event));
+        dir_failures(&startups).into_iter().map(|failure| (failure.dir, failure.cause)).collect()
+    }
+
+    #[test]
+    fn the_first_error_that_names_the_dir_is_the_cause() {
+        let log = "\
+[2026-11-30 14:00:00,000] INFO Starting log manager (kafka.log.LogManager)\n\
+[2026-11-30 14:00:01,000] ERROR Error while writing to checkpoint file /d2/x (a.LogDirFailureChannel)\n\
+java.io.IOException: Read-only file system\n\
+[2026-11-30 14:00:02,000] ERROR Error while writing to checkpoint file /d1/recovery-point-offset-checkpoint (a.LogDirFailureChannel)\n\
+java.io.IOException: No space left on device\n\
+\tat java.base/x.y(z.java:1)\n\
+[2026-11-30 14:00:03,000] WARN [ReplicaManager broker=1] Stopped serving replicas in dir /d1 (kafka.server.ReplicaManager)\n";
+        assert_eq!(
+            failures(log),
+            [(
+                "/d1".to_owned(),
+                Some(
+                    "Error while writing to checkpoint file /d1/recovery-point-offset-checkpoint: \
+                     java.io.IOException: No space left on device"
+                        .to_owned()
+                )
+            )]
+        );
     }
 }

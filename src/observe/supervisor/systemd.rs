@@ -1,16 +1,35 @@
-//! Reads the limits of a systemd unit from `systemctl show`, or else from the unit files.
+//! Asks systemd about a unit: its limits, what is in the way of its start, and what systemd has logged about it.
+//!
+//! The limits come from `systemctl show`, or else from the unit files. For a start, what systemd has loaded counts, not
+//! what the unit files say.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde::{Deserialize, Serialize};
 
 use crate::observe::protected_program;
-use crate::observe::time_span::span_ms;
+use crate::observe::server_log::journal::{self, STARTED_ID, STARTING_ID, field, time};
+use crate::observe::unit::syntax::span_ms;
+use crate::observe::unit::{Service, assignments, is_missing};
+use crate::terms::Timestamp;
 
-/// The properties requested from `systemctl show`.
-const PROPERTIES: &str =
+/// The properties that `systemctl show` is asked for, for [`UnitLimits`].
+const LIMIT_PROPERTIES: &str =
     "Type,TimeoutStartUSec,TimeoutStopUSec,RuntimeMaxUSec,NRestarts,StartLimitBurst,StartLimitIntervalUSec";
+
+/// The same for [`UnitState`].
+const STATE_PROPERTIES: &str = "Id,LoadState,ActiveState,Result,ExecMainStatus,EnvironmentFiles,ExecStartPre,Requires,Requisite,\
+    BindsTo,Wants,After,TimeoutStartUSec,TimeoutStopUSec,NRestarts,StartLimitBurst,StartLimitIntervalUSec";
+
+/// The mark of an environment file that must exist.
+const REQUIRED: &str = " (ignore_errors=no)";
+
+/// The `MESSAGE_ID`s of systemd's entries in the journal.
+const STOPPING_ID: &str = "de5b426a63be47a7b6ac3eaac82e2f6f";
+const START_FAILED_ID: &str = "be02cf6855d2428ba40df7e9d022f03d";
+const UNIT_FAILED_ID: &str = "d9b373ed55a64feb8242e02dbe79a49c";
 
 /// The time and restart limits of a unit.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -63,7 +82,7 @@ impl UnitLimits {
 /// Returns the limits of `unit`. `root` is `/`, except in tests, which do not run `systemctl`.
 pub(super) fn unit_limits(root: &Path, unit: &str) -> UnitLimits {
     let mut limits = UnitLimits { name: unit.to_owned(), ..UnitLimits::default() };
-    let shown = (root == Path::new("/")).then(|| ask(PROPERTIES, &[unit.to_owned()])).flatten();
+    let shown = (root == Path::new("/")).then(|| show(LIMIT_PROPERTIES, &[unit.to_owned()])).flatten();
     let from_systemctl = shown.is_some();
     if let Some(text) = shown {
         for (key, value) in text.lines().filter_map(|line| line.split_once('=')) {
@@ -73,7 +92,7 @@ pub(super) fn unit_limits(root: &Path, unit: &str) -> UnitLimits {
         // These are systemd's defaults, which the files override.
         limits.take("Type", "simple");
         limits.take("TimeoutSec", "90");
-        for assignment in crate::observe::unit::assignments(root, unit) {
+        for assignment in assignments(root, unit) {
             limits.take(&assignment.key, &assignment.value);
         }
     }
@@ -82,7 +101,7 @@ pub(super) fn unit_limits(root: &Path, unit: &str) -> UnitLimits {
 }
 
 /// Returns these properties of `units`, with an empty line between two units.
-pub(super) fn ask(properties: &str, units: &[String]) -> Option<String> {
+fn show(properties: &str, units: &[String]) -> Option<String> {
     let output = Command::new(protected_program("systemctl")?)
         .args(["show", "--no-pager", "-p", properties, "--"])
         .args(units)
@@ -93,6 +112,290 @@ pub(super) fn ask(properties: &str, units: &[String]) -> Option<String> {
         .ok()?;
     let text = String::from_utf8(output.stdout).ok()?;
     (output.status.success() && text.contains('=')).then_some(text)
+}
+
+/// What is wrong with a unit that another one requires.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DependencyFault {
+    /// It has no valid unit file.
+    NotLoaded,
+    Masked,
+    /// It is a `Requisite=`, which systemd does not start.
+    NotStarted,
+    /// Its last start failed, and it is still in that state.
+    Failed,
+    /// Only the journal or only its state shows a failure.
+    MayFail,
+}
+
+/// The properties of a unit, as `systemctl show` prints them.
+#[derive(Debug)]
+pub(crate) struct UnitState(String);
+
+impl UnitState {
+    /// Returns `None` if systemd does not answer, or has not loaded `unit`.
+    pub(crate) fn of(unit: &str) -> Option<Self> {
+        let state = Self(show(STATE_PROPERTIES, &[unit.to_owned()])?);
+        match state.value("LoadState") {
+            "loaded" => Some(state),
+            "masked" => Some(state.unmasked()),
+            _ => None,
+        }
+    }
+
+    /// Adds the settings of the unit files. A repair masks the unit, and systemd loads them again only for the start.
+    fn unmasked(&self) -> Self {
+        let root = Path::new("/");
+        let all = assignments(root, self.name());
+        let service = Service::read(root, self.name());
+        let last = |keys: &[&str]| all.iter().rfind(|assignment| keys.contains(&assignment.key.as_str()));
+        let mut lines = Vec::new();
+        for key in ["Requires", "Requisite", "BindsTo", "Wants", "After"] {
+            let names = all
+                .iter()
+                .filter(|assignment| assignment.key == key)
+                .flat_map(|assignment| assignment.value.split_whitespace());
+            let names: Vec<_> = names.filter(|name| !name.contains('%')).collect();
+            lines.push(format!("{key}={}", names.join(" ")));
+        }
+        for (property, found) in [
+            ("ExecStartPre", last(&["ExecStartPre"])),
+            ("TimeoutStartUSec", last(&["TimeoutStartSec", "TimeoutSec"])),
+            ("TimeoutStopUSec", last(&["TimeoutStopSec", "TimeoutSec"])),
+        ] {
+            lines.extend(found.map(|assignment| format!("{property}={}", assignment.value)));
+        }
+        let files = service.missing.iter();
+        lines.extend(files.map(|file| format!("EnvironmentFiles={}{REQUIRED}", file.display())));
+        // The first value of a property counts.
+        lines.push(self.0.clone());
+        Self(lines.join("\n"))
+    }
+
+    fn values(&self, key: &'static str) -> impl Iterator<Item = &str> {
+        self.0.lines().filter_map(move |line| line.strip_prefix(key)?.strip_prefix('='))
+    }
+
+    fn value(&self, key: &'static str) -> &str {
+        self.values(key).next().unwrap_or_default()
+    }
+
+    /// Returns the units of a dependency. A name with a backslash is printed in quotes.
+    fn units(&self, key: &'static str) -> impl Iterator<Item = String> {
+        self.value(key).split_whitespace().map(|name| name.trim_matches('"').replace(r"\\", r"\"))
+    }
+
+    fn lists(&self, key: &'static str, other: &Self) -> bool {
+        self.units(key).any(|name| name == other.name())
+    }
+
+    /// Returns the units of these dependencies that are not active.
+    fn inactive(&self, keys: &[&'static str]) -> Vec<Self> {
+        let names: Vec<String> = keys.iter().flat_map(|key| self.units(key)).collect();
+        let Some(text) = names.first().and_then(|_| show(STATE_PROPERTIES, &names)) else {
+            return Vec::new();
+        };
+        let states = text.split("\n\n").map(|block| Self(block.to_owned()));
+        states.filter(|state| !matches!(state.value("ActiveState"), "active" | "reloading")).collect()
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        self.value("Id")
+    }
+
+    pub(crate) fn history(&self) -> Option<UnitHistory> {
+        UnitHistory::of(self.name())
+    }
+
+    fn is_failed(&self) -> bool {
+        self.value("ActiveState") == "failed"
+    }
+
+    pub(crate) fn has_timed_out(&self) -> bool {
+        self.value("Result") == "timeout"
+    }
+
+    /// Returns the time that `phase` may take now. Returns `None` if it has no limit, or no command.
+    pub(crate) fn timeout_ms(&self, phase: TimedPhase) -> Option<u64> {
+        match phase {
+            TimedPhase::StartPre if self.value("ExecStartPre").is_empty() => None,
+            TimedPhase::StartPre => span_ms(self.value("TimeoutStartUSec")),
+            TimedPhase::Stop => span_ms(self.value("TimeoutStopUSec")),
+        }
+    }
+
+    /// Returns each `EnvironmentFile=` that is required and does not exist.
+    pub(crate) fn missing_files(&self) -> BTreeSet<PathBuf> {
+        let required = self.values("EnvironmentFiles").filter_map(|line| line.strip_suffix(REQUIRED));
+        required.map(PathBuf::from).filter(|file| is_missing(Path::new("/"), file)).collect()
+    }
+
+    /// Returns a unit that systemd starts first and that may provide a missing file, unless the last start lacked one.
+    pub(crate) fn possible_provider(&self) -> Option<String> {
+        if self.value("Result") == "resources" {
+            return None;
+        }
+        let first = self.inactive(&["Requires", "BindsTo", "Wants"]).into_iter().find(|other| {
+            let can_write = matches!(other.name().rsplit('.').next(), Some("service" | "mount"));
+            can_write && other.value("LoadState") == "loaded" && self.lists("After", other)
+        });
+        Some(first?.name().to_owned())
+    }
+
+    /// Returns the units that fail a start of this one, directly or through others.
+    pub(crate) fn broken_dependencies(&self) -> Vec<(String, DependencyFault)> {
+        self.broken_except(&mut BTreeSet::from([self.name().to_owned()]))
+    }
+
+    fn broken_except(&self, seen: &mut BTreeSet<String>) -> Vec<(String, DependencyFault)> {
+        let mut broken = Vec::new();
+        for other in self.inactive(&["Requires", "BindsTo", "Requisite"]) {
+            let load_state = other.value("LoadState");
+            // Without `After=`, a start does not wait for the other unit's result.
+            let matters = load_state != "loaded" || self.lists("After", &other);
+            if !matters || !seen.insert(other.name().to_owned()) {
+                continue;
+            }
+            let fault = match load_state {
+                "masked" => Some(DependencyFault::Masked),
+                "loaded" if self.lists("Requisite", &other) => Some(DependencyFault::NotStarted),
+                "loaded" => {
+                    broken.extend(other.broken_except(seen));
+                    other.start_fault()
+                }
+                _ => Some(DependencyFault::NotLoaded),
+            };
+            broken.extend(fault.map(|fault| (other.name().to_owned(), fault)));
+        }
+        broken
+    }
+
+    /// The failed state alone proves little: a JVM exits with 143 at each regular stop, and starts again.
+    fn start_fault(&self) -> Option<DependencyFault> {
+        match (self.history().map(|history| history.has_start_failed), self.is_failed()) {
+            (Some(true), true) => Some(DependencyFault::Failed),
+            (Some(true), false) => Some(DependencyFault::MayFail),
+            (None, true) if self.value("ExecMainStatus") != "143" => Some(DependencyFault::MayFail),
+            _ => None,
+        }
+    }
+
+    fn fills_start_limit(&self, starts: usize) -> bool {
+        self.value("StartLimitBurst").parse().is_ok_and(|burst: usize| (1..=starts).contains(&burst))
+    }
+
+    /// Checks whether a start at this time still counts for the start limit.
+    pub(crate) fn is_in_limit_interval(&self, at: Timestamp) -> bool {
+        let interval = self.value("StartLimitIntervalUSec");
+        let age_ms = jiff::Timestamp::now().as_millisecond().abs_diff(at.0);
+        interval == "infinity" || span_ms(interval).is_some_and(|ms| age_ms <= ms)
+    }
+
+    /// Checks whether the start limit has refused the last start. After a crash loop, `Result=` names only the crash.
+    pub(crate) fn was_refused(&self, history: Option<&UnitHistory>) -> bool {
+        let is_shown = match history {
+            Some(history) => history.refused_at.is_some(),
+            None => self.fills_start_limit(self.value("NRestarts").parse().unwrap_or(0)),
+        };
+        self.is_failed() && (is_shown || self.value("Result").starts_with("start-limit"))
+    }
+}
+
+/// Checks whether a start of `unit` may need `systemctl reset-failed`: the limit has refused one, or is used up.
+pub(crate) fn is_start_limit_hit(unit: &str) -> bool {
+    UnitState::of(unit).filter(UnitState::is_failed).is_some_and(|state| {
+        let history = state.history();
+        let failures = history.iter().flat_map(|history| &history.failures);
+        let recent = failures.filter(|at| state.is_in_limit_interval(**at)).count();
+        state.was_refused(history.as_ref()) || state.fills_start_limit(recent)
+    })
+}
+
+/// The work that a timeout ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TimedPhase {
+    StartPre,
+    Stop,
+}
+
+/// A timeout after which systemd ended a unit's processes.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct UnitTimeout {
+    pub(crate) phase: TimedPhase,
+    pub(crate) began: Timestamp,
+    pub(crate) at: Timestamp,
+}
+
+impl UnitTimeout {
+    /// Returns how long systemd waited.
+    pub(crate) fn waited_ms(self) -> u64 {
+        self.at.0.abs_diff(self.began.0)
+    }
+}
+
+/// The recent failures of a unit.
+#[derive(Debug, Default)]
+pub(crate) struct UnitHistory {
+    /// The timeout that ended the last run.
+    pub(crate) timeout: Option<UnitTimeout>,
+    /// When the start limit refused a start, if none has begun since.
+    pub(crate) refused_at: Option<Timestamp>,
+    /// Whether the last start failed for another reason than a dependency.
+    has_start_failed: bool,
+    failures: Vec<Timestamp>,
+}
+
+impl UnitHistory {
+    /// Returns `None` if the journal has nothing about `unit`, or is hidden from this user.
+    fn of(unit: &str) -> Option<Self> {
+        // No process of the unit can forge `_PID`.
+        let entries = journal::entries(&["_PID=1", &format!("UNIT={unit}")]);
+        let mut history = Self::default();
+        let mut current = None;
+        for entry in &entries {
+            let at = time(entry)?;
+            let message = field(entry, "MESSAGE");
+            match field(entry, "MESSAGE_ID") {
+                STARTING_ID => {
+                    current = Some((TimedPhase::StartPre, at));
+                    history.refused_at = None;
+                }
+                STARTED_ID => {
+                    current = None;
+                    history = Self { failures: history.failures, ..Self::default() };
+                }
+                STOPPING_ID => current = Some((TimedPhase::Stop, at)),
+                START_FAILED_ID => {
+                    history.has_start_failed = field(entry, "JOB_RESULT") != "dependency";
+                }
+                UNIT_FAILED_ID => {
+                    history.failures.push(at);
+                    // A later start has failed in another way.
+                    if current.take().is_some() {
+                        history.timeout = None;
+                    }
+                }
+                // The remaining messages have no id.
+                _ if message.contains("request repeated too quickly") => {
+                    history.refused_at = Some(at);
+                }
+                // After `ExecStop=`, the timeout begins again.
+                _ if message.contains("Stopping timed out") => {
+                    current = Some((TimedPhase::Stop, at));
+                }
+                _ => {
+                    let ended = current.take_if(|(phase, _)| match phase {
+                        TimedPhase::StartPre => message.contains("-pre operation timed out"),
+                        TimedPhase::Stop => message.contains("timed out. Killing"),
+                    });
+                    if let Some((phase, began)) = ended {
+                        history.timeout = Some(UnitTimeout { phase, began, at });
+                    }
+                }
+            }
+        }
+        (!entries.is_empty()).then_some(history)
+    }
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::{self, UnitDirs, UnitFiles, read_text};
 use super::service::Service;
-use super::words::split_words;
+use super::syntax::split_words;
 use crate::observe::open_under;
 
 /// The seconds after which `docker stop` kills a container that sets no timeout.

@@ -1,10 +1,11 @@
-//! Finds the files of a systemd unit and reads their assignments, by the rules of `systemd.unit(5)`.
+//! Finds the files of a systemd unit and reads their settings, by the rules of `systemd.unit(5)`.
+//!
+//! Each setting keeps the file and the line that set it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 /// The unit directories, highest precedence first.
 pub(in crate::observe) const UNIT_DIRS: [&str; 6] = [
@@ -21,7 +22,7 @@ const MAX_FILE_LEN: u64 = crate::terms::limits::UNIT_FILE.bytes();
 
 /// One `KEY=VALUE` of a unit file or a drop-in.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::observe) struct Assignment {
+pub(in crate::observe) struct UnitAssignment {
     pub(in crate::observe) key: String,
     /// The value, with continuation lines joined and specifiers such as `%i` replaced.
     pub(in crate::observe) value: String,
@@ -87,7 +88,7 @@ impl UnitDirs {
 #[derive(Default)]
 pub(super) struct UnitFiles {
     /// The assignments, highest precedence last.
-    pub(super) assignments: Vec<Assignment>,
+    pub(super) assignments: Vec<UnitAssignment>,
     /// The files and drop-in directories that cannot be read.
     pub(super) unreadable: Vec<(PathBuf, io::Error)>,
 }
@@ -120,7 +121,7 @@ impl UnitFiles {
             });
             for (line, text) in logical_lines(&text) {
                 if let Some((key, value)) = text.split_once('=') {
-                    found.assignments.push(Assignment {
+                    found.assignments.push(UnitAssignment {
                         key: key.trim().to_owned(),
                         value: with_specifiers(value.trim(), stem, prefix, instance),
                         file: file.clone(),
@@ -140,7 +141,7 @@ impl UnitFiles {
 }
 
 /// Returns the assignments of a unit and its drop-ins, highest precedence last.
-pub(in crate::observe) fn assignments(root: &Path, unit: &str) -> Vec<Assignment> {
+pub(in crate::observe) fn assignments(root: &Path, unit: &str) -> Vec<UnitAssignment> {
     UnitFiles::read(root, unit).assignments
 }
 
@@ -245,4 +246,53 @@ pub(in crate::observe) fn list(dir: &Path, suffix: &str) -> Vec<(String, PathBuf
         .collect();
     files.sort();
     files
+}
+
+/// The value of a unit setting and its location.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct UnitSetting {
+    /// Its value, as written.
+    pub value: String,
+    /// The unit file or the drop-in.
+    pub file: PathBuf,
+    /// The line, from 1.
+    pub line: usize,
+}
+
+impl UnitSetting {
+    /// Describes the location, as in `KEY= in FILE line N`.
+    pub(crate) fn source(&self, key: &str) -> String {
+        format!("{key}= in {} line {}", self.file.display(), self.line)
+    }
+}
+
+/// Returns the last value that a unit under `root` and its drop-ins give to `key`; an empty one resets it.
+pub(crate) fn unit_setting(root: &Path, unit: &str, key: &str) -> Option<UnitSetting> {
+    let last = assignments(root, unit).into_iter().rfind(|assignment| assignment.key == key)?;
+    (!last.value.is_empty()).then_some(UnitSetting { value: last.value, file: last.file, line: last.line })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn drop_ins_win_and_an_empty_value_resets() {
+        let tmp = tempfile::tempdir().unwrap();
+        let write = |path: &str, text: &str| {
+            let path = tmp.path().join(path);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+        };
+        write("lib/systemd/system/k.service", "[Service]\nUser=kafka\nLimitNOFILE=1024\nTimeoutStopSec=10\n");
+        write("etc/systemd/system/k.service.d/a.conf", "[Service]\nLimitNOFILE = 1024:200000\nTimeoutStopSec=\n");
+        let get = |key| unit_setting(tmp.path(), "k.service", key);
+        let limit = get("LimitNOFILE").unwrap();
+        assert_eq!((limit.value.as_str(), limit.line), ("1024:200000", 2));
+        assert!(limit.source("LimitNOFILE").ends_with("k.service.d/a.conf line 2"));
+        assert_eq!(get("User").unwrap().value, "kafka");
+        assert_eq!(get("TimeoutStopSec"), None);
+    }
 }

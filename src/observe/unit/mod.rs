@@ -1,17 +1,19 @@
 //! Finds the systemd units that start a broker, and configuration files in their usual locations.
 
 mod container;
-mod files;
+pub(crate) mod files;
+pub(crate) mod hold;
 mod service;
-pub(super) mod words;
+pub(crate) mod syntax;
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use super::jar::{JarVersion, version_of_jar_dir};
-use super::script::Environment;
+use super::script::UnitEnvironment;
 use super::{Script, StartCommand};
+
 pub(crate) use container::{ContainerName, ContainerUnit};
 pub(crate) use files::read_text;
 pub(super) use files::{UNIT_DIRS, assignments, list};
@@ -115,7 +117,7 @@ fn unit(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<UnitStart> 
         if value.is_empty() {
             bind_paths.clear();
         }
-        bind_paths.extend(words::split_words(value));
+        bind_paths.extend(syntax::split_words(value));
     }
     let mut service = Service::of(root, files);
     let mut commands = Vec::new();
@@ -126,7 +128,7 @@ fn unit(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<UnitStart> 
         let variables: BTreeMap<String, String> =
             (service.environment.iter()).map(|(name, setting)| (name.clone(), setting.value.clone())).collect();
         let preparations: Vec<_> = service.preparations.iter().map(|line| service.words(line)).collect();
-        let environment = Environment {
+        let environment = UnitEnvironment {
             preparations: &preparations,
             variables: &variables,
             is_complete: service.unreadable.is_empty(),

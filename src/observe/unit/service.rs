@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::files::{Assignment, UnitFiles, list, read_text};
-use super::words::{environment_file, split_words};
+use super::files::{UnitAssignment, UnitFiles, list, read_text};
+use super::syntax::{environment_file, split_words};
 use crate::observe::open_under;
 use crate::observe::script::is_script_option;
 
@@ -21,7 +21,7 @@ pub(in crate::observe) struct Variable {
 #[derive(Debug, Default)]
 pub(in crate::observe) struct Service {
     /// The last `ExecStart=`.
-    pub(super) exec_start: Option<Assignment>,
+    pub(super) exec_start: Option<UnitAssignment>,
     /// The value of each `ExecStartPre=`.
     pub(super) preparations: Vec<String>,
     pub(super) working_directory: Option<PathBuf>,
@@ -91,7 +91,7 @@ impl Service {
 
     /// Returns whether the command uses variables that an unreadable file may set.
     pub(super) fn is_uncertain(&self) -> bool {
-        let uses_variables = |assignment: &Assignment| assignment.value.contains('$');
+        let uses_variables = |assignment: &UnitAssignment| assignment.value.contains('$');
         !self.unreadable.is_empty() && self.exec_start.as_ref().is_some_and(uses_variables)
     }
 

@@ -5,28 +5,30 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use super::apply_balance::Balancing;
+use super::cluster_admin::ClusterAdmin;
 use super::facts::{
     MoveOutcome, follow_move, producer_quotas, quota_enforcer, replica_sizes, retention_check_interval,
 };
 use super::freed::AppliedChange;
 use super::gate::Gate;
-use super::route::Route;
-use super::throttle::Balancing;
+use super::{abort, pending_limits};
 use crate::client::{
-    Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, Deleted, Deletions, Recipient,
+    Alter, Client, ClientError, Committed, ConfigChange, ConfigOrigin, ConfigResource, Deleted, Deletions, Recipient,
 };
 use crate::engine::{ActiveChange, AuditAction, ClusterStore, Confirmed, EngineError, LiveStore, Who, audit_change};
+use crate::format::quantity::counted;
+use crate::ops::admin::keep;
 use crate::ops::leaders::next_step::reports_after;
-use crate::ops::leaders::{elect, keep, reassignments, reset};
+use crate::ops::leaders::{elect, reassignments, reset};
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, OpError, clock};
 use crate::plan::loss::LossAccount;
 use crate::plan::{
     AdminChange, AdminPlan, CORDONED_LOG_DIRS, ChangeRequest, ClusterAction, ClusterPlan, Combination, CombinedPlan,
-    LiveAction, LivePlan, QuotaChange, ReplicaSize,
+    GroupPosition, KeyChange, LiveAction, LivePlan, QuotaChange, ReplicaSize, SavedCommit,
 };
-use crate::present::admin;
-use crate::present::admin::ResultLine;
+use crate::present::admin::{self, ResultLine};
 use crate::present::leaders::{self, ClientReport};
 use crate::present::text::topic_list;
 use crate::terms::{Timestamp, TopicPartition};
@@ -107,7 +109,7 @@ pub(crate) async fn run(
         AdminChange::Combined(combined) if combined.deletes_records() => apply.delete_records(combined).await?,
         AdminChange::Combined(combined) => apply.change_combined(combined).await?,
     };
-    if let Err(error) = super::pending::forget_replaced(context, plan) {
+    if let Err(error) = pending_limits::forget_replaced(context, plan) {
         applied.result.left.push(format!("a limit still counts as waiting: {}", error.in_one_line()));
     }
     let audited = apply.audit(applied.result.outcome(), Some(&applied.loss));
@@ -133,7 +135,7 @@ impl Apply<'_> {
         let (what, undoes) = match &plan.change {
             AdminChange::Live(live) => (live.description(), live.restores.clone()),
             AdminChange::Cluster(cluster) => (leaders::audit_text(cluster), None),
-            AdminChange::Combined(combined) => (admin::combined::audit_text(combined), None),
+            AdminChange::Combined(combined) => (admin::review::combined_audit_text(combined), None),
         };
         let cluster_id = plan.cluster_id().map(str::to_owned);
         let action = AuditAction::Live { cluster_id, what, line: self.kafka_command.to_owned(), outcome };
@@ -167,7 +169,7 @@ impl Apply<'_> {
         let saved = (&ClusterStore::new(self.state_dir), plan.cluster_id.as_deref());
         let sent = match &plan.action {
             ClusterAction::Elect { elections, orders } => {
-                elect::apply(Route::new(self.gate.context, client), saved, (elections, orders), &mut loss).await
+                elect::apply(ClusterAdmin::new(self.gate.context, client), saved, (elections, orders), &mut loss).await
             }
             ClusterAction::ResetGroups { changes } => Ok(reset::apply(client, saved, changes).await),
             ClusterAction::Keep { plans, settings } => keep::apply(self.state_dir, plans, settings),
@@ -228,7 +230,7 @@ impl Apply<'_> {
             let names = topic_list(failed.iter().map(String::as_str));
             result.left.push(format!("the deletion in {names} was not confirmed: {}", error.in_one_line()));
         }
-        result.left.extend(admin::combined::skipped_text(plan));
+        result.left.extend(admin::review::skipped_text(plan));
         Ok(AppliedPlan { result, loss, change: None, reports: Vec::new() })
     }
 
@@ -342,7 +344,7 @@ async fn send_quota(client: &Client, act: &LiveAction, others: &[QuotaChange]) -
         quotas.apply(act, others);
     }
     let enforcer = quota_enforcer(client).await;
-    Ok(Some(admin::quotas::result_text(quotas.as_ref(), &enforcer, client_id.as_deref(), *bytes_per_s)))
+    Ok(Some(admin::quota_result_text(quotas.as_ref(), &enforcer, client_id.as_deref(), *bytes_per_s)))
 }
 
 async fn next_check_line(client: &Client) -> ResultLine {
@@ -381,9 +383,9 @@ async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Res
         }
         LiveAction::ProducerQuota { .. } => send_quota(client, act, &[]).await?.unwrap_or_default(),
         LiveAction::GroupPositions(positions) => {
-            return Ok(super::groups::set_each(client, &positions.changes).await.0);
+            return Ok(set_group_offsets(client, &positions.changes).await.0);
         }
-        LiveAction::AbortTransaction(abort) => return super::abort::send(client, abort).await,
+        LiveAction::AbortTransaction(abort) => return abort::send(client, abort).await,
         LiveAction::TopicConfigs { .. } | LiveAction::Cordon { .. } | LiveAction::Balance(_) => String::new(),
     };
     Ok(ApplyResult::all(vec![text]))
@@ -410,8 +412,7 @@ fn deletion_result(done: &BTreeMap<TopicPartition, Deleted>) -> ApplyResult {
 pub(crate) fn config_changes_of(act: &LiveAction) -> Option<(ConfigResource, Vec<ConfigChange>)> {
     match act {
         LiveAction::TopicConfigs { topic, changes } => {
-            let change =
-                |change: &crate::plan::KeyChange| ConfigChange { key: change.key.clone(), value: change.value.clone() };
+            let change = |change: &KeyChange| ConfigChange { key: change.key.clone(), value: change.value.clone() };
             let changes = changes.iter().map(change).collect();
             Some((ConfigResource::Topic(topic.clone()), changes))
         }
@@ -462,4 +463,96 @@ async fn read_back(client: &Client, configs: &[(ConfigResource, Vec<ConfigChange
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     admin::read_back(&has, &waiting)
+}
+
+/// Returns the first difference from the plan: a group that has members now, or a committed offset that has changed.
+pub(crate) async fn first_difference(
+    client: &Client,
+    positions: &[GroupPosition],
+) -> Result<Option<String>, ClientError> {
+    let groups = by_group(positions);
+    let ids: Vec<&str> = groups.keys().copied().collect();
+    let active = client.groups_with_members(&ids).await?;
+    for (group, changes) in groups {
+        if active.contains(group) {
+            return Ok(Some(format!("group {group} (it has members now)")));
+        }
+        let there = commits_of_group(client, group, &changes).await?;
+        for change in changes {
+            if there.get(&change.partition) != change.before.as_ref() {
+                return Ok(Some(format!("group {group} in {}", change.partition)));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Sets each group's offsets and reads them back. A failure for one group does not stop the others.
+///
+/// Also returns the changes that were made.
+pub(crate) async fn set_group_offsets<'a>(
+    client: &Client,
+    positions: &'a [GroupPosition],
+) -> (ApplyResult, Vec<&'a GroupPosition>) {
+    let mut groups = 0_usize;
+    let mut set = Vec::new();
+    let mut left = Vec::new();
+    for (group, changes) in by_group(positions) {
+        match set_group(client, group, &changes).await {
+            Ok(None) => {
+                groups += 1;
+                set.extend(changes);
+            }
+            Ok(Some(other)) => left.push(format!("group {group}: {other}")),
+            Err(error) => left.push(format!("group {group}: {}", error.in_one_line())),
+        }
+    }
+    let text = format!("set and verified {} for {}", counted(set.len(), "offset"), counted(groups, "group"));
+    (ApplyResult::new(vec![text], left), set)
+}
+
+/// Sets a group's offsets. Returns a description of the mismatch if another offset is read back.
+async fn set_group(client: &Client, group: &str, changes: &[&GroupPosition]) -> Result<Option<String>, ClientError> {
+    let coordinator = client.coordinator(group).await?;
+    let commit = |change: &&GroupPosition| Committed {
+        partition: change.partition.clone(),
+        offset: change.to.offset,
+        leader_epoch: change.to.leader_epoch,
+        metadata: change.to.metadata.clone(),
+    };
+    let wanted: Vec<Committed> = changes.iter().map(commit).collect();
+    client.commit(coordinator, group, &wanted).await?;
+    let there = commits_of_group(client, group, changes).await?;
+    for change in changes {
+        let read = there.get(&change.partition);
+        if read != Some(&change.to) {
+            let offset = read.map_or_else(|| "nothing".to_owned(), |commit| commit.offset.to_string());
+            return Ok(Some(format!("{} reads back as {offset}, not {}", change.partition, change.to.offset)));
+        }
+    }
+    Ok(None)
+}
+
+async fn commits_of_group(
+    client: &Client,
+    group: &str,
+    changes: &[&GroupPosition],
+) -> Result<BTreeMap<TopicPartition, SavedCommit>, ClientError> {
+    let partitions: Vec<_> = changes.iter().map(|change| change.partition.clone()).collect();
+    let coordinator = client.coordinator(group).await?;
+    let there = client.commits(coordinator, group, Some(&partitions)).await?;
+    Ok(there.into_iter().map(saved_commit).collect())
+}
+
+fn saved_commit(commit: Committed) -> (TopicPartition, SavedCommit) {
+    let kept = SavedCommit { offset: commit.offset, leader_epoch: commit.leader_epoch, metadata: commit.metadata };
+    (commit.partition, kept)
+}
+
+fn by_group(positions: &[GroupPosition]) -> BTreeMap<&str, Vec<&GroupPosition>> {
+    let mut groups: BTreeMap<&str, Vec<&GroupPosition>> = BTreeMap::new();
+    for change in positions {
+        groups.entry(&change.group).or_default().push(change);
+    }
+    groups
 }

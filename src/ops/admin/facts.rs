@@ -10,9 +10,8 @@ use crate::client::{
 use crate::observe::cluster::MoveMeter;
 use crate::ops::{ErrorCode, OpError, clock};
 use crate::plan::{KeyChange, ProducerQuotas, QUOTA_PLUGIN, QuotaEnforcer, ReplicaSize};
-use crate::present::admin::report::TopicConfigValue;
-use crate::terms::broker_login;
-use crate::terms::{CommandLine, TopicPartition};
+use crate::present::admin::TopicConfigValue;
+use crate::terms::{CommandLine, TopicPartition, broker_login};
 
 /// The time between two polls of a move.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);

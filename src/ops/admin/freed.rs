@@ -8,8 +8,7 @@ use crate::client::Client;
 use crate::engine::ActiveChange;
 use crate::host::Host;
 use crate::ops::cluster::{HostBroker, running_logs};
-use crate::ops::retention::extent::Extent;
-use crate::ops::retention::host_logs::read_logs;
+use crate::ops::retention::host_logs::{Extent, read_logs};
 use crate::ops::{Context, OpError, clock};
 use crate::plan::retention::{LogRetention, RetainedLog, RetentionReason, RetentionVerdict, WhatIf, WhatIfScope};
 use crate::plan::{

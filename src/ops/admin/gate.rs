@@ -1,26 +1,44 @@
-//! Every precondition of a change to the running cluster: the host's policy, the cluster's identity, the values
-//! that the plan was made for, what Kafka would reject, and the room for the log cleaner.
+//! Checks every precondition of a change to the running cluster: the host's policy, the cluster's identity, the values
+//! that the plan was made for, Kafka's own rules, and the free space for the log cleaner.
 //!
 //! Both front ends ask the gate before they ask for a confirmation, and the apply asks it again.
+//!
+//! krescue checks Kafka's rules itself, because brokers accept some settings that do nothing or break the topic.
+//!
+//! The gate refuses to restore `file.delete.delay.ms` while the log cleaner has enough space only without that delay.
+//! Kafka reads the delay for each segment that it replaces, so the change also affects a run that has begun.
 
-use super::apply::FROM_DASHBOARD;
-use super::cleaner_room::check_cleaner_room;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::abort;
+use super::apply::{FROM_DASHBOARD, first_difference};
+use super::cluster_admin::ClusterAdmin;
+use super::commands::krescue_command;
 use super::facts::{own_value, producer_quotas, topic_values};
-use super::groups::first_difference;
-use super::groups_below::Readers;
-use super::plan::{is_recreated, topic_id};
-use super::route::Route;
-use super::rules::broken_rules;
-use super::workflow::krescue_command;
-use crate::client::{Client, topic_names};
+use super::loss::ChangedSettings;
+use super::plan::log_dirs::check_balance;
+use super::plan::{cordoned, is_recreated, topic_id};
+use super::unread_records::Readers;
+use crate::client::{Client, ConfigResource, Recipient, topic_names};
+use crate::disk::{VolumeSpace, pool_of};
 use crate::engine::{Confirmed, audit_refusal};
+use crate::host::{Host, HostAccess, find_candidates};
+use crate::metadata::{ConfigKey, REPLICA_FETCH_MAX_BYTES, min_segment_bytes};
 use crate::ops::cluster::connection::confirm_cluster;
+use crate::ops::offline::planning_options;
+use crate::ops::retention::host_logs::{Extent, read_logs};
 use crate::ops::{Context, ErrorCode, OpError, clock};
+use crate::plan::cleanup::missing_for_begun_runs;
+use crate::plan::retention::RetainedLog;
 use crate::plan::{
-    AdminChange, AdminPlan, CORDONED_LOG_DIRS, ClusterAction, ClusterPlan, ClusterRequest, LiveAction, LivePlan,
-    RecordsTo,
+    AdminChange, AdminPlan, CORDONED_LOG_DIRS, ClusterAction, ClusterPlan, ClusterRequest, KeyChange, LiveAction,
+    LivePlan, RecordsTo, is_cordoned,
 };
-use crate::terms::Offset;
+use crate::present::text::bytes;
+use crate::terms::{CommandLine, Offset, TopicPartition};
+
+const FILE_DELETE_DELAY: &str = ConfigKey::FILE_DELETE_DELAY_MS.topic;
 
 /// A plan and the cluster that it would change.
 pub(crate) struct Gate<'a> {
@@ -40,7 +58,7 @@ impl Gate<'_> {
         self.check_unchanged().await?;
         self.check_still_consumed().await?;
         for part in self.plan.part_of_each_topic() {
-            check_cleaner_room(self.context, self.client, part).await?;
+            check_cleaner_space(self.context, self.client, part).await?;
             // Kafka accepts any settings, and so does the gate.
             if !matches!(part.act, LiveAction::TopicConfigs { .. })
                 && let Some(rule) = broken_rules(self.client, part).await.into_iter().next()
@@ -163,7 +181,7 @@ impl Gate<'_> {
                 }
             }
             LiveAction::Cordon { broker, before, .. } => {
-                if super::plan::cordoned(client, *broker).await? != *before {
+                if cordoned(client, *broker).await? != *before {
                     return changed(CORDONED_LOG_DIRS);
                 }
             }
@@ -172,8 +190,8 @@ impl Gate<'_> {
                     return changed(&what);
                 }
             }
-            LiveAction::AbortTransaction(abort) => super::abort::check(client, abort).await?,
-            LiveAction::Balance(moves) => super::balance::check(client, moves).await?,
+            LiveAction::AbortTransaction(abort) => abort::check(client, abort).await?,
+            LiveAction::Balance(moves) => check_balance(client, moves).await?,
             LiveAction::DeleteRecords { .. } | LiveAction::MoveReplica { .. } => {}
         }
         Ok(())
@@ -194,7 +212,7 @@ impl Gate<'_> {
             }
             ClusterAction::CancelReassignments { .. } | ClusterAction::Keep { .. } => plan.request.clone(),
         };
-        let (current, _) = Route::new(self.context, self.client).plan_cluster(&request).await?;
+        let (current, _) = ClusterAdmin::new(self.context, self.client).plan_cluster(&request).await?;
         if current.action == plan.action {
             return Ok(());
         }
@@ -202,5 +220,191 @@ impl Gate<'_> {
             ClusterAction::Keep { .. } => "the list of temporary changes",
             _ => "the state of the replicas",
         }))
+    }
+}
+
+/// Refuses if `plan` restores the delay of a topic whose cleaner would then fill a volume of this host.
+async fn check_cleaner_space(context: &Context, client: &Client, plan: &LivePlan) -> Result<(), OpError> {
+    let LiveAction::TopicConfigs { topic, changes } = &plan.act else {
+        return Ok(());
+    };
+    let ends_zero_delay = |change: &KeyChange| change.key == FILE_DELETE_DELAY && change.before.as_deref() == Some("0");
+    if plan.restores.is_none() || !changes.iter().any(ends_zero_delay) {
+        return Ok(());
+    }
+    let values = topic_values(client, topic).await?;
+    let after = ChangedSettings { values: &values, changes }.after(FILE_DELETE_DELAY).and_then(|ms| ms.parse().ok());
+    let Some(delay_ms) = after.filter(|ms| *ms > 0) else {
+        return Ok(());
+    };
+    let metadata = client.metadata(Some(std::slice::from_ref(topic))).await?;
+    let partitions = metadata.partitions.into_keys().collect();
+    let cluster_id = metadata.cluster_id;
+    let own_context = context.clone();
+    let read = move || missing_on_this_host(&own_context, cluster_id.as_deref(), &partitions, delay_ms);
+    let missing = tokio::task::spawn_blocking(read).await.map_err(|error| OpError::failed(error.to_string()))?;
+    if missing == 0 {
+        return Ok(());
+    }
+    let segments = CommandLine::segments().partition(topic).with(&planning_options(context));
+    let text = format!(
+        "the log cleaner has not finished topic {topic}. With the previous {FILE_DELETE_DELAY}, it may need {} more free space",
+        bytes(missing)
+    );
+    let hint = format!("Nothing was changed. Free that much, or wait until the topic has no dirty part: {segments}");
+    Err(OpError::refused(text).code(ErrorCode::NotEnoughSpace).hint(hint))
+}
+
+/// Returns the most that a volume lacks. It judges the running brokers of this cluster whose files it can read.
+fn missing_on_this_host(
+    context: &Context,
+    cluster_id: Option<&str>,
+    partitions: &BTreeSet<TopicPartition>,
+    delay_ms: i64,
+) -> u64 {
+    let candidates = find_candidates(context).into_iter().flat_map(|found| found.candidates);
+    let hosts = candidates.filter_map(|candidate| Host::open(context, candidate, HostAccess::METADATA).ok());
+    let hosts = hosts.filter(|host| !host.presence.is_down() && host.identity.cluster_id.as_deref() == cluster_id);
+    let read = |host: Host| read_logs(context, &host, (Some(partitions.clone()), None), Extent::Everything, &|| true);
+    let mut volumes: BTreeMap<_, Vec<RetainedLog>> = BTreeMap::new();
+    for mut log in hosts.filter_map(|host| read(host).ok()).flat_map(|read| read.host.logs) {
+        Arc::make_mut(&mut log.config).file_delete_delay_ms.value = delay_ms;
+        volumes.entry(pool_of(&log.facts.log_dir)).or_default().push(log);
+    }
+    let missing = |logs: &Vec<RetainedLog>| {
+        let space = VolumeSpace::of(&logs.first()?.facts.log_dir).ok()?;
+        Some(missing_for_begun_runs(&logs.iter().collect::<Vec<_>>(), space.free_user, clock::now()))
+    };
+    volumes.values().filter_map(missing).max().unwrap_or(0)
+}
+
+/// Returns a phrase for each rule that `plan` breaks, judged by what the brokers report.
+///
+/// A restore breaks none, because it sets what the topic had before.
+pub(super) async fn broken_rules(client: &Client, plan: &LivePlan) -> Vec<String> {
+    match &plan.act {
+        LiveAction::TopicConfigs { topic, changes } if plan.restores.is_none() => {
+            let values = topic_values(client, topic).await.unwrap_or_default();
+            let settings = ChangedSettings { values: &values, changes };
+            let mut broken: Vec<_> = ignored_by_policy(&settings).into_iter().collect();
+            if changes.iter().any(|change| change.key == "segment.bytes") {
+                broken.extend(small_segments(&settings, largest_fetch(client).await));
+            }
+            broken
+        }
+        LiveAction::DeleteRecords { partition, .. } => {
+            let values = topic_values(client, &partition.topic).await.unwrap_or_default();
+            let policy = values.get("cleanup.policy").and_then(|setting| setting.value.as_deref());
+            if policy.map(str::trim) != Some("compact") {
+                return Vec::new();
+            }
+            vec![format!("Kafka deletes no records of topic {}, whose cleanup.policy is \"compact\"", partition.topic)]
+        }
+        LiveAction::MoveReplica { broker, from, to, .. } if from != to => cordoned_among(client, *broker, [to]).await,
+        LiveAction::Balance(planned) => {
+            cordoned_among(client, planned.broker, planned.moves.iter().map(|replica_move| &replica_move.to)).await
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn ignored_by_policy(settings: &ChangedSettings<'_>) -> Option<String> {
+    let policy = settings.after("cleanup.policy")?;
+    let lacks = |word: &str| policy.split(',').all(|part| part.trim() != word);
+    let keys = settings.changes.iter().filter(|change| change.value.is_some()).map(|change| change.key.as_str());
+    let sets_limit = keys.clone().any(|key| key.trim_start_matches("local.").starts_with("retention."));
+    let sets_lag = keys.clone().any(|key| key.ends_with(".compaction.lag.ms"));
+    if sets_limit && lacks("delete") {
+        return Some(format!(
+            "cleanup.policy is \"{policy}\": retention.* deletes nothing unless the policy includes delete"
+        ));
+    }
+    (sets_lag && lacks("compact")).then(|| {
+        format!("cleanup.policy is \"{policy}\": a compaction lag has no effect unless the policy includes compact")
+    })
+}
+
+fn small_segments(settings: &ChangedSettings<'_>, largest_fetch: Option<u64>) -> Option<String> {
+    let number = |key: &str| settings.after(key)?.trim().parse::<u64>().ok();
+    let least = min_segment_bytes(number("max.message.bytes"), largest_fetch);
+    (number("segment.bytes")? < least).then(|| {
+        format!(
+            "segment.bytes is below {least}, the larger of max.message.bytes and {REPLICA_FETCH_MAX_BYTES}: Kafka \
+             refuses a producer's batch or a follower's fetch that is larger than a segment"
+        )
+    })
+}
+
+/// Returns the largest `replica.fetch.max.bytes` that a broker reports.
+pub(crate) async fn largest_fetch(client: &Client) -> Option<u64> {
+    let mut largest = None;
+    for broker in client.brokers() {
+        let resource = [ConfigResource::Broker(broker)];
+        let found = client.configs(Recipient::Broker(broker), &resource, &[REPLICA_FETCH_MAX_BYTES]).await;
+        let entries = found.unwrap_or_default().into_values().flatten().next().unwrap_or_default();
+        largest =
+            largest.max(entries.get(REPLICA_FETCH_MAX_BYTES).and_then(|setting| setting.value.as_ref()?.parse().ok()));
+    }
+    largest
+}
+
+async fn cordoned_among<'a>(client: &Client, broker: i32, dirs: impl IntoIterator<Item = &'a String>) -> Vec<String> {
+    let dirs = Vec::from_iter(dirs);
+    // Brokers before 4.3 have no such setting.
+    let setting = cordoned(client, broker).await.ok().flatten().unwrap_or_default();
+    let closed = dirs.into_iter().filter(|dir| is_cordoned(&setting, dir.as_ref()));
+    closed.map(|dir| format!("log dir {dir} of broker {broker} is cordoned, so it takes no replica")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::client::{ConfigEntry, ConfigOrigin};
+    use crate::ops::admin::facts::key_change;
+
+    /// Returns what `check` says about setting `set` on a topic with the settings `has`.
+    fn breaks(has: &str, set: &str, check: impl Fn(&ChangedSettings<'_>) -> Option<String>) -> bool {
+        let pairs = |text: &str| -> Vec<(String, String)> {
+            text.split(' ')
+                .map(|pair| pair.split_once('=').unwrap())
+                .map(|(a, b)| (a.to_owned(), b.to_owned()))
+                .collect()
+        };
+        let entry =
+            |value| ConfigEntry { value: Some(value), origin: ConfigOrigin::Topic, read_only: false, weaker: None };
+        let values: BTreeMap<_, _> = pairs(has).into_iter().map(|(key, value)| (key, entry(value))).collect();
+        let changes: Vec<_> =
+            pairs(set).into_iter().map(|(key, value)| key_change(&values, &key, Some(value))).collect();
+        check(&ChangedSettings { values: &values, changes: &changes }).is_some()
+    }
+
+    #[test]
+    fn a_limit_needs_the_policy_that_applies_it() {
+        for (policy, set, is_broken) in [
+            ("compact", "retention.bytes=5", true),
+            ("compact", "local.retention.ms=5", true),
+            ("", "retention.ms=5", true),
+            ("compact,delete", "retention.ms=5", false),
+            ("compact", "retention.ms=5 cleanup.policy=delete", false),
+            ("compact", "delete.retention.ms=5", false),
+            ("delete", "max.compaction.lag.ms=5", true),
+            ("compact", "max.compaction.lag.ms=5", false),
+        ] {
+            assert_eq!(
+                breaks(&format!("cleanup.policy={policy}"), set, ignored_by_policy),
+                is_broken,
+                "{policy} {set}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_segment_holds_the_largest_batch_and_the_largest_fetch() {
+        for (batch, fetch, is_broken) in [(2000, 2000, false), (2001, 10, true), (10, 2001, true)] {
+            let check = |settings: &ChangedSettings<'_>| small_segments(settings, Some(fetch));
+            assert_eq!(breaks(&format!("max.message.bytes={batch}"), "segment.bytes=2000", check), is_broken);
+        }
     }
 }

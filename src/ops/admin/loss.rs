@@ -1,11 +1,15 @@
-//! Estimates what a change of a topic's config deletes, from the leaders' offsets and sizes.
+//! Draws up the loss account of a change to the running cluster.
+//!
+//! What a change of a topic's config deletes is estimated from the leaders' offsets and sizes. The account also names
+//! the replicas on which the plan frees nothing, and the open transactions that a deletion would split.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::facts::sizes;
-use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, OffsetResult, OffsetSpec};
-use crate::plan::loss::DeletedHead;
-use crate::plan::{KeyChange, LiveLoss, share_of};
+use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, LogDirReport, OffsetResult, OffsetSpec};
+use crate::ops::cluster::transactions::PARTITIONS_PER_REQUEST;
+use crate::plan::loss::{DeletedHead, LossAccount, OfflineReplica, SplitTransaction, Unchecked};
+use crate::plan::{Class, ClusterAction, KeyChange, LiveLoss, LivePlan, share_of};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 const POLICY: &str = "cleanup.policy";
@@ -28,13 +32,89 @@ const HARMLESS: [&str; 11] = [
     "preallocate",
 ];
 
+/// What the planner of a [`LivePlan`] returns.
+pub(crate) struct LiveDraft {
+    pub(crate) plan: LivePlan,
+    pub(crate) loss: LossAccount,
+}
+
+impl From<LivePlan> for LiveDraft {
+    fn from(plan: LivePlan) -> Self {
+        Self { loss: LossAccount::of_admin_plan(&plan), plan }
+    }
+}
+
+/// What the planner of a [`ClusterAction`] returns.
+pub(crate) struct ClusterDraft {
+    pub(crate) action: ClusterAction,
+    pub(crate) class: Class,
+    pub(crate) loss: LossAccount,
+    pub(crate) notes: Vec<String>,
+}
+
+/// Names in each entry the replicas that keep their segments, because their broker is down or their log dir is offline.
+pub(super) async fn name_offline_replicas(client: &Client, metadata: &ClusterMetadata, loss: &mut LossAccount) {
+    if loss.entries.is_empty() {
+        return;
+    }
+    let running: BTreeSet<i32> = metadata.brokers.iter().map(|broker| broker.id).collect();
+    // A replica in an offline log dir does not fetch, so it cannot stay in the ISR of a partition that has a leader.
+    let suspects = metadata.partitions.values().flat_map(|known| {
+        let is_well = |id: &&i32| known.isr.contains(id) && !known.offline.contains(id);
+        known.replicas.iter().filter(move |id| !is_well(id))
+    });
+    let suspects: BTreeSet<i32> = suspects.copied().collect();
+    let mut dirs = BTreeMap::new();
+    for broker in suspects.intersection(&running) {
+        // Without an answer, the controller's list of offline replicas still counts.
+        let reports = client.log_dirs(*broker).await.unwrap_or_default();
+        dirs.insert(*broker, BrokerDirs::of(reports));
+    }
+    let partitions = metadata.partitions.iter();
+    let by_name: BTreeMap<_, _> =
+        partitions.map(|(partition, known)| (partition.to_string(), (partition, known))).collect();
+    for entry in &mut loss.entries {
+        let Some((partition, known)) = by_name.get(&entry.partition) else {
+            continue;
+        };
+        let offline = known.replicas.iter().filter_map(|broker| {
+            let broker_running = running.contains(broker);
+            let dirs = dirs.get(broker);
+            let is_offline = !broker_running
+                || known.offline.contains(broker)
+                || dirs.is_some_and(|dirs| !dirs.offline.is_empty() && !dirs.served.contains(*partition));
+            is_offline.then(|| OfflineReplica {
+                broker: *broker,
+                broker_running,
+                log_dirs: dirs.map_or_default(|dirs| dirs.offline.clone()),
+            })
+        });
+        entry.offline_replicas = offline.collect();
+    }
+}
+
+/// What a broker reports about its log dirs. It lists no replicas for an offline one.
+struct BrokerDirs {
+    offline: Vec<String>,
+    served: BTreeSet<TopicPartition>,
+}
+
+impl BrokerDirs {
+    fn of(reports: Vec<LogDirReport>) -> Self {
+        let (offline, online): (Vec<_>, Vec<_>) = reports.into_iter().partition(|dir| dir.error.is_some());
+        let offline = offline.iter().map(|dir| dir.path.display().to_string());
+        let served = online.into_iter().flat_map(|dir| dir.replicas);
+        Self { offline: offline.collect(), served: served.map(|replica| replica.partition).collect() }
+    }
+}
+
 /// The current and the new log start offset of each partition.
 pub(crate) type DeletedRanges = BTreeMap<TopicPartition, (Offset, Offset)>;
 
-/// What a change deletes.
+/// What a change of a topic's config deletes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct Loss {
+pub(crate) struct ConfigChangeLoss {
     /// The most that each replica loses.
     pub(crate) amount: LiveLoss,
     /// The deleted offset ranges, or `None` if they are unknown.
@@ -65,12 +145,12 @@ struct Limits {
 }
 
 /// A topic's settings before a change and after it.
-pub(super) struct Settings<'a> {
+pub(super) struct ChangedSettings<'a> {
     pub(super) values: &'a BTreeMap<String, ConfigEntry>,
     pub(super) changes: &'a [KeyChange],
 }
 
-impl Settings<'_> {
+impl ChangedSettings<'_> {
     pub(super) fn before(&self, key: &str) -> Option<&str> {
         self.values.get(key)?.value.as_deref()
     }
@@ -221,16 +301,21 @@ pub(crate) async fn loss_of(
     values: &BTreeMap<String, ConfigEntry>,
     changes: &[KeyChange],
     now: Timestamp,
-) -> Result<Loss, ClientError> {
-    let settings = Settings { values, changes };
+) -> Result<ConfigChangeLoss, ClientError> {
+    let settings = ChangedSettings { values, changes };
     // A partition without a leader loses an unknown amount once it has a leader again.
-    let mut deletions: BTreeMap<_, Option<Deletion>> =
+    let mut deletions: BTreeMap<_, Option<LimitDeletion>> =
         metadata.partitions.keys().map(|partition| (partition, None)).collect();
     let Limits { time, size, is_partial, compacts_sooner } = settings.limits();
     // ACLs can hide the partitions of a topic whose config they show.
     let is_partial = is_partial || (deletions.is_empty() && time.or(size).is_some());
-    let mut found =
-        Loss { notes: settings.notes(), is_estimated: size.is_some(), is_partial, compacts_sooner, ..Loss::default() };
+    let mut found = ConfigChangeLoss {
+        notes: settings.notes(),
+        is_estimated: size.is_some(),
+        is_partial,
+        compacts_sooner,
+        ..ConfigChangeLoss::default()
+    };
     if time.is_some() || size.is_some() {
         // A negative timestamp has another meaning in a request.
         let since = time.map(|ms| now.0.saturating_sub(ms).max(0));
@@ -249,7 +334,7 @@ pub(crate) async fn loss_of(
     let is_predicted = !is_partial || deletes_records;
     let heads = deletions.iter().map(|(partition, deletion)| DeletedHead {
         partition: (*partition).clone(),
-        range: deletion.map(Deletion::range_with_part).filter(|(first, end)| !is_partial || first < end),
+        range: deletion.map(LimitDeletion::range_with_part).filter(|(first, end)| !is_partial || first < end),
         bytes: deletion.and_then(|deletion| deletion.bytes),
     });
     found.heads = heads.collect();
@@ -272,7 +357,7 @@ pub(crate) async fn loss_of(
 
 /// What the leader of a partition reports.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct LeaderLog {
+pub(crate) struct ReportedLeaderLog {
     pub(crate) start: Offset,
     pub(crate) end: Offset,
     pub(crate) bytes: u64,
@@ -280,16 +365,40 @@ pub(crate) struct LeaderLog {
     pub(crate) first_kept: Offset,
 }
 
+impl ReportedLeaderLog {
+    /// Returns the bytes beyond a size limit.
+    pub(crate) fn excess(&self, max_bytes: Option<u64>) -> u64 {
+        max_bytes.map_or(0, |max| self.bytes.saturating_sub(max))
+    }
+
+    /// Returns the number of records in `bytes` of it, if all are equally large.
+    pub(crate) fn records_in(&self, bytes: u64) -> u64 {
+        share_of(self.records_before(self.end), bytes, self.bytes)
+    }
+
+    fn records_before(&self, offset: Offset) -> u64 {
+        u64::try_from(offset.0 - self.start.0).unwrap_or(0)
+    }
+
+    fn deletion(&self, max_bytes: Option<u64>, is_tiered: bool) -> LimitDeletion {
+        let expired = self.records_before(self.first_kept);
+        let excess = self.excess(max_bytes);
+        let on_disk = share_of(self.bytes, expired, self.records_before(self.end)).max(excess);
+        let records = expired.max(self.records_in(excess));
+        LimitDeletion { start: self.start, records, bytes: (!is_tiered).then_some(on_disk) }
+    }
+}
+
 /// What is deleted from one partition.
 #[derive(Debug, Clone, Copy)]
-struct Deletion {
+struct LimitDeletion {
     start: Offset,
     records: u64,
     /// `None` for a tiered topic, whose data is partly in remote storage.
     bytes: Option<u64>,
 }
 
-impl Deletion {
+impl LimitDeletion {
     fn range(self, records: u64) -> (Offset, Offset) {
         let end = self.start.0.saturating_add_unsigned(records);
         (self.start, Offset(end))
@@ -313,7 +422,7 @@ pub(crate) async fn leader_logs(
     partitions: &[TopicPartition],
     since: Option<i64>,
     is_tiered: bool,
-) -> Result<BTreeMap<TopicPartition, LeaderLog>, ClientError> {
+) -> Result<BTreeMap<TopicPartition, ReportedLeaderLog>, ClientError> {
     let firsts = match since {
         Some(since) => client.first_since(leader, Timestamp(since), partitions).await?,
         None => BTreeMap::new(),
@@ -328,33 +437,61 @@ pub(crate) async fn leader_logs(
         let end = offset(&ends)?;
         // The count is an upper bound, so it is all records unless the search has shown less.
         let first_kept = if since.is_some() { firsts.get(partition)?.latest(end).unwrap_or(end) } else { start };
-        Some((partition.clone(), LeaderLog { start, end, bytes: *sizes.get(partition)?, first_kept }))
+        Some((partition.clone(), ReportedLeaderLog { start, end, bytes: *sizes.get(partition)?, first_kept }))
     };
     Ok(partitions.iter().filter_map(log).collect())
 }
 
-impl LeaderLog {
-    /// Returns the bytes beyond a size limit.
-    pub(crate) fn excess(&self, max_bytes: Option<u64>) -> u64 {
-        max_bytes.map_or(0, |max| self.bytes.saturating_sub(max))
-    }
+/// The oldest open transaction by the name of its partition. A partition without an answer is missing.
+type OldestOpen = BTreeMap<String, Option<SplitTransaction>>;
 
-    /// Returns the number of records in `bytes` of it, if all are equally large.
-    pub(crate) fn records_in(&self, bytes: u64) -> u64 {
-        share_of(self.records_before(self.end), bytes, self.bytes)
+/// Names in each entry with known offsets the oldest open transaction that begins before its end.
+pub(super) async fn name_split_transactions(client: &Client, metadata: &ClusterMetadata, loss: &mut LossAccount) {
+    let with_offsets = loss.entries.iter().filter(|entry| entry.last_offset.is_some());
+    let names: BTreeSet<&String> = with_offsets.map(|entry| &entry.partition).collect();
+    let mut oldest = OldestOpen::new();
+    for (leader, mut partitions) in metadata.by_leader() {
+        partitions.retain(|partition| names.contains(&partition.to_string()));
+        for some in partitions.chunks(PARTITIONS_PER_REQUEST) {
+            oldest.extend(by_producers(client, leader, some).await);
+        }
+        partitions.retain(|partition| !oldest.contains_key(&partition.to_string()));
+        if !partitions.is_empty() {
+            oldest.extend(by_stable_offsets(client, leader, &partitions).await);
+        }
     }
+    for entry in &mut loss.entries {
+        let Some(last) = entry.last_offset else { continue };
+        if let Some(open) = oldest.get(&entry.partition) {
+            entry.split_transaction = open.filter(|open| open.first_offset <= last);
+        } else {
+            loss.unchecked.insert(Unchecked::SplitTransactions);
+        }
+    }
+}
 
-    fn records_before(&self, offset: Offset) -> u64 {
-        u64::try_from(offset.0 - self.start.0).unwrap_or(0)
-    }
+async fn by_producers(client: &Client, leader: i32, partitions: &[TopicPartition]) -> OldestOpen {
+    let answers = client.open_transactions(leader, partitions).await.unwrap_or_default();
+    let known = answers.into_iter().filter_map(|(partition, answer)| {
+        let oldest = answer.ok()?.into_iter().min_by_key(|open| open.start_offset);
+        let oldest = oldest
+            .map(|open| SplitTransaction { first_offset: open.start_offset, producer_id: Some(open.producer_id) });
+        Some((partition.to_string(), oldest))
+    });
+    known.collect()
+}
 
-    fn deletion(&self, max_bytes: Option<u64>, is_tiered: bool) -> Deletion {
-        let expired = self.records_before(self.first_kept);
-        let excess = self.excess(max_bytes);
-        let on_disk = share_of(self.bytes, expired, self.records_before(self.end)).max(excess);
-        let records = expired.max(self.records_in(excess));
-        Deletion { start: self.start, records, bytes: (!is_tiered).then_some(on_disk) }
-    }
+/// Unlike the list of producers, the last stable offset needs neither Kafka 2.8 nor the right to read the topic.
+async fn by_stable_offsets(client: &Client, leader: i32, partitions: &[TopicPartition]) -> OldestOpen {
+    // In the other order, records that arrive between the two requests would look like a transaction.
+    let ends = client.offsets(leader, OffsetSpec::HighWatermark, partitions).await.unwrap_or_default();
+    let stable = client.last_stable_offsets(leader, partitions).await.unwrap_or_default();
+    let known = stable.into_iter().filter_map(|(partition, answer)| {
+        let first_offset = answer.ok()??;
+        let is_open = first_offset < ends.get(&partition)?.ok()??;
+        Some((partition.to_string(), is_open.then_some(SplitTransaction { first_offset, producer_id: None })))
+    });
+    known.collect()
 }
 
 #[cfg(test)]
@@ -379,7 +516,7 @@ mod tests {
     fn limits(values: &BTreeMap<String, ConfigEntry>, changes: &[(&str, Option<&str>)]) -> Limits {
         let change = |(key, value): &(&str, Option<&str>)| key_change(values, key, value.map(str::to_owned));
         let changes: Vec<_> = changes.iter().map(change).collect();
-        let settings = Settings { values, changes: &changes };
+        let settings = ChangedSettings { values, changes: &changes };
         settings.limits()
     }
 
@@ -462,7 +599,7 @@ mod tests {
         let local = [("local.retention.ms", Some("1"))];
         assert_eq!(limits(&topic, &local), SAME);
         let changes = [key_change(&topic, "retention.ms", Some("1".to_owned()))];
-        let settings = Settings { values: &topic, changes: &changes };
+        let settings = ChangedSettings { values: &topic, changes: &changes };
         assert!(settings.notes()[0].starts_with("tiered"));
     }
 }

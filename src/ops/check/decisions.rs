@@ -7,7 +7,7 @@ use crate::format::file_name::PartitionFile;
 use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Context;
-use crate::plan::loss::{Cause, Count, Holders, LossAccount, LossEntry, has_lost_tail};
+use crate::plan::loss::{Count, Holders, LossAccount, LossCause, LossEntry, has_lost_tail};
 use crate::plan::preflight::{METADATA_LOG_DIR, Problem, StartupEffect};
 use crate::plan::{FileStamp, LossDecision, OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::terms::{Order, TopicPartition};
@@ -78,7 +78,7 @@ impl OpenDecisions {
             Verdict::Ask(_) => self.changed_since = true,
             Verdict::Recover => {
                 let mut entries = LossAccount::of_log(&log, holders).entries.into_iter();
-                if let Some(trim) = entries.find(|entry| entry.cause == Cause::Plan)
+                if let Some(trim) = entries.find(|entry| entry.cause == LossCause::Plan)
                     && is_same(&log, now)
                 {
                     self.trims.insert(log.dir_name, trim);
@@ -99,7 +99,7 @@ impl OpenDecisions {
         });
         for cut in &mut listed {
             if let Some(trim) = self.trims.get(&cut.partition)
-                && (cut.cause, cut.count) == (Cause::StartupRecovery, Count::Unknown)
+                && (cut.cause, cut.count) == (LossCause::StartupRecovery, Count::Unknown)
                 && cut.first_offset == trim.first_offset
             {
                 (cut.count, cut.bytes) = (trim.count, trim.bytes);

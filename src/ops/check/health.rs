@@ -4,33 +4,32 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::check::health::cluster::ClusterHealth;
 use crate::check::health::controller::NodeKind;
 use crate::check::health::diagnosis::DiagnosisRun;
+use crate::check::health::facts::ClusterHealth;
 use crate::check::health::startup::{StartupCheck, count_losses};
 use crate::check::health::{
-    ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
+    ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, OngoingStartup, ProcessPhase,
 };
 use crate::disk::Volume;
 use crate::engine::LiveStore;
 use crate::host::Host;
 use crate::host::ports::is_dedicated_controller;
-use crate::observe::{CatchUp, History, ProcessIdentity};
+use crate::observe::{CatchUp, ProcessIdentity, StartupHistory};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::replicas::sample_with_rates;
 use crate::ops::cluster::sampler::{ClusterSampler, finalized_features};
 use crate::ops::diagnosis::{FROZEN, diagnose};
 use crate::ops::quorum::{ControllerSampler, MetadataView};
 use crate::ops::startup::catch_up::of_image;
-use crate::ops::startup::lifecycle::{ShutdownWatch, locking_krescue};
-use crate::ops::startup::probe::{StartupProbe, process_age_ms};
+use crate::ops::startup::probe::{ShutdownWatch, StartupProbe, locking_krescue, process_age_ms};
 use crate::ops::{OpError, clock};
 use crate::plan::LiveAction;
 use crate::plan::preflight::{self, LogDirFacts};
-use crate::plan::volumes::{DirState, Pressure};
-use crate::present::admin::report::readable_description;
+use crate::plan::volumes::{LogDirState, Pressure};
+use crate::present::admin::readable_description;
+use crate::present::replicas::ReplicaReport;
 use crate::present::replicas::facts::ClusterFacts;
-use crate::present::replicas::report::ReplicaReport;
 use crate::terms::Timestamp;
 use crate::terms::broker_login::LoginOffer;
 
@@ -51,7 +50,7 @@ pub(super) struct ProcessSample {
     node_kind: NodeKind,
     phase: ProcessPhase,
     check: Option<StartupCheck>,
-    no_history: History,
+    no_history: StartupHistory,
     dirs: Vec<DirSample>,
     catch_up: Option<CatchUp>,
     cluster: Option<Result<Answer, String>>,
@@ -80,7 +79,7 @@ impl ProcessSample {
         let dirs = startup.dirs.iter().map(|dir| DirSample {
             path: dir.path.clone(),
             name: dir.path.display().to_string(),
-            state: if unreadable.contains(&dir.path) { DirState::Unknown } else { dir_state(dir, &failing) },
+            state: if unreadable.contains(&dir.path) { LogDirState::Unknown } else { dir_state(dir, &failing) },
             free: dir.volume.as_ref().map(|volume| volume.available),
             pressure: pressure.iter().find(|volume| volume.holds(&dir.path)).cloned(),
         });
@@ -89,7 +88,7 @@ impl ProcessSample {
             node_kind: if is_controller { NodeKind::Controller(None) } else { NodeKind::Broker },
             phase: phase(host, probe, check.as_ref()),
             check,
-            no_history: History::default(),
+            no_history: StartupHistory::default(),
             dirs: dirs.collect(),
             catch_up: None,
             cluster: None,
@@ -126,7 +125,7 @@ impl ProcessSample {
 
     pub(super) fn facts<'a>(&'a self, probe: &'a StartupProbe) -> HealthFacts<'a> {
         let startup = match probe {
-            StartupProbe::Starting(report) => Some(Startup {
+            StartupProbe::Starting(report) => Some(OngoingStartup {
                 report,
                 history: report.history.as_ref().unwrap_or(&self.no_history),
                 problems: &report.troubles,
@@ -161,17 +160,17 @@ impl ProcessSample {
     }
 }
 
-fn dir_state(dir: &LogDirFacts, failing: &[PathBuf]) -> DirState {
+fn dir_state(dir: &LogDirFacts, failing: &[PathBuf]) -> LogDirState {
     if Volume::missing_mount(&dir.path).is_some() {
-        DirState::NotMounted
-    } else if dir.state != preflight::DirState::Listed {
-        DirState::Missing
+        LogDirState::NotMounted
+    } else if dir.state != preflight::DirListing::Listed {
+        LogDirState::Missing
     } else if failing.contains(&dir.path) {
-        DirState::Failing
+        LogDirState::Failing
     } else if dir.volume.as_ref().is_some_and(|volume| volume.read_only) {
-        DirState::ReadOnly
+        LogDirState::ReadOnly
     } else {
-        DirState::Online
+        LogDirState::Online
     }
 }
 

@@ -1,64 +1,63 @@
-//! The one check of a stopped, starting or running broker: its problems, verdict, loss account and next step.
+//! The one check of a stopped, starting or running broker: its problems, verdict, loss account, next step and exit
+//! code.
+//!
+//! The exit code depends only on problems that the report shows. A broker that its supervisor keeps starting can be
+//! checked as if it had been stopped, to preview its route.
 
-mod bans;
 mod decisions;
-mod exit;
 mod gather;
 mod health;
-mod preview;
-mod restarts;
-mod sources;
-mod start_risk;
 mod startup;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-pub(crate) use self::bans::Bans;
-pub(crate) use self::decisions::OpenDecisions;
-pub(crate) use self::exit::{FailPolicy, exit_of};
 use self::gather::Scan;
-pub(crate) use self::gather::rule_facts;
 use self::health::ProcessSample;
-pub(crate) use self::preview::outline_after_stop;
-pub(crate) use self::sources::version_check;
-pub(crate) use self::startup::StartupChecker;
-use crate::check::label::Label;
-use crate::check::verdict::{Impact, StartVerdict};
+use crate::check::outline::Outline;
+use crate::check::report::{BrokerState, HostReport, Stage, StartRisk};
+use crate::check::step::NextStep;
+use crate::check::verdict::{Label, StartVerdict, StartupImpact, is_unreadable};
 use crate::check::{CheckFacts, judge};
-use crate::engine::{DraftPlan, PlanHandle, Reading};
+use crate::engine::{DraftPlan, PlanHandle, Reading, read_follower_logs};
+use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT};
+use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::host::ports::is_dedicated_controller;
+use crate::host::{Host, HostAccess, Network, WhileRunning, has_problems};
+use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::deleted::diagnose_deleted;
 use crate::ops::diagnosis::{container_failures, refusals_while_stopped, unattended_losses};
-use crate::ops::volumes::pressure::{pressures, pressures_after_startup};
-use crate::route::{self, Planned};
-
-use crate::check::report::{BrokerState, HostReport, Stage};
-use crate::check::step::NextStep;
-use crate::host::Host;
-use crate::host::ports::is_dedicated_controller;
-use crate::host::{HostAccess, Network};
-use crate::ops::OpError;
-use crate::ops::next_step::{Advisor, OutlineRequest, Proposal, Step, broker_of};
-use crate::ops::offline::account::Books;
-use crate::ops::offline::inventory::Inventory;
+use crate::ops::next_step::{Advisor, OutlineRequest, Proposal, RequestStep, broker_of};
+use crate::ops::offline::account::{Books, Inventory};
 use crate::ops::offline::prepare::{Observer, Unobserved};
 use crate::ops::offline::repeated_options;
 use crate::ops::startup::probe::{StartupProbe, probe_startup, starting_process};
+use crate::ops::volumes::pressure::{pressures, pressures_after_startup};
+use crate::ops::{Exit, OpError};
 use crate::plan::RecoveryPlan;
-use crate::plan::preflight::{Problem, crash_cost};
+use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, StartupFacts, crash_cost, dir_reads};
 use crate::present::confirm::PlanSummary;
-use crate::present::offline::options::PartitionRepairs;
+use crate::present::offline::repair_options::PartitionRepairs;
+use crate::route::{self, Planned};
+use crate::terms::{Offset, TopicPartition};
+
+pub(crate) use self::decisions::OpenDecisions;
+pub(crate) use self::gather::{rule_facts, version_check};
+pub(crate) use self::startup::{Bans, StartupChecker};
+
+/// Even a slow disk reads less than this before anyone has read the risk of an early start.
+const LONG_SCAN_BYTES: u64 = 64 << 20;
 
 /// How much of the partitions the caller wants read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Depth {
+pub(crate) enum CheckDepth {
     /// Names, sizes and small files.
     Structure,
     /// Also the batches that startup would read. They are read only while the broker is stopped.
     Batches,
 }
 
-impl Depth {
+impl CheckDepth {
     /// Returns what a check of this depth reads of the broker.
     pub(crate) fn reading(self, host: &Host) -> Reading {
         if self == Self::Batches && host.presence.is_down() { Reading::AsBoot } else { Reading::Structure }
@@ -73,7 +72,7 @@ pub(crate) trait CheckObserver: Observer {
     }
 
     /// Takes the result so far, whenever it has grown. An error ends the check.
-    fn on_partial(&mut self, _partial: &Checked) -> Result<(), OpError> {
+    fn on_partial(&mut self, _partial: &CheckedHost) -> Result<(), OpError> {
         Ok(())
     }
 
@@ -113,14 +112,14 @@ impl CheckObserver for Unobserved {}
 
 /// A report, and what it was made from.
 #[derive(Debug)]
-pub(crate) struct Checked {
+pub(crate) struct CheckedHost {
     pub(crate) report: HostReport,
     /// The problems as the preflight rules gave them.
     pub(crate) by_rules: Vec<Problem>,
     /// The scan or the listing. It is `None` before the scan.
     pub(crate) plan: Option<Arc<RecoveryPlan>>,
     /// The request of the next step, if that is a plan.
-    pub(crate) step: Option<Step>,
+    pub(crate) step: Option<RequestStep>,
     /// What that step is about, unless it is the step of a running broker's health.
     pub(crate) planned: Planned,
     /// The repair options that were compared.
@@ -132,122 +131,7 @@ pub(crate) struct Checked {
     pub(crate) bans: Option<Bans>,
 }
 
-/// Runs only the preflight rules.
-pub(crate) fn check_rules(host: &Host) -> HostReport {
-    judge(&gather::first_facts(host), None)
-}
-
-/// Checks a broker.
-///
-/// # Errors
-///
-/// The scan failed or was cancelled, or `observer` returned an error.
-pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver) -> Result<Checked, OpError> {
-    let context = host.context();
-    let startup = host.startup();
-    let reading = depth.reading(host);
-    let is_scan = reading != Reading::Structure;
-    let (mut facts, mut checked, plan) = std::thread::scope(|scope| {
-        // The host remembers the volumes. They are read here because the rules use only one core.
-        if host.presence.is_down() {
-            let _ = std::thread::Builder::new().spawn_scoped(scope, || pressures(context, host));
-        }
-        let mut facts = gather::first_facts(host);
-        let checked = Checked::before_scan(host, &mut facts, is_scan, observer)?;
-        let mut spec = host.spec(context);
-        spec.reading = reading;
-        Ok::<_, OpError>((facts, checked, Arc::new(observer.scan(host.start_check(context, spec)?)?.plan)))
-    })?;
-    facts.saved_scan = host.saved_scan_use(&startup, &plan);
-    let starting = starting_process(host).ok().map(|_| startup::check_startup(host, &checked.by_rules, None));
-    let is_forbidden = starting.iter().any(|startup| !startup.hazards.is_empty());
-    checked.probe = probe_startup(host, &plan, is_forbidden);
-    match checked.probe {
-        StartupProbe::Starting(_) => facts.broker = BrokerState::Starting,
-        StartupProbe::NotStarting | StartupProbe::StoppedInRecovery => {
-            facts.pressure = pressures_after_startup(context, host);
-        }
-        StartupProbe::Unknown => facts.pressure = pressures(context, host),
-    }
-    checked.decisions = (!is_scan).then(|| OpenDecisions::of(context, host, &plan)).flatten();
-    checked.plan = Some(Arc::clone(&plan));
-
-    let scan = Scan { plan: &plan, reading, decisions: checked.decisions.as_ref() };
-    let books = Books { context, host, inventory: Inventory::of(host, &startup) };
-    let mut awaits_commits = gather::add_scan(&mut facts, &books, scan);
-    if !is_scan && let Some(with_answer) = with_answer_of_peers(host, &facts, scan) {
-        facts = with_answer;
-    }
-    if is_forbidden && let Some(bans) = Bans::load(host) {
-        bans.add_cuts(host, &mut facts, &plan);
-    }
-    if let Some(verified) = observer.verified() {
-        facts.verified = verified;
-        facts.sources.unread_txn_segments = 0;
-    }
-    facts.refusals = refusals_while_stopped(host).unwrap_or_default();
-    let sample =
-        host.presence.is_running().then(|| ProcessSample::take(host, &checked.probe, starting, &facts.pressure));
-    if let Some(sample) = &sample {
-        facts.diagnoses.clone_from(&sample.diagnosed.diagnoses);
-        if !sample.facts(&checked.probe).is_serving() {
-            facts.diagnoses.extend(container_failures(host));
-        }
-    }
-    checked.judge(&facts, sample.as_ref());
-    checked.bans = is_scan.then(|| Bans::record(host, &checked.report)).flatten();
-
-    // A commit beyond a log end is a warning, so only an all-clear must wait for the commits.
-    if checked.report.assessment.verdict == StartVerdict::SafeToStart && std::mem::take(&mut awaits_commits) {
-        gather::add_commits(&mut facts, host, &plan);
-        checked.judge(&facts, sample.as_ref());
-    }
-    observer.on_partial(&checked)?;
-    let late = if awaits_commits { gather::add_commits(&mut facts, host, &plan) } else { 0 };
-    if late > 0 {
-        checked.judge(&facts, sample.as_ref());
-        observer.on_late(checked.report.problems.rchunks(late).next().unwrap_or_default())?;
-    }
-    if is_scan {
-        books.name_groups_if_cheap(&mut facts.loss, &plan);
-    }
-    facts.stage = Stage::Complete;
-    checked.judge(&facts, sample.as_ref());
-    let proposal = checked.first_step(host, is_scan.then(|| Arc::clone(&plan)), observer);
-    // The trial plans of the step can have read more.
-    if std::mem::replace(&mut facts.saved_scan, host.saved_scan_use(&startup, &plan)) != facts.saved_scan {
-        checked.judge(&facts, sample.as_ref());
-    }
-    Ok(match proposal {
-        Some(proposal) => checked.with_step(proposal),
-        None => checked,
-    })
-}
-
-/// Returns the facts of a listing again, with the answer of the other brokers. They are asked only if nothing but a
-/// loss forbids the start, because the leaders may make up for it.
-fn with_answer_of_peers(host: &Host, unasked: &CheckFacts, listing: Scan<'_>) -> Option<CheckFacts> {
-    let worst = || judge(unasked, None).problems.iter().map(Impact::of).min();
-    if !host.presence.is_down() || host.has_cluster_answer() || worst() != Some(Impact::DataLoss) {
-        return None;
-    }
-    let host = &host.with_access(HostAccess { network: Network::Peers, ..host.access() });
-    host.cluster()?;
-    let startup = host.startup();
-    let mut facts = CheckFacts {
-        pressure: unasked.pressure.clone(),
-        diagnoses: unasked.diagnoses.clone(),
-        ..gather::first_facts(host)
-    };
-    gather::add_scan(
-        &mut facts,
-        &Books { context: host.context(), host, inventory: Inventory::of(host, &startup) },
-        listing,
-    );
-    Some(facts)
-}
-
-impl Checked {
+impl CheckedHost {
     /// Reports the result of the rules, and a step that is needed whatever a scan will find.
     fn before_scan(
         host: &Host,
@@ -265,7 +149,7 @@ impl Checked {
         }
         let is_awaited = is_scan && observer.wants_step();
         if is_awaited {
-            facts.start_risk = start_risk::start_risk(host, &judge(facts, None));
+            facts.start_risk = start_risk(host, &judge(facts, None));
         }
         let report = judge(facts, None);
         let mut checked = Self {
@@ -347,7 +231,224 @@ impl Checked {
     }
 }
 
+/// Runs only the preflight rules.
+pub(crate) fn check_rules(host: &Host) -> HostReport {
+    judge(&gather::first_facts(host), None)
+}
+
+/// Checks a broker.
+///
+/// # Errors
+///
+/// The scan failed or was cancelled, or `observer` returned an error.
+pub(crate) fn check(host: &Host, depth: CheckDepth, observer: &mut dyn CheckObserver) -> Result<CheckedHost, OpError> {
+    let context = host.context();
+    let startup = host.startup();
+    let reading = depth.reading(host);
+    let is_scan = reading != Reading::Structure;
+    let (mut facts, mut checked, plan) = std::thread::scope(|scope| {
+        // The host remembers the volumes. They are read here because the rules use only one core.
+        if host.presence.is_down() {
+            let _ = std::thread::Builder::new().spawn_scoped(scope, || pressures(context, host));
+        }
+        let mut facts = gather::first_facts(host);
+        let checked = CheckedHost::before_scan(host, &mut facts, is_scan, observer)?;
+        let mut spec = host.spec(context);
+        spec.reading = reading;
+        Ok::<_, OpError>((facts, checked, Arc::new(observer.scan(host.start_check(context, spec)?)?.plan)))
+    })?;
+    facts.saved_scan = host.saved_scan_use(&startup, &plan);
+    let starting = starting_process(host).ok().map(|_| startup::check_startup(host, &checked.by_rules, None));
+    let is_forbidden = starting.iter().any(|startup| !startup.hazards.is_empty());
+    checked.probe = probe_startup(host, &plan, is_forbidden);
+    match checked.probe {
+        StartupProbe::Starting(_) => facts.broker = BrokerState::Starting,
+        StartupProbe::NotStarting | StartupProbe::StoppedInRecovery => {
+            facts.pressure = pressures_after_startup(context, host);
+        }
+        StartupProbe::Unknown => facts.pressure = pressures(context, host),
+    }
+    checked.decisions = (!is_scan).then(|| OpenDecisions::of(context, host, &plan)).flatten();
+    checked.plan = Some(Arc::clone(&plan));
+
+    let scan = Scan { plan: &plan, reading, decisions: checked.decisions.as_ref() };
+    let books = Books { context, host, inventory: Inventory::of(host, &startup) };
+    let mut awaits_commits = gather::add_scan(&mut facts, &books, scan);
+    if !is_scan && let Some(with_answer) = with_answer_of_peers(host, &facts, scan) {
+        facts = with_answer;
+    }
+    if is_forbidden && let Some(bans) = Bans::load(host) {
+        bans.add_cuts(host, &mut facts, &plan);
+    }
+    if let Some(verified) = observer.verified() {
+        facts.verified = verified;
+        facts.sources.unread_txn_segments = 0;
+    }
+    facts.refusals = refusals_while_stopped(host).unwrap_or_default();
+    let sample =
+        host.presence.is_running().then(|| ProcessSample::take(host, &checked.probe, starting, &facts.pressure));
+    if let Some(sample) = &sample {
+        facts.diagnoses.clone_from(&sample.diagnosed.diagnoses);
+        if !sample.facts(&checked.probe).is_serving() {
+            facts.diagnoses.extend(container_failures(host));
+        }
+    }
+    checked.judge(&facts, sample.as_ref());
+    checked.bans = is_scan.then(|| Bans::record(host, &checked.report)).flatten();
+
+    // A commit beyond a log end is a warning, so only an all-clear must wait for the commits.
+    if checked.report.assessment.verdict == StartVerdict::SafeToStart && std::mem::take(&mut awaits_commits) {
+        gather::add_commits(&mut facts, host, &plan);
+        checked.judge(&facts, sample.as_ref());
+    }
+    observer.on_partial(&checked)?;
+    let late = if awaits_commits { gather::add_commits(&mut facts, host, &plan) } else { 0 };
+    if late > 0 {
+        checked.judge(&facts, sample.as_ref());
+        observer.on_late(checked.report.problems.rchunks(late).next().unwrap_or_default())?;
+    }
+    if is_scan {
+        books.name_groups_if_cheap(&mut facts.loss, &plan);
+    }
+    facts.stage = Stage::Complete;
+    checked.judge(&facts, sample.as_ref());
+    let proposal = checked.first_step(host, is_scan.then(|| Arc::clone(&plan)), observer);
+    // The trial plans of the step can have read more.
+    if std::mem::replace(&mut facts.saved_scan, host.saved_scan_use(&startup, &plan)) != facts.saved_scan {
+        checked.judge(&facts, sample.as_ref());
+    }
+    Ok(match proposal {
+        Some(proposal) => checked.with_step(proposal),
+        None => checked,
+    })
+}
+
+/// Returns the facts of a listing again, with the answer of the other brokers. They are asked only if nothing but a
+/// loss forbids the start, because the leaders may make up for it.
+fn with_answer_of_peers(host: &Host, unasked: &CheckFacts, listing: Scan<'_>) -> Option<CheckFacts> {
+    let worst = || judge(unasked, None).problems.iter().map(StartupImpact::of).min();
+    if !host.presence.is_down() || host.has_cluster_answer() || worst() != Some(StartupImpact::DataLoss) {
+        return None;
+    }
+    let host = &host.with_access(HostAccess { network: Network::Peers, ..host.access() });
+    host.cluster()?;
+    let startup = host.startup();
+    let mut facts = CheckFacts {
+        pressure: unasked.pressure.clone(),
+        diagnoses: unasked.diagnoses.clone(),
+        ..gather::first_facts(host)
+    };
+    gather::add_scan(
+        &mut facts,
+        &Books { context: host.context(), host, inventory: Inventory::of(host, &startup) },
+        listing,
+    );
+    Some(facts)
+}
+
 /// Opens the broker of `earlier` again, and checks its names and sizes.
 pub(crate) fn check_structure(earlier: &Host) -> Result<HostReport, OpError> {
-    Ok(check(&earlier.reopen(HostAccess::PREFLIGHT_STRUCTURE)?, Depth::Structure, &mut Unobserved)?.report)
+    Ok(check(&earlier.reopen(HostAccess::PREFLIGHT_STRUCTURE)?, CheckDepth::Structure, &mut Unobserved)?.report)
+}
+
+/// An observer that only asks for an outline which spares these topics.
+struct Sparing(BTreeSet<String>);
+
+impl Observer for Sparing {}
+
+impl CheckObserver for Sparing {
+    fn wants_outline(&self) -> Option<BTreeSet<String>> {
+        Some(self.0.clone())
+    }
+}
+
+/// Returns the route that begins with the stop. It scans no batch, because each startup rewrites the files.
+pub(crate) fn outline_after_stop(host: &Host, spared: BTreeSet<String>) -> Result<Arc<Outline>, OpError> {
+    let host = host.reopen(HostAccess { metadata: WhileRunning::Read, ..host.access() })?.as_stopped();
+    let outline = check(&host, CheckDepth::Structure, &mut Sparing(spared))?.report.outline;
+    outline.ok_or_else(|| OpError::failed("the check has chosen no route"))
+}
+
+/// Returns what an operator risks by starting the broker before the scan has ended. Returns `None` if the scan is short,
+/// or the rules have already found a reason to wait.
+fn start_risk(host: &Host, report: &HostReport) -> Option<StartRisk> {
+    let startup = host.startup();
+    let reads = dir_reads(&startup, |dir| !dir.is_clean());
+    let unflushed = reads.iter().flat_map(|dir| &dir.logs).map(|(_, bytes)| *bytes);
+    if unflushed.fold(0, u64::saturating_add) < LONG_SCAN_BYTES || report.verdict().is_some() {
+        return None;
+    }
+
+    let proof = |partition: &TopicPartition| host.cluster()?.proof(partition);
+    let mut ends = checkpointed_ends(&startup);
+    // The log ends cost a read in each partition, which only an all-clear is worth.
+    if ends.keys().all(|partition| proof(partition).is_some()) {
+        let logs = read_follower_logs(host.disk(), &host.log_dirs);
+        for (partition, end) in &mut ends {
+            *end = logs.get(*partition).map_or(Offset(i64::MAX), |replica| replica.log.log_end.max(*end));
+        }
+    }
+    ends.retain(|partition, end| !proof(partition).is_some_and(|proof| proof.covers(*end)));
+    if !ends.is_empty() {
+        return Some(StartRisk::Unproved(ends.len() as u64));
+    }
+    // A follower fetches only after its log end offset, so its leader makes up for no other loss.
+    let last_stop = report.last_stop.as_ref();
+    let missing = MissingRecords::for_verdict(host.context(), host, &host.startup(), None, last_stop);
+    let is_doubt = |problem: &Problem| {
+        StartupImpact::of(problem) <= StartupImpact::Damage
+            || is_unreadable(problem)
+            || matches!(problem.kind, ProblemKind::UnfinishedJob | ProblemKind::LastStop | ProblemKind::Blocks)
+    };
+    (missing.problems.is_empty() && !report.problems.iter().any(is_doubt)).then_some(StartRisk::Nothing)
+}
+
+/// Returns the offset that each partition has reached according to its checkpoints.
+fn checkpointed_ends(facts: &StartupFacts) -> HashMap<&TopicPartition, Offset> {
+    let mut ends = HashMap::new();
+    for dir in &facts.dirs {
+        let marks = high_watermarks(dir);
+        for log in dir.logs() {
+            if let DirName::Normal(partition) = &log.parsed {
+                let mark = marks.as_ref().and_then(|marks| marks.get(partition));
+                ends.insert(partition, log.recovery_point.max(mark.unwrap_or_default()));
+            }
+        }
+    }
+    ends
+}
+
+fn high_watermarks(dir: &LogDirFacts) -> Option<OffsetCheckpoint> {
+    let checkpoint = dir.checkpoints.iter().find(|checkpoint| checkpoint.name == HIGH_WATERMARK_CHECKPOINT)?;
+    OffsetCheckpoint::parse(checkpoint.file.bytes()?).ok()
+}
+
+/// The results that make a check exit with [`Exit::Findings`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FailPolicy {
+    /// Any finding that is not harmless.
+    Findings,
+    /// The verdict DO NOT START, or an unknown outcome.
+    Loss,
+    /// Either of the above.
+    Warning,
+}
+
+impl FailPolicy {
+    /// Returns the exit code for the report of a check that was asked for `depth`.
+    pub(crate) fn exit(self, report: &HostReport, depth: CheckDepth) -> Exit {
+        let may_lose = report.verdict() == Some(StartVerdict::DoNotStart)
+            || depth == CheckDepth::Batches && report.broker != BrokerState::Stopped
+            || report.problems.iter().any(is_unreadable);
+        match self {
+            Self::Loss | Self::Warning if may_lose => Exit::Findings,
+            Self::Loss => Exit::Ok,
+            Self::Findings | Self::Warning => exit_of(&report.problems),
+        }
+    }
+}
+
+/// Returns [`Exit::Findings`] if any problem is more than a harmless note.
+pub(crate) fn exit_of(problems: &[Problem]) -> Exit {
+    if has_problems(problems.iter().map(|problem| &problem.finding)) { Exit::Findings } else { Exit::Ok }
 }

@@ -1,29 +1,143 @@
 //! Selects the segments that a cleanup may delete, and decides which of them count as data loss.
 //!
-//! A segment is harmless only if Kafka would delete it under settings that are known and by a clock that can be trusted.
+//! A segment is harmless only if Kafka would delete it under settings that are known and by a clock that can be
+//! trusted. The selection also checks how far MirrorMaker 2 has copied each partition.
+//!
+//! Kafka 4 can empty its metadata log on a full volume, and the repair of that log needs free space. A topic that this
+//! host's metadata does not know is then offered if the controllers or a backup know it, or if the operator names it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::atomic::AtomicU64;
 
-use super::lost_metadata::SegmentQuery;
-use super::mirrors::with_mirrors;
-use crate::engine::UNREAD_END;
+use crate::disk::Storage as _;
+use crate::engine::{EndNeed, FactsRequest, UNREAD_END, read_copied_facts};
 use crate::host::Host;
 use crate::log::FindingCode;
+use crate::mirror::{
+    CopiedTo, HiddenMirror, MirrorClusterFacts, Thinning, copied_to, hidden_mirrors, may_be_mirrored, shows_a_mirror,
+    unread_syncs,
+};
+use crate::ops::retention::host_logs::{Extent, ask_and_read};
 use crate::ops::retention::{HostLogs, Unsure};
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::{
-    CleanupGoal, FreeableLog, RowName, freeable, past_retention, uploaded_segments, with_active_segment,
+    Choices, CleanupGoal, FreeableLog, MirrorCopy, RowName, freeable, past_retention, uploaded_segments,
+    with_active_segment,
 };
 use crate::plan::retention::{LogRole, PolicyEvidence, RetainedLog, RetentionLimits, WhatIf, plan_retention};
-use crate::present::cleanup::request::CleanupAsk;
-use crate::present::text::{bytes, duration, topic_list};
-use crate::terms::{Timestamp, TopicPartition};
+use crate::present::cleanup::request::RequestedCleanup;
+use crate::present::text::{bytes, duration, plural, topic_list};
+use crate::terms::{CommandLine, Timestamp, TopicPartition};
 
 /// The clock is trusted if it is at most this far from the broker's last write.
 const CLOCK_TRUSTED_MS: u64 = 3_600_000;
 
 /// The list has the unexpired active segments of a topic that is not named if they have this many bytes together.
 const MIN_LISTED_ACTIVE: u64 = 1 << 20;
+
+/// The prefix of the offset-syncs topics.
+const SYNCS_PREFIX: &str = "mm2-offset-syncs.";
+
+/// The question which segments can be deleted.
+pub(super) struct SegmentQuery<'a> {
+    pub(super) ask: &'a RequestedCleanup,
+    pub(super) choices: &'a Choices,
+    /// The log dirs on the volume to be freed.
+    pub(super) on: &'a [PathBuf],
+    pub(super) may_read: bool,
+    pub(super) ends: EndNeed,
+}
+
+impl SegmentQuery<'_> {
+    /// Returns the topics that the operator allows to lose valid records.
+    pub(super) fn topics(&self) -> impl Iterator<Item = &str> {
+        let others = self.choices.volumes.iter().filter_map(|volume| volume.topic.as_deref());
+        others.chain(self.choices.topic.as_deref())
+    }
+
+    /// Reads the partitions with the best settings that can be found, and selects their deletable segments.
+    pub(super) fn answer(&self, context: &Context, own: &Host) -> Result<(HostLogs, Deletable), OpError> {
+        let substitute = own.with_substitute_settings();
+        let host = substitute.as_ref().unwrap_or(own);
+        let (shortened, limits) = match self.ask {
+            RequestedCleanup::Shorten(shorten) => (shorten.names.as_slice(), shorten.limits),
+            _ => (&[][..], WhatIf::default()),
+        };
+        let mut read = ask_and_read(context, host, None, Extent::Cleanup(shortened, limits, self.ends))?;
+        let is_here = |topic: &str| read.host.logs.iter().any(|log| log.facts.topic_partition.topic == topic);
+        if let Some(topic) =
+            self.topics().chain(self.choices.topics.keys().map(String::as_str)).find(|topic| !is_here(topic))
+        {
+            return Err(OpError::usage(format!("this broker has no partition of topic {topic}"))
+                .hint(format!("{} lists its topics.", CommandLine::segments())));
+        }
+        let mut unnamed = self.unknown_topics(context, host, &read.host.logs);
+        let shortened = if limits.is_empty() { &[] } else { shortened };
+        let requested = shortened.iter().map(|name| name.trim_end_matches(':')).chain(self.topics());
+        let named: BTreeSet<&str> = requested.filter(|topic| unnamed.remove(*topic).is_some()).collect();
+        let mut notes = BTreeSet::new();
+        for RetainedLog { facts, limits, .. } in &mut read.host.logs {
+            let topic = facts.topic_partition.topic.as_str();
+            if named.contains(topic) && limits.evidence.policy != PolicyEvidence::Known {
+                limits.evidence.policy = PolicyEvidence::NeverCompacted;
+                notes.insert(format!(
+                    "The cleanup.policy of {topic} is unknown. If it is compact, this plan can delete the only value of a key."
+                ));
+            }
+        }
+        let mut deletable = deletable_logs(context, host, self, &read)?;
+        let image = substitute.as_ref().and_then(|host| host.topics().image.as_deref());
+        let image = if matches!(self.ask, RequestedCleanup::PastRetention(_)) { None } else { image };
+        for log in &mut deletable.logs {
+            let topic = log.topic_partition.topic.as_str();
+            if named.contains(topic) || image.is_some_and(|image| image.topic(topic).is_some()) {
+                // Where the other replicas are unknown, the planner offers only this many segments.
+                log.presumed_past = log.segments.len();
+            }
+        }
+        notes.extend(substitute.iter().map(|host| {
+            format!("This host's metadata log is incomplete, so the topic settings are from {}.", host.topics().source)
+        }));
+        if !unnamed.is_empty() && named.is_empty() && matches!(self.ask, RequestedCleanup::Free(_)) {
+            notes.insert(
+                "To delete records of a topic that no metadata describes, name it with --from-topic TOPIC.".to_owned(),
+            );
+        }
+        deletable.notes.extend(notes);
+        deletable.unnamed = unnamed;
+        Ok((read, deletable))
+    }
+
+    /// Returns the topics that only the operator can choose, with the bytes that each would free.
+    fn unknown_topics(&self, context: &Context, host: &Host, logs: &[RetainedLog]) -> BTreeMap<String, u64> {
+        let topics = host.topics();
+        let replicas = host.replicas();
+        let mut found = BTreeMap::<String, u64>::new();
+        let mut protected = BTreeSet::new();
+        for retained @ RetainedLog { facts, limits, .. } in logs {
+            let topic = &facts.topic_partition.topic;
+            let has_no_policy = limits.evidence.policy == PolicyEvidence::Unknown;
+            // A name overrules neither a sign of compaction nor a mistake in the settings.
+            let has_settings = || {
+                topics.named.contains_key(topic)
+                    || topics.image.as_ref().is_some_and(|image| image.topic(topic).is_some())
+            };
+            if has_no_policy && (facts.cleaner_offset.is_some() || topics.damage.is_none() || has_settings()) {
+                protected.insert(topic);
+            } else if self.on.contains(&facts.log_dir)
+                && (has_no_policy || replicas(&facts.topic_partition).is_none())
+                && let closed = freeable(facts, limits, &plan_retention(facts, limits, context.now))
+                && let Some(log) = with_active_segment(retained, closed.as_ref(), false).or(closed)
+            {
+                *found.entry(topic.clone()).or_default() +=
+                    log.segments.iter().map(|segment| segment.freed).sum::<u64>();
+            }
+        }
+        found.retain(|topic, _| !protected.contains(topic));
+        found
+    }
+}
 
 /// The segments that a cleanup can choose from.
 #[derive(Debug, Default)]
@@ -40,7 +154,7 @@ pub(super) struct Deletable {
 }
 
 /// Returns the logs whose oldest segments may be deleted.
-pub(super) fn deletable_logs(
+fn deletable_logs(
     context: &Context,
     host: &Host,
     query: &SegmentQuery<'_>,
@@ -51,8 +165,8 @@ pub(super) fn deletable_logs(
     let by_retention = ask.goal() == CleanupGoal::PastRetention;
     let mut selection = Selection::new(Clock::new(context.now, read.newest_write));
     let (names, what_if) = match ask {
-        CleanupAsk::PastRetention(names) => (names.as_slice(), None),
-        CleanupAsk::Shorten(shorten) => (shorten.names.as_slice(), Some(shorten.limits)),
+        RequestedCleanup::PastRetention(names) => (names.as_slice(), None),
+        RequestedCleanup::Shorten(shorten) => (shorten.names.as_slice(), Some(shorten.limits)),
         _ => (&[][..], None),
     };
     let mut logs = Vec::new();
@@ -335,4 +449,150 @@ impl<'a> Selection<'a> {
 
 fn topic(log: &RetainedLog) -> &str {
     &log.facts.topic_partition.topic
+}
+
+/// Adds the mirrors to each partition, from the offset syncs in the log dirs. Also returns warnings about them.
+///
+/// Without `may_read`, no batch is read, and a topic that indicates a mirror makes its progress unknown. If neither the
+/// log dirs nor the metadata have such a topic, there is no warning.
+fn with_mirrors(
+    context: &Context,
+    host: &Host,
+    logs: Vec<FreeableLog>,
+    may_read: bool,
+) -> (Vec<FreeableLog>, Vec<String>) {
+    if logs.is_empty() {
+        return (logs, Vec::new());
+    }
+    if !may_read {
+        let first = first_mirror_dir(host);
+        let why = first.map(|first| {
+            format!(
+                "the topic {first} is on this broker, but batches are not read while the broker is running \
+                 ({} queries the cluster)",
+                CommandLine::mirror_flows()
+            )
+        });
+        return assign_mirrors(logs, &[], &[], why.as_slice());
+    }
+    let counter = AtomicU64::new(0);
+    let request = FactsRequest {
+        log_dirs: &host.log_dirs,
+        host: &context.host,
+        now: context.now,
+        thinning: Thinning::default(),
+        counter: &counter,
+    };
+    match read_copied_facts(host.disk(), request, host.topics().image.as_deref()) {
+        Ok(facts) => {
+            let (logs, mut warnings) =
+                assign_mirrors(logs, &copied_to(&facts), &hidden_mirrors(&facts), &remote_syncs_warnings(&facts));
+            let findings = facts.findings.iter();
+            let findings = findings.filter(|finding| finding.place.contains("mm2-offset-syncs"));
+            warnings.extend(findings.map(|finding| format!("{}: {}", finding.place, finding.text)));
+            (logs, warnings)
+        }
+        Err(error) => {
+            let why = format!("cannot read what mirrors have copied: {}", error.message());
+            assign_mirrors(logs, &[], &[], &[why])
+        }
+    }
+}
+
+/// Adds to each partition the `mirrors` whose progress is known and the `hidden` ones whose progress is not. `unread`
+/// has the reasons why further mirrors may exist.
+fn assign_mirrors(
+    logs: Vec<FreeableLog>,
+    mirrors: &[CopiedTo],
+    hidden: &[HiddenMirror],
+    unread: &[String],
+) -> (Vec<FreeableLog>, Vec<String>) {
+    let of = |log: FreeableLog| {
+        let topic = log.topic_partition.topic.clone();
+        let copies = mirror_copies(mirrors, &log);
+        let hidden = hidden.iter().filter(|mirror| mirror.may_copy(&topic));
+        let mut unknown: Vec<String> = hidden.map(ToString::to_string).collect();
+        if may_be_mirrored(&topic) {
+            unknown.extend(unread.iter().cloned());
+        }
+        log.mirrored_by(copies, unknown)
+    };
+    let logs: Vec<FreeableLog> = logs.into_iter().map(of).collect();
+    let mut warnings = incomplete_mirrors(&logs);
+    let unknown: BTreeSet<&String> = logs.iter().flat_map(|log| &log.unknown_mirrors).collect();
+    let unknown = unknown.into_iter().map(|why| {
+        format!(
+            "It is unknown whether a mirror has the records to be deleted, so deleting them \
+             counts as data loss: {why}"
+        )
+    });
+    warnings.extend(unknown);
+    (logs, warnings)
+}
+
+/// Returns a message for each offset-syncs partition that is on other brokers.
+fn remote_syncs_warnings(facts: &MirrorClusterFacts) -> Vec<String> {
+    let unread = unread_syncs(facts).into_iter();
+    let unread = unread.map(|unread| {
+        let brokers: Vec<String> = unread.brokers.iter().map(ToString::to_string).collect();
+        format!(
+            "{}-{} is on broker {} (run {} there or against the cluster)",
+            unread.topic,
+            unread.partition,
+            brokers.join(", "),
+            CommandLine::mirror_flows()
+        )
+    });
+    unread.collect()
+}
+
+/// Returns a partition dir that indicates a mirror, preferably one with offset syncs.
+pub(super) fn first_mirror_dir(host: &Host) -> Option<String> {
+    let dirs = host.log_dirs.iter();
+    let listed = dirs.filter_map(|dir| host.disk().list(dir).ok()).flatten();
+    let here = listed.map(|entry| entry.name).filter(|name| {
+        let topic = name.rsplit_once('-').map(|(topic, _)| topic);
+        topic.is_some_and(shows_a_mirror)
+    });
+    here.min_by(|a, b| {
+        let [a, b] = [a, b].map(|name| (!name.starts_with(SYNCS_PREFIX), name));
+        a.cmp(&b)
+    })
+}
+
+fn mirror_copies(mirrors: &[CopiedTo], log: &FreeableLog) -> Vec<MirrorCopy> {
+    let copies = mirrors.iter().filter_map(|mirror| {
+        Some(MirrorCopy {
+            mirror: mirror.mirror.clone(),
+            // A sync after the log end offset belongs to an earlier topic of the same name.
+            copied: mirror
+                .copied(&log.topic_partition)?
+                .filter(|copied| log.log_end_offset.is_none_or(|end| *copied < end)),
+            last_sync: mirror.last_sync,
+        })
+    });
+    copies.collect()
+}
+
+/// Returns a warning for each mirror that may not have copied all deletable records.
+fn incomplete_mirrors(logs: &[FreeableLog]) -> Vec<String> {
+    let mut by_mirror: BTreeMap<&str, u64> = BTreeMap::new();
+    for log in logs {
+        let Some(end) = log.segments.last().map(|last| last.next_offset) else {
+            continue;
+        };
+        for mirror in &log.mirrors {
+            if mirror.uncopied(log.log_start_offset, end) > 0 {
+                *by_mirror.entry(&mirror.mirror).or_default() += 1;
+            }
+        }
+    }
+    let incomplete_mirrors = by_mirror.into_iter().map(|(mirror, count)| {
+        format!(
+            "The mirror {mirror} may not have copied all deletable records of {}. Deleting them counts as \
+             data loss, and they are kept if the ISR is unknown.",
+            plural(count, "partition", "partitions")
+        )
+    });
+    incomplete_mirrors.collect()
 }

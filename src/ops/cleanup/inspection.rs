@@ -1,85 +1,41 @@
 //! Reads what a cleanup request can delete from the log dirs of a broker.
+//!
+//! The timestamps of the segments that retention keeps are read only as far as the cleanup depends on them. Log ends
+//! are read only for the partitions that it chooses or lists, because each costs two reads on a cold disk.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::compaction::{CompactionGoal, CompactionRequest, KeyReading, check_named_compactions};
-use super::deletable::Deletable;
-use super::lost_metadata::SegmentQuery;
+use super::deletable::{Deletable, SegmentQuery, first_mirror_dir, is_ahead_of_leader};
+use super::running_broker::{outside_ways, spares_broker};
 use super::space::{Followers, followers, space_needs, unknown_catch_up};
 use super::stale_files::StaleDirCheck;
-use super::ways::{WayFinder, add_deleted_by_leader};
-use crate::disk::{ReadRateLimiter, Snapshot};
-use crate::engine::{CleanupFiles, CleanupSpec, CommitReach, EndNeed, moves_a_log_start};
-use crate::host::{Host, Presence};
+use super::ways::{
+    CompactionGoal, CompactionRequest, KeyReading, WayFinder, add_deleted_by_leader, check_named_compactions,
+};
+use crate::disk::{CachedStorage, ReadRateLimiter, map_while_waiting, pool_of};
+use crate::engine::{
+    CleanupFiles, CleanupSpec, CommitReach, EndNeed, UNREAD_END, moves_a_log_start, read_log_end, read_segment_time,
+};
+use crate::host::{Host, HostBrokerState};
 use crate::log::{Finding, UsageKind};
-use crate::ops::offline::account::{DiskReading, commits_within};
-use crate::ops::offline::inventory::Inventory;
+use crate::ops::offline::account::{DiskReading, Inventory, commits_within};
 use crate::ops::retention::Unsure;
 use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::budget::DoubtfulCatchUp;
 use crate::plan::cleanup::{
-    Also, Candidates, Choices, CleanupGoal, FreeableLog, GroupCommits, Marks, Remedy, RowName, Selection, StaleProof,
-    VolumeGoal, VolumePart, VolumeRemedies, can_shorten,
+    Also, Alternative, Candidates, Choices, CleanupGoal, FreeableLog, GroupCommits, MAX_SUGGESTIONS, Marks, Remedy,
+    RowName, Selection, StaleProof, VolumeGoal, VolumePart, VolumeRemedies, can_shorten, retention_alternatives,
 };
 use crate::plan::preflight::SpaceNeed;
-use crate::plan::retention::RetainedLog;
-use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
-use crate::route::amount;
-use crate::terms::{CommandLine, TopicPartition};
-
-/// Returns the log dirs that are on the same volume as the log dir `on`, or all log dirs if `on` is `None`.
-pub(crate) fn dirs_of_volume(host: &Host, on: Option<&Path>) -> Result<Vec<PathBuf>, OpError> {
-    let Some(on) = on else {
-        return Ok(host.log_dirs.clone());
-    };
-    let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
-    let named = host.log_dirs.iter().find(|dir| real(dir) == real(on));
-    let Some(named) = named else {
-        let dirs = host.log_dirs.iter().map(|dir| dir.display().to_string());
-        let dirs = dirs.collect::<Vec<_>>().join(", ");
-        let message = format!("{} is not a log dir of this broker", on.display());
-        return Err(OpError::usage(message)
-            .code(ErrorCode::LogDirInvalid)
-            .hint(format!("Pass one of these to --on: {dirs}")));
-    };
-    let device = device_of(named);
-    let same = |dir: &&PathBuf| device.is_some() && device_of(dir) == device;
-    Ok(host.log_dirs.iter().filter(same).cloned().collect())
-}
-
-/// Returns the volumes of a request for an amount, without their ways. `first` has the log dirs of the first one.
-fn volume_parts(host: &Host, first: &[PathBuf], bytes: u64, choices: &Choices) -> Result<Vec<VolumePart>, OpError> {
-    let goal = VolumeGoal { dir: first.first().cloned().unwrap_or_default(), bytes, topic: choices.topic.clone() };
-    let mut parts = vec![VolumePart { goal, log_dirs: first.to_vec(), others: VolumeRemedies::default() }];
-    for goal in &choices.volumes {
-        let log_dirs = own_dirs(host, Some(&goal.dir))?;
-        if parts.iter().any(|part| part.log_dirs == log_dirs) {
-            return Err(OpError::usage(format!("the volume of {} is named twice", goal.dir.display()))
-                .hint("Give one amount for each volume."));
-        }
-        let goal = VolumeGoal { topic: goal.topic.clone().or_else(|| choices.topic.clone()), ..goal.clone() };
-        parts.push(VolumePart { goal, log_dirs, others: VolumeRemedies::default() });
-    }
-    Ok(parts)
-}
-
-/// Works like [`dirs_of_volume`], without the directories that are not provably log dirs.
-fn own_dirs(host: &Host, on: Option<&Path>) -> Result<Vec<PathBuf>, OpError> {
-    let (foreign, own): (Vec<_>, Vec<_>) =
-        dirs_of_volume(host, on)?.into_iter().partition(|dir| host.is_foreign_dir(dir));
-    if let (Some(dir), []) = (foreign.first(), own.as_slice()) {
-        host.check_log_dir(dir)?;
-    }
-    Ok(own)
-}
-
-pub(super) fn device_of(path: &Path) -> Option<u64> {
-    crate::disk::pool_of(path)
-}
+use crate::plan::retention::{RetainedLog, plan_retention};
+use crate::present::cleanup::offer::free_lines;
+use crate::present::cleanup::request::{BackupChoice, CleanupRequest, FreeChoice, FreeWhat, RequestedCleanup};
+use crate::route::free_space;
+use crate::terms::{CommandLine, Order, Timestamp, TopicPartition};
 
 /// Everything that was read for one cleanup request, and what is selected of it.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
@@ -111,11 +67,11 @@ pub(crate) struct CleanupInspection {
     pub(super) logs: Vec<RetainedLog>,
     /// The other partitions.
     pub(super) unlisted: Vec<RetainedLog>,
-    pub(super) disk: Snapshot,
+    pub(super) disk: CachedStorage,
     /// Whether the broker keeps serving the volume, so that only files that are not Kafka's can be selected.
     pub(super) is_served: bool,
     /// The rate limit while a broker is running.
-    pub(super) live_pace: Option<ReadRateLimiter>,
+    live_pace: Option<ReadRateLimiter>,
 }
 
 impl CleanupInspection {
@@ -150,7 +106,7 @@ impl CleanupInspection {
         asked: (&CleanupRequest, &Choices),
         beside_broker: bool,
     ) -> Result<(Self, DiskReading), OpError> {
-        if super::ends::can_wait(host, asked.0, asked.1) {
+        if can_select_without_ends(host, asked.0, asked.1) {
             let mut read =
                 Self::read_ends_when(context, host, asked, beside_broker, (EndNeed::Later, KeyReading::ForRequest))?;
             if read.0.read_listed_ends(host).is_some() {
@@ -181,18 +137,18 @@ impl CleanupInspection {
         let mut deletable = Deletable::default();
         let mut findings = Vec::new();
         let mut logs = Vec::new();
-        let is_served = beside_broker && super::spares_broker(host, request, &choices.rows);
+        let is_served = beside_broker && spares_broker(host, request, &choices.rows);
         if let (CleanupGoal::Free(_) | CleanupGoal::PastRetention, false) = (spec.wish, is_served) {
             let query = SegmentQuery { ask: &request.ask, choices, on: &spec.on, may_read, ends };
             let read;
             (read, deletable) = query.answer(context, host)?;
             from_files = read.sources.asked.is_none().then(|| read.clone());
             findings = read.findings;
-            let devices: BTreeMap<_, _> = host.log_dirs.iter().map(|dir| (dir, device_of(dir))).collect();
+            let devices: BTreeMap<_, _> = host.log_dirs.iter().map(|dir| (dir, pool_of(dir))).collect();
             let all = read.host.logs.into_iter();
             (logs, unlisted) = all.partition(|RetainedLog { facts, .. }| {
                 read.unsure.get(&facts.topic_partition.topic) != Some(&Unsure::Unknown)
-                    && Some(&device_of(&facts.log_dir.join(&facts.dir_name))) == devices.get(&facts.log_dir)
+                    && Some(&pool_of(&facts.log_dir.join(&facts.dir_name))) == devices.get(&facts.log_dir)
             });
         }
         let followers = followers(host, &facts);
@@ -214,7 +170,7 @@ impl CleanupInspection {
         let mut others = VolumeRemedies { active: files.active.clone(), ..VolumeRemedies::default() };
         if let (Some(dir), true) = (&request.on, is_served) {
             files.leftovers.clear();
-            others.ways = super::live::outside_ways(context, host, dir, &mut deletable.notes);
+            others.ways = outside_ways(context, host, dir, &mut deletable.notes);
         } else {
             for part in &mut parts {
                 let on = &part.log_dirs;
@@ -289,7 +245,7 @@ impl CleanupInspection {
             }
             self.selection = self.select(request, choices)?;
         } else if moves_a_log_start(&self.selection.plan)
-            && (matches!(request.ask, CleanupAsk::Shorten(ref shorten) if !shorten.limits.is_empty())
+            && (matches!(request.ask, RequestedCleanup::Shorten(ref shorten) if !shorten.limits.is_empty())
                 || CommitReach::is_cheap(host.disk(), &host.log_dirs))
         {
             self.read_groups(context, host, CommitReach::Recent);
@@ -302,7 +258,7 @@ impl CleanupInspection {
     /// Reads what the dashboard needs to select any amount: all timestamps, and the commits if its proposal loses records.
     pub(crate) fn read_groups_for_proposal(&mut self, context: &Context, host: &Host) {
         let missing = self.others.budget.missing();
-        let proposal = amount::choose(&self.list(), missing, amount::Size::Exact, &Choices::all(true));
+        let proposal = free_space::choose(&self.list(), missing, free_space::Size::Exact, &Choices::all(true));
         if !self.selection.deletes_records() && !proposal.choices.is_lossless {
             self.read_groups(context, host, CommitReach::All);
         }
@@ -330,7 +286,7 @@ impl CleanupInspection {
             return Ok(list.select_on(&self.parts, choices).0);
         }
         let mut marks = list.marks(&choices.rows).map_err(unknown_row)?;
-        if let CleanupAsk::Marked(marked) = &request.ask {
+        if let RequestedCleanup::Marked(marked) = &request.ask {
             add_marks(&list, marked, &mut marks);
         }
         let mut choices = choices.clone();
@@ -399,6 +355,182 @@ impl CleanupInspection {
     pub(crate) fn dirs(&self) -> &[PathBuf] {
         &self.spec.on
     }
+
+    /// Returns for each candidate log its index in `logs` followed by `unlisted`.
+    fn sources(&self) -> Vec<Option<usize>> {
+        let all = self.logs.iter().chain(&self.unlisted).enumerate();
+        let all: HashMap<_, _> = all.map(|(at, log)| ((&log.facts.log_dir, &log.facts.dir_name), at)).collect();
+        let candidates = self.files.logs.iter();
+        candidates.map(|log| all.get(&(&log.log_dir, &log.dir_name)).copied()).collect()
+    }
+
+    /// Reads the timestamp of one segment of a candidate log. Returns `None` after its last segment.
+    fn read_age(&mut self, sources: &[Option<usize>], log: usize, index: usize) -> Option<Timestamp> {
+        let segment = self.files.logs.get_mut(log)?.segments.get_mut(index)?;
+        let source = self.logs.iter_mut().chain(&mut self.unlisted).nth((*sources.get(log)?)?)?;
+        let read = read_segment_time(&self.disk, self.live_pace.as_ref(), &mut source.facts, index);
+        if let Some(read) = read {
+            (segment.largest_timestamp, segment.bytes) = (read.largest_timestamp, read.bytes);
+        }
+        Some(segment.largest_timestamp)
+    }
+
+    /// Reads the timestamps of the `count` oldest segments of each candidate log.
+    fn read_ages(&mut self, count: impl Fn(usize) -> usize) {
+        let sources = self.sources();
+        for log in 0..sources.len() {
+            (0..count(log)).map_while(|index| self.read_age(&sources, log, index)).for_each(drop);
+        }
+    }
+
+    /// Reads timestamps in the order in which valid records are deleted, until they cover `missing` bytes beyond `lossless`.
+    fn read_ages_beyond(&mut self, lossless: &Selection, mut missing: u64, may_lose: impl Fn(&FreeableLog) -> bool) {
+        if missing == 0 {
+            return;
+        }
+        let sources = self.sources();
+        let taken = lossless.plan.segments();
+        let whole = lossless.marked().filter_map(Remedy::partition);
+        let whole: BTreeSet<_> = whole.map(|(_, partition)| partition).collect();
+        let mut rank = |log: usize, index: usize, before: Timestamp| {
+            self.files.logs.get(log).filter(|log| may_lose(log) && index < self.list().closed(log).len())?;
+            let newest = before.max(self.read_age(&sources, log, index)?);
+            let of_log = self.files.logs.get(log).filter(|log| !whole.contains(&log.topic_partition))?;
+            let segment = of_log.segments.get(index)?;
+            let rank = self.list().rank(&of_log.topic_partition, segment.next_offset, newest);
+            Some(Reverse((rank, newest, log, index, segment.freed)))
+        };
+        let mut next: BinaryHeap<_> = (0..sources.len()).filter_map(|log| rank(log, 0, Timestamp(i64::MIN))).collect();
+        while missing > 0
+            && let Some(Reverse((_, newest, log, index, freed))) = next.pop()
+        {
+            if taken.get(&log).is_none_or(|(count, _)| index >= *count) {
+                missing = missing.saturating_sub(freed);
+            }
+            next.extend(rank(log, index + 1, newest));
+        }
+    }
+
+    /// Returns the topics whose shorter retention frees the most. A topic is read only while it can be among them.
+    pub(super) fn shorter_retention(&self, target: u64) -> Vec<Alternative> {
+        let on = &self.spec.on;
+        let now = self.spec.now;
+        let mut by_topic: BTreeMap<&str, Vec<&RetainedLog>> = BTreeMap::new();
+        for log in self.logs.iter().filter(|log| can_shorten(log, on)) {
+            by_topic.entry(&log.facts.topic_partition.topic).or_default().push(log);
+        }
+        let kept_bytes = |log: &&RetainedLog| {
+            let expired = plan_retention(&log.facts, &log.limits, now).deleted();
+            let closed = log.facts.segments.iter().skip(expired).rev().skip(1);
+            closed.map(|segment| segment.freed).sum::<u64>()
+        };
+        let at_most = |logs: &[&RetainedLog]| target.min(logs.iter().map(kept_bytes).sum());
+        let mut topics: Vec<_> =
+            by_topic.iter().map(|(topic, logs)| ((Reverse(at_most(logs)), *topic), logs)).collect();
+        topics.order_by_key(|(rank, _)| *rank);
+        let mut best: BTreeMap<(Reverse<u64>, &str), Alternative> = BTreeMap::new();
+        for (rank @ (Reverse(bytes), topic), logs) in topics {
+            if bytes == 0 || best.keys().nth(MAX_SUGGESTIONS - 1).is_some_and(|last| *last < rank) {
+                break;
+            }
+            let mut logs: Vec<RetainedLog> = logs.iter().copied().cloned().collect();
+            for RetainedLog { facts, .. } in &mut logs {
+                // No suggestion counts the active segment.
+                for index in 0..facts.segments.len().saturating_sub(1) {
+                    read_segment_time(&self.disk, self.live_pace.as_ref(), facts, index);
+                }
+            }
+            for way in retention_alternatives(&logs, on, now, target) {
+                best.insert((Reverse(way.freed.min(target)), topic), way);
+            }
+        }
+        best.into_values().take(MAX_SUGGESTIONS).collect()
+    }
+
+    /// Completes the chosen and the listed partitions. Returns `None` if a log end can change the selection or the list.
+    fn read_listed_ends(&mut self, host: &Host) -> Option<()> {
+        let chosen = &self.selection.plan;
+        let lines = free_lines(&[], &self.files.logs, (chosen, &self.groups), |_| None);
+        let listed: HashSet<_> = lines.iter().map(|line| line.dir_name.as_str()).collect();
+        let may_be_gone_on_leader = |log: &&FreeableLog| {
+            let leader = host.cluster().and_then(|cluster| cluster.leaders.get(&log.topic_partition));
+            leader.zip(log.segments.last()).is_some_and(|(leader, last)| leader.log_start > last.base_offset)
+        };
+        let mut whole =
+            self.files.logs.iter().filter(may_be_gone_on_leader).chain(self.list().emptied(&self.selection));
+        if whole.any(|log| log.log_end_offset == Some(UNREAD_END)) {
+            return None;
+        }
+        let sources = self.sources();
+        let mut retained: Vec<_> = self.logs.iter_mut().chain(&mut self.unlisted).map(Some).collect();
+        let mut wanted = Vec::new();
+        for (log, source) in self.files.logs.iter_mut().zip(sources) {
+            if log.log_end_offset == Some(UNREAD_END) && listed.contains(log.dir_name.as_str()) {
+                wanted.push((log, retained.get_mut(source?)?.take()?));
+            }
+        }
+        let ends = map_while_waiting(&wanted, |(_, source)| read_log_end(&self.disk, &source.facts));
+        for ((log, source), end) in wanted.into_iter().zip(ends) {
+            let first = source.facts.segments.last()?.base_offset.max(log.log_start_offset);
+            let end = end.filter(|end| *end > first)?;
+            (log.log_end_offset, source.facts.log_end_offset) = (Some(end), Some(end));
+            if is_ahead_of_leader(host, source) {
+                return None;
+            }
+            if let Some(active) = log.segments.last_mut().filter(|segment| segment.next_offset == UNREAD_END) {
+                active.next_offset = end;
+            }
+        }
+        let offered = self.files.active.len();
+        self.files.check_active_segments();
+        (self.files.active.len() == offered).then_some(())
+    }
+}
+
+/// Returns the log dirs that are on the same volume as the log dir `on`, or all log dirs if `on` is `None`.
+pub(crate) fn dirs_of_volume(host: &Host, on: Option<&Path>) -> Result<Vec<PathBuf>, OpError> {
+    let Some(on) = on else {
+        return Ok(host.log_dirs.clone());
+    };
+    let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+    let named = host.log_dirs.iter().find(|dir| real(dir) == real(on));
+    let Some(named) = named else {
+        let dirs = host.log_dirs.iter().map(|dir| dir.display().to_string());
+        let dirs = dirs.collect::<Vec<_>>().join(", ");
+        let message = format!("{} is not a log dir of this broker", on.display());
+        return Err(OpError::usage(message)
+            .code(ErrorCode::LogDirInvalid)
+            .hint(format!("Pass one of these to --on: {dirs}")));
+    };
+    let device = pool_of(named);
+    let same = |dir: &&PathBuf| device.is_some() && pool_of(dir) == device;
+    Ok(host.log_dirs.iter().filter(same).cloned().collect())
+}
+
+/// Returns the volumes of a request for an amount, without their ways. `first` has the log dirs of the first one.
+fn volume_parts(host: &Host, first: &[PathBuf], bytes: u64, choices: &Choices) -> Result<Vec<VolumePart>, OpError> {
+    let goal = VolumeGoal { dir: first.first().cloned().unwrap_or_default(), bytes, topic: choices.topic.clone() };
+    let mut parts = vec![VolumePart { goal, log_dirs: first.to_vec(), others: VolumeRemedies::default() }];
+    for goal in &choices.volumes {
+        let log_dirs = own_dirs(host, Some(&goal.dir))?;
+        if parts.iter().any(|part| part.log_dirs == log_dirs) {
+            return Err(OpError::usage(format!("the volume of {} is named twice", goal.dir.display()))
+                .hint("Give one amount for each volume."));
+        }
+        let goal = VolumeGoal { topic: goal.topic.clone().or_else(|| choices.topic.clone()), ..goal.clone() };
+        parts.push(VolumePart { goal, log_dirs, others: VolumeRemedies::default() });
+    }
+    Ok(parts)
+}
+
+/// Works like [`dirs_of_volume`], without the directories that are not provably log dirs.
+fn own_dirs(host: &Host, on: Option<&Path>) -> Result<Vec<PathBuf>, OpError> {
+    let (foreign, own): (Vec<_>, Vec<_>) =
+        dirs_of_volume(host, on)?.into_iter().partition(|dir| host.is_foreign_dir(dir));
+    if let (Some(dir), []) = (foreign.first(), own.as_slice()) {
+        host.check_log_dir(dir)?;
+    }
+    Ok(own)
 }
 
 /// Returns the planner's input for `request`, without any segments.
@@ -409,7 +541,7 @@ pub(super) fn cleanup_spec(
     beside_broker: bool,
 ) -> Result<CleanupSpec, OpError> {
     let on = own_dirs(host, request.on.as_deref())?;
-    let may_read = host.presence == Presence::Down || beside_broker;
+    let may_read = host.presence == HostBrokerState::Down || beside_broker;
     let judge = StaleDirCheck::of(host);
     let quarantine = context.quarantine(&host.log_dirs)?;
     Ok(CleanupSpec {
@@ -422,7 +554,7 @@ pub(super) fn cleanup_spec(
         version_source: host.version.source.clone(),
         is_version_guessed: host.version.is_guess(),
         now: context.now,
-        quarantine: if request.copies == Copies::Kept { quarantine } else { None },
+        quarantine: if request.copies == BackupChoice::Kept { quarantine } else { None },
         beside_broker,
         replicas: host.replicas(),
         proof: Arc::new(move |dir, name, topic_id| judge.proof(dir, name, topic_id)),
@@ -462,4 +594,14 @@ fn add_marks(list: &Candidates<'_>, marked: &[FreeChoice], marks: &mut Marks) {
         let count = counts.get(&(&log.log_dir, &log.dir_name));
         marks.segments.extend(count.map(|count| (at, *count)));
     }
+}
+
+/// Checks whether the selection can be made without the ends. They matter for a named active segment, and for a mirror.
+fn can_select_without_ends(host: &Host, request: &CleanupRequest, choices: &Choices) -> bool {
+    matches!(request.ask, RequestedCleanup::Free(_) | RequestedCleanup::PastRetention(_))
+        && choices.rows.is_empty()
+        && choices.topic.is_none()
+        && choices.volumes.is_empty()
+        && host.presence.is_down()
+        && first_mirror_dir(host).is_none()
 }

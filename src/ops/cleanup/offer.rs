@@ -1,29 +1,40 @@
 //! Collects what both front ends show about a cleanup: the ranked candidates, the warnings and the alternatives.
+//!
+//! An alternative is a way to gain space that only the operator can take, such as growing the file system.
 
 use std::path::Path;
 
 use super::CleanupInspection;
-use super::alternatives::without_data_loss;
+use crate::disk::DeletedSegment;
 use crate::engine::{CleanupDraft, volume_facts};
-use crate::host::{Host, Presence};
-use crate::log::UsageKind;
+use crate::host::{Host, HostBrokerState};
+use crate::log::{Finding, FindingCode, Severity, UsageKind};
 use crate::ops::Context;
 use crate::ops::deleted::deleted_topics;
 use crate::ops::offline::planning_options;
-use crate::plan::cleanup::{Also, Alternative, Choices, CleanupGoal, Obstacle, Remedy, StaleProof, move_alternatives};
+use crate::ops::volumes::usage::{self, growable};
+use crate::plan::cleanup::{
+    Also, Alternative, Choices, CleanupGoal, Remedy, SelectionObstacle, StaleProof, move_alternatives,
+};
 use crate::plan::preflight::SpaceNeed;
+use crate::plan::volumes::{OpenDeletedFiles, VolumeReport, VolumeRow};
 use crate::plan::{Class, Verdict};
 use crate::present::account::cleanup_copies_text;
-use crate::present::cleanup::compaction::unselected_text;
-use crate::present::cleanup::lasting::lasts_sentence;
-use crate::present::cleanup::offer::CleanupCandidates;
-use crate::present::cleanup::offer::{FreeOffer, KeptLeftover, ranked_lines};
-use crate::present::cleanup::summary::obstacle_text;
-use crate::present::text;
-use crate::terms::{CommandLine, GlobalOptions, TopicPartition};
+use crate::present::cleanup::lasts_sentence;
+use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer, KeptLeftover, ranked_lines};
+use crate::present::cleanup::summary::{obstacle_text, unselected_compactions_text};
+use crate::present::text::bytes;
+use crate::terms::{CommandLine, GlobalOptions, TopicPartition, shell};
 
 /// The assumed read rate of Kafka's startup, in bytes per second.
 const STARTUP_READ_RATE: u64 = 100 << 20;
+
+/// Deleted files that a process keeps open are reported from this size on.
+const MIN_HELD_BYTES: u64 = 1 << 20;
+
+/// ext4 keeps about this part of itself, up to 16 MiB, whatever `tune2fs` says.
+const OWN_RESERVE_DIVISOR: u64 = 40;
+const MAX_OWN_RESERVE: u64 = 16 << 20;
 
 impl CleanupInspection {
     /// Returns what can be deleted from the volume of `dir`, what `made` selects, and what the next startup needs.
@@ -43,7 +54,7 @@ impl CleanupInspection {
             .filter(|(budget, _)| budget.wanted() > 0)
             .min_by_key(|(budget, gain)| budget.lasts(*gain).unwrap_or(u64::MAX));
         notes.extend(first_full.and_then(|(budget, gain)| lasts_sentence(budget, gain)));
-        if host.presence != Presence::Down && !spec.beside_broker {
+        if host.presence != HostBrokerState::Down && !spec.beside_broker {
             notes.push(running_broker_text(dir, target, &planning_options(context)));
         }
         let space = volume_facts(&[dir.to_owned()]);
@@ -133,8 +144,8 @@ impl CleanupInspection {
         let unselected: Vec<&Remedy> = compactions.filter(|way| !is_selected(way)).collect();
         let is_allowed = choices.also.contains(&Also::Compaction);
         let why = match self.list().obstacle(logs, &choices, &self.selection) {
-            _ if let Some(text) = unselected_text(&unselected, is_allowed) => text,
-            Some((Obstacle::Unproved, ..)) if self.held_space().is_some() => {
+            _ if let Some(text) = unselected_compactions_text(&unselected, is_allowed) => text,
+            Some((SelectionObstacle::Unproved, ..)) if self.held_space().is_some() => {
                 "a link, a snapshot or a process keeps the segments in use.".to_owned()
             }
             Some((obstacle, topic, bytes)) => obstacle_text(obstacle, topic, bytes),
@@ -151,11 +162,7 @@ impl CleanupInspection {
         Some(match plan.freed {
             0 if !unselected.is_empty() && !is_allowed => format!("Nothing is selected: {why}"),
             0 => format!("Nothing can be freed: {why}"),
-            freed => format!(
-                "Only {} can be freed, {} less than requested: {why}",
-                text::bytes(freed),
-                text::bytes(plan.missing)
-            ),
+            freed => format!("Only {} can be freed, {} less than requested: {why}", bytes(freed), bytes(plan.missing)),
         })
     }
 
@@ -194,4 +201,112 @@ fn kept(made: &CleanupDraft, goal: CleanupGoal) -> Vec<KeptLeftover> {
         Some(KeptLeftover { dir_name: leftover.dir_name.clone(), allocated: leftover.allocated, why })
     });
     kept.collect()
+}
+
+/// Returns the ways to gain space on the volume of `dir` without deleting Kafka's data. Each has a command for the
+/// operator to run.
+pub(super) fn without_data_loss(context: &Context, host: &Host, dir: &Path) -> Vec<Finding> {
+    let report = VolumeReport::of(usage::with_failures(host, &[]), &[], context.now, 100);
+    let is_dir = |row: &&VolumeRow| dir.canonicalize().ok() == row.facts.dir.canonicalize().ok();
+    let rows = report.rows.iter().filter(is_dir);
+    rows.flat_map(file_system_advice).collect()
+}
+
+fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
+    let advice = |text: String, next: String| Finding::new(FindingCode::Volume, Severity::Routine, text).next(next);
+    let facts = &row.facts;
+    let source = facts.source.clone().unwrap_or_default();
+    let fs = facts.fs_type.as_deref().unwrap_or_default();
+    let mount = facts.mount_point.clone().unwrap_or_default();
+    let mut found = Vec::new();
+    if let Some(space) = facts.space
+        && fs.starts_with("ext")
+        && space.reserved() > (space.total / OWN_RESERVE_DIVISOR).min(MAX_OWN_RESERVE)
+    {
+        found.push(advice(
+            format!("{} is reserved for root and can be released without deleting anything", bytes(space.reserved())),
+            format!("tune2fs -m 0 {source}", source = shell::quote_display(&source)),
+        ));
+    }
+    if let Some(growable) = growable(row) {
+        let command = match fs {
+            "xfs" => format!("xfs_growfs {}", shell::quote(&mount)),
+            "btrfs" => format!("btrfs filesystem resize max {}", shell::quote(&mount)),
+            _ => format!("resize2fs {source}", source = shell::quote_display(&source)),
+        };
+        found.push(advice(format!("the device is {} larger than its file system", bytes(growable)), command));
+    }
+    if fs == "tmpfs" {
+        found.push(advice(
+            "a tmpfs can be enlarged while it is mounted".to_owned(),
+            format!("mount -o remount,size=SIZE {}", shell::quote(&mount)),
+        ));
+    }
+    for held in facts.held.iter().filter(|held| held.allocated >= MIN_HELD_BYTES) {
+        let open = DeletedSegment::open_in(held.pid, std::slice::from_ref(&facts.dir));
+        let next = if held.has_segment() || open.iter().any(DeletedSegment::is_served) {
+            OpenDeletedFiles::save_first()
+        } else if held.has_renamed_segment() {
+            "Kafka closes the segments that it has deleted after file.delete.delay.ms; restart it only if they stay"
+                .to_owned()
+        } else {
+            "make that process close its files, or restart it".to_owned()
+        };
+        found.push(advice(
+            format!(
+                "{} of deleted files is still held open by process {} ({})",
+                bytes(held.allocated),
+                held.pid,
+                held.command
+            ),
+            next,
+        ));
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::volume_facts;
+    use crate::plan::volumes::SpaceFacts;
+    use crate::terms::Timestamp;
+
+    #[test]
+    fn reserved_blocks_and_a_larger_device_get_the_command_of_their_file_system() {
+        let home = tempfile::tempdir().unwrap();
+        let advice = |fs: &str, reserved: u64, device: u64| -> Vec<String> {
+            let mut facts = volume_facts(&[home.path().to_owned()]).remove(0);
+            facts.mount_point = Some(home.path().to_owned());
+            facts.source = Some("/dev/sdb".to_owned());
+            facts.fs_type = Some(fs.to_owned());
+            facts.device_bytes = Some(device << 30);
+            facts.held.clear();
+            facts.space = Some(SpaceFacts {
+                total: 100 << 30,
+                free: 0,
+                free_root: reserved << 20,
+                inodes: None,
+                free_inodes: None,
+            });
+            let report = VolumeReport::of(vec![facts], &[], Timestamp(0), 100);
+            let found = file_system_advice(&report.rows[0]).into_iter();
+            found.map(|of| format!("{}: {}", of.text, of.next)).collect()
+        };
+        let larger = "the device is 50.0 GiB larger than its file system";
+        assert_eq!(
+            advice("ext4", 5120, 150),
+            [
+                "5.00 GiB is reserved for root and can be released without deleting anything: \
+                 tune2fs -m 0 /dev/sdb"
+                    .to_owned(),
+                format!("{larger}: resize2fs /dev/sdb")
+            ]
+        );
+        assert_eq!(advice("xfs", 5120, 150), [format!("{larger}: xfs_growfs {}", home.path().display())]);
+        // The file system's own metadata explains a small difference.
+        assert!(advice("ext4", 0, 102).is_empty());
+        // These 16 MiB stay reserved after `mkfs.ext4 -m0`.
+        assert!(advice("ext4", 16, 100).is_empty());
+    }
 }

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, HashSet};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use super::inspection::device_of;
-use crate::disk::{HolderSearch, MIN_RECLAIMABLE_BYTES, OtherFile, SpaceHolder, Volume, deletable_files, users_in};
+use crate::disk::{
+    HolderSearch, MIN_RECLAIMABLE_BYTES, OtherFile, SpaceHolder, Volume, deletable_files, pool_of, users_in,
+};
 use crate::engine::{JobOutcome, list_backups};
 use crate::format::file_name::{HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, PartitionFile};
 use crate::format::other_file::{OtherFileKind, is_broker_log};
@@ -31,7 +32,7 @@ pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Remedy> {
     let all = state_dir.and_then(|dir| list_backups(&dir.value, context.now).ok());
     let here = all.into_iter().flatten().filter(|backup| {
         matches!(backup.ended, Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. }))
-            && device_of(&backup.dir) == device_of(dir)
+            && pool_of(&backup.dir) == pool_of(dir)
     });
     let ways = here.map(|backup| {
         let freed = backup.freed_bytes();

@@ -3,25 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::inspection::{CleanupInspection, device_of};
+use super::inspection::CleanupInspection;
 use super::ways::plan_moves;
-use crate::disk::VolumeSpace;
-use crate::engine::{CleanupDraft, EngineError, add_moves, moves_a_log_start};
+use crate::disk::{VolumeSpace, pool_of};
+use crate::engine::{CleanupDraft, EngineError, add_moves, make_cleanup, moves_a_log_start};
 use crate::host::Host;
-use crate::log::{Finding, Severity};
+use crate::log::{Finding, Severity, UsageKind};
+use crate::ops::cleanup::inspection::cleanup_spec;
+use crate::ops::offline::backups::usable_bytes;
 use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, DataOrigin, OpError};
-use crate::plan::cleanup::{Also, BackupObstacle, BackupPlace, CleanupBackup, CleanupGoal, Remedy};
+use crate::plan::cleanup::{Also, BackupObstacle, BackupVolume, CleanupBackup, CleanupChoice, CleanupGoal, Remedy};
+use crate::plan::volumes::{DirProblem, VolumeFacts};
 use crate::plan::{Class, Verdict};
-use crate::{
-    engine::make_cleanup,
-    log::UsageKind,
-    ops::cleanup::inspection::cleanup_spec,
-    ops::offline::backup_room::usable_bytes,
-    plan::cleanup::CleanupChoice,
-    plan::volumes::{DirProblem, VolumeFacts},
-    present::cleanup::request::{CleanupAsk, CleanupRequest, Copies},
-};
+use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup};
 
 /// Why a cleanup could not be planned.
 #[derive(Debug)]
@@ -152,23 +147,23 @@ impl CleanupInspection {
     }
 }
 
-fn place_of(quarantine: &Path, log_dirs: &[PathBuf]) -> BackupPlace {
+fn place_of(quarantine: &Path, log_dirs: &[PathBuf]) -> BackupVolume {
     let Some(existing) = quarantine.ancestors().find(|path| path.exists()) else {
-        return BackupPlace::default();
+        return BackupVolume::default();
     };
-    BackupPlace {
+    BackupVolume {
         free: VolumeSpace::of(existing).map_or(0, |space| space.free),
-        log_dirs: log_dirs.iter().filter(|dir| device_of(dir) == device_of(existing)).cloned().collect(),
+        log_dirs: log_dirs.iter().filter(|dir| pool_of(dir) == pool_of(existing)).cloned().collect(),
     }
 }
 
 /// Returns where the backup of a cleanup goes.
-pub(crate) fn backup_place(context: &Context, host: &Host) -> BackupPlace {
+pub(crate) fn backup_place(context: &Context, host: &Host) -> BackupVolume {
     let Ok(Some(dir)) = context.quarantine(&host.log_dirs) else {
-        return BackupPlace::default();
+        return BackupVolume::default();
     };
     let place = place_of(&dir, &host.log_dirs);
-    BackupPlace { free: usable_bytes(context, &dir, place.free), ..place }
+    BackupVolume { free: usable_bytes(context, &dir, place.free), ..place }
 }
 
 /// Refuses to apply a cleanup with `--now`.
@@ -198,7 +193,7 @@ pub(crate) fn reclaimable(context: &Context, host: &Host, walked: &[VolumeFacts]
         if facts.usage.by_kind().sum(is_stale).files == 0 {
             return Some(0);
         }
-        let request = CleanupRequest { ask: CleanupAsk::Leftovers, on: None, copies: Copies::Kept };
+        let request = CleanupRequest { ask: RequestedCleanup::Leftovers, on: None, copies: BackupChoice::Kept };
         let mut spec = cleanup_spec(context, host, &request, false).ok()?;
         spec.on = vec![facts.dir.clone()];
         spec.log_dirs = vec![facts.dir.clone()];

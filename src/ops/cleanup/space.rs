@@ -1,16 +1,48 @@
-//! Finds the free space that each volume needs, and the log dirs that a running broker has taken offline.
+//! Finds the volumes that lack free space: for the start, for the producers' writes after it, or for the log cleaner.
+//!
+//! This includes the log dirs that a running broker has taken offline, and the volumes that would be full again soon
+//! after a cleanup.
+//!
+//! The cleaner copies the records that stay in each partition that is due, and the old files remain for a while. So the
+//! copies of all those partitions need space at the same time, right after the start. The first write can roll an
+//! active segment and cause a copy too.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
-use crate::format::file_name::DirName;
+use super::ways::compaction_limits;
+use crate::disk::ReadOptions;
+use crate::engine::{CompactionReader, PlanStore, ReadBounds, ReadGoal, estimate_compaction, read_standing_records};
+use crate::format::file_name::{DirName, PartitionFile};
 use crate::host::Host;
-use crate::log::catch_up::{FollowerEnd, LogPart, bytes_to_fetch};
+use crate::log::catch_up::{FollowerEnd, FollowerPart, bytes_to_fetch};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::startup::still_full::need_after_failures;
-use crate::plan::cleanup::LeaderCopy;
-use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, SpaceNeed, StartupEffect, StartupFacts};
+use crate::ops::Context;
+use crate::ops::retention::compaction::sample_kept_shares;
+use crate::ops::retention::host_logs::{Extent, read_logs};
+use crate::ops::startup::last_stop::need_after_failures;
+use crate::ops::volumes::pressure::{pressure_on, pressures};
+use crate::plan::PlanKind;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{CleanerCopies, CleanerNeed, DeleteDelay, FirstRuns, LeaderCopy, expected_kept};
+use crate::plan::loss::{LossCause, RecordState};
+use crate::plan::preflight::{
+    LogDirFacts, PartitionFacts, Problem, ProblemKind, SpaceNeed, StartupEffect, StartupFacts,
+};
+use crate::plan::retention::{DirtyPart, RetainedLog};
+use crate::plan::volumes::Pressure;
+use crate::present::cleanup::{lasts_sentence, producers};
 use crate::present::text::{bytes, plural};
-use crate::terms::{CommandLine, TopicPartition};
+use crate::terms::{CommandLine, Order as _, Timestamp, TopicPartition};
+
+/// From this usage on, in percent, a start needs care even if nothing grew before the stop.
+const ALMOST_FULL: u64 = 99;
+/// A cleanup belongs to the current flood for a day, as the topic's growth does.
+const RECENT_MS: i64 = 86_400_000;
+
+/// The keys of at most this many bytes are read on a volume. The other partitions are judged by their cleaned part.
+const MAX_KEY_READ: u64 = 4 << 30;
 
 /// A replica of this broker whose leader has answered.
 #[derive(Debug, Clone, Copy)]
@@ -38,7 +70,7 @@ pub(super) fn followers(host: &Host, facts: &StartupFacts) -> Followers {
         let theirs = cluster.metadata.topic_ids.get(&partition.topic);
         let segments = log.segments().into_iter();
         let segments: Vec<_> =
-            segments.map(|segment| LogPart { start: segment.base_offset, bytes: segment.bytes }).collect();
+            segments.map(|segment| FollowerPart { start: segment.base_offset, bytes: segment.bytes }).collect();
         let follower = Follower {
             leader,
             catch_up: bytes_to_fetch(&segments, FollowerEnd::AtLeast(log.recovery_point), leader.log()).bytes,
@@ -135,4 +167,207 @@ pub(crate) fn offline_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem
     let is_offline = |dir: &&LogDirFacts| host.offline_dirs().any(|path| *path == dir.path);
     let dirs = facts.dirs.iter().filter(is_offline);
     dirs.filter_map(problem).collect()
+}
+
+/// Returns the budget of each volume, worst first.
+pub(crate) fn budgets(host: &Host, facts: &StartupFacts) -> Vec<VolumeBudget> {
+    let volumes = pressures(host.context(), host);
+    let needs = std::cell::LazyCell::new(|| space_needs(host, facts));
+    let budget = |pressure: &Pressure| {
+        if pressure.is_served && !host.offline_dirs().any(|dir| pressure.holds(dir)) {
+            VolumeBudget::of(pressure)
+        } else {
+            VolumeBudget::before_start(pressure, &needs)
+        }
+    };
+    volumes.iter().filter(|volume| !volume.dirs.iter().all(|dir| host.is_foreign_dir(dir))).map(budget).collect()
+}
+
+/// Returns the budget of the volume of `dir`, which Kafka must load first.
+pub(super) fn budget_on(context: &Context, host: &Host, needs: &[SpaceNeed], dir: &Path) -> VolumeBudget {
+    let pressure = pressure_on(context, host, dir);
+    pressure.map_or_default(|pressure| VolumeBudget::before_start(&pressure, needs))
+}
+
+/// Returns a warning for each volume of a stopped broker that the producers would fill again soon after the start.
+pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pressure]) -> Vec<Problem> {
+    let is_almost_full = |volume: &Pressure| volume.space.used_percent() >= ALMOST_FULL;
+    // Retention keeps up with the writes to the other volumes.
+    let filling = volumes
+        .iter()
+        .filter(|volume| host.presence.is_down() && (volume.fastest().is_some() || is_almost_full(volume)));
+    let problem = |pressure: &Pressure| {
+        let needs = space_needs(host, facts);
+        // A volume that is too full for the start has a problem of its own.
+        let mut full = needs.iter().filter_map(|need| need.problem(facts)?.dir);
+        if full.any(|dir| pressure.holds(&dir)) {
+            return None;
+        }
+        let budget = VolumeBudget::before_start(pressure, &needs);
+        let limit =
+            format!("Once the broker runs and they write again, {} proposes a lasting fix.", CommandLine::status());
+        let who = producers(budget.growing_topic());
+        let lasts = lasts_sentence(&budget, 0);
+        let (text, next) = match lasts {
+            Some(text) if budget.is_short(0) => (text, format!("Slow or stop {who}. {limit}")),
+            Some(text) if budget.growing_topic().is_some() && budget.fills_within_goal() => {
+                (text, format!("Nothing keeps {who} from filling it. {limit}"))
+            }
+            _ if is_almost_full(pressure) => (
+                format!("Only {} is free.", bytes(pressure.space.free)),
+                format!("Enlarge the volume, or free space with {}.", CommandLine::cleanup()),
+            ),
+            _ => return None,
+        };
+        let problem = Problem::new(FindingCode::SpaceStillMissing, StartupEffect::Nothing, text)
+            .dir(pressure.dirs.first()?)
+            .severity(Severity::Warning)
+            .next(next);
+        Some(Problem { kind: ProblemKind::Refills, ..problem })
+    };
+    filling.filter_map(problem).collect()
+}
+
+/// Returns the topics that a recent cleanup took unexpired records of, by the audit log.
+pub(crate) fn cleaned_up_topics(context: &Context, host: &Host) -> BTreeSet<String> {
+    let Some(state_dir) = context.settings.state_dir.as_ref().map(|dir| &dir.value) else {
+        return BTreeSet::new();
+    };
+    let since = Timestamp(context.now.0.saturating_sub(RECENT_MS)).rfc3339();
+    let is_cleanup = |hash: &str| {
+        PlanStore::new(state_dir).find(hash).is_ok_and(|stored| {
+            let mut dirs = stored.plan.log_dirs.iter();
+            stored.plan.act == PlanKind::CleanUp && dirs.any(|dir| host.log_dirs.contains(&dir.path))
+        })
+    };
+    let cluster = host.identity.cluster_id.as_deref();
+    let records = read_standing_records(state_dir, cluster).unwrap_or_default();
+    let mut topics = BTreeSet::new();
+    for record in records.iter().filter(|record| record.entry.at >= since) {
+        let is_here = std::cell::LazyCell::new(|| record.entry.plan.as_deref().is_some_and(is_cleanup));
+        let lost = record.loss_account.iter().flat_map(|account| &account.entries);
+        // On a running cluster, a cleanup is a lower retention or a deletion of records.
+        let taken = lost.filter(|entry| {
+            entry.cause == LossCause::Plan && entry.state == RecordState::Valid && (entry.on_all_replicas || *is_here)
+        });
+        topics.extend(taken.filter_map(|entry| Some(DirName::parse(&entry.partition).partition()?.topic.clone())));
+    }
+    topics
+}
+
+/// A volume that lacks the room for the cleaner's copies.
+pub(crate) struct CleanerShortage {
+    pub(crate) need: CleanerNeed,
+    /// A volume that is too full for the startup has a problem of its own.
+    pub(crate) warning: Option<Problem>,
+}
+
+/// Returns each volume of a stopped broker that the log cleaner would fill right after the start.
+///
+/// Without `reads_keys`, a partition that was never cleaned does not count.
+pub(crate) fn cleaner_shortages(
+    host: &Host,
+    facts: &StartupFacts,
+    volumes: &[Pressure],
+    reads_keys: bool,
+) -> Vec<CleanerShortage> {
+    if !host.presence.is_down() {
+        return Vec::new();
+    }
+    let max_read = if reads_keys && !host.skips_batches() { MAX_KEY_READ } else { 0 };
+    volumes.iter().filter_map(|volume| cleaner_shortage(host, facts, volume, max_read)).collect()
+}
+
+fn cleaner_shortage(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64) -> Option<CleanerShortage> {
+    let dirs = facts.dirs.iter().filter(|dir| volume.holds(&dir.path));
+    let listed: Vec<&PartitionFacts> = dirs.flat_map(LogDirFacts::logs).collect();
+    let settings = host.topics().lookup();
+    let is_compacted =
+        |log: &&&PartitionFacts| log.parsed.partition().is_some_and(|partition| settings(&partition.topic).compact);
+    let most: u64 =
+        listed.iter().filter(is_compacted).flat_map(|log| log.segments()).map(|segment| segment.bytes).sum();
+    // A volume that a small copy would fill is almost full, which has a warning of its own.
+    if most < VolumeBudget::of(volume).least_step() || most <= volume.space.free / 2 {
+        return None;
+    }
+    let needs = space_needs(host, facts);
+    let budget = VolumeBudget::before_start(volume, &needs);
+    let stale: u64 = listed.iter().map(|log| stale_bytes(log)).sum();
+    let room = budget.free.saturating_add(stale).saturating_sub(budget.startup);
+    if most.saturating_mul(2) <= room {
+        return None;
+    }
+    let selection: BTreeSet<_> =
+        listed.iter().filter(is_compacted).filter_map(|log| log.parsed.partition().cloned()).collect();
+    let read = read_logs(host.context(), host, (Some(selection), None), Extent::Everything, &|| true).ok()?;
+    let mut logs = read.host.logs;
+    logs.retain(|log| volume.holds(&log.facts.log_dir) && FirstRuns::of(log, host.context().now).is_some());
+    logs.order_by_cached_key(|log| Reverse(log.facts.bytes()));
+    sample_kept_shares(host, &mut logs, &|_| max_read > 0);
+
+    let (largest, others) = logs.split_first()?;
+    let copies = known_copies(host, &logs, room, max_read)?;
+    let copy = copies.peak(largest, DeleteDelay::AsSet);
+    if copy <= room {
+        return None;
+    }
+    // A cleanup counts the stale files among what it frees.
+    let missing = |bytes: u64| budget.startup.saturating_add(bytes).saturating_sub(budget.free);
+    let dir = volume.dirs.first()?.clone();
+    let need = CleanerNeed { dir, least: missing(copy), wanted: missing(copies.space(largest, DeleteDelay::AsSet)) };
+    let is_start_blocked = needs.iter().filter_map(|need| need.problem(facts)?.dir).any(|dir| volume.holds(&dir));
+    let more = match others.len() as u64 {
+        0 => String::new(),
+        count => format!(" and {}", plural(count, "other partition", "other partitions")),
+    };
+    let twice = if copies.before_roll > 0 { " That is the sum of two runs." } else { "" };
+    let text = format!(
+        "Right after the start or the first write, Kafka's log cleaner will copy about {} of {}{more}, but has room for \
+         only {}.{twice} The log dir would go offline.",
+        bytes(copy),
+        largest.facts.topic_partition,
+        bytes(room)
+    );
+    let warning = (!is_start_blocked).then(|| need.warning(text, stale));
+    Some(CleanerShortage { need, warning })
+}
+
+/// Returns the size of the files that Kafka deletes at startup.
+fn stale_bytes(log: &PartitionFacts) -> u64 {
+    let is_stale = |name| matches!(PartitionFile::parse(name), PartitionFile::Deleted | PartitionFile::Cleaned { .. });
+    log.entries.iter().filter(|entry| is_stale(&entry.name)).map(|entry| entry.len).sum()
+}
+
+/// Returns what the cleaner is known to copy of `logs`, or `None` as soon as that is sure to fit into `room`.
+fn known_copies(host: &Host, logs: &[RetainedLog], room: u64, mut max_read: u64) -> Option<CleanerCopies> {
+    let all: Vec<_> = logs.iter().filter_map(|log| FirstRuns::of(log, host.context().now)).collect();
+    let mut unjudged: u64 = all.iter().map(FirstRuns::most_copied).sum();
+    let mut copies = CleanerCopies::default();
+    for runs in all {
+        if copies.before_roll + copies.last + unjudged <= room {
+            return None;
+        }
+        unjudged -= runs.most_copied();
+        let kept = |part: &DirtyPart| {
+            let size = part.clean_bytes + part.dirty_bytes;
+            let mut removed = None;
+            if size <= max_read {
+                max_read -= size;
+                removed = removed_by_keys(host, runs.log, part);
+            }
+            removed.map(|removed| size.saturating_sub(removed)).or(expected_kept(runs.log, part)).unwrap_or(0)
+        };
+        copies = copies.and(runs.copies(kept));
+    }
+    Some(copies)
+}
+
+/// Returns the bytes that the next run removes from `log`, or `None` if its keys cannot be read.
+fn removed_by_keys(host: &Host, log: &RetainedLog, part: &DirtyPart) -> Option<u64> {
+    let dir = log.facts.log_dir.join(&log.facts.dir_name);
+    let options = ReadOptions::unlimited(false);
+    let reader = CompactionReader { storage: host.disk(), dir: &dir, options, is_wanted: &|| true };
+    let bounds = ReadBounds { end: part.first_uncleanable, ..ReadBounds::WHOLE_LOG };
+    let compaction = estimate_compaction(&reader, bounds, ReadGoal::EVERYTHING, compaction_limits(log)).ok()?;
+    Some(compaction.freed())
 }

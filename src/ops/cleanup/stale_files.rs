@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use crate::cluster::MetadataImage;
 use crate::disk::{LogDirListing, ReadOptions, RealStorage, Storage as _, WindowBuffer};
 use crate::engine::{damaged_partitions, obsolete_strays, offsets_of_dir, read_valid_records, topic_id};
 use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::format::meta_properties::MetaProperties;
 use crate::host::Host;
+use crate::metadata::MetadataImage;
 use crate::plan::cleanup::StaleProof;
 use crate::plan::preflight::LogDirFacts;
 use crate::terms::{TopicPartition, Uuid, limits};

@@ -1,25 +1,21 @@
 //! Chooses the next step after a sample of replicas.
 
+use super::sampler::ReplicaScope;
 use crate::check::step::{ClusterStep, NextStep, RestoreCondition, StepKind};
 use crate::client::{Client, FirstSince};
 use crate::engine::{ActiveChange, LiveStore};
-use crate::observe::cluster::{BrokerVolume, Cause, ReplicaRow};
+use crate::observe::cluster::{BrokerVolume, LagCause, ReplicaRow};
+use crate::ops::admin::cluster_admin::{ClusterAdmin, subcommand_step, trial_plan};
 use crate::ops::admin::facts::topic_values;
 use crate::ops::admin::freed::FreedWatch;
-use crate::ops::admin::next_step::{step, trial};
-use crate::ops::admin::route::Route;
 use crate::ops::cluster::connection::bootstrap_list;
-use crate::ops::diagnosis::throttle;
+use crate::ops::diagnosis::followers;
 use crate::ops::leaders;
 use crate::ops::offline::planning_options;
-use crate::plan::DeletionTimes;
-use crate::plan::{AdminRequest, ChangeRequest};
-use crate::present::replicas::report::ReplicaReport;
-use crate::present::replicas::{leader_repair, missing_fact};
+use crate::plan::{AdminRequest, ChangeRequest, DeletionTimes};
+use crate::present::replicas::{ReplicaReport, leader_repair, missing_fact};
 use crate::terms::command_line::Subcommand;
 use crate::terms::{Timestamp, broker_login};
-
-use super::sampler::ReplicaScope;
 
 /// The code of the step about topics that ACLs hide.
 pub(crate) const HIDDEN_TOPICS: &str = "hidden_topics";
@@ -31,8 +27,8 @@ const MAX_USED_PERCENT: u64 = 80;
 const QUIET_MS: i64 = 300_000;
 
 /// Returns the step for the worst problem in `report`. Without one, it is about a temporary change that is in effect.
-pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, scope: &ReplicaScope) -> NextStep {
-    let context = route.context;
+pub(crate) async fn after_sample(admin: ClusterAdmin<'_>, report: &ReplicaReport, scope: &ReplicaScope) -> NextStep {
+    let context = admin.context;
     let is_whole = scope.broker.is_none() && scope.topics.is_empty();
     if let Some(lost) = report.lost_quorum() {
         return lost.step.clone();
@@ -40,12 +36,12 @@ pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, scope
     if is_whole && let Some(advice) = report.new_id_text() {
         return NextStep::from(ClusterStep::RestoreBrokerId { advice }).with_code("broker_id_changed");
     }
-    if let Some(step) = leaders::next_step::after_sample(route, report, is_whole).await {
+    if let Some(step) = leaders::next_step::after_sample(admin, report, is_whole).await {
         return step;
     }
     if report.has_findings() {
         let step = for_problems(report).unwrap_or(NextStep::NOTHING).with_options(planning_options(context));
-        let removal = throttle::removal(context, report, &bootstrap_list(route.client));
+        let removal = followers::throttle_removal(context, report, &bootstrap_list(admin.client));
         return removal.filter(|removal| removal.code == step.code).unwrap_or(step);
     }
     if let Some(found) = &report.local_cause {
@@ -55,7 +51,7 @@ pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, scope
     if !is_whole {
         return NextStep::NOTHING;
     }
-    let restored = for_temporary_change(route, report).await;
+    let restored = for_temporary_change(admin, report).await;
     restored.unwrap_or(NextStep::NOTHING)
 }
 
@@ -93,10 +89,10 @@ fn for_cause(report: &ReplicaReport, row: &ReplicaRow) -> Option<NextStep> {
     let is_sole = row.replicas.len() == 1;
     // A sole replica has no leader because of its other cause.
     let causes = row.causes.iter();
-    let mut causes = causes.filter(|cause| !(is_sole && **cause == Cause::NoLeader));
+    let mut causes = causes.filter(|cause| !(is_sole && **cause == LagCause::NoLeader));
     let (cause, code) = (causes.find_map(|cause| Some((cause, code_of(cause)?))))
-        .or_else(|| (row.leader.is_none()).then_some((&Cause::NoLeader, "no_leader")))?;
-    let is_gone = *cause == Cause::BrokerGone;
+        .or_else(|| (row.leader.is_none()).then_some((&LagCause::NoLeader, "no_leader")))?;
+    let is_gone = *cause == LagCause::BrokerGone;
     let step = if is_gone && report.node_id == Some(row.broker) {
         ClusterStep::CheckStoppedBroker
     } else {
@@ -111,28 +107,28 @@ fn for_cause(report: &ReplicaReport, row: &ReplicaRow) -> Option<NextStep> {
 }
 
 /// Returns the code of a cause, or `None` if it is only a risk.
-fn code_of(cause: &Cause) -> Option<&'static str> {
+fn code_of(cause: &LagCause) -> Option<&'static str> {
     Some(match cause {
-        Cause::UncleanElection => return None,
-        Cause::BrokerGone => "broker_gone",
-        Cause::NoAnswer { .. } => "no_answer",
-        Cause::DirOffline { .. } => "dir_offline",
-        Cause::LeaderSilent => "leader_silent",
-        Cause::NoLeader => "no_leader",
-        Cause::Throttled { .. } => "throttled",
-        Cause::SlowerThanLeader { .. } => "slower_than_leader",
-        Cause::StandsStill { .. } => "stands_still",
-        Cause::LeaderCorrupt { .. } => "leader_corrupt",
-        Cause::AheadOfLeader { .. } => "ahead_of_leader",
-        Cause::NotTakenIn { .. } => "not_taken_in",
-        Cause::Refused { .. } => "refused",
+        LagCause::UncleanElection => return None,
+        LagCause::BrokerGone => "broker_gone",
+        LagCause::NoAnswer { .. } => "no_answer",
+        LagCause::DirOffline { .. } => "dir_offline",
+        LagCause::LeaderSilent => "leader_silent",
+        LagCause::NoLeader => "no_leader",
+        LagCause::Throttled { .. } => "throttled",
+        LagCause::SlowerThanLeader { .. } => "slower_than_leader",
+        LagCause::StandsStill { .. } => "stands_still",
+        LagCause::LeaderCorrupt { .. } => "leader_corrupt",
+        LagCause::AheadOfLeader { .. } => "ahead_of_leader",
+        LagCause::NotTakenIn { .. } => "not_taken_in",
+        LagCause::Refused { .. } => "refused",
     })
 }
 
 /// Returns the step about the newest temporary change of this cluster, if there is one.
-async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Option<NextStep> {
-    let context = route.context;
-    let client = route.client;
+async fn for_temporary_change(admin: ClusterAdmin<'_>, report: &ReplicaReport) -> Option<NextStep> {
+    let context = admin.context;
+    let client = admin.client;
     let store = LiveStore::new(&context.settings.state_dir.as_ref()?.value);
     let mut ours = store.temporary_changes();
     ours.retain(|change| change.plan.cluster_id == report.sample.metadata.cluster_id);
@@ -149,7 +145,7 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
         && let Some(topic) = change.plan.topic()
         && retains_a_segment(client, topic).await
         && is_written_to(client, report, &request).await
-        && let Some(step) = route.propose(&keep, TEMPORARY_CHANGE).await
+        && let Some(step) = admin.propose(&keep, TEMPORARY_CHANGE).await
     {
         return Some(step);
     }
@@ -160,12 +156,12 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
         RestoreCondition::ProducersAreTamed
     } else if !has_finished(client, change).await {
         RestoreCondition::SegmentsAreDeleted
-    } else if (trial(context, client, &request).await)
+    } else if (trial_plan(context, client, &request).await)
         .is_some_and(|plan| plan.loss.is_empty() && plan.parts().iter().all(|part| !part.made_anew))
     {
         let action = format!("restore the value from before this temporary change: {what}");
         let code = Some(TEMPORARY_CHANGE);
-        return Some(step(context, &action, &request.arguments(), code));
+        return Some(subcommand_step(context, &action, &request.arguments(), code));
     } else {
         RestoreCondition::PlanWasRead
     };

@@ -1,4 +1,4 @@
-//! Reports the state of replicas once, or waits until they are in sync.
+//! Finds the replicas that an operator has named, and reports their state once or waits until they are in sync.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,13 +8,15 @@ use super::connection::{BlockingClient, HostBroker};
 use super::sampler::{ClusterSampler, ReplicaScope, SampleMode};
 use crate::check::cluster_facts::ClusterFacts;
 use crate::client::{Client, ClientError};
+use crate::format::argument::parse_partition;
 use crate::host::{cluster_entry, find_candidates, topic_settings};
 use crate::observe::cluster::{CATCH_UP_PAUSE, ReplicaRow};
 use crate::ops::leaders::reassignments::running;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::present::replicas::report::ReplicaReport;
-use crate::terms::CommandLine;
+use crate::plan::{ClusterAction, ClusterRequest};
+use crate::present::replicas::ReplicaReport;
+use crate::terms::{CommandLine, TopicPartition, broker_login};
 
 /// The time between the two samples that measure a rate.
 const RATE_INTERVAL: Duration = Duration::from_secs(2);
@@ -122,4 +124,80 @@ pub(crate) fn stored_replicas(context: &Context, error: &OpError) -> Option<Clus
     let candidate = cluster_entry(find_candidates(context).ok()?).ok()?.candidate;
     let topics = topic_settings(&context.settings, &candidate, &candidate.broker.log_dirs.value, true).ok()?;
     Some(ClusterFacts::of_image(topics.image.as_deref()?, None, None))
+}
+
+/// Returns the scope of `names`. `a-1` is a partition only if the cluster has it, and has no such topic.
+pub(crate) async fn scope_of(client: &Client, names: &[String]) -> ReplicaScope {
+    let mut asked: Vec<_> = names.iter().filter_map(|name| Some(parse_partition(name).ok()?.topic)).collect();
+    let mut known = Vec::new();
+    if !asked.is_empty() {
+        asked.extend_from_slice(names);
+        // The command asks again, and reports a failure.
+        known.extend(
+            client.metadata(Some(&asked)).await.into_iter().flat_map(|metadata| metadata.partitions.into_keys()),
+        );
+    }
+    let mut scope = ReplicaScope::default();
+    for name in names {
+        let partition = parse_partition(name)
+            .ok()
+            .filter(|partition| known.contains(partition) && known.iter().all(|other| other.topic != *name));
+        let topic = partition.as_ref().map_or(name, |partition| &partition.topic);
+        if !scope.topics.contains(topic) {
+            scope.topics.push(topic.clone());
+        }
+        scope.partitions.extend(partition.filter(|partition| !names.contains(&partition.topic)));
+    }
+    scope
+}
+
+/// Returns the partitions to elect. `a-1` is a topic only if the cluster has no such partition.
+///
+/// Naming a partition elects it although a stopped replica is better. So a topic stands only for the partitions that
+/// would be elected without any name.
+pub(crate) fn select_for_election(
+    context: &Context,
+    names: &[String],
+    broker: Option<i32>,
+) -> Result<Vec<TopicPartition>, OpError> {
+    let live = BlockingClient::new(context)?;
+    let known = live.run(live.client.metadata(None))?.partitions;
+    let mut selected = Vec::new();
+    for name in names {
+        let topic = name.trim_end_matches(':');
+        let of_topic: Vec<_> = known.iter().filter(|(partition, _)| partition.topic == topic).collect();
+        match parse_partition(name) {
+            Ok(partition) if known.contains_key(&partition) || of_topic.is_empty() => selected.push(partition),
+            _ if of_topic.is_empty() => {
+                return Err(OpError::usage(format!("the cluster has no topic or partition named {topic}"))
+                    .code(ErrorCode::PartitionNotFound)
+                    .hint(broker_login::step_for_hidden_topic()));
+            }
+            _ if of_topic.iter().all(|(_, state)| state.leader.is_some()) => {
+                selected.extend(of_topic.into_iter().map(|(partition, _)| partition.clone()));
+            }
+            _ => selected.extend(electable(context, &live, topic, broker)?),
+        }
+    }
+    Ok(selected)
+}
+
+fn electable(
+    context: &Context,
+    live: &BlockingClient,
+    topic: &str,
+    broker: Option<i32>,
+) -> Result<Vec<TopicPartition>, OpError> {
+    let request = ClusterRequest::elect(Vec::new(), broker);
+    let mut partitions = Vec::new();
+    if let ClusterAction::Elect { elections, .. } = live.run(live.route(context).plan_cluster(&request))?.0.action {
+        partitions.extend(
+            elections.into_iter().map(|election| election.partition).filter(|partition| partition.topic == topic),
+        );
+    }
+    if partitions.is_empty() {
+        return Err(OpError::refused(format!("no partition of {topic} can be elected now"))
+            .hint(format!("See why: {}", CommandLine::elect().with(&planning_options(context)))));
+    }
+    Ok(partitions)
 }

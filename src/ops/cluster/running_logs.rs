@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::connection::runtime;
 use super::{HostBroker, LiveClient, live_client};
 use crate::client::{Client, ClientError, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec, Recipient};
-use crate::cluster::{ConfigKey, ConfigSource, ReportedConfig};
-use crate::host::topic_file::topics_on_disk;
-use crate::host::{Host, Presence};
+use crate::host::topics::topics_on_disk;
+use crate::host::{Host, HostBrokerState};
+use crate::metadata::{ConfigKey, ConfigSource, ReportedConfig};
 use crate::ops::retention::ReportedSettings;
+use crate::ops::retention::evidence::CONFLUENT_TIER_ENABLE;
 use crate::ops::retention::hanging::ReportedTransactions;
-use crate::ops::retention::tiering::CONFLUENT_TIER_ENABLE;
-use crate::ops::retention::uploads::ask_uploads;
+use crate::ops::retention::host_logs::ask_uploads;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::retention::{HighWatermark, LogFacts, LogRole};
 use crate::terms::{Offset, Timestamp, TopicPartition};
@@ -114,7 +114,7 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
     let at = clock::now();
     let topics = Vec::from_iter(topics_on_disk(&host.log_dirs));
     // For a stopped broker, the list of brokers is enough.
-    let metadata = client.metadata(Some(if host.presence == Presence::Down { &[] } else { &topics })).await?;
+    let metadata = client.metadata(Some(if host.presence == HostBrokerState::Down { &[] } else { &topics })).await?;
     if let (Some(ours), Some(theirs)) = (&own.cluster_id, &metadata.cluster_id)
         && ours != theirs
     {
@@ -138,7 +138,7 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
         transactions: ReportedTransactions::default(),
     };
     let brokers = || metadata.brokers.iter().map(|broker| broker.id);
-    if host.presence == Presence::Down || !brokers().any(|broker| broker == id) {
+    if host.presence == HostBrokerState::Down || !brokers().any(|broker| broker == id) {
         if own.cluster_id.is_none() || metadata.cluster_id.is_none() {
             return Err(OpError::failed(
                 "the cluster id of these log dirs or of the cluster is unknown, so the cluster may be a different one",

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::replicas::scope_of;
 use crate::client::{Client, ClusterMetadata, CoordinatedProducer, KafkaError, ProducerTransaction};
 use crate::format::group_record::partition_of_group;
 use crate::ops::{ErrorCode, OpError, clock};
@@ -22,7 +23,7 @@ const MARKER_DELAY_MS: i64 = 30_000;
 
 /// Returns the open transactions of the named topics and partitions, or of all if the list is empty.
 pub(crate) async fn inspect_transactions(client: &Client, selection: &[String]) -> Result<TransactionReport, OpError> {
-    let scope = super::names::scope_of(client, selection).await;
+    let scope = scope_of(client, selection).await;
     let named = Some(scope.topics.as_slice()).filter(|topics| !topics.is_empty());
     let metadata = client.metadata(named).await?;
     if named.is_some()

@@ -1,7 +1,8 @@
-//! Records that are deleted but can still be saved: segments that were removed under the broker, and deleted topics.
+//! Finds the records that are deleted but can still be saved or copied back.
+//!
+//! They are in segments that were removed under the broker, in deleted topics, and in topics whose retention was just
+//! lowered. The missing records of a stopped broker may be in an earlier save in the quarantine.
 
-pub(crate) mod copy_back;
-mod lowered;
 pub(crate) mod save;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,39 +12,28 @@ use super::Context;
 use super::offline::location_options;
 use super::offline::request::Request;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
-use crate::cluster::MetadataImage;
-use crate::disk::{DeletedSegment, LogDirListing, Storage};
-use crate::engine::Save;
+use crate::context::clock;
+use crate::disk::{DeletedSegment, FileStat, LogDirListing, Storage};
+use crate::engine::{LiveStore, Save};
 use crate::format::file_name::{DirName, PARTITION_METADATA, PartitionFile};
-use crate::format::partition_metadata::PartitionMetadata;
+use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::host::Host;
 use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{FindingCode, Severity};
-use crate::plan::preflight::{METADATA_LOG_DIR, Problem, ProblemKind, StartupEffect};
-use crate::present::cleanup::request::CleanupAsk;
-use crate::present::deleted::{Copies, DeletedTopics, RemovedSegments};
-use crate::terms::{CommandLine, TopicPartition, Uuid, shell};
+use crate::metadata::{ConfigSource, MetadataImage};
+use crate::ops::offline::planning_options;
+use crate::ops::retention::EffectiveConfig;
+use crate::plan::loss::{LossAccount, RecordState};
+use crate::plan::preflight::{METADATA_LOG_DIR, MetadataStore, Problem, ProblemKind, StartupEffect};
+use crate::present::cleanup::request::RequestedCleanup;
+use crate::present::deleted::{
+    DeletedTopics, QuarantinedCopies, RemovedSegments, lowered_retention, pending_retention,
+};
+use crate::present::text::topic_list;
+use crate::terms::{CommandLine, Offset, TopicPartition, Uuid, shell};
 
-fn save_command(context: &Context, topic: Option<&str>) -> String {
-    let line = CommandLine::quarantine_save().each(topic, |line, topic| line.topic(shell::name_argument(topic)));
-    line.with(&location_options(context)).to_string()
-}
-
-/// Returns the command that saves `topics`, and nothing else if there is only one.
-fn command_for(context: &Context, topics: &BTreeSet<String>) -> String {
-    let only = if topics.len() == 1 { topics.first() } else { None };
-    save_command(context, only.map(String::as_str))
-}
-
-fn copies(context: &Context, segments: &[DeletedSegment]) -> Copies {
-    let saves: Vec<_> = context.settings.state_dir.iter().flat_map(|dir| Save::list(&dir.value)).collect();
-    let state = |save: &Save| segments.iter().map(|segment| save.is_current(segment)).min().flatten();
-    match saves.iter().filter_map(|save| Some((state(save)?, &save.dir))).max() {
-        None => Copies::None,
-        Some((false, dir)) => Copies::Outdated(dir.clone()),
-        Some((true, dir)) => Copies::Current(dir.clone()),
-    }
-}
+/// A limit that is older than this, in ms, is the topic's routine.
+const NEW_LIMIT_MS: i64 = 3_600_000;
 
 /// Reports the removed segments and the deleted topics of a running or stopped broker.
 pub(crate) fn diagnose_deleted(context: &Context, host: &Host, image: Option<&MetadataImage>) -> Vec<Diagnosis> {
@@ -51,7 +41,7 @@ pub(crate) fn diagnose_deleted(context: &Context, host: &Host, image: Option<&Me
     removed
         .into_iter()
         .chain(deleted_topics(context, host, image).map(|topics| topics.diagnosis()))
-        .chain(image.and_then(|image| lowered::diagnose(context, host, image)))
+        .chain(image.and_then(|image| diagnose_lowered_retention(context, host, image)))
         .collect()
 }
 
@@ -127,7 +117,7 @@ pub(crate) fn deleted_topics(context: &Context, host: &Host, image: Option<&Meta
         }
     }
     by_topic.retain(|_, all| {
-        all.iter().any(|segment| segment.stat.len > 0) && !matches!(copies(context, all), Copies::Current(_))
+        all.iter().any(|segment| segment.stat.len > 0) && !matches!(copies(context, all), QuarantinedCopies::Current(_))
     });
     // A stray dir stays, so it must not hide a topic that has only seconds left.
     strays.retain(|topic| by_topic.keys().all(|urgent| urgent == topic));
@@ -142,6 +132,27 @@ pub(crate) fn deleted_topics(context: &Context, host: &Host, image: Option<&Meta
     Some(DeletedTopics { command, has_stray, names, may_have_moved: image.is_none() })
 }
 
+fn save_command(context: &Context, topic: Option<&str>) -> String {
+    let line = CommandLine::quarantine_save().each(topic, |line, topic| line.topic(shell::name_argument(topic)));
+    line.with(&location_options(context)).to_string()
+}
+
+/// Returns the command that saves `topics`, and nothing else if there is only one.
+fn command_for(context: &Context, topics: &BTreeSet<String>) -> String {
+    let only = if topics.len() == 1 { topics.first() } else { None };
+    save_command(context, only.map(String::as_str))
+}
+
+fn copies(context: &Context, segments: &[DeletedSegment]) -> QuarantinedCopies {
+    let saves: Vec<_> = context.settings.state_dir.iter().flat_map(|dir| Save::list(&dir.value)).collect();
+    let state = |save: &Save| segments.iter().map(|segment| save.is_current(segment)).min().flatten();
+    match saves.iter().filter_map(|save| Some((state(save)?, &save.dir))).max() {
+        None => QuarantinedCopies::None,
+        Some((false, dir)) => QuarantinedCopies::Outdated(dir.clone()),
+        Some((true, dir)) => QuarantinedCopies::Current(dir.clone()),
+    }
+}
+
 fn has_records(disk: &dyn Storage, dir: &Path) -> bool {
     let entries = disk.list(dir).unwrap_or_default();
     entries.iter().any(|file| file.stat.len > 0 && PartitionFile::parse(&file.name).is_log())
@@ -150,11 +161,130 @@ fn has_records(disk: &dyn Storage, dir: &Path) -> bool {
 fn topic_id(disk: &dyn Storage, dir: &Path) -> Option<Uuid> {
     let mut bytes = [0; 256];
     let read = disk.open(&dir.join(PARTITION_METADATA)).ok()?.fill(&mut bytes, 0).ok()?;
-    Some(PartitionMetadata::parse(bytes.get(..read)?).ok()?.topic_id)
+    Some(PartitionMetadataFile::parse(bytes.get(..read)?).ok()?.topic_id)
 }
 
 /// Checks whether `request` is for the stale files, while the records of a deleted topic can still be saved.
 pub(crate) fn ends_deleted_topic(context: &Context, host: &Host, request: &Request) -> bool {
-    matches!(request, Request::Cleanup { request, .. } if matches!(request.ask, CleanupAsk::Leftovers))
+    matches!(request, Request::Cleanup { request, .. } if matches!(request.ask, RequestedCleanup::Leftovers))
         && deleted_topics(context, host, host.topics().image.as_deref()).is_some()
+}
+
+/// Reports the topics that lose records because their retention was just lowered.
+///
+/// It takes a lower limit in the metadata log, and a segment that was written before it and that only the old limit
+/// keeps. That segment is either `.deleted` and unsaved, or waits for Kafka's next retention check.
+fn diagnose_lowered_retention(context: &Context, host: &Host, image: &MetadataImage) -> Option<Diagnosis> {
+    let topics = host.current_topics();
+    let now = if context.now_given { context.now } else { clock::now() };
+    let logs = topics.inspected.iter().flat_map(|log| &log.result);
+    let limits = logs.flat_map(|log| &log.replayed.new_limits);
+    let mut found = BTreeMap::new();
+    let mut pending = None;
+    for (at, limit) in limits.filter(|(at, _)| now.0.saturating_sub(at.0) < NEW_LIMIT_MS) {
+        let is_time = limit.key == "retention.ms";
+        let config = EffectiveConfig::new(&host.candidate, topics, host.node_id(), host.version.version);
+        let config = config.without(host.config_edits());
+        let limit_of = |topic: &str| {
+            let settings = config.of(topic).0;
+            if is_time { settings.retention_ms.value } else { settings.retention_bytes.value }
+        };
+        let old = limit.before.unwrap_or_else(|| limit_of(""));
+        let cut = limit.value..u64::try_from(old).unwrap_or(u64::MAX);
+        if cut.is_empty() || is_own_change(context, &limit.topic) {
+            continue;
+        }
+        let is_cut = |stat: &FileStat, size: u64| {
+            let written = stat.mtime_ns / 1_000_000;
+            let measure = if is_time { now.0.abs_diff(written) } else { size.saturating_sub(stat.len) };
+            stat.len > 0 && written <= at.0 && cut.contains(&measure)
+        };
+        let mut segments = Vec::new();
+        let mut is_due = false;
+        let numbers = image.topic(&limit.topic).into_iter().flat_map(|topic| topic.partitions.numbered());
+        let names = numbers.map(|(number, _)| format!("{}-{number}", limit.topic));
+        for dir in names.flat_map(|name| host.log_dirs.iter().map(move |log_dir| log_dir.join(&name))) {
+            let entries = host.disk().list(&dir).unwrap_or_default();
+            let size: u64 = entries.iter().filter(|file| file.name.contains(".log")).map(|file| file.stat.len).sum();
+            segments.extend(
+                DeletedSegment::of_dir(&dir, &entries, &[]).into_iter().filter(|segment| is_cut(&segment.stat, size)),
+            );
+            let served = entries.iter().filter(|file| PartitionFile::parse(&file.name).is_log());
+            let size = served.clone().map(|file| file.stat.len).sum();
+            is_due |= served.min_by_key(|file| &file.name).is_some_and(|oldest| is_cut(&oldest.stat, size));
+        }
+        let setting = format!("{} ({}={})", limit.topic, limit.key, limit.value);
+        let applies = u64::try_from(limit_of(&limit.topic)) == Ok(limit.value)
+            && config.of(&limit.topic).0.cleanup_policy.value.deletes();
+        if !segments.is_empty() && !matches!(copies(context, &segments), QuarantinedCopies::Current(_)) {
+            found.insert(limit.topic.clone(), setting);
+        } else if is_due && applies && (limit.before.is_some() || !config.may_be_edited(ConfigSource::Static)) {
+            let undo =
+                CommandLine::retention().topic(shell::name_argument(&limit.topic)).set(format!("{}={old}", limit.key));
+            pending = Some(pending_retention(&setting, &undo.with(&planning_options(context)).to_string()));
+        }
+    }
+    let command = command_for(context, &found.keys().cloned().collect());
+    (!found.is_empty()).then(|| lowered_retention(found.values().map(String::as_str), &command)).or(pending)
+}
+
+/// Checks whether an applied plan names `topic`. The operator has confirmed its loss.
+fn is_own_change(context: &Context, topic: &str) -> bool {
+    let Some(state_dir) = &context.settings.state_dir else {
+        return false;
+    };
+    let store = LiveStore::new(&state_dir.value);
+    // A lasting change stays saved, and must not hide someone else's later one.
+    store
+        .active_changes()
+        .iter()
+        .filter(|change| clock::now().0.saturating_sub(change.since) < NEW_LIMIT_MS || !store.is_lasting(&change.hash))
+        .any(|change| {
+            !change.plan.only_keeps_more() && change.plan.description().split([' ', ',', ':']).any(|word| word == topic)
+        })
+}
+
+/// Names the newest save of each missing range, unless another replica is in sync. Also returns the saved partitions.
+///
+/// `problems` are those of the rules, which show whether the only voter lacks a part of its metadata log.
+pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -> Option<(Problem, BTreeSet<String>)> {
+    let mut missing =
+        loss.entries.iter().filter(|entry| entry.state == RecordState::Missing && !entry.accepted).peekable();
+    let startup = host.startup();
+    let lacks_metadata =
+        startup.config.metadata == MetadataStore::HereAlone && problems.iter().any(Problem::is_metadata_loss);
+    if !host.presence.is_down() || missing.peek().is_none() && !lacks_metadata {
+        return None;
+    }
+    let state_dir = host.context().settings.state_dir.iter();
+    let saves: Vec<_> = state_dir.flat_map(|dir| Save::list(&dir.value)).collect();
+    let is_replicated = |name: &str| {
+        let state = host.topics().image.as_ref()?.partition(DirName::parse(name).partition()?)?;
+        Some(state.has_other_in_sync(host.node_id()?))
+    };
+    let command_for = |dir: &Path, is_missed: &dyn Fn(Offset) -> bool| {
+        let (_, copy) = saves.iter().filter_map(|save| save.copy_for(dir, is_missed)).max()?;
+        Some(format!("cp -rnT --preserve=timestamps {} {}", shell::quote_path(copy), shell::quote_path(dir)))
+    };
+    let mut commands = BTreeMap::new();
+    if lacks_metadata && let Some(home) = &startup.config.metadata_dir {
+        let dir = home.join(METADATA_LOG_DIR);
+        commands.extend(command_for(&dir, &|_| true).map(|command| (METADATA_LOG_DIR, command)));
+    }
+    for entry in missing.filter(|entry| is_replicated(&entry.partition) != Some(true)) {
+        let is_missed =
+            |base: Offset| entry.first_offset <= Some(base) && entry.last_offset.is_none_or(|last| base <= last);
+        for dir in host.log_dirs.iter().map(|log_dir| log_dir.join(&entry.partition)) {
+            commands.extend(command_for(&dir, &is_missed).map(|command| (entry.partition.as_str(), command)));
+        }
+    }
+    if commands.is_empty() {
+        return None;
+    }
+    let partitions = commands.keys().copied().map(str::to_owned).collect();
+    let text = format!("The quarantine has removed segments of {}.", topic_list(commands.keys().copied()));
+    let commands = commands.into_values().collect::<Vec<_>>().join(" && ");
+    let next = format!("Copy the saved segments back, give them to the broker's user, and check again: {commands}");
+    let problem = Problem::new(FindingCode::ManualStep, StartupEffect::Nothing, text);
+    Some((Problem { kind: ProblemKind::CopyBack, ..problem.severity(Severity::Warning).next(next) }, partitions))
 }

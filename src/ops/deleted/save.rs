@@ -12,13 +12,13 @@ use crate::engine::Save;
 use crate::format::argument::is_named;
 use crate::format::file_name::DirName;
 use crate::host::config_edits::dropped_log_dirs;
-use crate::host::hung_dirs::check_answering;
-use crate::host::{find_candidates, only_candidate, presence_of};
-use crate::ops::offline::backup_room::usable_bytes;
+use crate::host::log_dirs::check_answering;
+use crate::host::{broker_state_of, find_candidates, only_candidate};
+use crate::ops::offline::backups::usable_bytes;
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::present::text::bytes;
-use crate::settings::Source;
+use crate::settings::SettingSource;
 use crate::terms::rights;
 
 /// A save leaves 5% of its volume free, or this many bytes if that is less. The broker may need the volume too.
@@ -26,7 +26,7 @@ const MAX_RESERVE: u64 = 1 << 30;
 
 /// The result of a save.
 #[derive(Debug)]
-pub(crate) struct Saved {
+pub(crate) struct SavedSegments {
     pub(crate) id: String,
     pub(crate) dir: PathBuf,
     pub(crate) segments: Vec<DeletedSegment>,
@@ -39,14 +39,18 @@ pub(crate) struct Saved {
 /// # Errors
 ///
 /// Changes are forbidden, there is no such segment, or the quarantine cannot take them.
-pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(u64)) -> Result<Saved, OpError> {
+pub(crate) fn save(
+    context: &Context,
+    topic: Option<&str>,
+    on_copy: impl FnOnce(u64),
+) -> Result<SavedSegments, OpError> {
     let topic = topic.map(|name| name.trim_end_matches(':'));
     check_may_change(context, "quarantine save", None)?;
     let state_dir = &context.state_dir()?.value;
     let candidate = only_candidate(find_candidates(context)?)?;
     let mut dirs = check_answering(&candidate.broker.log_dirs)?;
     let mut guarded = candidate.guarded(&dirs.usable);
-    let presence = presence_of(&candidate, &guarded);
+    let presence = broker_state_of(&candidate, &guarded);
     let dropped = dropped_log_dirs(&candidate, &presence);
     if dirs.usable.is_empty() && dropped.is_empty() && !dirs.broken.is_empty() {
         return Err(dirs.broken.swap_remove(0).into());
@@ -92,7 +96,7 @@ pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(
         on_copy(needed);
     }
     let rate = &context.settings.live_read_rate;
-    let is_limited = !presence.is_down() || matches!(rate.source, Source::Flag { .. });
+    let is_limited = !presence.is_down() || matches!(rate.source, SettingSource::Flag { .. });
     let limiter = ReadRateLimiter::limited(is_limited.then_some(rate.value));
     // These come first, because retention can delete their segments during a long copy.
     for error in save.keep_markers(&held, &limiter) {
@@ -110,7 +114,7 @@ pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(
         failures.push(format!("The save is not recorded: {}", error.sentence()));
     }
     let segments = saved.iter().map(|file| file.segment.clone()).collect();
-    Ok(Saved { id: save.id, dir: save.dir, segments, failures })
+    Ok(SavedSegments { id: save.id, dir: save.dir, segments, failures })
 }
 
 /// Opens the deleted segments. Also returns the error of each directory that cannot be listed.

@@ -5,10 +5,10 @@ use std::time::UNIX_EPOCH;
 
 use super::RunningFacts;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
-use crate::cluster::ConfigSource;
 use crate::host::config_edits::broker_settings;
+use crate::metadata::ConfigSource;
 use crate::mirror::GROUPS_TOPIC;
-use crate::observe::process_usage::cleaner_threads;
+use crate::observe::process::cleaner_threads;
 use crate::observe::server_log::CleanerLog;
 use crate::ops::cluster::transactions::STATE_TOPIC;
 use crate::ops::offline::repeated_options;

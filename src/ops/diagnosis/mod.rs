@@ -1,44 +1,42 @@
 //! Diagnoses a running broker from its recent log, its metadata log and the cluster.
 //!
-//! A rule reports only a cause that still exists.
+//! A rule reports only a cause that still exists. An error in the log is reported with the steps of its signature.
 
 mod cleaner;
-mod container;
-mod edited_config;
-mod errors;
-mod followers;
-mod open_files;
-mod outage;
+mod environment;
+pub(crate) mod followers;
+pub(crate) mod outage;
 mod past_actions;
-pub(crate) mod quorum;
 mod served;
-pub(crate) mod throttle;
 mod writes;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(crate) use self::container::{container_failures, left_behind_warning};
-pub(crate) use self::followers::{cause_in_sample, flapping_before_stop};
-pub(crate) use self::outage::FROZEN;
-pub(crate) use self::past_actions::unattended_losses;
-pub(crate) use self::writes::refusals_while_stopped;
-use crate::check::health::diagnosis::{Diagnosis, DiagnosisRun};
-use crate::cluster::{MetadataImage, PartitionImage};
+use crate::check::health::diagnosis::{Diagnosis, DiagnosisRun, Harm};
 use crate::disk::unless_hung;
 use crate::format::file_name::PartitionFile;
 use crate::host::Host;
 use crate::host::last_run::modified_at;
+use crate::metadata::{MetadataImage, PartitionImage};
 use crate::observe::container_engine::refresh_output;
-use crate::observe::server_log::Symptoms;
+use crate::observe::server_log::{ErrorCauseKind, LogLevel, LoggedError, Symptoms};
 use crate::observe::{ProcessIdentity, server_log_of};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::deleted::diagnose_deleted;
-use crate::ops::verify::skipped::diagnose_unchecked;
+use crate::ops::verify::diagnose_unchecked;
 use crate::ops::{Context, DataOrigin, clock};
 use crate::plan::preflight::{CheckSource, CheckSources, SourceState};
-use crate::terms::{Order, Timestamp, rights};
+use crate::present::startup::remedy::remedy;
+use crate::present::text::{sentence, with_period};
+use crate::terms::{CommandLine, Order, Timestamp, rights};
+
+pub(crate) use self::environment::{container_failures, left_behind_warning};
+pub(crate) use self::followers::{cause_in_sample, flapping_before_stop};
+pub(crate) use self::outage::FROZEN;
+pub(crate) use self::past_actions::unattended_losses;
+pub(crate) use self::writes::refusals_while_stopped;
 
 /// How long one rule may wait for the cluster.
 const ASK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -47,18 +45,23 @@ type Rule = fn(&RunningFacts<'_>) -> Vec<Diagnosis>;
 
 /// Of two diagnoses with the same harm, the earlier one gives the verdict.
 const RULES: &[Rule] = &[
-    |facts| Vec::from_iter(container::records_left_behind(facts)),
+    |facts| Vec::from_iter(environment::records_left_behind(facts)),
     |facts| Vec::from_iter(outage::leaderless(facts)),
-    |facts| Vec::from_iter(open_files::diagnose(facts)),
+    |facts| Vec::from_iter(environment::diagnose_open_files(facts)),
     |facts| Vec::from_iter(container_failures(facts.host)),
     |facts| Vec::from_iter(writes::old_indexes(facts)),
     replication,
     |facts| Vec::from_iter(cleaner::diagnose(facts)),
-    |facts| Vec::from_iter(edited_config::diagnose(facts)),
-    errors::coordinator_state,
-    errors::tls_on_plaintext,
+    |facts| Vec::from_iter(environment::diagnose_edited_config(facts)),
+    coordinator_state,
+    tls_on_plaintext,
     past_actions::settings,
 ];
+
+/// A client that has been silent for this many ms has given up or was corrected.
+const MAX_SILENCE_MS: i64 = 300_000;
+/// The number of different errors that are reported from one log.
+const MAX_ERRORS: usize = 3;
 
 /// What the rules know about a running broker.
 pub(crate) struct RunningFacts<'a> {
@@ -162,8 +165,8 @@ pub(crate) fn diagnose(context: &Context, host: &Host) -> DiagnosisRun {
         // Its logs are outdated, and it answers no request.
         Some(frozen) => found.push(frozen),
         // Without a controller, a dead broker stays leader and in sync, which would mislead the rules about replicas.
-        None if let Some(lost) = quorum::diagnose(host) => {
-            found.extend(open_files::diagnose(&facts).into_iter().chain([lost]));
+        None if let Some(lost) = outage::diagnose_quorum(host) => {
+            found.extend(environment::diagnose_open_files(&facts).into_iter().chain([lost]));
         }
         None => {
             let served = served::compare(&facts);
@@ -176,7 +179,7 @@ pub(crate) fn diagnose(context: &Context, host: &Host) -> DiagnosisRun {
     found.order_by_key(|diagnosis| diagnosis.harm);
     let sources = sources
         .with(CheckSource::Metadata, host.metadata_log_state())
-        .with(CheckSource::Controllers, quorum::state_file(host))
+        .with(CheckSource::Controllers, outage::quorum_state_file(host))
         .with(CheckSource::ServerLog, facts.log_state)
         .with(CheckSource::KernelLog, host.kernel_log_state());
     DiagnosisRun { diagnoses: found, sources }
@@ -184,7 +187,7 @@ pub(crate) fn diagnose(context: &Context, host: &Host) -> DiagnosisRun {
 
 /// Returns what a log shows by itself, worst first. It is unknown whether these causes still exist.
 pub(crate) fn diagnose_log(context: &Context, log: &Symptoms) -> Vec<Diagnosis> {
-    let mut found = errors::in_log(log);
+    let mut found = errors_in_log(log);
     found.extend(writes::in_log(context, log));
     found.extend(followers::in_log(log));
     found.order_by_key(|diagnosis| diagnosis.harm);
@@ -195,7 +198,7 @@ pub(crate) fn diagnose_log(context: &Context, log: &Symptoms) -> Vec<Diagnosis> 
 fn replication(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
     let mut causes = followers::cannot_connect(facts);
     if causes.is_empty() {
-        causes.extend(throttle::holding_back(facts));
+        causes.extend(followers::throttle_holding_back(facts));
     }
     if causes.is_empty() {
         causes.extend(followers::stalled(facts));
@@ -212,4 +215,41 @@ fn replication(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
 struct FollowerCause {
     follower: Option<i32>,
     diagnosis: Diagnosis,
+}
+
+fn tls_on_plaintext(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
+    let error = facts.log.error(ErrorCauseKind::TlsOnPlaintext);
+    let ongoing = error.filter(|error| error.times.is_ongoing(facts.now, MAX_SILENCE_MS));
+    ongoing.and_then(known_error).into_iter().collect()
+}
+
+/// Reports a coordinator that serves with a part of its state. Kafka logs that once, and does not load it again.
+fn coordinator_state(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
+    Vec::from_iter(facts.log.error(ErrorCauseKind::CoordinatorState).and_then(known_error))
+}
+
+/// Returns the known errors, newest first. Without any, it quotes the newest unknown one.
+fn errors_in_log(log: &Symptoms) -> Vec<Diagnosis> {
+    let mut found: Vec<_> = log.errors.iter().rev().filter_map(known_error).collect();
+    found.dedup_by(|a, b| a.step == b.step);
+    found.truncate(MAX_ERRORS);
+    if found.is_empty() {
+        let unknown = log.errors.iter().rfind(|error| error.level > LogLevel::Warn);
+        let step = format!("krescue does not know this error. On the broker's host, run: {}", CommandLine::status());
+        found.extend(unknown.map(|error| quoted_error(error, Harm::Note, &step)));
+    }
+    found
+}
+
+fn known_error(error: &LoggedError) -> Option<Diagnosis> {
+    let harm = if error.level > LogLevel::Warn { Harm::Outage } else { Harm::Note };
+    Some(quoted_error(error, harm, &sentence(remedy(&error.text)?)))
+}
+
+fn quoted_error(error: &LoggedError, harm: Harm, step: &str) -> Diagnosis {
+    let times = match error.times.count() {
+        1 => String::new(),
+        count => format!(" {count} times"),
+    };
+    Diagnosis::new("logged_error", harm, with_period(&format!("Kafka logged{times}: {}", error.text)), step)
 }

@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 
 use super::RunningFacts;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
-use crate::cluster::MetadataImage;
 use crate::engine::{Confirmed, JobOutcome, JobState, LiveStore, PlanStore};
 use crate::host::Host;
+use crate::metadata::MetadataImage;
 use crate::ops::clock;
 use crate::ops::offline::planning_options;
-use crate::plan::loss::Cause;
+use crate::plan::loss::LossCause;
 use crate::plan::{LiveAction, LivePlan, PlanKind, ProducerQuotas, QUOTA_PLUGIN, QuotaLevel};
 use crate::present::account::entries_text;
-use crate::present::admin::report::readable_description;
+use crate::present::admin::readable_description;
 use crate::present::replicas::rounded;
 use crate::present::text::{date_time, rate};
 use crate::terms::CommandLine;
@@ -38,7 +38,8 @@ pub(crate) fn unattended_losses(host: &Host) -> Vec<Diagnosis> {
         }
         let store = PlanStore::new(&context.settings.state_dir.as_ref()?.value);
         let account = store.saved_loss(&job.plan)?;
-        let lost = account.entries.iter().filter(|entry| matches!(entry.cause, Cause::Plan | Cause::AlreadyLost));
+        let lost =
+            account.entries.iter().filter(|entry| matches!(entry.cause, LossCause::Plan | LossCause::AlreadyLost));
         let lost: Vec<_> = lost.filter(|entry| entry.is_data_loss()).collect();
         if lost.is_empty() || !matches!(store.read(&job.plan).ok()?.act, PlanKind::Recover | PlanKind::Salvage) {
             return None;

@@ -15,16 +15,15 @@ use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::check::step::NextStep;
 use crate::client::{Client, ClientError, topic_names};
 use crate::disk::{RealStorage, unless_hung};
-use crate::engine::{IndexCheck, topic_id};
+use crate::engine::{TxnIndexCheck, topic_id};
 use crate::format::file_name::{DirName, FileKind, segment_file_name};
 use crate::host::Host;
 use crate::host::metadata::read_node;
 use crate::host::ports::is_dedicated_controller;
 use crate::mirror::GROUPS_TOPIC;
-use crate::observe::process_usage::OpenFiles;
+use crate::observe::process::OpenFileUsage;
 use crate::ops::admin::abort::export_first;
-use crate::ops::admin::next_step::{step, trial};
-use crate::ops::admin::route::Route;
+use crate::ops::admin::cluster_admin::{ClusterAdmin, subcommand_step, trial_plan};
 use crate::ops::cluster::transactions::{PARTITIONS_PER_REQUEST, STATE_TOPIC, transactions_of};
 use crate::ops::leaders::groups::{compare_commits, has_recent_cut};
 use crate::ops::leaders::next_step::after_groups;
@@ -156,7 +155,7 @@ fn ask<T>(
         return Vec::new();
     };
     // Such a broker accepts no connection, and its own diagnosis cannot wait for a timeout.
-    if facts.pid.and_then(OpenFiles::of).is_some_and(|files| files.open >= Some(files.soft_limit)) {
+    if facts.pid.and_then(OpenFileUsage::of).is_some_and(|files| files.open >= Some(files.soft_limit)) {
         doubts.push(Doubt::Failed("the broker can open no more connections".to_owned()));
         return Vec::new();
     }
@@ -203,10 +202,10 @@ fn forgotten_topics(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
 fn wrong_txn_indexes(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let host = facts.host;
     let state_dir = host.usable_state_dir(facts.context)?;
-    if !host.log_dirs.iter().any(|dir| IndexCheck::has_found_wrong(state_dir, dir)) {
+    if !host.log_dirs.iter().any(|dir| TxnIndexCheck::has_found_wrong(state_dir, dir)) {
         return None;
     }
-    let wrong = IndexCheck::remembered(&RealStorage, &list_segments(&host.log_dirs)?, Some(state_dir)).problems;
+    let wrong = TxnIndexCheck::remembered(&RealStorage, &list_segments(&host.log_dirs)?, Some(state_dir)).problems;
     let partitions: BTreeSet<&str> = wrong.iter().filter_map(|problem| problem.partition.as_deref()).collect();
     if partitions.is_empty() {
         return None;
@@ -273,9 +272,14 @@ fn describe_hanging(facts: &RunningFacts<'_>, rows: &[TransactionRow]) -> Option
     }
     let typed = format!("type :{}", abort_command(&partition, start_offset).arguments_text());
     let request = AdminRequest::AbortTransaction { partition, start_offset };
-    let abort = step(context, "abort the transaction, which discards its records", &request.arguments(), Some(HANGING));
+    let abort = subcommand_step(
+        context,
+        "abort the transaction, which discards its records",
+        &request.arguments(),
+        Some(HANGING),
+    );
     let found = Diagnosis::new(HANGING, Harm::Outage, reason, format!("Plan its abort: {}", abort.command()?));
-    Some(match facts.ask(async |live| trial(context, &live.client, &request).await) {
+    Some(match facts.ask(async |live| trial_plan(context, &live.client, &request).await) {
         Some(_) => found.with_step(abort).on_screen(None, typed),
         None => found,
     })
@@ -387,7 +391,8 @@ fn describe_beyond(facts: &RunningFacts<'_>, rows: Vec<GroupRow>) -> Option<Diag
     let plan = request.command_line().with(&planning_options(facts.context));
     let found = Diagnosis::new(NextStep::BEYOND_CUT, Harm::Risk, reason, format!("Plan its reset: {plan}"));
     let report = GroupReport { rows, unknown: Vec::new(), share_groups: Vec::new(), is_from_disk: false };
-    let step = facts.ask(async |live| after_groups(Route::new(facts.context, &live.client), &report, &request).await);
+    let step =
+        facts.ask(async |live| after_groups(ClusterAdmin::new(facts.context, &live.client), &report, &request).await);
     let found = match step {
         Some(step) => found.with_step(step),
         None => found,

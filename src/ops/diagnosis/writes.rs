@@ -2,9 +2,9 @@
 
 use super::{FollowerCause, RunningFacts, last_write};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
-use crate::check::health::{Refusals, Replication};
-use crate::cluster::PartitionImage;
+use crate::check::health::{PartitionReplication, Refusals};
 use crate::host::Host;
+use crate::metadata::PartitionImage;
 use crate::observe::server_log::{RefusedWrites, Symptoms};
 use crate::ops::Context;
 use crate::ops::admin::kafka_options;
@@ -88,7 +88,7 @@ pub(crate) fn refusals_while_stopped(host: &Host) -> Option<Refusals> {
     let image = host.topics().image.as_deref()?;
     if let Some(cluster) = host.cluster() {
         let own = cluster.metadata.partitions.iter().filter(|(_, known)| known.replicas.contains(&id));
-        let own = own.map(|(partition, known)| Replication {
+        let own = own.map(|(partition, known)| PartitionReplication {
             topic: &partition.topic,
             has_leader: known.leader.is_some(),
             replicas: known.replicas.len(),
@@ -103,7 +103,7 @@ pub(crate) fn refusals_while_stopped(host: &Host) -> Option<Refusals> {
     // `status` queries no broker, and the stored ISRs are old. It counts what fails even with all peers in sync.
     let own = image.topics().flat_map(|(topic, known)| {
         let assignments = known.partitions.values().map(|partition| &partition.replicas);
-        assignments.filter(|replicas| replicas.contains(&id)).map(move |replicas| Replication {
+        assignments.filter(|replicas| replicas.contains(&id)).map(move |replicas| PartitionReplication {
             topic,
             has_leader: replicas.len() > 1,
             replicas: replicas.len(),

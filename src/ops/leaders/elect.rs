@@ -2,30 +2,33 @@
 //!
 //! Kafka's unclean election takes the first running replica of the assignment. krescue therefore puts the best one
 //! first, elects, and restores the order. It saves the old order beforehand, and every later election restores it too.
+//!
+//! The loss account has the records that the election gives up, and the groups and transactions that notice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use super::logs::{Replicas, replica_logs};
-use super::losses::{Losses, beats, name_groups};
 use super::startup::StoppedReplicas;
 use crate::client::{Client, ClientError, ClusterMetadata, KafkaError, PartitionMetadata, topic_names};
 use crate::disk::RealStorage;
 use crate::engine::ClusterStore;
 use crate::mirror::GROUPS_TOPIC;
-use crate::ops::admin::account::ClusterDraft;
 use crate::ops::admin::apply::ApplyResult;
+use crate::ops::admin::cluster_admin::ClusterAdmin;
 use crate::ops::admin::facts::unknown_partition;
-use crate::ops::admin::route::Route;
+use crate::ops::admin::loss::ClusterDraft;
+use crate::ops::admin::unread_records::group_commits;
+use crate::ops::cluster::transactions::PARTITIONS_PER_REQUEST;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, OpError};
-use crate::plan::election::rank;
-use crate::plan::loss::LossAccount;
-use crate::plan::{Class, ClusterAction, Election, ReplicaOrder};
+use crate::plan::follower::rank;
+use crate::plan::loss::{LossAccount, LossCause, LossEntry, OtherCopies, RecordState, Unchecked};
+use crate::plan::{Class, ClusterAction, Election, FollowerLog, ReplicaOrder};
 use crate::present::admin::ResultLine;
 use crate::present::leaders;
-use crate::present::loss::partitions;
-use crate::terms::{CommandLine, Order, TopicPartition};
+use crate::present::partition_text::partition_count;
+use crate::terms::{CommandLine, Offset, Order, TopicPartition};
 
 /// How long a change may take to reach the brokers.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -35,12 +38,12 @@ const MAX_ATTEMPTS: usize = 3;
 
 /// Plans the election for `named`, or for every partition without a leader. `chosen` is the operator's choice of leader.
 pub(crate) async fn plan(
-    route: Route<'_>,
+    admin: ClusterAdmin<'_>,
     metadata: &ClusterMetadata,
     named: &[TopicPartition],
     chosen: Option<i32>,
 ) -> Result<ClusterDraft, OpError> {
-    let client = route.client;
+    let client = admin.client;
     let mut partitions = named.iter();
     if let Some(unknown) = partitions.find(|partition| !metadata.partitions.contains_key(*partition)) {
         return Err(unknown_partition(unknown));
@@ -63,9 +66,9 @@ pub(crate) async fn plan(
         };
     }
     let mut answers = replica_logs(client, metadata, &offline).await;
-    let host = if offline.is_empty() { None } else { route.stopped_host(metadata) };
+    let host = if offline.is_empty() { None } else { admin.stopped_host(metadata) };
     let stopped = host.map(|host| StoppedReplicas::read(&RealStorage, host.node_id, &host.log_dirs));
-    let mut orders = changed_orders(route.context, metadata)?;
+    let mut orders = changed_orders(admin.context, metadata)?;
     let interrupted = orders.len();
     let mut elections = Vec::new();
     let mut skipped = Vec::new();
@@ -225,24 +228,24 @@ fn has_order(metadata: &ClusterMetadata, order: &ReplicaOrder, replicas: &[i32])
 
 /// Elects the leaders, and restores the orders even if that fails.
 pub(crate) async fn apply(
-    route: Route<'_>,
+    admin: ClusterAdmin<'_>,
     (store, cluster): (&ClusterStore, Option<&str>),
     (elections, orders): (&[Election], &[ReplicaOrder]),
     loss: &mut LossAccount,
 ) -> Result<ApplyResult, OpError> {
-    let client = route.client;
+    let client = admin.client;
     store.set_orders(cluster, orders)?;
     let elected = elect(client, (elections, orders), loss).await;
     let unrestored = restore(client, orders).await;
     store.set_orders(cluster, &unrestored)?;
     let restore_later = (!unrestored.is_empty()).then(|| {
-        let command = CommandLine::elect().with(&planning_options(route.context)).apply();
-        let which = partitions(unrestored.len());
+        let command = CommandLine::elect().with(&planning_options(admin.context)).apply();
+        let which = partition_count(unrestored.len());
         format!("the replica order of {which} is not restored yet; `{command}` restores it")
     });
     let mut done = elected.map_err(|error| error.hint(restore_later.clone().unwrap_or_default()))?;
     if restore_later.is_none() && !orders.is_empty() {
-        let which = partitions(orders.len());
+        let which = partition_count(orders.len());
         done.lines.push(ResultLine::Done(format!("restored the replica order of {which}")));
     }
     done.left.extend(restore_later);
@@ -341,7 +344,7 @@ async fn elect(
     loss.entries.retain(|entry| !unchanged.contains(&entry.partition));
     let is_compared = elections.iter().all(|election| election.unanswered.is_empty());
     let which = if is_compared { "best" } else { "chosen" };
-    let line = (count > 0).then(|| format!("the {which} replica now leads {}", partitions(count)));
+    let line = (count > 0).then(|| format!("the {which} replica now leads {}", partition_count(count)));
     Ok(ApplyResult::new(Vec::from_iter(line), left))
 }
 
@@ -375,5 +378,124 @@ pub(super) async fn wait_until(
             return Ok(metadata);
         }
         tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Checks whether a stopped broker's replica is better than all running ones.
+fn beats(local: &(i32, FollowerLog), replicas: &Replicas) -> bool {
+    let ranking = rank(&[&replicas.logs, std::slice::from_ref(local)].concat());
+    ranking.first().is_some_and(|best| best.broker == local.0)
+}
+
+/// What the elections give up.
+#[derive(Default)]
+struct Losses {
+    entries: Vec<LossEntry>,
+    /// This host's stopped broker, with the partitions in which it beats the elected replica.
+    better: BTreeMap<i32, Vec<String>>,
+    /// The stopped brokers whose logs are unknown.
+    unseen: BTreeSet<i32>,
+}
+
+impl Losses {
+    /// `local` is the replica of this host's stopped broker, if its files show it.
+    fn add(&mut self, election: &Election, replicas: &Replicas, local: Option<(i32, FollowerLog)>) {
+        let name = election.partition.to_string();
+        let entry = |range, cause, state| LossEntry {
+            other_copies: OtherCopies::None,
+            ..LossEntry::new(&name, range, cause, state)
+        };
+        let mut logs = replicas.logs.iter();
+        let Some(best) = logs.find(|(id, _)| *id == election.leader) else {
+            // A leader that has not answered may lack any record.
+            self.entries.push(entry((None, None), LossCause::Plan, RecordState::Valid));
+            return;
+        };
+        let mut account = LossAccount::default();
+        let cuts = (replicas.logs.iter().chain(&local))
+            .filter_map(|(_, log)| Some((log.truncation_under(&best.1)?, log.log_end)));
+        let mut cuts: Vec<(Offset, Offset)> = cuts.collect();
+        cuts.order_by_key(|(first, end)| (*first, std::cmp::Reverse(*end)));
+        for (first, end) in cuts {
+            let range = (Some(first), Some(end));
+            account.merge([entry(range, LossCause::Plan, RecordState::Valid)]);
+        }
+        let mut unseen = election.unavailable.clone();
+        let mut is_local_worse = false;
+        if let Some(local) = local {
+            let id = local.0;
+            let end = local.1.log_end;
+            unseen.retain(|other| *other != id);
+            if beats(&local, replicas) {
+                self.better.entry(id).or_default().push(name.clone());
+            } else {
+                is_local_worse = end < best.1.log_end;
+            }
+        }
+        let tail = (Some(best.1.log_end), None);
+        if !unseen.is_empty() {
+            account.merge([entry(tail, LossCause::Plan, RecordState::Valid)]);
+        } else if is_local_worse {
+            // The last leader has lost records, and nothing shows where its log had ended.
+            account.merge([entry(tail, LossCause::AlreadyLost, RecordState::Missing)]);
+        }
+        unseen.retain(|id| !election.unanswered.contains(id));
+        self.unseen.extend(unseen);
+        self.entries.extend(account.entries);
+    }
+
+    /// Returns the account, with the groups and the transactions that the losses affect.
+    async fn into_account(self, client: &Client, elections: &[Election]) -> LossAccount {
+        let mut loss = LossAccount::default();
+        loss.merge(self.entries);
+        name_groups(client, elections, &mut loss).await;
+        name_transactions(client, elections, &mut loss).await;
+        loss
+    }
+}
+
+/// Names the groups that notice the losses. Returns whether all groups are known.
+async fn name_groups(client: &Client, elections: &[Election], loss: &mut LossAccount) -> bool {
+    if loss.entries.is_empty() {
+        return true;
+    }
+    let partitions: Vec<_> = elections.iter().map(|election| election.partition.clone()).collect();
+    let Ok(commits) = group_commits(client, &partitions).await else {
+        return false;
+    };
+    let ends = (elections.iter())
+        .filter_map(|election| Some((election.partition.to_string(), election.leader_log()?.log_end_offset)));
+    let ends: BTreeMap<String, Offset> = ends.collect();
+    loss.name_groups_after_election(&commits, |name| ends.get(name).copied());
+    commits.unread.is_empty()
+}
+
+/// Names the oldest transaction that is open on each new leader whose partition loses records.
+async fn name_transactions(client: &Client, elections: &[Election], loss: &mut LossAccount) {
+    // Of a partition's entries, the last one stays in the map.
+    let entries = loss.entries.iter_mut().map(|entry| (entry.partition.clone(), entry));
+    let mut entries: BTreeMap<_, _> = entries.collect();
+    let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
+    for election in elections {
+        if election.leader_log().is_some() && entries.contains_key(&election.partition.to_string()) {
+            by_leader.entry(election.leader).or_default().push(election.partition.clone());
+        }
+    }
+    for (leader, led) in by_leader {
+        for some in led.chunks(PARTITIONS_PER_REQUEST) {
+            let Ok(answers) = client.open_transactions(leader, some).await else {
+                break;
+            };
+            for (partition, answer) in answers {
+                if let Ok(open) = answer
+                    && let Some(entry) = entries.remove(&partition.to_string())
+                {
+                    entry.open_transaction = open.iter().map(|transaction| transaction.start_offset).min();
+                }
+            }
+        }
+    }
+    if !entries.is_empty() {
+        loss.unchecked.insert(Unchecked::Transactions);
     }
 }

@@ -1,19 +1,25 @@
 //! Compares each consumer group's commits with the logs, on the running cluster or on a stopped broker's disk.
+//!
+//! Once a log has grown again, nothing in the cluster proves that a commit is from before its truncation. So this
+//! host's audit log supplies where applied plans have truncated logs, and which commits were beyond those offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::cuts::{SavedCut, SavedCuts};
 use super::logs::{offsets_on, with_epochs};
 use crate::client::{Client, ClusterMetadata, Committed, EpochRequest, ListedGroup, OffsetSpec, topic_names};
-use crate::engine::CommitReach;
-use crate::engine::read_follower_logs;
+use crate::engine::{AuditAction, ClusterStore, CommitReach, CommitReset, read_follower_logs, read_standing_records};
+use crate::format::file_name::DirName;
 use crate::host::Host;
-use crate::ops::admin::groups_below::all_commits;
+use crate::ops::admin::unread_records::all_commits;
 use crate::ops::offline::account::{CommitSource, consumer_commits, unknown_share_groups};
 use crate::ops::{Context, OpError};
+use crate::plan::loss::{GroupEffect, LossCause, LossEntry, OtherCopies};
 use crate::plan::{FollowerLog, SavedCommit};
 use crate::present::groups::{Cut, CutSource, GroupReport, GroupRow};
-use crate::terms::{LeaderEpoch, Offset, Order, TopicPartition};
+use crate::terms::{LeaderEpoch, Offset, Order, Timestamp, TopicPartition};
+
+/// Kafka's default `offsets.retention.minutes`.
+const COMMIT_RETENTION_MS: i64 = 7 * 24 * 3_600_000;
 
 /// Returns the commits of the `named` groups, or of all.
 pub(crate) async fn on_cluster(context: &Context, client: &Client, named: &[String]) -> Result<GroupReport, OpError> {
@@ -185,4 +191,102 @@ pub(crate) fn on_disk(context: &Context, host: &Host, named: &[String]) -> Resul
 /// Checks whether this host has applied or accepted a loss after which a commit can still be beyond the cut.
 pub(crate) fn has_recent_cut(context: &Context, cluster: Option<&str>) -> bool {
     SavedCuts::read(context, cluster).is_ok_and(|saved| saved.has_recent())
+}
+
+/// What the audit log says about one commit. Of several answers, the lowest one holds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum SavedCut {
+    /// The commit is from before the log was cut at this offset.
+    Before(Offset),
+    /// The commit is among the lost offsets, but the plan could not read it.
+    Unknown,
+}
+
+/// The losses of applied plans, by partition and oldest first, each with its time.
+#[derive(Debug, Default)]
+pub(super) struct SavedCuts {
+    losses: BTreeMap<TopicPartition, Vec<(String, LossEntry)>>,
+    resets: Vec<CommitReset>,
+    /// The time before which the commit of an idle group has expired.
+    expired_before: String,
+}
+
+impl SavedCuts {
+    pub(super) fn read(context: &Context, cluster: Option<&str>) -> Result<Self, OpError> {
+        let Some(dir) = &context.settings.state_dir else {
+            return Ok(Self::default());
+        };
+        let records = read_standing_records(&dir.value, cluster)?;
+        let mut losses: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for record in records {
+            let is_election = matches!(record.entry.act, AuditAction::Live { .. });
+            // What a startup would delete is a forecast, and deleting the oldest records moves no log end.
+            let entries = record.loss_account.into_iter().flat_map(|account| account.entries);
+            for mut entry in entries.filter(|entry| {
+                matches!(entry.cause, LossCause::Plan | LossCause::AlreadyLost)
+                    && entry.is_data_loss()
+                    && !entry.on_all_replicas
+            }) {
+                // An election is recorded before it happens, and may have failed.
+                if is_election {
+                    entry.other_copies = OtherCopies::Unknown;
+                }
+                if let Some(partition) = DirName::parse(&entry.partition).partition() {
+                    let at = record.entry.at.clone();
+                    losses.entry(partition.clone()).or_default().push((at, entry));
+                }
+            }
+        }
+        let resets = ClusterStore::new(&dir.value).resets(cluster)?;
+        let expired_before = Timestamp(context.now.0.saturating_sub(COMMIT_RETENTION_MS)).rfc3339();
+        Ok(Self { losses, resets, expired_before })
+    }
+
+    /// Checks whether a commit from before one of the losses can still exist.
+    fn has_recent(&self) -> bool {
+        self.losses.values().flatten().any(|(at, _)| *at >= self.expired_before)
+    }
+
+    pub(super) fn has(&self, partition: &TopicPartition) -> bool {
+        self.losses.contains_key(partition)
+    }
+
+    /// Returns the last reset of a commit from this host.
+    fn reset_of(&self, group: &str, partition: &TopicPartition) -> Option<&CommitReset> {
+        let mut resets = self.resets.iter();
+        resets.find(|reset| reset.group == group && reset.partition == *partition)
+    }
+
+    /// Judges the commit of `group` in a log that now ends at `end`.
+    ///
+    /// One replica's loss cuts nothing if another replica had the records, so it counts only if the cluster's log
+    /// `was_cut_at` that offset.
+    fn judge(
+        &self,
+        (group, partition): (&str, &TopicPartition),
+        (committed, end): (Offset, Offset),
+        was_cut_at: impl Fn(Offset) -> bool,
+    ) -> Option<SavedCut> {
+        let reset = self.reset_of(group, partition);
+        // A group may have read a replica that diverged before the leader's end, but not past that replica's own.
+        let answers = self.losses.get(partition)?.iter().filter_map(|(at, entry)| {
+            let cut = entry.first_offset.filter(|cut| *cut < committed && *cut <= end)?;
+            let is_settled = reset.is_some_and(|reset| reset.at >= *at);
+            if is_settled || entry.other_copies != OtherCopies::None && !was_cut_at(cut) {
+                return None;
+            }
+            let is_inside = entry.last_offset.map(|last| committed <= last.plus(1));
+            let answer = match entry.groups.iter().find(|known| known.group == group) {
+                Some(seen) => (seen.effect == GroupEffect::BeyondEnd && seen.committed == committed)
+                    .then_some(SavedCut::Before(cut)),
+                None if entry.groups_complete || is_inside == Some(false) => None,
+                None if committed > end => Some(SavedCut::Before(cut)),
+                // Without a known end of the loss, any commit after the cut may be from before it.
+                None if entry.cause == LossCause::Plan && *at >= self.expired_before => Some(SavedCut::Unknown),
+                None => is_inside.map(|_| SavedCut::Unknown),
+            };
+            answer.map(|answer| (is_inside == Some(false), answer))
+        });
+        answers.min().map(|(_, answer)| answer)
+    }
 }

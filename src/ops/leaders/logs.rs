@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
 use crate::plan::FollowerLog;
-use crate::plan::election::EpochSearch;
+use crate::plan::follower::EpochSearch;
 use crate::terms::{LeaderEpoch, Order, TopicPartition};
 
 /// Each epoch of a log takes one round of requests. Older ones stay unknown.

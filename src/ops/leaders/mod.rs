@@ -3,17 +3,14 @@
 //! | Module | Job |
 //! |---|---|
 //! | `logs` | Asks replicas for their offsets and epochs |
-//! | `elect`, `keep`, `reassignments`, `reset` | Plan and send one change each, for `admin::route` |
-//! | `losses` | Makes the loss account of an election |
-//! | `groups`, `cuts` | Find the commits that are beyond a cut |
+//! | `elect`, `reassignments`, `reset` | Plan and send one change each, for `admin::cluster_admin` |
+//! | `groups` | Finds the commits that are beyond a truncation |
+//! | `next_step` | Chooses the next step about leaders, reassignments and groups |
 //! | `startup` | Finds out whether a stopped broker would become leader |
 
-mod cuts;
 pub(crate) mod elect;
 pub(crate) mod groups;
-pub(crate) mod keep;
 mod logs;
-mod losses;
 pub(crate) mod next_step;
 pub(crate) mod reassignments;
 pub(crate) mod reset;

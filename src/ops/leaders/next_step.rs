@@ -3,23 +3,21 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::cuts::SavedCuts;
 use super::elect::{changed_orders, running};
-use super::groups::on_cluster;
+use super::groups::{SavedCuts, on_cluster};
 use crate::check::step::{ClusterStep, NextStep};
 use crate::client::ClusterMetadata;
 use crate::format::file_name::DirName;
 use crate::ops::Context;
 use crate::ops::admin::abort::export_first;
-use crate::ops::admin::next_step::{step, trial};
-use crate::ops::admin::route::Route;
+use crate::ops::admin::cluster_admin::{ClusterAdmin, subcommand_step, trial_plan};
 use crate::ops::cluster::transactions::{STATE_TOPIC, transactions_of};
 use crate::ops::offline::planning_options;
 use crate::plan::loss::{GroupEffect, LossAccount, LossEntry, Unchecked};
 use crate::plan::{AdminRequest, ClusterRequest};
 use crate::present::groups::GroupReport;
 use crate::present::leaders::ClientReport;
-use crate::present::replicas::report::ReplicaReport;
+use crate::present::replicas::ReplicaReport;
 use crate::present::transactions::TransactionState;
 use crate::terms::CommandLine;
 
@@ -59,58 +57,58 @@ pub(crate) fn after_apply(context: &Context, reports: &[ClientReport]) -> NextSt
 }
 
 /// Returns the most urgent step, if there is one. `is_whole` says whether the sample covers the whole cluster.
-pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, is_whole: bool) -> Option<NextStep> {
-    if let Some(step) = for_leaderless(route, report, is_whole).await {
+pub(crate) async fn after_sample(admin: ClusterAdmin<'_>, report: &ReplicaReport, is_whole: bool) -> Option<NextStep> {
+    if let Some(step) = for_leaderless(admin, report, is_whole).await {
         return Some(step);
     }
     let stuck = report.reassignments.iter().filter(|reassignment| !reassignment.down.is_empty());
     let stuck: Vec<_> = stuck.map(|reassignment| reassignment.partition.clone()).collect();
     if !stuck.is_empty() {
         let request = ClusterRequest::CancelReassignments(stuck);
-        if let Some(step) = route.propose(&request, "reassignment_stuck").await {
+        if let Some(step) = admin.propose(&request, "reassignment_stuck").await {
             return Some(step);
         }
     }
-    let orders = changed_orders(route.context, &report.sample.metadata).unwrap_or_default();
+    let orders = changed_orders(admin.context, &report.sample.metadata).unwrap_or_default();
     if !orders.is_empty() {
         let request = ClusterRequest::Elect(orders.into_iter().map(|order| order.partition).collect());
-        return route.propose(&request, "replica_order").await;
+        return admin.propose(&request, "replica_order").await;
     }
     let mut brokers = report.sample.brokers.values();
     if !is_whole || brokers.any(|broker| broker.failure.is_some()) {
         return None;
     }
-    let hanging = for_cut_transaction(route, &report.sample.metadata);
+    let hanging = for_cut_transaction(admin, &report.sample.metadata);
     if let Ok(Some(step)) = tokio::time::timeout(CLIENTS_TIMEOUT, hanging).await {
         return Some(step);
     }
-    let groups = on_cluster(route.context, route.client, &[]);
+    let groups = on_cluster(admin.context, admin.client, &[]);
     let groups = tokio::time::timeout(CLIENTS_TIMEOUT, groups).await;
-    after_groups(route, &groups.ok()?.ok()?, &ClusterRequest::ResetGroups(Vec::new())).await
+    after_groups(admin, &groups.ok()?.ok()?, &ClusterRequest::ResetGroups(Vec::new())).await
 }
 
 /// Returns the step for a transaction that hangs in a log which a plan of this host has cut.
-async fn for_cut_transaction(route: Route<'_>, metadata: &ClusterMetadata) -> Option<NextStep> {
-    let saved = SavedCuts::read(route.context, metadata.cluster_id.as_deref()).ok()?;
+async fn for_cut_transaction(admin: ClusterAdmin<'_>, metadata: &ClusterMetadata) -> Option<NextStep> {
+    let saved = SavedCuts::read(admin.context, metadata.cluster_id.as_deref()).ok()?;
     let all = metadata.partitions.keys();
     // A coordinator that has lost its state can leave a transaction open in any partition.
     let is_state_cut = all.clone().any(|partition| partition.topic == STATE_TOPIC && saved.has(partition));
     let cut: Vec<_> = all.filter(|partition| is_state_cut || saved.has(partition)).cloned().collect();
-    let mut rows = transactions_of(route.client, metadata, &cut).await.rows.into_iter();
+    let mut rows = transactions_of(admin.client, metadata, &cut).await.rows.into_iter();
     let row = rows.find(|row| row.state == TransactionState::Hanging)?;
-    if let Some(advice) = export_first(route.context, &row) {
+    if let Some(advice) = export_first(admin.context, &row) {
         return Some(
             NextStep::from(ClusterStep::SaveTransaction { partition: row.partition, advice }).with_code(HANGING),
         );
     }
     let action = format!("abort the hanging transaction in {}", row.partition);
     let request = AdminRequest::AbortTransaction { partition: row.partition, start_offset: row.start_offset };
-    trial(route.context, route.client, &request).await?;
-    Some(step(route.context, &action, &request.arguments(), Some(HANGING)))
+    trial_plan(admin.context, admin.client, &request).await?;
+    Some(subcommand_step(admin.context, &action, &request.arguments(), Some(HANGING)))
 }
 
 /// An election is offered as a plan only if it compares every replica. Otherwise, waiting may lose less.
-async fn for_leaderless(route: Route<'_>, report: &ReplicaReport, is_whole: bool) -> Option<NextStep> {
+async fn for_leaderless(admin: ClusterAdmin<'_>, report: &ReplicaReport, is_whole: bool) -> Option<NextStep> {
     let mut partitions = Vec::new();
     let mut away = BTreeSet::new();
     let metadata = &report.sample.metadata;
@@ -141,7 +139,7 @@ async fn for_leaderless(route: Route<'_>, report: &ReplicaReport, is_whole: bool
     // Without names, an election leaves out the partitions in which this host's stopped broker is best.
     let needs_names = !is_whole || report.node_id.is_some_and(|id| away.contains(&id));
     let request = ClusterRequest::Elect(if needs_names { partitions } else { Vec::new() });
-    let step = route.propose(&request, NO_LEADER).await?;
+    let step = admin.propose(&request, NO_LEADER).await?;
     if away.is_empty() {
         return Some(step);
     }
@@ -149,13 +147,17 @@ async fn for_leaderless(route: Route<'_>, report: &ReplicaReport, is_whole: bool
 }
 
 /// Returns the step for the commits of `report` that are beyond a cut, if there are any.
-pub(crate) async fn after_groups(route: Route<'_>, report: &GroupReport, request: &ClusterRequest) -> Option<NextStep> {
+pub(crate) async fn after_groups(
+    admin: ClusterAdmin<'_>,
+    report: &GroupReport,
+    request: &ClusterRequest,
+) -> Option<NextStep> {
     let beyond = report.rows.iter().filter(|row| row.cut.is_some());
     beyond.clone().next()?;
-    if let Some(step) = route.propose(request, NextStep::BEYOND_CUT).await {
+    if let Some(step) = admin.propose(request, NextStep::BEYOND_CUT).await {
         return Some(step);
     }
     let busy = beyond.filter(|row| row.has_members == Some(true)).map(|row| row.group.clone()).collect();
-    let reset = request.command_line().with(&planning_options(route.context));
+    let reset = request.command_line().with(&planning_options(admin.context));
     Some(NextStep::from(ClusterStep::ResetGroups { busy, reset }).with_code(NextStep::BEYOND_CUT))
 }

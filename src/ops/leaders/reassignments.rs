@@ -3,12 +3,12 @@
 use super::elect::wait_until;
 use crate::client::{Client, ClientError, ClusterMetadata, topic_names};
 use crate::ops::OpError;
-use crate::ops::admin::account::ClusterDraft;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::facts::unknown_partition;
+use crate::ops::admin::loss::ClusterDraft;
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, ClusterAction, Reassignment};
-use crate::present::loss::partitions;
+use crate::present::partition_text::partition_count;
 use crate::terms::{CommandLine, TopicPartition};
 
 /// Returns the running reassignments of the partitions in `metadata`.
@@ -77,7 +77,7 @@ pub(crate) async fn cancel(client: &Client, reassignments: &[Reassignment]) -> R
         Some(format!("the reassignment of {} is not canceled: {why}", reassignment.partition))
     });
     let left: Vec<String> = left.collect();
-    let canceled = partitions(reassignments.len() - left.len());
+    let canceled = partition_count(reassignments.len() - left.len());
     let line = format!("canceled the reassignment of {canceled}");
     Ok(ApplyResult::new(vec![line], left))
 }

@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 use super::groups::on_cluster;
 use crate::client::Client;
 use crate::engine::{ClusterStore, CommitReset};
-use crate::ops::admin::account::ClusterDraft;
-use crate::ops::admin::apply::ApplyResult;
-use crate::ops::admin::groups::set_each;
-use crate::ops::admin::route::Route;
+use crate::ops::admin::apply::{ApplyResult, set_group_offsets};
+use crate::ops::admin::cluster_admin::ClusterAdmin;
+use crate::ops::admin::loss::ClusterDraft;
 use crate::ops::{OpError, clock};
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, ClusterAction, GroupPosition, SavedCommit};
@@ -17,8 +16,8 @@ use crate::present::text::{plural, sentence};
 use crate::terms::CommandLine;
 
 /// Plans the reset for the `named` groups, or for all. `only` narrows it as it does the list of commits.
-pub(crate) async fn plan(route: Route<'_>, named: &[String], only: &[String]) -> Result<ClusterDraft, OpError> {
-    let mut report = on_cluster(route.context, route.client, named).await?;
+pub(crate) async fn plan(admin: ClusterAdmin<'_>, named: &[String], only: &[String]) -> Result<ClusterDraft, OpError> {
+    let mut report = on_cluster(admin.context, admin.client, named).await?;
     report.check_named(named).map_err(OpError::failed)?;
     if !only.is_empty() {
         report.narrow(only).map_err(OpError::failed)?;
@@ -73,7 +72,7 @@ pub(crate) async fn apply(
     (store, cluster): (&ClusterStore, Option<&str>),
     changes: &[GroupPosition],
 ) -> ApplyResult {
-    let (mut done, set) = set_each(client, changes).await;
+    let (mut done, set) = set_group_offsets(client, changes).await;
     let at = clock::now().rfc3339();
     let resets = set.into_iter().map(|position| CommitReset {
         group: position.group.clone(),

@@ -4,17 +4,17 @@
 //!
 //! The start is forbidden if this broker would lead although a running replica is better, or would lead a partition
 //! that it lacks while another replica is down. It gets a warning if it would lead after a crash while another replica
-//! is down, unless the crash was its own exit on a full volume. With `unclean.leader.election.enable`, a replica outside the ISR can lead too, and gets the same warning as
-//! a crashed one. krescue misses that setting if it is only in the file of a separate controller.
+//! is down, unless the crash was its own exit on a full volume. With `unclean.leader.election.enable`, a replica
+//! outside the ISR can lead too, and gets the same warning as a crashed one. krescue misses that setting if it is only
+//! in the file of a separate controller.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::logs::{Replicas, removed_replicas, replica_logs};
-use crate::check::last_stop::LastStop;
+use crate::check::facts::LastStop;
 use crate::check::step::NextStep;
 use crate::client::{ClusterMetadata, topic_names};
-use crate::cluster::MetadataImage;
 use crate::disk::Storage;
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
 use crate::format::argument::parse_partition;
@@ -22,17 +22,18 @@ use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, META_PROPERTIES};
 use crate::host::Host;
 use crate::host::cluster::ClusterEvidence;
 use crate::log::{FindingCode, Severity};
+use crate::metadata::MetadataImage;
 use crate::ops::Context;
-use crate::ops::admin::route::Route;
-use crate::ops::cluster::forecast::is_stray;
+use crate::ops::admin::cluster_admin::ClusterAdmin;
 use crate::ops::cluster::missing::replicas::missing_replicas;
+use crate::ops::cluster::truncations::is_stray;
 use crate::ops::metadata::committed_image;
 use crate::ops::offline::repeated_options;
-use crate::plan::election::rank;
-use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState};
-use crate::plan::preflight::{DirState, Problem, ProblemKind, StartupEffect, StartupFacts};
+use crate::plan::follower::rank;
+use crate::plan::loss::{LossAccount, LossCause, LossEntry, OtherCopies, RecordState};
+use crate::plan::preflight::{DirListing, Problem, ProblemKind, StartupEffect, StartupFacts};
 use crate::plan::{ClusterRequest, FollowerLog, PartitionPlan, RecoveryPlan, Verdict};
-use crate::present::leaders::{self};
+use crate::present::leaders;
 use crate::terms::{Offset, TopicPartition};
 
 /// The replicas on a stopped broker's disk.
@@ -165,8 +166,8 @@ impl Leadership {
         self.losses.extend(first.map(|first| {
             let range = (Some(first), Some(best.1.log_end));
             LossEntry {
-                other_copies: Copies::None,
-                ..LossEntry::new(&name, range, Cause::StartupTruncation, RecordState::Valid)
+                other_copies: OtherCopies::None,
+                ..LossEntry::new(&name, range, LossCause::StartupTruncation, RecordState::Valid)
             }
         }));
         let (text, next) = leaders::outranked(partition, local.1.log_end, (best.0, best.1.log_end));
@@ -191,10 +192,11 @@ fn incomparable_followers(cluster: &ClusterEvidence, id: i32) -> Vec<String> {
 
 /// Reports each truncation to the leader in `loss` that goes below the high watermark, as after an unclean election.
 pub(crate) fn last_copies(context: &Context, plan: Option<&RecoveryPlan>, loss: &LossAccount) -> Vec<Problem> {
-    let cuts = loss.of_cause(Cause::StartupTruncation);
+    let cuts = loss.of_cause(LossCause::StartupTruncation);
     // Records of Kafka's own topics cannot be produced again.
     let cuts = cuts.filter(|entry| {
-        (entry.state, entry.other_copies) == (RecordState::Valid, Copies::None) && !entry.partition.starts_with("__")
+        (entry.state, entry.other_copies) == (RecordState::Valid, OtherCopies::None)
+            && !entry.partition.starts_with("__")
     });
     let cuts: BTreeMap<&str, Offset> =
         cuts.filter_map(|entry| Some((entry.partition.as_str(), entry.first_offset?))).collect();
@@ -377,7 +379,7 @@ impl Broker<'_> {
 
     /// Reports the partitions that this broker may lead, and that may lack records, while other replicas are down.
     fn report_uncompared(&self, open: &[Leaderless], found: &mut Leadership) {
-        let is_listed = self.facts.dirs.iter().all(|dir| dir.state == DirState::Listed);
+        let is_listed = self.facts.dirs.iter().all(|dir| dir.state == DirListing::Listed);
         // The loss of these partitions has a finding of its own, which an operator can accept.
         let missing = missing_replicas(self.host, self.facts);
         let proved = missing.iter().filter(|replica| replica.is_proved() && replica.is_accountable(self.host));
@@ -408,7 +410,7 @@ impl Broker<'_> {
         for leaderless in empty {
             let whole_log = (Some(Offset::ZERO), None);
             let name = leaderless.partition.to_string();
-            found.losses.push(LossEntry::new(&name, whole_log, Cause::AlreadyLost, RecordState::Missing));
+            found.losses.push(LossEntry::new(&name, whole_log, LossCause::AlreadyLost, RecordState::Missing));
         }
     }
 }
@@ -428,5 +430,6 @@ pub(crate) fn propose_election(
     (problems, code): (&[Problem], &str),
 ) -> Option<NextStep> {
     let request = election_for(problems)?;
-    host.cluster()?.ask_again(|client| async move { Route::new(context, &client).propose(&request, code).await })?
+    host.cluster()?
+        .ask_again(|client| async move { ClusterAdmin::new(context, &client).propose(&request, code).await })?
 }

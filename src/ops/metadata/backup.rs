@@ -1,32 +1,44 @@
-//! Writes, rotates and reads backups of the cluster's metadata.
+//! Writes, rotates and reads backups of the cluster's metadata, and finds the one to restore after a loss.
+//!
+//! Until then, a stopped node whose own metadata log has lost the topic settings takes them from the controllers
+//! or from a backup.
 
 use std::fs::{self, File};
-use std::io::{self};
+use std::io::{self, ErrorKind};
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
-use super::leader::high_watermark;
 use super::node::inspect;
-use crate::cluster::inspection::LogEnd;
-use crate::disk::{RealStorage, files};
-use crate::engine::{read_current_files, remember_backup_dir};
-use crate::format::quantity::duration_text;
-use crate::host::Host;
+use super::other_nodes::high_watermark;
+use super::plans::NO_BACKUP;
+use super::read_node;
+use crate::disk::{LogDirListing, RealStorage, files};
+use crate::engine::{backup_dirs, read_current_files, remember_backup_dir, topic_id};
+use crate::format::file_name::DirName;
+use crate::format::quantity::{duration_text, short_list};
 use crate::host::candidate::real_path;
-use crate::host::metadata::controllers::fetch_committed;
-use crate::host::metadata::{read_node, unreadable};
-use crate::ops::offline::writable_state_dir;
+use crate::host::metadata::{committed_image, fetch_committed, has_other_controllers, unreadable};
+use crate::host::topics::MetadataDamage;
+use crate::host::{Host, TopicSettings};
+use crate::log::{FindingCode, Severity};
+use crate::metadata::MetadataImage;
+use crate::metadata::inspection::LogEnd;
+use crate::ops::offline::{repeated_options, writable_state_dir};
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::metadata::{Backup, BackupOrigin, BackupSource, GUARD_FILE, LocalNode};
-use crate::plan::preflight::{METADATA_LOG_DIR, Role};
+use crate::plan::metadata::{Backup, BackupOrigin, BackupSource, GUARD_FILE, LocalNode, RecommendedRepair, advise};
+use crate::plan::preflight::{METADATA_LOG_DIR, Problem, QuorumRole, StartupEffect, StartupFacts};
 use crate::settings::input::read_input;
-use crate::terms::{CommandLine, limits, shell};
+use crate::terms::{CommandLine, limits, rights, shell};
 
 /// A running node whose last record is older than this does not follow a leader, which writes twice a second.
 const MAX_LAG_MS: i64 = 600_000;
 
+/// The backup directory in `packaging/krescue-metadata-backup.service`.
+const TIMER_DIR: &str = "/var/backups/krescue";
+const MAX_NAMED_TOPICS: usize = 3;
+
 /// The result of a backup.
-pub(crate) struct Saved {
+pub(crate) struct SavedMetadataBackup {
     pub(crate) backup: Backup,
     pub(crate) path: PathBuf,
     /// Whether the file is new. Otherwise the newest backup has the same records.
@@ -39,7 +51,7 @@ pub(crate) struct Saved {
 
 /// Saves the metadata in `dir`, and deletes all but the newest `keep` backups of this cluster there. The last
 /// one from before each rebuild stays too.
-pub(crate) fn save_backup(context: &Context, dir: &Path, keep: NonZeroUsize) -> Result<Saved, OpError> {
+pub(crate) fn save_backup(context: &Context, dir: &Path, keep: NonZeroUsize) -> Result<SavedMetadataBackup, OpError> {
     let host = inspect(context)?;
     let node = read_node(&host)?;
     check_outside_log_dirs(dir, &node)?;
@@ -90,7 +102,7 @@ pub(crate) fn save_backup(context: &Context, dir: &Path, keep: NonZeroUsize) -> 
         let age = duration_text(lag.unsigned_abs() / 1000);
         warnings.push(format!("The last record is {age} old, so this node may not follow the quorum."));
     }
-    Ok(Saved { backup, path, is_written, deleted, quorum_errors, warnings })
+    Ok(SavedMetadataBackup { backup, path, is_written, deleted, quorum_errors, warnings })
 }
 
 /// Returns the files that the rotation deletes, of those that are `older` than `newest`. Both lists start with the oldest.
@@ -158,7 +170,7 @@ fn take(context: &Context, host: &Host, node: &LocalNode) -> Result<(Backup, Vec
     let files = read_current_files(&RealStorage, &dir, log).map_err(|error| unreadable(&error))?;
     let mut backup = Backup::new(origin(source), files).ok_or_else(damaged)?;
     // The only voter commits whatever it writes.
-    if !is_stopped && node.diagnosis.role != Role::OnlyVoter {
+    if !is_stopped && node.diagnosis.role != QuorumRole::OnlyVoter {
         match high_watermark(context, host) {
             Ok(end) => backup = backup.committed(end).ok_or_else(damaged)?,
             Err(error) => errors.push(format!(
@@ -182,7 +194,7 @@ fn check_outside_log_dirs(dir: &Path, node: &LocalNode) -> Result<(), OpError> {
 }
 
 /// Returns the backups of a cluster in `dir`, oldest first.
-pub(super) fn backups_in(dir: &Path, cluster_id: &str) -> io::Result<Vec<(LogEnd, PathBuf)>> {
+fn backups_in(dir: &Path, cluster_id: &str) -> io::Result<Vec<(LogEnd, PathBuf)>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
@@ -213,4 +225,167 @@ pub(crate) fn read_backup(path: &Path) -> Result<Backup, OpError> {
             .code(ErrorCode::FileInvalid)
             .hint("Copy the file again, or use an older backup.")
     })
+}
+
+/// Returns the backup whose restore loses less than `advice`, if this host has one.
+///
+/// # Errors
+///
+/// The log needs a rebuild, and this user may not list the backups.
+pub(crate) fn better_backup(
+    context: &Context,
+    node: &LocalNode,
+    advice: RecommendedRepair,
+) -> Result<Option<PathBuf>, OpError> {
+    let found = match advice {
+        _ if node.check_understood().is_err() => None,
+        RecommendedRepair::Rebuild => newest_backup(context, node)?,
+        RecommendedRepair::Merge => newest_backup(context, node).unwrap_or_default(),
+        _ => None,
+    };
+    Ok(found.and_then(|(path, backup)| backup.improves_on(node, advice).then_some(path)))
+}
+
+/// Reports an only voter that has already started without its metadata log, so that its partitions are stray.
+///
+/// A healthy node can have strays of deleted topics. The loss is proved only by a backup that the log has forgotten, or
+/// by a log that has its whole history and never created the topics.
+pub(crate) fn forgotten_topics(context: &Context, host: &Host, facts: &StartupFacts) -> Option<Problem> {
+    let roles = host.candidate.broker.properties.get("process.roles")?;
+    let mut logs = facts.dirs.iter().flat_map(|dir| &dir.partitions);
+    if !roles.contains("controller") || !logs.any(|log| matches!(log.parsed, DirName::Stray(_))) {
+        return None;
+    }
+    let node = read_node(host).ok().filter(|node| advise(node) == RecommendedRepair::Rebuild)?;
+    let backup = newest_backup(context, &node).ok().flatten();
+    let older = node.topics_before_log();
+    let (severity, text) = match backup.filter(|(_, backup)| backup.is_forgotten_by(&node.records)) {
+        Some((path, _)) => (
+            Severity::Loss,
+            format!(
+                "The metadata log has none of the topics in the backup {}. Kafka has renamed their partitions to -stray.",
+                path.display()
+            ),
+        ),
+        None if !older.is_empty() => (
+            Severity::Loss,
+            format!(
+                "The metadata log shows neither the creation nor the deletion of {}. Kafka has renamed their partitions to \
+                 -stray, where the records still are.",
+                short_list(older, MAX_NAMED_TOPICS)
+            ),
+        ),
+        None if node.replicas.iter().all(|replica| replica.facts.is_stray) => (
+            Severity::Warning,
+            "Every partition dir is stray. Unless all topics were deleted, the metadata log was lost.".to_owned(),
+        ),
+        None => return None,
+    };
+    let problem = Problem::new(FindingCode::MetadataLog, StartupEffect::Nothing, text);
+    Some(problem.severity(severity).next(format!("Run {}.", CommandLine::metadata_check())))
+}
+
+/// Names the backup in a refusal that asks for another node's log, which is more current if it still exists.
+pub(super) fn with_backup_hint(error: OpError, context: &Context, node: &LocalNode) -> OpError {
+    match better_backup(context, node, RecommendedRepair::Rebuild) {
+        Ok(Some(path)) => error.hint(format!(
+            "If no node has an intact log, restore this host's backup on a controller: {} --facts FILE...",
+            restore_command(context, &path)
+        )),
+        _ => error,
+    }
+}
+
+pub(super) fn restore_command(context: &Context, backup: &Path) -> String {
+    CommandLine::metadata_rebuild().backup(backup).with(&repeated_options(context)).to_string()
+}
+
+/// Returns the newest intact backup of the node's cluster.
+fn newest_backup(context: &Context, node: &LocalNode) -> Result<Option<(PathBuf, Backup)>, OpError> {
+    let used = context.settings.state_dir.iter().flat_map(|dir| backup_dirs(&dir.value));
+    let mut files = Vec::new();
+    let mut denied = None;
+    for dir in used.chain([PathBuf::from(TIMER_DIR)]) {
+        match backups_in(&dir, &node.cluster_id()) {
+            Ok(found) => files.extend(found),
+            Err(error) if error.kind() == ErrorKind::PermissionDenied && dir.exists() => {
+                denied = Some(dir);
+            }
+            Err(_) => {}
+        }
+    }
+    files.sort();
+    files.dedup();
+    let newest = files.into_iter().rev().find_map(|(_, path)| {
+        let backup = read_backup(&path).ok().filter(|backup| backup.fits(node))?;
+        Some((path, backup))
+    });
+    if newest.is_none()
+        && let Some(dir) = denied
+    {
+        return Err(OpError::refused(format!("this user may not list the metadata backups in {}", dir.display()))
+            .code(ErrorCode::FileUnreadable)
+            .hint(format!("{}.", rights::unless_root("Run krescue as root")))
+            .hint(format!(
+                "To give up the settings and ACLs instead: {}",
+                CommandLine::metadata_rebuild().backup(NO_BACKUP).with(&repeated_options(context))
+            )));
+    }
+    Ok(newest)
+}
+
+impl Host {
+    /// Returns this host with the topic settings of the controllers or of a backup, if the metadata log has lost them.
+    pub(crate) fn with_substitute_settings(&self) -> Option<Self> {
+        self.with_substitute(|| substitute_settings(self.context(), self))
+    }
+}
+
+/// Returns the settings of the controllers, or else those of the newest backup. Returns `None` if the node's own are
+/// complete, or if neither source has better ones.
+fn substitute_settings(context: &Context, host: &Host) -> Option<TopicSettings> {
+    let own = host.topics();
+    if own.is_zookeeper || !host.presence.is_down() {
+        return None;
+    }
+    let on_disk = partition_dirs(host);
+    let knows_all = |image: &MetadataImage| on_disk.iter().all(|(topic, _)| image.topic(topic).is_some());
+    let log = own.inspected.as_ref().and_then(|log| log.result.as_ref().ok());
+    let is_intact = own.damage.is_none() && log.is_some_and(|log| log.is_complete());
+    if is_intact && own.image.as_deref().is_some_and(knows_all) {
+        return None;
+    }
+    // Controllers that have lost their log too start an empty cluster, in which producers may create the same names again.
+    let is_better = |image: &MetadataImage| {
+        let same_ids =
+            on_disk.iter().filter_map(|(topic, dir)| Some(image.topic(topic)?.topic_id == topic_id(host.disk(), dir)?));
+        same_ids.min() == Some(true)
+            && own.image.as_ref().is_none_or(|own_image| own_image.next_offset <= image.next_offset)
+    };
+    let current = has_other_controllers(host).then(|| committed_image(context, host));
+    if let Some(image) = current.flatten().filter(is_better) {
+        return Some(own.replaced_by(image, "the controllers".to_owned(), None));
+    }
+    let node = read_node(host).ok()?;
+    let (path, backup) = newest_backup(context, &node).ok()??;
+    let image = Some(backup.records.image).filter(is_better)?;
+    // A retention may have been raised after the backup, so it cannot prove that a segment has expired.
+    let damage = Some(MetadataDamage::PartLost);
+    Some(own.replaced_by(image, format!("the backup {}", path.display()), damage))
+}
+
+/// Returns the topic and the path of each partition.
+fn partition_dirs(host: &Host) -> Vec<(String, PathBuf)> {
+    let mut found = Vec::new();
+    for log_dir in &host.log_dirs {
+        let Ok(listing) = LogDirListing::read(host.disk(), log_dir) else {
+            continue;
+        };
+        for dir in listing.sub_dirs().filter(|dir| !dir.parsed.is_cluster_metadata()) {
+            if let DirName::Normal(partition) = dir.parsed {
+                found.push((partition.topic, log_dir.join(dir.name)));
+            }
+        }
+    }
+    found
 }

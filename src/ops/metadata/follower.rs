@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::cluster::{FollowedDir, MetadataImage};
 use crate::disk::RealStorage;
 use crate::engine::follow_metadata_dir;
 use crate::format::metadata_record::Voter;
+use crate::metadata::{FollowedDir, MetadataImage};
 
 /// The name and the size of a segment or a snapshot.
 pub(crate) type MetadataFile = (String, u64);

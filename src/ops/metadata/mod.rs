@@ -2,26 +2,21 @@
 
 mod backup;
 pub(crate) mod follower;
-mod inputs;
-mod leader;
 mod node;
+mod other_nodes;
 mod plans;
-mod restore;
-mod silence;
-mod substitute;
-
-pub(crate) use self::silence::stopped_brokers;
-pub(crate) use backup::{read_backup, save_backup};
-pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair};
-pub(crate) use plans::{MetadataRequest, Sources, check_still_safe, recommended_request};
-pub(crate) use restore::{better_backup, forgotten_topics};
 
 use super::{ErrorCode, OpError};
-pub(crate) use crate::host::metadata::{committed_image, read_node};
-use crate::plan::metadata::{Refusal, RefusalKind};
+use crate::plan::metadata::{MetadataRefusal, RefusalKind};
 
-impl From<Refusal> for OpError {
-    fn from(refusal: Refusal) -> Self {
+pub(crate) use crate::host::metadata::{committed_image, read_node};
+pub(crate) use backup::{better_backup, forgotten_topics, read_backup, save_backup};
+pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair};
+pub(crate) use other_nodes::stopped_brokers;
+pub(crate) use plans::{MetadataInputs, MetadataRequest, check_still_safe, recommended_request};
+
+impl From<MetadataRefusal> for OpError {
+    fn from(refusal: MetadataRefusal) -> Self {
         let code = match refusal.kind {
             RefusalKind::OtherCluster => ErrorCode::ClusterMismatch,
             RefusalKind::Conflict => ErrorCode::MetadataConflict,

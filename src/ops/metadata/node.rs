@@ -2,7 +2,7 @@
 
 use crate::disk::RealStorage;
 use crate::engine::read_replica_ends;
-use crate::host::connection::Login;
+use crate::host::connection::LoginChoice;
 use crate::host::metadata::{read_node, unreadable};
 use crate::host::{Host, HostAccess, SearchResult, only_candidate};
 use crate::ops::offline::gate::check_stopped;
@@ -98,7 +98,7 @@ fn principal(context: &Context, host: &Host, node: &LocalNode, peers: Peers) -> 
     if is_mapped || !is_needed || broker_login_ban().is_some() {
         return None;
     }
-    let connector = Login::Broker(&host.candidate, listener).connector(context).ok()?;
+    let connector = LoginChoice::Broker(&host.candidate, listener).connector(context).ok()?;
     let name = connector.broker_login().unwrap_or(ANONYMOUS);
     // Kafka shortens a Kerberos name by rules too.
     (!connector.uses_kerberos()).then(|| format!("User:{name}"))

@@ -1,37 +1,48 @@
 //! Makes the plans of `metadata repair`, `metadata rebuild` and `metadata quorum`.
+//!
+//! The operator brings their inputs: the facts of other nodes, a copy of the log, and topic settings.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::backup::read_backup;
-use super::inputs::{check_topic_configs, read_copy, read_other_facts};
-use super::leader::require_leader;
+use serde::Deserialize;
+
+use super::backup::{better_backup, read_backup, restore_command, with_backup_hint};
 use super::node::{read_facts, read_stopped_node};
-use super::restore::{better_backup, restore_command, with_backup_hint};
-use super::silence::Controllers;
-use crate::engine::DraftPlan;
+use super::other_nodes::{Controllers, require_leader};
+use crate::disk::{LockState, RealStorage, lock_state};
+use crate::engine::{DraftPlan, inspect_metadata_dir, read_current_files, read_valid_records};
 use crate::format::file_name::QUORUM_STATE;
+use crate::format::text::host_output;
 use crate::host::Host;
-use crate::host::metadata::read_node;
+use crate::host::candidate::real_path;
+use crate::host::identity::read_meta;
+use crate::host::metadata::{read_node, unreadable};
 use crate::log::{Finding, FindingCode, Severity};
+use crate::metadata::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig};
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{MetadataAction, Request};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{
-    Advice, Draft, LocalNode, LogCopy, MergeInputs, MetadataMethod, NodeFacts, advise, check_knows_others,
-    newest_first, plan_copy, plan_in_place, plan_merge, plan_refetch, plan_single_voter,
+    FACTS_KIND, FACTS_SCHEMA, GUARD_FILE, LocalNode, LogCopy, MergeInputs, MetadataDraft, MetadataMethod, NodeFacts,
+    RecommendedRepair, advise, check_facts, check_knows_others, newest_first, plan_copy, plan_in_place, plan_merge,
+    plan_refetch, plan_single_voter,
 };
-use crate::plan::preflight::{FixInputs, LogRemedy, Role};
+use crate::plan::preflight::{FixInputs, LogRemedy, METADATA_LOG_DIR, QuorumRole};
 use crate::plan::{PlanKind, RecoveryPlan};
-use crate::terms::{CommandLine, Placeholder};
+use crate::settings::input::read_input_text;
+use crate::terms::{CommandLine, Order, Placeholder, limits};
 
 /// The value of `--backup` that keeps a rebuild from using this host's backups.
 pub(super) const NO_BACKUP: &str = "none";
 
+/// The characters of a line of a facts file that a message repeats.
+const QUOTED_CHARS: usize = 120;
+
 /// What the operator brings from other nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct Sources {
+pub(crate) struct MetadataInputs {
     /// Another node's metadata log.
     pub(crate) from: Option<PathBuf>,
     /// The files of `metadata export`.
@@ -50,7 +61,7 @@ pub(crate) struct Sources {
 pub(crate) struct MetadataRequest<'a> {
     context: &'a Context,
     host: &'a Host,
-    sources: &'a Sources,
+    sources: &'a MetadataInputs,
     node: LocalNode,
     /// The backup that the plan restores.
     backup: Option<PathBuf>,
@@ -63,7 +74,7 @@ pub(crate) struct MetadataRequest<'a> {
 
 impl<'a> MetadataRequest<'a> {
     /// Reads the node, and refuses if no repair is possible.
-    pub(crate) fn open(context: &'a Context, host: &'a Host, sources: &'a Sources) -> Result<Self, OpError> {
+    pub(crate) fn open(context: &'a Context, host: &'a Host, sources: &'a MetadataInputs) -> Result<Self, OpError> {
         let node = read_stopped_node(host)?;
         let dirs: Vec<PathBuf> = node.startup.dirs.iter().map(|dir| dir.path.clone()).collect();
         let quarantine = context.quarantine(&dirs)?.ok_or_else(|| {
@@ -83,26 +94,31 @@ impl<'a> MetadataRequest<'a> {
             plan_copy(&self.node, &own, &others, copy, self.sources.allow_missing)?
         } else {
             match advise(&self.node) {
-                _ if refetch && self.node.diagnosis.role == Role::OnlyVoter => {
+                _ if refetch && self.node.diagnosis.role == QuorumRole::OnlyVoter => {
                     return Err(OpError::refused(
                         "this node is the only voter, so it has no leader to fetch the log from",
                     )
                     .hint(self.command("See what it needs:", CommandLine::metadata_check())));
                 }
-                advice if refetch || advice == Advice::Refetch => {
+                advice if refetch || advice == RecommendedRepair::Refetch => {
                     let leader = require_leader(self.context, self.host, &self.node)?;
                     return self.finish(plan_refetch(&self.node, leader, refetch)?);
                 }
-                Advice::None | Advice::RemoveFiles | Advice::RestoreStrays | Advice::Refetch => {
+                RecommendedRepair::None
+                | RecommendedRepair::RemoveFiles
+                | RecommendedRepair::RestoreStrays
+                | RecommendedRepair::Refetch => {
                     let own = self.node.facts(&self.context.host);
                     check_knows_others(&self.node, &read_other_facts(&own, &self.sources.facts, &mut self.notes)?)?;
                     plan_in_place(&self.node)?
                 }
-                Advice::Merge => self.merge(MetadataMethod::Merge)?,
-                Advice::Copy if self.node.diagnosis.remedy != LogRemedy::Replace && !self.sources.facts.is_empty() => {
+                RecommendedRepair::Merge => self.merge(MetadataMethod::Merge)?,
+                RecommendedRepair::Copy
+                    if self.node.diagnosis.remedy != LogRemedy::Replace && !self.sources.facts.is_empty() =>
+                {
                     self.merge(MetadataMethod::Merge)?
                 }
-                Advice::Copy => {
+                RecommendedRepair::Copy => {
                     self.node.check_understood()?;
                     let error = OpError::refused("the only voter has lost records, and a broker may still have them")
                         .hint("Stop all brokers. Copy __cluster_metadata-0 and the meta.properties beside it from the one with the longest log into a folder DIR.")
@@ -110,7 +126,7 @@ impl<'a> MetadataRequest<'a> {
                         .hint(self.command("If no broker has an intact log, export their facts and run:", CommandLine::metadata_rebuild().facts(Placeholder::Files)));
                     return Err(with_backup_hint(error, self.context, &self.node));
                 }
-                Advice::Rebuild => {
+                RecommendedRepair::Rebuild => {
                     self.node.check_understood()?;
                     return Err(OpError::refused(
                         "the metadata log does not know all partitions on this host, and its files cannot restore them",
@@ -138,7 +154,7 @@ impl<'a> MetadataRequest<'a> {
     pub(crate) fn rebuild(mut self) -> Result<DraftPlan, OpError> {
         self.check_quorum(MetadataMethod::Rebuild, true)?;
         if self.sources.backup.is_none() && self.sources.from.is_none() {
-            self.backup = better_backup(self.context, &self.node, Advice::Rebuild)?;
+            self.backup = better_backup(self.context, &self.node, RecommendedRepair::Rebuild)?;
             if let Some(path) = &self.backup {
                 let text = format!("This plan restores the newest metadata backup on this host: {}", path.display());
                 let next = format!("To rebuild without it, add --backup {NO_BACKUP}.");
@@ -171,9 +187,9 @@ impl<'a> MetadataRequest<'a> {
         self.finish(draft)
     }
 
-    fn merge(&mut self, method: MetadataMethod) -> Result<Draft, OpError> {
+    fn merge(&mut self, method: MetadataMethod) -> Result<MetadataDraft, OpError> {
         if method == MetadataMethod::Merge
-            && let Ok(Some(path)) = better_backup(self.context, &self.node, Advice::Merge)
+            && let Ok(Some(path)) = better_backup(self.context, &self.node, RecommendedRepair::Merge)
         {
             let text = "This plan does not use the metadata backup on this host, which also has settings, ACLs and credentials.";
             let next = format!("Restore it instead: {}", restore_command(self.context, &path));
@@ -184,8 +200,8 @@ impl<'a> MetadataRequest<'a> {
 
     fn with_inputs(
         &mut self,
-        plan: impl for<'n> FnOnce(&'n LocalNode, &MergeInputs<'n>) -> Result<Draft, OpError>,
-    ) -> Result<Draft, OpError> {
+        plan: impl for<'n> FnOnce(&'n LocalNode, &MergeInputs<'n>) -> Result<MetadataDraft, OpError>,
+    ) -> Result<MetadataDraft, OpError> {
         check_topic_configs(self.host)?;
         let copy = match (&self.backup, &self.sources.from) {
             (Some(path), _) => Some(LogCopy::of_backup(path.clone(), read_backup(path)?)),
@@ -216,7 +232,7 @@ impl<'a> MetadataRequest<'a> {
         format!("{text} {}", command.into().with(&repeated_options(self.context)))
     }
 
-    fn finish(&self, mut draft: Draft) -> Result<DraftPlan, OpError> {
+    fn finish(&self, mut draft: MetadataDraft) -> Result<DraftPlan, OpError> {
         draft.note(self.notes.iter().cloned());
         draft.assume_stopped(&self.silent);
         let inputs = FixInputs {
@@ -233,12 +249,12 @@ pub(crate) fn recommended_request(context: &Context, host: &Host) -> Result<Requ
     let node = read_stopped_node(host)?;
     let advice = advise(&node);
     let backup = better_backup(context, &node, advice)?;
-    let action = if advice == Advice::Rebuild || backup.is_some() {
+    let action = if advice == RecommendedRepair::Rebuild || backup.is_some() {
         MetadataAction::Rebuild
     } else {
         MetadataAction::Repair { refetch: false }
     };
-    Ok(Request::Metadata(action, Sources { backup, ..Sources::default() }))
+    Ok(Request::Metadata(action, MetadataInputs { backup, ..MetadataInputs::default() }))
 }
 
 /// Asks the quorum again just before `plan` is applied, because a voter may have stopped since it was made.
@@ -271,15 +287,174 @@ fn check_quorum(
     let is_guess = node.voters().is_empty();
     match (method, node.diagnosis.role) {
         (MetadataMethod::Refetch, _) => with_leader(),
-        (MetadataMethod::Rebuild, Role::OnlyVoter) if !is_guess => Ok(Vec::new()),
-        (MetadataMethod::SingleVoter, _) | (MetadataMethod::Rebuild, Role::Voter | Role::OnlyVoter) => {
+        (MetadataMethod::Rebuild, QuorumRole::OnlyVoter) if !is_guess => Ok(Vec::new()),
+        (MetadataMethod::SingleVoter, _) | (MetadataMethod::Rebuild, QuorumRole::Voter | QuorumRole::OnlyVoter) => {
             Controllers::ask(node).require_stopped(assume_stopped)
         }
         // The other voters must all be down, or all be up with a leader.
-        (_, Role::Voter) if forgets_vote => match Controllers::ask(node) {
+        (_, QuorumRole::Voter) if forgets_vote => match Controllers::ask(node) {
             others if others.running.is_some() => with_leader(),
             others => others.require_stopped(assume_stopped),
         },
         _ => Ok(Vec::new()),
     }
+}
+
+/// Reads the facts of the other nodes. This node's own file is left out, because its disk is more current. Lines
+/// that are skipped are named in `notes`.
+fn read_other_facts(own: &NodeFacts, paths: &[PathBuf], notes: &mut Vec<Finding>) -> Result<Vec<NodeFacts>, OpError> {
+    let mut others = Vec::new();
+    for path in paths {
+        others.extend(read_facts_file(path, notes)?);
+    }
+    others.retain(|other| other.node_id != own.node_id || other.cluster_id != own.cluster_id);
+    check_facts(own, &others)?;
+    others.order_by_key(|other| other.node_id);
+    Ok(others)
+}
+
+/// Reads the facts of one node, or of several in the output of a tool such as Ansible.
+fn read_facts_file(path: &Path, notes: &mut Vec<Finding>) -> Result<Vec<NodeFacts>, OpError> {
+    let name = path.display();
+    let text = read_input_text(path, limits::METADATA_FACTS.len()).map_err(|error| {
+        OpError::failed(format!("cannot read the facts in {name}")).code(ErrorCode::FileUnreadable).because(&error)
+    })?;
+    let output = host_output(&text, FACTS_KIND);
+    if let Some((host, error)) = output.silent.first_key_value() {
+        let message = format!("in {name}, host {host} gave no facts: {error}");
+        return Err(OpError::usage(message.trim_end_matches([':', ' ']))
+            .code(ErrorCode::FileInvalid)
+            .hint("Export them again there. If that node is lost, remove its lines from the file."));
+    }
+    if output.objects.is_empty() {
+        return parse_facts(path, text.as_bytes()).map(|facts| vec![facts]);
+    }
+    let quoted = |number: usize| {
+        let line = text.lines().nth(number.saturating_sub(1)).unwrap_or_default();
+        line.trim().chars().take(QUOTED_CHARS).collect::<String>()
+    };
+    if let Some(number) = output.error_lines.first() {
+        return Err(OpError::usage(format!(
+            "{name} line {number} is an error message or facts that are cut off: {}",
+            quoted(*number)
+        ))
+        .code(ErrorCode::FileInvalid)
+        .hint("Export the facts of that node again. If the node is lost, or the line is not from a node, remove the line."));
+    }
+    if let Some(number) = output.other_lines.first() {
+        let text = format!("Text that is not facts is skipped in {name}, from line {number} on: {}", quoted(*number));
+        let next = "If it stands for the facts of a node, export them again.";
+        notes.push(Finding::new(FindingCode::FactsMissing, Severity::Warning, text).next(next));
+    }
+    let objects = output.objects.iter();
+    objects.map(|json| parse_facts(path, json.as_bytes())).collect()
+}
+
+fn parse_facts(path: &Path, bytes: &[u8]) -> Result<NodeFacts, OpError> {
+    #[derive(Deserialize)]
+    struct Format {
+        kind: String,
+        schema: u32,
+    }
+    let invalid = |cause: String| {
+        OpError::usage(format!("{} is not the output of {}: {cause}", path.display(), CommandLine::metadata_export()))
+            .code(ErrorCode::FileInvalid)
+            .hint("Export the facts again with this version of krescue, and copy the whole file.")
+    };
+    let format: Format = serde_json::from_slice(bytes).map_err(|error| invalid(error.to_string()))?;
+    if format.kind != FACTS_KIND || format.schema != FACTS_SCHEMA {
+        return Err(invalid(format!("it has kind {} and schema {}", format.kind, format.schema)));
+    }
+    let facts: NodeFacts = serde_json::from_slice(bytes).map_err(|error| invalid(error.to_string()))?;
+    let is_name = |topic: &str| !topic.is_empty() && topic.len() < 256 && !topic.contains(['/', '\0']);
+    match facts.replicas.iter().find(|replica| replica.partition < 0 || !is_name(&replica.topic)) {
+        Some(replica) => Err(invalid(format!("{}-{} is not a partition", replica.topic, replica.partition))),
+        None => Ok(facts),
+    }
+}
+
+/// Reads the metadata log that `path` is or contains.
+fn read_copy(path: &Path, node: &LocalNode) -> Result<LogCopy, OpError> {
+    let inner = path.join(METADATA_LOG_DIR);
+    let (home, dir) =
+        if inner.is_dir() { (real_path(path), inner) } else { (real_path(&path.join("..")), path.to_owned()) };
+    let name = path.display();
+    if !dir.is_dir() {
+        return Err(OpError::usage(format!("--from {name} is not a directory"))
+            .code(ErrorCode::FileUnreadable)
+            .hint(format!("Name a folder with {METADATA_LOG_DIR} and meta.properties from another node. For the file of a backup, run {}.", CommandLine::metadata_rebuild().backup(Placeholder::File))));
+    }
+    if node.home().is_some_and(|own| real_path(&own.path.join(METADATA_LOG_DIR)) == real_path(&dir)) {
+        return Err(OpError::usage(format!("--from {name} is this node's own metadata log")));
+    }
+    let Some(cluster_id) = read_meta(&home).and_then(|meta| meta.cluster_id) else {
+        return Err(OpError::refused(format!(
+            "the cluster of {name} is unknown: {} has no meta.properties with a cluster id",
+            home.display()
+        ))
+        .code(ErrorCode::ClusterMismatch)
+        .hint(format!("Copy the other node's meta.properties too, and keep it beside {METADATA_LOG_DIR}.")));
+    };
+    if matches!(lock_state(&home), Ok(LockState::Held { .. })) {
+        return Err(OpError::refused(format!("a running node is using {name}"))
+            .code(ErrorCode::BrokerRunning)
+            .hint("Stop that node first."));
+    }
+    if dir.join(GUARD_FILE).exists() {
+        return Err(OpError::refused(format!("{name} was copied during a repair, so it is incomplete"))
+            .code(ErrorCode::MetadataIncomplete)
+            .hint("Finish the repair on that node, and copy the directory again."));
+    }
+    let inspected = inspect_metadata_dir(&RealStorage, &dir).0.result;
+    let inspection = inspected.map_err(|failure| OpError::failed(failure.message).code(ErrorCode::FileUnreadable))?;
+    Ok(LogCopy {
+        path: path.to_owned(),
+        cluster_id,
+        records: read_valid_records(&RealStorage, &dir).map_err(|error| unreadable(&error))?,
+        files: read_current_files(&RealStorage, &dir, &inspection).map_err(|error| unreadable(&error))?,
+        is_complete: inspection.is_complete(),
+        backup_time: None,
+    })
+}
+
+/// Refuses `--topic-config` if Kafka would not accept it. No controller validates the settings in a snapshot.
+fn check_topic_configs(host: &Host) -> Result<(), OpError> {
+    let Some(file) = &host.topics().file else {
+        return Ok(());
+    };
+    let invalid = |line: usize, cause: String| {
+        OpError::usage(format!("{} line {line}: {cause}", file.path.display()))
+            .code(ErrorCode::BadSetting)
+            .hint("Correct or remove the setting. It would be written into the metadata log.")
+    };
+    for (topic, entry) in &file.topics {
+        for (key, given) in &entry.values {
+            if let Some(cause) = ConfigKey::why_not_a_topic_key(key).or_else(|| value_error(key, &given.value)) {
+                return Err(invalid(given.line, cause));
+            }
+        }
+        let levels = ConfigLevels {
+            told: None,
+            image: None,
+            broker_id: None,
+            named: host.topics().named.get(topic),
+            server_properties: &BTreeMap::new(),
+            moment: ConfigPhase::Running,
+        };
+        LogConfig::resolve(topic, &levels).map_err(|error| invalid(entry.line, error.to_string()))?;
+    }
+    Ok(())
+}
+
+/// Checks the type of a value. [`LogConfig::resolve`] checks the ranges of the settings that it knows.
+fn value_error(key: &str, value: &str) -> Option<String> {
+    let value = value.trim();
+    let is_valid = match (key, key.rsplit('.').next().unwrap_or_default()) {
+        ("compression.type", _) => ["uncompressed", "producer", "gzip", "snappy", "lz4", "zstd"].contains(&value),
+        ("message.timestamp.type", _) => ["CreateTime", "LogAppendTime"].contains(&value),
+        (_, "enable" | "disable") => ["true", "false"].contains(&value.to_ascii_lowercase().as_str()),
+        (_, "ms" | "bytes" | "messages" | "level") => value.parse::<i64>().is_ok(),
+        _ => true,
+    };
+    (!is_valid).then(|| format!("Kafka rejects the value \"{value}\" for {key}"))
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::client::{Address, Client, ClientError};
 use crate::format::properties::Properties;
-use crate::mirror::{ClusterFacts, DetailRequest, FactFinding, Facts, Thinning, client_properties};
+use crate::mirror::{DetailRequest, FactFinding, MirrorClusterFacts, MirrorFacts, Thinning, client_properties};
 use crate::observe::mirror::{LiveRequest, read_details, read_live_facts};
 use crate::ops::cluster::connection::{BlockingClient, connector_of};
 use crate::ops::mirror::ClusterSource;
@@ -94,7 +94,7 @@ fn client_for(context: &Context, alias: &str, address: &str, mm2: Option<&Proper
 }
 
 /// A running cluster that the command line names.
-pub(crate) struct Source<'a> {
+pub(crate) struct NamedCluster<'a> {
     pub(crate) place: &'a ClusterSource,
     pub(crate) address: &'a str,
     /// The id that the other sources of its alias have, if any.
@@ -109,13 +109,13 @@ pub(crate) struct Source<'a> {
 /// The address or a client setting is invalid, or the brokers have another cluster id than the expected one.
 pub(crate) fn read(
     context: &Context,
-    source: Source<'_>,
+    source: NamedCluster<'_>,
     mm2: Option<&Properties>,
     thinning: Thinning,
-    facts: &mut Facts,
+    facts: &mut MirrorFacts,
     budget: &mut TimeBudget,
 ) -> Result<Option<BlockingClient>, OpError> {
-    let Source { place, address, cluster_id } = source;
+    let NamedCluster { place, address, cluster_id } = source;
     let left = match budget.left() {
         Ok(left) => left,
         Err(why) => {
@@ -159,7 +159,7 @@ pub(crate) fn two_clusters(alias: &str, first: &str, second: &str) -> OpError {
 }
 
 /// Reads the details that depend on the flows. A failure becomes a finding.
-pub(crate) fn read_again(live: &BlockingClient, host: &DetailRequest, facts: &mut ClusterFacts) {
+pub(crate) fn read_again(live: &BlockingClient, host: &DetailRequest, facts: &mut MirrorClusterFacts) {
     if let Err(error) = live.run(read_details(&live.client, host, facts)) {
         facts.findings.push(FactFinding { place: "brokers".to_owned(), text: error.in_one_line() });
     }

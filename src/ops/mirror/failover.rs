@@ -1,14 +1,29 @@
 //! Inspects a failover: the records that it loses, and where each consumer group resumes on the target.
+//!
+//! The dashboard shows the result as a checklist. The files with the resume offsets have the format of
+//! `kafka-consumer-groups.sh --reset-offsets --from-file`.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::fmt::Write as _;
+use std::ops::RangeFrom;
+use std::path::{Path, PathBuf};
 
 use super::left_out::{LeftOut, policy_finding, unknown_groups_finding, unknown_topics_finding, unverified_finding};
-use super::sources::MirrorInspection;
+use super::sources::{MirrorInspection, read_for_dashboard};
 use super::{ClusterLocation, MirrorSources};
-use crate::mirror::{FailoverPosition, Flow, FlowName, FlowStatus, PositionNote, failover_positions, flow_status};
-use crate::ops::admin::workflow::command_config_option;
+use crate::disk::files;
+use crate::mirror::{
+    FailoverPosition, Flow, FlowName, FlowStatus, PositionNote, checklist, failover_positions, flow_status,
+};
+use crate::ops::admin::commands::command_config_option;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::present::mirror::finding::MirrorFinding;
-use crate::present::text::plural;
+use crate::present::mirror::{MirrorFinding, OffsetFiles, read_problems};
+use crate::present::text::{capitalized, finding_sentence, plural, sentence};
+use crate::terms::printable::{is_unprintable, printable};
 use crate::terms::shell;
+
+/// The maximum length of a file name's stem, in bytes. It leaves room for a number and `.csv` within Linux's 255.
+const MAX_STEM: usize = 240;
 
 /// A failover from a flow's source to its target.
 pub(crate) struct Failover<'a> {
@@ -129,5 +144,172 @@ impl<'a> Failover<'a> {
                 .in_flow(flow)
                 .with_next("select the groups to fail over with --group GROUP")
         })
+    }
+}
+
+/// A checklist as the lines of a dialog. A heading starts with `# `.
+pub(crate) struct Checklist {
+    pub(crate) lines: Vec<String>,
+    /// The message about the files that were written.
+    pub(crate) written: Option<String>,
+}
+
+/// Reads the clusters again, and returns the steps that switch the clients of `flow` to its target.
+///
+/// # Errors
+///
+/// A source cannot be read, the flow is gone, or a file cannot be written.
+pub(crate) fn failover_checklist(
+    context: &Context,
+    log_dirs: &[PathBuf],
+    flow: &FlowName,
+    files: OffsetFiles,
+) -> Result<Checklist, OpError> {
+    let (sources, known) = read_for_dashboard(context, log_dirs)?;
+    let failover = Failover::inspect(context, &sources, &known, flow, &[])?;
+    let (written, mut set_offsets) = match (files, failover.target_address()) {
+        (OffsetFiles::Write, _) => {
+            let (message, commands) = write_files(context, &failover)?;
+            (Some(message), commands)
+        }
+        (OffsetFiles::Skip, Some(_)) => {
+            let text = "In the failover plan, press f to set them, or press E to write them to files.";
+            (None, vec![text.to_owned()])
+        }
+        (OffsetFiles::Skip, None) => {
+            let text = "Close this list and press E to write them to files for kafka-consumer-groups.sh.";
+            (None, vec![text.to_owned()])
+        }
+    };
+    let mut findings = read_problems(&known.facts);
+    findings.extend(written.as_ref().and_then(|_| failover.csv_finding()));
+    findings.extend(failover.findings());
+    set_offsets.extend(findings.iter().map(warning));
+    let mut lines: Vec<String> = written.iter().cloned().collect();
+    let steps = checklist(&known.facts, failover.flow, context.now, set_offsets);
+    for (number, step) in (1..).zip(steps) {
+        if !lines.is_empty() {
+            lines.push(String::new());
+        }
+        lines.push(format!("# {number}. {}", capitalized(step.title)));
+        lines.push(sentence(&step.why));
+        lines.extend(step.facts.iter().map(|fact| format!("- {fact}")));
+        lines.extend(step.lines);
+    }
+    Ok(Checklist { lines, written })
+}
+
+/// Writes the files into a new folder of the state dir. Returns a message about them, and the command for each.
+fn write_files(context: &Context, failover: &Failover<'_>) -> Result<(String, Vec<String>), OpError> {
+    let mut time = context.now.rfc3339();
+    time.retain(|letter| letter.is_ascii_alphanumeric());
+    let dir = context.state_dir()?.value.join("offsets").join(time);
+    let files = write_csv(&dir, &failover.positions)?;
+    let count = plural(files.len() as u64, "offset file", "offset files");
+    let commands = files
+        .iter()
+        .map(|(group, file)| failover.reset_command(group, &shell::quote_option("--from-file", file.display())));
+    let message = format!("Wrote {count} to {}", dir.display());
+    Ok((message, commands.collect()))
+}
+
+fn warning(finding: &MirrorFinding) -> String {
+    let place = finding.place.as_ref().map(|place| format!(" for {place}"));
+    let next = finding.next.as_deref().map_or_default(capitalized);
+    let text = finding_sentence(&finding.text);
+    format!("Warning{}: {text} {next}", place.unwrap_or_default())
+}
+
+/// Writes one file into `dir` for each group whose offsets can be set. Returns the files by group.
+pub(crate) fn write_csv<'a>(
+    dir: &Path,
+    positions: &'a [FailoverPosition],
+) -> Result<BTreeMap<&'a str, PathBuf>, OpError> {
+    let failed = |path: &Path, error: &std::io::Error| {
+        OpError::failed(format!("cannot write {}", path.display()))
+            .code(ErrorCode::FileUnwritable)
+            .because(error)
+            .hint("Pass a writable directory: --csv DIR.")
+    };
+    files::create_dir_all(dir, 0o777).map_err(|error| failed(dir, &error))?;
+    let contents = csv_contents(positions);
+    let names = file_names(contents.keys().copied());
+    let mut files = BTreeMap::new();
+    for ((group, name), lines) in names.into_iter().zip(contents.values()) {
+        let path = dir.join(name);
+        files::write(&path, lines).map_err(|error| failed(&path, &error))?;
+        files.insert(group, path);
+    }
+    Ok(files)
+}
+
+/// Returns the `topic,partition,offset` lines of each group whose offsets can be set.
+fn csv_contents(positions: &[FailoverPosition]) -> BTreeMap<&str, String> {
+    let mut files: BTreeMap<&str, String> = BTreeMap::new();
+    for row in positions.iter().filter(|row| row.can_be_set()) {
+        if let Some(position) = row.position {
+            let file = files.entry(&row.group).or_default();
+            // Writing to a `String` cannot fail.
+            let _ = writeln!(file, "{},{},{position}", csv_field(&row.remote_topic), row.partition);
+        }
+    }
+    files
+}
+
+/// Returns a topic name as one field on one line. A name that Kafka allows is unchanged.
+fn csv_field(topic: &str) -> String {
+    let topic = printable(topic);
+    if topic.contains([',', '"']) { format!("\"{}\"", topic.replace('"', "\"\"")) } else { topic.into_owned() }
+}
+
+/// Returns a distinct file name for each group.
+fn file_names<'a>(groups: impl Iterator<Item = &'a str>) -> BTreeMap<&'a str, String> {
+    let mut names: BTreeMap<&str, String> = BTreeMap::new();
+    let mut taken = BTreeSet::new();
+    let mut numbers: HashMap<String, RangeFrom<u64>> = HashMap::new();
+    for group in groups {
+        let plain = file_name(group);
+        let stem = plain.trim_end_matches(".csv");
+        let numbered = numbers.entry(stem.to_owned()).or_insert(2..).map(|number| format!("{stem}~{number}.csv"));
+        let mut free = std::iter::once(plain.clone()).chain(numbered);
+        if let Some(name) = free.find(|name| taken.insert(name.clone())) {
+            names.insert(group, name);
+        }
+    }
+    names
+}
+
+/// Returns the name of a group's file. Slashes and control characters become `_`, and a long name is shortened.
+fn file_name(group: &str) -> String {
+    let name: String =
+        group.chars().map(|letter| if letter == '/' || is_unprintable(letter) { '_' } else { letter }).collect();
+    let name = name.trim_start_matches('.');
+    let name = name.split_at(name.floor_char_boundary(MAX_STEM)).0;
+    format!("{}.csv", if name.is_empty() { "_" } else { name })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_names_are_shortened_and_stay_distinct() {
+        let groups = ["a", "b"].map(|end| format!("x{}{end}", "é".repeat(200)));
+        let names = file_names(groups.iter().map(String::as_str));
+        let lengths: Vec<usize> = names.values().map(String::len).collect();
+        assert_eq!(lengths, [243, 245]);
+    }
+
+    #[test]
+    fn a_topic_name_is_one_field() {
+        assert_eq!(csv_field("a.b-c_d"), "a.b-c_d");
+        assert_eq!(csv_field("a,0,\"1\nb"), r#""a,0,""1\nb""#);
+    }
+
+    #[test]
+    fn groups_with_similar_names_get_separate_files() {
+        let names = file_names(["a/b", "a_b", "a_b~2", "..", ".hidden"].into_iter());
+        let names: Vec<&str> = names.values().map(String::as_str).collect();
+        assert_eq!(names, ["_.csv", "hidden.csv", "a_b.csv", "a_b~2.csv", "a_b~2~2.csv"]);
     }
 }

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::sources::MirrorInspection;
 use crate::mirror::{
-    ClusterFacts, FailoverPosition, Flow, FlowState, FlowStatus, POLICY_SPLIT, PolicyClass, PositionNote, lint,
+    FailoverPosition, Flow, FlowState, FlowStatus, MirrorClusterFacts, POLICY_SPLIT, PolicyClass, PositionNote, lint,
 };
-use crate::present::mirror::finding::MirrorFinding;
+use crate::present::mirror::MirrorFinding;
 use crate::present::text::plural;
 use crate::terms::{CommandLine, shell};
 
@@ -111,7 +111,7 @@ pub(crate) fn unknown_groups_finding(known: &MirrorInspection, flow: &Flow) -> O
     let target = &flow.name.target;
     let topic = flow.checkpoints_topic();
     let clusters = &known.facts.clusters;
-    let groups = clusters.get(source).and_then(ClusterFacts::groups);
+    let groups = clusters.get(source).and_then(MirrorClusterFacts::groups);
     let checkpoints = clusters.get(target).and_then(|cluster| cluster.checkpoints(&topic));
     (groups.is_none() && checkpoints.is_none()).then(|| {
         let text = format!(

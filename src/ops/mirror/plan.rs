@@ -3,15 +3,15 @@
 use super::connection::connect;
 use super::failover::Failover;
 use super::left_out::LeftOut;
-use super::sources::read;
+use super::sources::{mm2_file, read};
 use crate::engine::LiveStore;
-use crate::mirror::{ClusterFacts, FailoverPosition, Flow, GroupFacts};
+use crate::mirror::{FailoverPosition, Flow, GroupFacts, MirrorClusterFacts};
 use crate::ops::admin::plan::{nothing_to_restore, unreadable_changes};
 use crate::ops::cluster::LiveClient;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::{GroupPosition, GroupPositions, LiveAction, LiveLoss, LiveMirrors, LivePlan, SavedCommit};
-use crate::present::mirror::failover::{FailoverAction, FailoverRequest};
+use crate::present::mirror::{FailoverAction, FailoverRequest};
 use crate::terms::{TopicPartition, shell};
 
 /// The message for a plan without changes.
@@ -53,7 +53,7 @@ pub(crate) fn failover_client(context: &Context, positions: &GroupPositions) -> 
             .code(ErrorCode::StateDamaged)
             .hint("Make the plan again.")
     })?;
-    let file = context.mirror.mm2.as_deref().map(super::input_files::mm2_file);
+    let file = context.mirror.mm2.as_deref().map(mm2_file);
     let settings = file.transpose()?.map(|file| file.settings);
     let live = connect(context, alias, address, settings.as_ref())?;
     Ok(LiveClient { client: live.client, found_by: live.found_by, node_id: None, host: None })
@@ -105,7 +105,7 @@ impl Failover<'_> {
         LeftOut::of_positions(&self.positions).messages(self.flow)
     }
 
-    fn target_facts(&self) -> Option<&ClusterFacts> {
+    fn target_facts(&self) -> Option<&MirrorClusterFacts> {
         self.known.facts.clusters.get(&self.flow.name.target)
     }
 
@@ -155,8 +155,8 @@ impl Failover<'_> {
 }
 
 /// Returns the offsets that can be set and that differ from the groups' commits on the target.
-fn changes(target: Option<&ClusterFacts>, positions: &[FailoverPosition]) -> Vec<GroupPosition> {
-    let groups = target.and_then(ClusterFacts::groups).unwrap_or_default();
+fn changes(target: Option<&MirrorClusterFacts>, positions: &[FailoverPosition]) -> Vec<GroupPosition> {
+    let groups = target.and_then(MirrorClusterFacts::groups).unwrap_or_default();
     let mut changes: Vec<GroupPosition> = positions
         .iter()
         .filter(|row| row.can_be_set())
@@ -185,8 +185,8 @@ fn commit_of(group: Option<&GroupFacts>, partition: &TopicPartition) -> Option<S
 }
 
 /// Accepts groups that are still at their old offset, because an interrupted apply did not reach them.
-fn accept_unchanged(target: Option<&ClusterFacts>, mut back: Vec<GroupPosition>) -> Vec<GroupPosition> {
-    let groups = target.and_then(ClusterFacts::groups).unwrap_or_default();
+fn accept_unchanged(target: Option<&MirrorClusterFacts>, mut back: Vec<GroupPosition>) -> Vec<GroupPosition> {
+    let groups = target.and_then(MirrorClusterFacts::groups).unwrap_or_default();
     for change in &mut back {
         let now = commit_of(groups.get(change.group.as_str()).copied(), &change.partition);
         if now.as_ref().is_some_and(|now| now.offset == change.to.offset) {
@@ -231,7 +231,8 @@ mod tests {
             record_offset: Offset::ZERO,
         };
         let group = GroupFacts { commits: [("t".to_owned(), [(0, commit)].into())].into(), ..GroupFacts::default() };
-        let target = ClusterFacts { live_groups: Some([("g".to_owned(), group)].into()), ..ClusterFacts::default() };
+        let target =
+            MirrorClusterFacts { live_groups: Some([("g".to_owned(), group)].into()), ..MirrorClusterFacts::default() };
         let back = GroupPosition {
             group: "g".to_owned(),
             partition: TopicPartition::new("t", 0),

@@ -1,57 +1,68 @@
-//! Reads [`Facts`] from the configuration file, log dirs, running clusters and facts files.
+//! Reads [`Facts`] from the configuration file (`--mm2`), log dirs, running clusters and facts files (`--facts`).
+//!
+//! A second reading of running clusters measures how fast the lagging flows copy.
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::error::Error;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
+use std::time::{Duration, Instant};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::connection;
-use super::input_files::{facts_files, mm2_file};
+use crate::client::{Client, OffsetSpec};
 use crate::disk::RealStorage;
 use crate::engine::{FactsRequest, read_cluster_facts, read_copies, read_uncopied};
 use crate::format::properties::Properties;
+use crate::format::text::{decode, host_output};
+use crate::mirror::rate::{FlowRate, Growth, lagging};
 use crate::mirror::{
-    ClusterFacts, FACTS_SCHEMA, Facts, Flow, FlowName, Thinning, VersionSource, copy_inspection_requests,
-    detail_requests, known_flows, version_of,
+    ConnectFile, FACTS_SCHEMA, FactFinding, Flow, FlowName, Lint, MirrorClusterFacts, MirrorFacts, MirrorProperties,
+    Thinning, VersionSource, copy_inspection_requests, detail_requests, known_flows, version_of,
 };
 use crate::ops::cluster::connection::{BlockingClient, ExpectedCluster};
-use crate::ops::demo_folder;
 use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
 use crate::ops::preflight::config::refuse_mount_points;
-use crate::ops::{Context, ErrorCode, OpError};
-use crate::present::mirror::MirrorState;
-use crate::terms::{CommandLine, KafkaVersion, shell};
+use crate::ops::{Context, ErrorCode, OpError, demo_folder};
+use crate::present::mirror::{MirrorState, rate_text};
+use crate::settings::SettingsError;
+use crate::settings::input::{read_input, read_input_text};
+use crate::terms::{CommandLine, KafkaVersion, Offset, Order, TopicPartition, limits, shell};
 
 /// The alias of this host's cluster if its topics do not reveal the real one.
 const OWN_ALIAS: &str = "here";
 /// The maximum number of clusters in a MirrorMaker 2 configuration. Every ordered pair of them is a flow.
 const MAX_ALIASES: usize = 100;
 
+/// The time between the two samples that measure how fast a flow copies.
+const RATE_INTERVAL: Duration = Duration::from_secs(5);
+
 /// Facts as `mirror facts` prints them.
 #[derive(Debug, Serialize)]
 pub(crate) struct FactsObject {
     kind: String,
     schema: u32,
-    facts: Facts,
+    facts: MirrorFacts,
 }
 
 impl FactsObject {
-    pub(crate) fn new(facts: Facts) -> Self {
+    pub(crate) fn new(facts: MirrorFacts) -> Self {
         Self { kind: "mirror_facts".to_owned(), schema: FACTS_SCHEMA, facts }
     }
 }
 
 /// The facts that were read, and the flows found in them.
 pub(crate) struct MirrorInspection {
-    pub(crate) facts: Facts,
+    pub(crate) facts: MirrorFacts,
     pub(crate) flows: Vec<Flow>,
     /// The release of MirrorMaker 2, if it was given.
     pub(crate) version: Option<KafkaVersion>,
     /// The MirrorMaker 2 configuration, including its secrets.
     pub(crate) settings: Option<Properties>,
     /// The running clusters that answered, by alias.
-    pub(super) clients: BTreeMap<String, BlockingClient>,
+    clients: BTreeMap<String, BlockingClient>,
 }
 
 impl MirrorInspection {
@@ -84,6 +95,35 @@ impl MirrorInspection {
         let looks = copy_inspection_requests(&self.facts, &self.flows);
         read_copies(&RealStorage, &looks, &context.host, &mut self.facts);
     }
+
+    /// Measures how fast the lagging flows between running clusters copy. Returns at once if no flow lags.
+    pub(crate) fn measure_rates(&self) -> Vec<(&Flow, FlowRate)> {
+        let aliases = |flow: &Flow| [flow.name.source.clone(), flow.name.target.clone()];
+        let running =
+            self.flows.iter().filter(|flow| aliases(flow).iter().all(|alias| self.clients.contains_key(alias)));
+        let flows: Vec<_> = running.filter(|flow| !lagging(&self.facts, flow).is_empty()).collect();
+        if flows.is_empty() {
+            return Vec::new();
+        }
+        let wanted: BTreeSet<_> = flows.iter().copied().flat_map(aliases).collect();
+        let clients = self.clients.iter().filter(|(alias, _)| wanted.contains(*alias));
+        let before: Vec<_> = clients.clone().map(|(_, live)| live.run(rate_sample(&live.client))).collect();
+        std::thread::sleep(RATE_INTERVAL);
+        let grown: BTreeMap<_, _> = clients
+            .zip(before)
+            .map(|((alias, live), before)| (alias, growth(&before, live.run(rate_sample(&live.client)))))
+            .collect();
+        let rate =
+            |flow: &Flow| FlowRate::of(&self.facts, flow, grown.get(&flow.name.source)?, grown.get(&flow.name.target)?);
+        flows.into_iter().filter_map(|flow| Some((flow, rate(flow)?))).collect()
+    }
+
+    /// Adds the trend of each lagging flow to `lints`, first among those of its severity.
+    pub(crate) fn add_trends(&self, lints: &mut Vec<Lint>) {
+        let rates = self.measure_rates().into_iter();
+        lints.splice(..0, rates.map(|(flow, rate)| rate.lint(flow, rate_text(&rate))));
+        lints.order_by_key(Lint::severity);
+    }
 }
 
 /// Reads all of `sources`.
@@ -99,7 +139,7 @@ pub(crate) fn read(context: &Context, sources: &MirrorSources) -> Result<MirrorI
     }
     let log_dirs = sources.cluster.iter().flat_map(log_dirs_of);
     demo_folder::disable_network_inside(log_dirs.chain(&sources.mm2));
-    let mut facts = Facts::default();
+    let mut facts = MirrorFacts::default();
     let mut settings = None;
     let mut version = sources.mm2_version;
     if let Some(path) = &sources.mm2 {
@@ -128,8 +168,11 @@ pub(crate) fn read(context: &Context, sources: &MirrorSources) -> Result<MirrorI
             }
             ClusterLocation::Live(address) => {
                 let settings = settings.as_ref();
-                let source =
-                    connection::Source { place, address, cluster_id: known_cluster_id(&facts, sources, &place.alias) };
+                let source = connection::NamedCluster {
+                    place,
+                    address,
+                    cluster_id: known_cluster_id(&facts, sources, &place.alias),
+                };
                 let read = connection::read(context, source, settings, thinning, &mut facts, &mut budget)?;
                 clients.extend(read.map(|live| (place.alias.clone(), live)));
             }
@@ -162,7 +205,7 @@ fn log_dirs_of(place: &ClusterSource) -> &[PathBuf] {
 /// Returns the cluster id of `alias` from the facts read so far, else from its log dirs, wherever they are named.
 ///
 /// The broker of this host is not consulted: `mirror` talks to other clusters on purpose.
-fn known_cluster_id(facts: &Facts, sources: &MirrorSources, alias: &str) -> Option<String> {
+fn known_cluster_id(facts: &MirrorFacts, sources: &MirrorSources, alias: &str) -> Option<String> {
     let read = facts.clusters.get(alias);
     read.and_then(|cluster| cluster.cluster_id.clone()).or_else(|| {
         let mut places = sources.cluster.iter().filter(|place| place.alias == alias);
@@ -174,7 +217,7 @@ fn known_cluster_id(facts: &Facts, sources: &MirrorSources, alias: &str) -> Opti
 }
 
 /// Refuses to merge the facts of two different clusters under one alias.
-fn check_same_cluster(facts: &Facts, alias: &str, more: &ClusterFacts) -> Result<(), OpError> {
+fn check_same_cluster(facts: &MirrorFacts, alias: &str, more: &MirrorClusterFacts) -> Result<(), OpError> {
     let known = facts.clusters.get(alias);
     match (known.and_then(|cluster| cluster.cluster_id.as_ref()), &more.cluster_id) {
         (Some(first), Some(second)) if first != second => Err(connection::two_clusters(alias, first, second)),
@@ -187,7 +230,7 @@ fn from_disk(
     alias: &str,
     log_dirs: &[PathBuf],
     thinning: Thinning,
-) -> Result<ClusterFacts, OpError> {
+) -> Result<MirrorClusterFacts, OpError> {
     refuse_mount_points(log_dirs, "--cluster")?;
     let counter = AtomicU64::new(0);
     let request = FactsRequest { log_dirs, host: &context.host, now: context.now, thinning, counter: &counter };
@@ -249,7 +292,7 @@ pub(crate) fn read_mirror(context: &Context, log_dirs: &[PathBuf]) -> Result<Mir
 }
 
 /// Rejects an alias that the configuration does not have, because that cluster would be silently ignored.
-fn check_aliases(facts: &Facts) -> Result<(), OpError> {
+fn check_aliases(facts: &MirrorFacts) -> Result<(), OpError> {
     let Some(file) = &facts.properties else {
         return Ok(());
     };
@@ -266,4 +309,132 @@ fn check_aliases(facts: &Facts) -> Result<(), OpError> {
             .code(ErrorCode::MirrorInput)
             .hint(format!("Use one of its aliases, which are case-sensitive: {}.", aliases.join(", ")))),
     }
+}
+
+/// The high watermark of each partition, and when it was read.
+type RateSample = BTreeMap<TopicPartition, (Offset, Instant)>;
+
+async fn rate_sample(client: &Client) -> RateSample {
+    let mut ends = RateSample::new();
+    let leaders = client.metadata(None).await.map(|metadata| metadata.by_leader());
+    for (leader, partitions) in leaders.unwrap_or_default() {
+        let answers = client.offsets(leader, OffsetSpec::HighWatermark, &partitions).await;
+        let answers = answers.unwrap_or_default().into_iter();
+        let at = Instant::now();
+        ends.extend(answers.filter_map(|(partition, end)| Some((partition, (end.ok()??, at)))));
+    }
+    ends
+}
+
+fn growth(before: &RateSample, after: RateSample) -> Growth {
+    let rates = after.into_iter().filter_map(|(partition, (end, at))| {
+        let (start, since) = before.get(&partition)?;
+        let gained = u128::try_from(end.0.checked_sub(start.0)?).ok()?;
+        let rate = (gained * 60_000).checked_div(at.duration_since(*since).as_millis())?;
+        Some((partition, u64::try_from(rate).ok()?))
+    });
+    rates.collect()
+}
+
+/// A MirrorMaker 2 configuration.
+pub(super) struct Mm2File {
+    /// The properties, with their secrets.
+    pub(super) settings: Properties,
+    /// The same without secrets.
+    masked: MirrorProperties,
+    /// The Kafka version, if the file names it.
+    version: Option<KafkaVersion>,
+}
+
+/// Reads `mm2.properties`, Connect's connector JSON or a Strimzi resource.
+pub(super) fn mm2_file(path: &Path) -> Result<Mm2File, OpError> {
+    let unreadable = |source| SettingsError::Read { path: path.to_owned(), source };
+    let bytes = read_input(path, limits::MM2_CONFIG.len()).map_err(unreadable)?;
+    let text = decode(&bytes, limits::MM2_CONFIG.len()).map_err(|error| unreadable(io::Error::other(error)))?;
+    let connect = ConnectFile::parse(&text).map_err(|error| {
+        OpError::usage(format!("{} {error}", path.display()))
+            .code(ErrorCode::MirrorInput)
+            .hint("Pass mm2.properties, a KafkaMirrorMaker2 resource, or the output of Connect's /connectors?expand=info&expand=status.")
+    })?;
+    let (settings, raw, version) = if let Some(file) = connect {
+        (file.properties, Vec::new(), file.version)
+    } else {
+        // The bytes are read as Java reads them.
+        let parsed = Properties::parse(&bytes)
+            .map_err(|error| SettingsError::Properties { path: path.to_owned(), cause: error.to_string() });
+        (parsed?, bytes, None)
+    };
+    Ok(Mm2File { masked: MirrorProperties::new(path.display().to_string(), &settings, &raw), settings, version })
+}
+
+/// Returns a warning for each connector that the file of `--mm2` shows as not running.
+pub(crate) fn halted_connectors(path: &Path) -> Vec<String> {
+    // The command itself reports a file that cannot be read.
+    let text = read_input_text(path, limits::MM2_CONFIG.len()).unwrap_or_default();
+    let file = ConnectFile::parse(&text).ok().flatten();
+    let warning = |(line, state)| {
+        format!(
+            "{} line {line}: this connector is {state}, but krescue reads its settings as if it ran.",
+            path.display()
+        )
+    };
+    file.into_iter().flat_map(|file| file.halted).map(warning).collect()
+}
+
+/// Reads the output of `mirror facts` from one host or from many. A host that gave none becomes a finding of each cluster.
+fn facts_files(path: &Path) -> Result<Vec<MirrorFacts>, OpError> {
+    #[derive(Deserialize)]
+    struct Head {
+        schema: u32,
+    }
+    #[derive(Deserialize)]
+    struct Body {
+        facts: MirrorFacts,
+    }
+    let message = format!("cannot read the facts file {}", path.display());
+    let hint = format!("Pass the complete output of `{}`.", CommandLine::mirror_facts());
+    let failed =
+        |error: &dyn Error| OpError::failed(&message).code(ErrorCode::FileUnreadable).because(error).hint(&hint);
+    let text = read_input_text(path, limits::MIRROR_FACTS.len()).map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidData => OpError::usage(&message).code(ErrorCode::FileInvalid).because(&error).hint(&hint),
+        _ => failed(&error),
+    })?;
+    let output = host_output(&text, "mirror_facts");
+    let mut all = Vec::new();
+    for json in &output.objects {
+        let Head { schema } = serde_json::from_str(json).map_err(|error| failed(&error))?;
+        if schema != FACTS_SCHEMA {
+            return Err(OpError::failed(format!(
+                "{} has the format mirror_facts version {schema}, but this krescue reads version {FACTS_SCHEMA}",
+                path.display()
+            ))
+            .code(ErrorCode::FileInvalid)
+            .hint(format!("Create the file again with `{}` of this release.", CommandLine::mirror_facts())));
+        }
+        let Body { facts } = serde_json::from_str(json).map_err(|error| failed(&error))?;
+        all.push(facts);
+    }
+    let silent = output.silent.iter().map(|(host, reason)| FactFinding {
+        place: host.clone(),
+        text: format!("this host gave no facts{}{reason}", if reason.is_empty() { "" } else { ": " }),
+    });
+    let broken = output.error_lines.first().map(|line| FactFinding {
+        place: format!("{} line {line}", path.display()),
+        text: "the line is an error or incomplete JSON, so the facts of a host may be missing".to_owned(),
+    });
+    let findings: Vec<FactFinding> = silent.chain(broken).collect();
+    if all.is_empty() {
+        let cause = findings.first().map_or_else(
+            || "it has no JSON object of the kind mirror_facts".to_owned(),
+            |finding| format!("{}: {}", finding.place, finding.text),
+        );
+        return Err(failed(&io::Error::other(cause)));
+    }
+    let mut named = BTreeSet::new();
+    for (alias, cluster) in all.iter_mut().flat_map(|facts| &mut facts.clusters) {
+        if named.insert(alias.clone()) {
+            cluster.findings.extend(findings.iter().cloned());
+        }
+    }
+    Ok(all)
 }

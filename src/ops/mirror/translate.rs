@@ -3,10 +3,10 @@
 use super::left_out::{LeftOut, policy_finding};
 use super::sources::MirrorInspection;
 use crate::mirror::{
-    CannotTranslate, ClusterFacts, FilterResult, Flow, FlowName, FlowState, Translation, translations,
+    CannotTranslate, FilterResult, Flow, FlowName, FlowState, MirrorClusterFacts, Translation, translations,
 };
 use crate::ops::OpError;
-use crate::present::mirror::finding::{FindingLevel, MirrorFinding};
+use crate::present::mirror::{FindingLevel, MirrorFinding};
 use crate::terms::{CommandLine, shell};
 
 /// The translated offsets of one flow.
@@ -98,7 +98,7 @@ fn why_untranslated(known: &MirrorInspection, group: &str) -> Vec<MirrorFinding>
     let mut findings = vec![];
     for flow in &known.flows {
         let source = known.facts.clusters.get(&flow.name.source);
-        let groups = source.and_then(ClusterFacts::groups);
+        let groups = source.and_then(MirrorClusterFacts::groups);
         let Some(facts) = groups.and_then(|groups| groups.get(group).copied()) else {
             continue;
         };

@@ -1,73 +1,72 @@
-//! Turns the first step of a route into a plan. A step in krescue is a request whose trial plan has passed the gate.
+//! Reads what a route needs and turns its first step into a plan, or finds the next step after a refusal.
+//!
+//! A step in krescue is a request whose trial plan has passed the gate. [`Advisor`] makes those trials. Its methods for
+//! each kind of step are in `free_space`, `repairs`, `recovery` and `unattended`.
 
-mod by_hand;
-mod cleanup;
 pub(crate) mod cost;
-mod driver;
-mod failing_disk;
-mod faster;
-pub(crate) mod limit_loss;
-mod move_copies;
-pub(crate) mod moves;
+mod free_space;
+pub(crate) mod move_text;
 mod outline;
 mod recovery;
-mod refetch;
-mod refusal;
 mod repairs;
-mod salvage;
-mod served;
 pub(crate) mod unattended;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-pub(crate) use self::driver::broker_of;
-use self::driver::{Failure, Prepared};
-use self::outline::{Preview, Tried};
-pub(crate) use self::repairs::drop_covered_advice;
-use super::offline::gate::{self, Refusal};
-use super::offline::lists;
-use super::offline::prepare::{Observer, Planner, Purpose};
+use self::free_space::ReadCleanups;
+use self::outline::{Outliner, TrialPreview, Tried};
+use self::repairs::Situation;
+use super::offline::gate::{self, GateRefusal};
+use super::offline::prepare::{Observer, OfflinePlanner, PlanPurpose};
 use super::offline::request::Request;
 use super::state_dir::with_spare_dir;
 use super::{Context, ErrorCode, OpError};
 use crate::check::outline::Outline;
-use crate::check::step::{HostStep, NextStep};
-use crate::disk::release_free_memory;
-use crate::engine::{DraftPlan, EarlierScan, PlanHandle};
-use crate::host::Host;
+use crate::check::report::{BrokerState, HostReport};
+use crate::check::step::{CleanupObstacle, HostStep, NextStep, SpaceStep, StepKind};
+use crate::disk::{pool_of, release_free_memory};
+use crate::engine::{DraftPlan, EarlierScan, PlanHandle, Shortage};
+use crate::host::{Host, HostBrokerState, names};
+use crate::ops::cleanup::{CleanupInspection, budgets, remedies, ways_for};
+use crate::ops::cluster::of_host;
+use crate::ops::metadata::{MetadataInputs, recommended_request};
+use crate::ops::offline::backups::first_to_undo;
+use crate::ops::offline::gate::check_stopped;
+use crate::ops::offline::repeated_options;
+use crate::ops::offline::request::RecoverRequest;
+use crate::ops::service;
 use crate::plan::RecoveryPlan;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{Also, Choices, DeletionCost, RemedyList, RowName, VolumeGoal};
+use crate::present::cleanup::request::{CleanupRequest, RequestedCleanup};
+use crate::present::command_line::short_hash;
 use crate::present::offline::has_work;
-use crate::present::offline::options::PartitionRepairs;
-use crate::route::amount::Size;
-use crate::route::{Planned, Repair};
-use crate::settings::{Quarantine, Source, Sourced};
+use crate::present::offline::repair_options::PartitionRepairs;
+use crate::present::service::ServiceAction;
+use crate::route::free_space::Size;
+use crate::route::{
+    self, AttemptOutcome, BrokerControl, ClusterState, Planned, Route, RouteAttempt, RouteAttempts, RouteChoices,
+    RouteFacts, RouteRepair, RouteStep, SpaceOptions, Unread,
+};
+use crate::settings::{QuarantineSetting, SettingSource, Sourced};
+use crate::terms::broker_login::LoginOffer;
+
+pub(crate) use self::repairs::drop_covered_advice;
+
+/// This is more than the facts that a route can ask for, and two failures of each kind of plan.
+const MAX_ROUNDS: usize = 64;
 
 /// A next step, and what a front end needs to open it.
 #[derive(Debug, Clone)]
 pub(crate) struct Proposal {
     pub(crate) shown: NextStep,
     /// Set if the step is a plan.
-    pub(crate) step: Option<Step>,
+    pub(crate) step: Option<RequestStep>,
     pub(crate) planned: Planned,
     /// The route that it begins, if the caller has asked for that.
     pub(crate) outline: Option<Arc<Outline>>,
-}
-
-/// What a caller that wants the whole route tells the advisor.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct OutlineRequest {
-    pub(crate) spared: BTreeSet<String>,
-    pub(crate) keeps_unknown_files: bool,
-    /// The bytes that the next startup reads.
-    pub(crate) startup_bytes: u64,
-}
-
-/// A request, with the options that it needs.
-#[derive(Debug, Clone)]
-pub(crate) struct Step {
-    pub(crate) context: Context,
-    pub(crate) request: Request,
 }
 
 impl From<NextStep> for Proposal {
@@ -90,33 +89,132 @@ impl Proposal {
     }
 }
 
-impl Step {
+/// What a caller that wants the whole route tells the advisor.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct OutlineRequest {
+    pub(crate) spared: BTreeSet<String>,
+    pub(crate) keeps_unknown_files: bool,
+    /// The bytes that the next startup reads.
+    pub(crate) startup_bytes: u64,
+}
+
+/// A request, with the options that it needs.
+#[derive(Debug, Clone)]
+pub(crate) struct RequestStep {
+    pub(crate) context: Context,
+    pub(crate) request: Request,
+}
+
+impl RequestStep {
     /// Returns the same step without a backup, unless it has none.
     fn without_backup(&self) -> Option<Self> {
         let current = self.context.settings.quarantine.as_ref();
-        if !self.request.takes_quarantine() || current.is_some_and(|quarantine| quarantine.value == Quarantine::None) {
+        if !self.request.takes_quarantine()
+            || current.is_some_and(|quarantine| quarantine.value == QuarantineSetting::None)
+        {
             return None;
         }
         let mut step = self.clone();
-        let source = Source::Flag { name: "--quarantine" };
-        step.context.settings.quarantine = Some(Sourced::new(Quarantine::None, source));
+        let source = SettingSource::Flag { name: "--quarantine" };
+        step.context.settings.quarantine = Some(Sourced::new(QuarantineSetting::None, source));
         Some(step)
     }
 
     /// Returns the same step with a state dir that works, and the words that end its action.
     fn with_spare_state_dir(&self) -> Option<(Self, String)> {
         let (context, kept) = with_spare_dir(&self.context)?;
-        lists::save(&context, &self.request.listed());
+        names::save(&context, &self.request.listed());
         Some((Self { context, request: self.request.clone() }, format!(", with {kept}")))
     }
 
     fn propose(self, action: &str, code: Option<String>) -> Proposal {
         let quarantine = self.context.settings.quarantine.as_ref();
         let has_no_backup = self.request.takes_quarantine()
-            && quarantine.is_some_and(|quarantine| quarantine.value == Quarantine::None);
+            && quarantine.is_some_and(|quarantine| quarantine.value == QuarantineSetting::None);
         let action = format!("{action}{}", if has_no_backup { ", without a backup" } else { "" });
         let shown = NextStep { code, ..NextStep::plan(action, self.request.arguments(&self.context)) };
         Proposal { step: Some(self), ..shown.into() }
+    }
+}
+
+/// Why a step has no plan.
+enum NoPlan {
+    /// The plan would do nothing, or cannot be made.
+    Unavailable,
+    /// The operator must do this first.
+    Blocked(Box<NextStep>),
+    FreesTooLittle(CleanupObstacle),
+    /// The plan lacks space. The step is that of its refusal, for a shortage outside the log dirs.
+    LacksSpace(Shortage, Box<NextStep>),
+}
+
+impl NoPlan {
+    fn blocked(step: impl Into<NextStep>) -> Self {
+        Self::Blocked(Box::new(step.into()))
+    }
+}
+
+/// A step with its plan, or the fact that it has none.
+type PreparedStep = Result<Proposal, NoPlan>;
+
+/// Chooses a route from the facts about the space, and from whether the budgets include what the repairs lack.
+type Chooser<'a> = dyn Fn(SpaceOptions<'_>, bool) -> Route + 'a;
+
+/// The facts that were read for one route.
+struct RouteKnowledge {
+    broker: BrokerControl,
+    budgets: Vec<VolumeBudget>,
+    choices: RouteChoices,
+    has_repair_needs: bool,
+    cleanups: Option<ReadCleanups>,
+    lists: Option<Vec<RemedyList>>,
+    cluster: Option<ClusterState>,
+    attempts: RouteAttempts,
+}
+
+impl RouteKnowledge {
+    fn new(host: &Host, budgets: Vec<VolumeBudget>, choices: RouteChoices) -> Self {
+        Self {
+            broker: broker_of(host),
+            budgets,
+            choices,
+            has_repair_needs: false,
+            cleanups: None,
+            lists: None,
+            cluster: None,
+            attempts: RouteAttempts::new(),
+        }
+    }
+
+    fn choose(&self, choose: &Chooser<'_>) -> Route {
+        self.with_space(|space| choose(space, self.has_repair_needs))
+    }
+
+    fn with_space<T>(&self, work: impl FnOnce(SpaceOptions<'_>) -> T) -> T {
+        let cleanups = self.cleanups.as_ref().map(ReadCleanups::facts);
+        work(SpaceOptions {
+            broker: &self.broker,
+            budgets: &self.budgets,
+            cleanups: cleanups.as_ref(),
+            lists: self.lists.as_deref(),
+            cluster: self.cluster.as_ref(),
+            attempts: &self.attempts,
+            choices: &self.choices,
+        })
+    }
+
+    fn budget_at(&mut self, path: &Path) -> Option<&mut VolumeBudget> {
+        let pool = pool_of(path.ancestors().find(|path| path.exists())?)?;
+        self.budgets.iter_mut().find(|budget| budget.dirs.iter().any(|dir| pool_of(dir) == Some(pool)))
+    }
+}
+
+/// Shows the progress of a trial, and nothing else of it.
+struct ScansOnly<'a>(&'a mut dyn Observer);
+
+impl Observer for ScansOnly<'_> {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        self.0.follow(handle)
     }
 }
 
@@ -134,18 +232,9 @@ pub(crate) struct Advisor<'a> {
     pub(crate) repairs: Vec<PartitionRepairs>,
     /// Whether each trial leaves a `preview`.
     is_outlining: bool,
-    preview: Option<Preview>,
+    preview: Option<TrialPreview>,
     /// The repairs that were tried before their turn. It is `None` for one that would do nothing.
-    tried: BTreeMap<Repair, Option<Tried>>,
-}
-
-/// Shows the progress of a trial, and nothing else of it.
-struct ScansOnly<'a>(&'a mut dyn Observer);
-
-impl Observer for ScansOnly<'_> {
-    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        self.0.follow(handle)
-    }
+    tried: BTreeMap<RouteRepair, Option<Tried>>,
 }
 
 impl<'a> Advisor<'a> {
@@ -176,25 +265,25 @@ impl<'a> Advisor<'a> {
         }
     }
 
-    fn step(&self, request: Request) -> Step {
+    fn step(&self, request: Request) -> RequestStep {
         if self.saves_lists {
-            lists::save(&self.context, &request.listed());
+            names::save(&self.context, &request.listed());
         }
-        Step { context: self.context.clone(), request }
+        RequestStep { context: self.context.clone(), request }
     }
 
     /// Returns the plan of a step if it passes the gate, or `None` if the plan changes nothing.
-    fn trial(&mut self, step: &Step) -> Result<Option<RecoveryPlan>, Refusal> {
+    fn trial(&mut self, step: &RequestStep) -> Result<Option<RecoveryPlan>, GateRefusal> {
         release_free_memory();
         self.preview = None;
         let earlier = self
             .scan
             .clone()
             .map(|plan| EarlierScan { plan, is_for_gate: matches!(step.request, Request::Recover(_)) });
-        let mut planner = Planner {
+        let mut planner = OfflinePlanner {
             context: &step.context,
             host: self.host,
-            purpose: Purpose::Trial,
+            purpose: PlanPurpose::Trial,
             earlier,
             observer: &mut self.observer,
         };
@@ -202,7 +291,7 @@ impl<'a> Advisor<'a> {
             return Ok(None);
         };
         if self.is_outlining {
-            self.preview = Some(Preview::of_offline(self, &step.context, &draft.made.plan));
+            self.preview = Some(TrialPreview::of_offline(self, &step.context, &draft.made.plan));
         }
         gate::check_plan(&step.context, self.host, &draft.made.plan, false)?;
         Ok(Some(draft.made.plan))
@@ -214,7 +303,7 @@ impl<'a> Advisor<'a> {
         self.propose_step(step, action, code)
     }
 
-    fn propose_step(&mut self, step: Step, action: &str, code: Option<String>) -> Option<Proposal> {
+    fn propose_step(&mut self, step: RequestStep, action: &str, code: Option<String>) -> Option<Proposal> {
         match self.try_step(step, action, code) {
             Ok(proposal) => Some(proposal),
             Err(failure) => self.after_failure(failure),
@@ -222,22 +311,385 @@ impl<'a> Advisor<'a> {
     }
 
     /// Returns `step` if it passes the gate, or a variant of it that does.
-    fn try_step(&mut self, step: Step, action: &str, code: Option<String>) -> Prepared {
+    fn try_step(&mut self, step: RequestStep, action: &str, code: Option<String>) -> PreparedStep {
         match self.trial(&step) {
             Ok(Some(_)) => Ok(step.propose(action, code)),
-            Ok(None) => Err(Failure::Unavailable),
+            Ok(None) => Err(NoPlan::Unavailable),
             Err(refusal) => self.around(&step, action, &refusal),
         }
     }
 
     /// Returns the step that removes the obstacle of a plan which the operator has asked for.
-    fn after_failure(&mut self, failure: Failure) -> Option<Proposal> {
+    fn after_failure(&mut self, failure: NoPlan) -> Option<Proposal> {
         match failure {
-            Failure::LacksSpace(shortage, refusal) => {
+            NoPlan::LacksSpace(shortage, refusal) => {
                 self.make_room(&shortage.path, shortage.bytes, Size::WithHeadroom).or(Some((*refusal).into()))
             }
-            Failure::Blocked(step) => Some((*step).into()),
-            Failure::Unavailable | Failure::FreesTooLittle(_) => None,
+            NoPlan::Blocked(step) => Some((*step).into()),
+            NoPlan::Unavailable | NoPlan::FreesTooLittle(_) => None,
         }
     }
+
+    /// Returns the first step of the route for `report`, and on request the outline of all its steps.
+    pub(crate) fn first_step(&mut self, report: &HostReport, request: Option<OutlineRequest>) -> Proposal {
+        self.is_outlining = request.is_some();
+        let OutlineRequest { spared, keeps_unknown_files, startup_bytes } = request.unwrap_or_default();
+        let startup = self.host.startup();
+        let is_scanned = self.scan.is_some();
+        // A startup may have to be stopped at once, so its step waits for no sample of the volumes.
+        let mut budgets =
+            if report.broker == BrokerState::Starting { Vec::new() } else { budgets(self.host, &startup) };
+        for budget in &mut budgets {
+            budget.cleaner =
+                report.cleaner_needs.iter().find(|need| budget.holds(&need.dir)).map_or(0, |need| need.wanted);
+        }
+        let choose = |space: SpaceOptions<'_>, has_repair_needs| {
+            route::choose(RouteFacts { report, is_scanned, has_repair_needs, space })
+        };
+        let found = Situation { facts: &startup, report };
+        let choices = RouteChoices { spared, keeps_unknown_files, pending: self.unmet_limits(report) };
+        let mut known = RouteKnowledge::new(self.host, budgets, choices);
+        let voters = &startup.config.controllers;
+        known.broker.lacks_voters = voters.iter().any(|voter| voter.is_self)
+            && voters.iter().any(|voter| !voter.is_self && voter.refused.is_some());
+        let (first, mut proposal) = self.follow(&mut known, Some(found), &choose);
+        if self.is_outlining {
+            let outliner = Outliner { advisor: self, known, found, startup_bytes };
+            let outline = match first {
+                Some(first) => outliner.outline(&first, &mut proposal, &choose),
+                None => outliner.without_steps(),
+            };
+            proposal.outline = Some(Arc::new(outline));
+        }
+        proposal
+    }
+
+    /// Returns the first step that frees `bytes` on the volume of `path`, or `None` if no log dir is on it.
+    fn make_room(&mut self, path: &Path, bytes: u64, size: Size) -> Option<Proposal> {
+        let pool = pool_of(path)?;
+        let dir = self.host.log_dirs.iter().find(|dir| pool_of(dir) == Some(pool))?;
+        let goal = VolumeGoal { dir: dir.clone(), bytes, topic: None };
+        let mut known =
+            RouteKnowledge::new(self.host, budgets(self.host, &self.host.startup()), RouteChoices::default());
+        Some(self.follow(&mut known, None, &|space, _| route::choose_free_space(space, goal.clone(), size)).1)
+    }
+
+    /// Chooses a route until its next step has a plan, or needs none. Each round adds a fact that it did not have.
+    ///
+    /// It also returns that step if it belongs to the route, as capacity advice does not.
+    fn follow(
+        &mut self,
+        known: &mut RouteKnowledge,
+        found: Option<Situation<'_>>,
+        choose: &Chooser<'_>,
+    ) -> (Option<RouteStep>, Proposal) {
+        for _ in 0..MAX_ROUNDS {
+            let route = known.choose(choose);
+            let Some(step) = route.next_step() else {
+                match route.unread {
+                    Some(fact) => self.read(fact, found, known),
+                    None => return (None, NextStep::NOTHING.into()),
+                }
+                continue;
+            };
+            match self.prepare(step, found, known) {
+                Ok(proposal) => {
+                    let proposal = Proposal { planned: route.planned, ..self.naming_this_broker(proposal) };
+                    return (route.steps.first().cloned(), proposal);
+                }
+                Err(failure) => note_failure(known, step, failure),
+            }
+        }
+        tracing::warn!(target: "plan", attempts = ?known.attempts.keys(), "found no step that can be planned");
+        (None, NextStep::from(StepKind::CheckAgain { has_cause: false }).into())
+    }
+
+    /// Gives the commands that a step mentions the options of this run, unless it has its own.
+    fn naming_this_broker(&self, mut proposal: Proposal) -> Proposal {
+        if proposal.shown.options == NextStep::NOTHING.options {
+            proposal.shown.options = repeated_options(&self.context);
+        }
+        proposal
+    }
+
+    fn prepare(&mut self, step: &RouteStep, found: Option<Situation<'_>>, known: &RouteKnowledge) -> PreparedStep {
+        match step {
+            RouteStep::Manual(step) => Ok(step.clone().into()),
+            RouteStep::Repair(repair) => self.prepare_repair(*repair, found.ok_or(NoPlan::Unavailable)?),
+            RouteStep::Relieve(change) => {
+                let list = known.lists.iter().flatten().find(|list| list.dir == change.dir);
+                self.prepare_change(change, list, &known.budgets)
+            }
+            RouteStep::SlowProducers { bytes_per_s, .. } => self.prepare_quota(*bytes_per_s),
+            RouteStep::SendLimits(limits) => self.prepare_limits(limits),
+            RouteStep::LiftQuota => self.prepare_end_of_quota(),
+            RouteStep::Cleanup(volumes) => {
+                self.for_cleanups(known.cleanups.as_ref(), |advisor| advisor.prepare_cleanup(volumes, &known.budgets))
+            }
+            RouteStep::NameTopic { dir, needed, topic } => {
+                self.for_cleanups(known.cleanups.as_ref(), |advisor| advisor.prepare_named_topic(dir, *needed, topic))
+            }
+            RouteStep::AskAboutFiles { dir, needed, files, choices } => {
+                Ok(self.ask_about_files(dir, *needed, files, choices.clone()).into())
+            }
+            RouteStep::AwaitLeaders { dir, needed, partition } => {
+                Ok(self.await_leaders(dir, *needed, partition).into())
+            }
+        }
+    }
+
+    fn read(&mut self, fact: Unread, found: Option<Situation<'_>>, known: &mut RouteKnowledge) {
+        match fact {
+            Unread::RepairNeeds(repairs) => {
+                known.has_repair_needs = true;
+                let untried =
+                    repairs.into_iter().filter(|repair| !known.attempts.contains_key(&RouteAttempt::Repair(*repair)));
+                for repair in untried.collect::<Vec<_>>() {
+                    if let Some(shortage) = found.and_then(|found| self.shortage_of(repair, found))
+                        && let Some(budget) = known.budget_at(&shortage.path)
+                    {
+                        budget.repairs += shortage.bytes;
+                        known.attempts.insert(RouteAttempt::Repair(repair), AttemptOutcome::LacksSpace);
+                    }
+                }
+            }
+            Unread::Cleanups(goals) => match self.read_cleanups(goals, &known.budgets) {
+                Ok(cleanups) => known.cleanups = Some(cleanups),
+                Err(step) => drop(known.attempts.insert(RouteAttempt::Listing, AttemptOutcome::Blocked(*step))),
+            },
+            Unread::Lists(dirs) => {
+                let list = |dir: &PathBuf| remedies(&self.context, self.host, dir);
+                match dirs.iter().map(list).collect() {
+                    Ok(lists) => known.lists = Some(lists),
+                    Err(error) => {
+                        known
+                            .attempts
+                            .insert(RouteAttempt::Listing, AttemptOutcome::Blocked(Proposal::outside(&error).shown));
+                    }
+                }
+            }
+            Unread::Cluster => known.cluster = Some(self.ask_cluster(&known.budgets)),
+            Unread::Commits => {
+                let logs = known.lists.iter().flatten().flat_map(|list| &list.deletable);
+                let partitions: Vec<_> = logs.map(|log| log.topic_partition.clone()).collect();
+                let (commits, _) = cost::group_commits_of(&self.context, self.host, &partitions);
+                known.cluster.get_or_insert_default().commits = Some(commits);
+            }
+            Unread::OtherWrites(topic) => {
+                let rate =
+                    of_host::ask(&self.context, self.host, async |client| of_host::other_writes(client, &topic).await);
+                known.cluster.get_or_insert_default().other_writes = Some(rate.unwrap_or(0));
+            }
+        }
+    }
+
+    /// Returns the step that leads on from the refusal of `request`.
+    pub(crate) fn after_refusal(&mut self, request: &Request, refusal: &GateRefusal) -> Proposal {
+        let found = match request {
+            // Nothing that krescue can do overrides the operator or the host's policy.
+            _ if matches!(
+                refusal.error.code,
+                ErrorCode::NotConfirmed | ErrorCode::NoTerminal | ErrorCode::ReadOnly
+            ) =>
+            {
+                None
+            }
+            Request::Salvage(partition, _) if refusal.shortage.is_none() => {
+                let recovery = RecoverRequest { partitions: vec![partition.clone()], ..RecoverRequest::default() };
+                // A recovery without a decision leaves the damage where it is.
+                let decides = |step: &RequestStep| match &step.request {
+                    Request::Recover(recovery) => !recovery.decisions.is_empty(),
+                    other => matches!(other, Request::Salvage(..)) && other != request,
+                };
+                self.repair(recovery).filter(|proposal| proposal.step.as_ref().is_some_and(decides))
+            }
+            Request::Undo(plan) if refusal.error.code == ErrorCode::CannotUndo => first_to_undo(&self.context, plan)
+                .and_then(|first| {
+                    let code = Some(refusal.error.code.name().to_owned());
+                    self.propose(Request::Undo(short_hash(&first).to_owned()), "undo the later plan first", code)
+                }),
+            Request::Metadata(_, sources) if *sources == MetadataInputs::default() => {
+                let better = recommended_request(&self.context, self.host).ok();
+                let request = better.filter(|better| better != request);
+                let found = request.and_then(|request| self.propose(request, "repair the metadata log", None));
+                found.filter(|proposal| proposal.step.is_some())
+            }
+            _ => self.instead_of_cleanup(request).or_else(|| self.same_plan(request, refusal)),
+        };
+        found.unwrap_or_else(|| Proposal::outside(&refusal.error))
+    }
+
+    /// Returns another way to apply the refused `request`, or the step that makes room for it.
+    fn same_plan(&mut self, request: &Request, refusal: &GateRefusal) -> Option<Proposal> {
+        let step = self.step(request.clone());
+        let failure = match self.around(&step, "apply the same plan", refusal) {
+            Ok(proposal) => return Some(proposal),
+            Err(failure) => failure,
+        };
+        let (Request::Undo(_), NoPlan::LacksSpace(shortage, _)) = (request, &failure) else {
+            return self.after_failure(failure);
+        };
+        // Deleting records to restore others gains nothing, and can make the undo impossible.
+        let deletes =
+            |step: &RequestStep| matches!(&step.request, Request::Cleanup { choices, .. } if !choices.is_lossless);
+        if let Some(room) = self.make_room(&shortage.path, shortage.bytes, Size::WithHeadroom)
+            && !room.step.as_ref().is_some_and(deletes)
+        {
+            return Some(room);
+        }
+        let undo = request.command_line(&step.context);
+        let step = SpaceStep::MakeRoomForUndo { path: shortage.path.clone(), missing: shortage.bytes, undo };
+        Some(NextStep::from(step).with_code(refusal.error.code.name()).into())
+    }
+
+    /// Returns the step that frees the amount of a refused cleanup while the broker runs, or with less loss.
+    fn instead_of_cleanup(&mut self, refused: &Request) -> Option<Proposal> {
+        if let Some(ways) = ways_for(&self.context, self.host, refused) {
+            return Some(self.after_list(&ways));
+        }
+        let Request::Cleanup {
+            request: request @ CleanupRequest { ask: RequestedCleanup::Free(_), .. },
+            choices,
+            beside_broker,
+        } = refused
+        else {
+            return None;
+        };
+        let read = CleanupInspection::read(&self.context, self.host, (request, choices), *beside_broker).ok()?;
+        self.with_less_loss((request, choices), &read)
+    }
+
+    /// Returns the step that frees the requested amount with less loss than `cleanup`, which takes what its flags allow.
+    pub(crate) fn with_less_loss(
+        &mut self,
+        (request, choices): (&CleanupRequest, &Choices),
+        cleanup: &CleanupInspection,
+    ) -> Option<Proposal> {
+        let (&RequestedCleanup::Free(target), Some(dir)) = (&request.ask, cleanup.dirs().first()) else {
+            return None;
+        };
+        let list = cleanup.list();
+        let chosen = &cleanup.selection;
+        // Only the name of a topic can be missing from a request that allows a loss and frees nothing.
+        let lacks_topic = chosen.is_empty() && !choices.is_lossless && choices.topic.is_none();
+        if !(chosen.deletes_records() || lacks_topic) || !choices.volumes.is_empty() || !choices.topics.is_empty() {
+            return None;
+        }
+        let best = route::free_space::choose(&list, target, Size::Exact, &Choices::all(true));
+        if lacks_topic {
+            best.choices.topic?;
+            return self.make_room(dir, target, Size::Exact).filter(|proposal| proposal.step.is_some());
+        }
+        let has_chosen_files = chosen.marked().any(|remedy| remedy.also().is_none());
+        let flood = if choices.topic.is_none() { best.choices.topic.as_ref() } else { None };
+        let budget = &list.others.budget;
+        let takes_from_bystander = chosen.plan.segments().into_iter().any(|(at, (_, cost))| {
+            let topics = list.logs.get(at).map(|log| &log.topic_partition.topic).zip(flood);
+            cost == DeletionCost::Records
+                && topics.is_some_and(|(topic, flood)| {
+                    topic != flood && (budget.topic().is_some() || !budget.growers.contains(topic))
+                })
+        });
+        let is_better = !best.choices.also.is_subset(&chosen.also())
+            || !best.files.is_empty() && !has_chosen_files
+            || takes_from_bystander;
+        if !is_better {
+            return None;
+        }
+        self.make_room(dir, target, Size::Exact)
+    }
+
+    /// Returns another way to do what `step` was refused, or why there is none.
+    fn around(&mut self, step: &RequestStep, action: &str, refusal: &GateRefusal) -> PreparedStep {
+        let code = Some(refusal.error.code.name().to_owned());
+        if refusal.error.code == ErrorCode::StateDirUnusable
+            && let Some((step, kept)) = step.with_spare_state_dir()
+        {
+            match self.try_step(step, &format!("{action}{kept}"), code.clone()) {
+                Err(NoPlan::Unavailable) => {}
+                tried => return tried,
+            }
+        }
+        let outside = Proposal::outside(&refusal.error).shown;
+        let mut ways = Vec::new();
+        if let Request::Cleanup { request, choices, .. } = &step.request {
+            let offline = request.on.is_some() && choices.volumes.is_empty() && self.host.presence.is_running();
+            // Beside a running broker the same request would delete records in place of the moves.
+            let is_move = |row: &RowName| matches!(row, RowName::Move(_));
+            if offline && (choices.also.contains(&Also::Moves) || choices.rows.iter().any(is_move)) {
+                return Err(NoPlan::blocked(outside));
+            }
+            let beside = RequestStep {
+                request: Request::Cleanup {
+                    request: request.clone(),
+                    choices: choices.clone(),
+                    beside_broker: offline,
+                },
+                ..step.clone()
+            };
+            ways.extend(offline.then(|| beside.clone()));
+            ways.extend(beside.without_backup());
+        } else if refusal.shortage.is_some() {
+            // Giving up the undo loses no record. Freeing space for the backup may.
+            ways.extend(step.without_backup());
+        }
+        let mut shortage = refusal.shortage.clone();
+        for way in ways {
+            match self.trial(&way) {
+                Ok(Some(plan)) if Self::follows_decisions(&way, &plan) => {
+                    return Ok(way.propose(action, code));
+                }
+                Err(GateRefusal { shortage: Some(less), .. }) => shortage = Some(less),
+                _ => {}
+            }
+        }
+        Err(match shortage {
+            Some(shortage) => NoPlan::LacksSpace(shortage, Box::new(outside)),
+            None => NoPlan::blocked(outside),
+        })
+    }
+}
+
+/// Returns what a route needs to know about the process and the service of a broker.
+pub(crate) fn broker_of(host: &Host) -> BrokerControl {
+    let served = match &host.presence {
+        HostBrokerState::Running { locked, .. } => locked.clone(),
+        HostBrokerState::Down | HostBrokerState::Unknown { .. } => Vec::new(),
+    };
+    let doubt = if host.presence.is_running() { None } else { check_stopped(host).err() };
+    BrokerControl {
+        is_running: host.presence.is_running(),
+        is_in_container: host.launch.is_in_container(),
+        lacks_voters: false,
+        lacks_login: host.presence.is_down()
+            && host.login_offer() == LoginOffer::Connection
+            && !host.has_cluster_answer(),
+        must_stop: host.assumes_stop,
+        doubt: doubt.map(|error| Proposal::outside(&error).shown),
+        start: service::command_line(host, ServiceAction::Start),
+        stop: service::stop_line(host),
+        hold: service::hold_line(host),
+        served,
+    }
+}
+
+/// Makes the failure of `step` a fact.
+fn note_failure(known: &mut RouteKnowledge, step: &RouteStep, failure: NoPlan) {
+    let Some(attempt) = step.attempt() else { return };
+    let is_first_failure = !known.attempts.contains_key(&attempt);
+    let outcome = match failure {
+        NoPlan::Unavailable => AttemptOutcome::Unavailable,
+        NoPlan::Blocked(step) => AttemptOutcome::Blocked(*step),
+        NoPlan::FreesTooLittle(obstacle) => AttemptOutcome::FreesTooLittle(obstacle),
+        NoPlan::LacksSpace(shortage, refusal) => match known.budget_at(&shortage.path) {
+            Some(budget) if is_first_failure => {
+                budget.repairs += shortage.bytes;
+                // The volumes that lack space may be others now.
+                known.cleanups = None;
+                AttemptOutcome::LacksSpace
+            }
+            _ => AttemptOutcome::Blocked(*refusal),
+        },
+    };
+    known.attempts.insert(attempt, outcome);
 }

@@ -3,28 +3,29 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::driver::{Chooser, Failure, Known, MAX_ROUNDS, note_failure};
 use super::repairs::Situation;
-use super::{Advisor, Proposal, cost, limit_loss, moves};
-use crate::check::outline::{Outline, OutlineStep, QuotaRange, StepCost, Task, topic_of};
+use super::{
+    Advisor, Chooser, MAX_ROUNDS, NoPlan, Proposal, RequestStep, RouteKnowledge, cost, move_text, note_failure,
+};
+use crate::check::outline::{Outline, OutlineStep, OutlineTask, QuotaRange, StepCost, topic_of};
 use crate::check::step::{NextStep, SpaceStep, StepKind};
 use crate::format::quantity::short_list;
 use crate::ops::Context;
-use crate::ops::offline::backup_room::backup_evidence;
+use crate::ops::offline::backups::backup_evidence;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Choices, Remedy, RemedyAction};
 use crate::plan::loss::LossClaim;
 use crate::plan::preflight::ASSUMED_RATES;
 use crate::plan::{AdminPlan, ChangeRequest, Class, PendingLimit, RecoveryPlan};
-use crate::present::cleanup::live;
+use crate::present::cleanup::list;
 use crate::present::confirm::PlanSummary;
-use crate::present::offline::brief::backup as backup_line;
+use crate::present::offline::review::brief_backup as backup_line;
 use crate::present::plan_line::PlanLine;
-use crate::present::pressure::rough_duration;
 use crate::present::review::{PlanReview, ReviewContext};
 use crate::present::route::{first_check_text, kept_effect, limit_settings, limits_title, manual_title};
 use crate::present::text::{bytes, capitalized, plural, rate, sentence};
-use crate::route::{self, ClusterChange, Repair, Step, VolumeCleanup, compaction_seconds, copy_seconds};
+use crate::present::volumes::rough_duration;
+use crate::route::{self, ClusterChange, RouteRepair, RouteStep, VolumeCleanup, compaction_seconds, copy_seconds};
 
 /// The assumed seconds of a startup that recovers nothing.
 const START_SECONDS: u64 = 30;
@@ -36,7 +37,7 @@ const MAX_TOPICS: usize = 2;
 
 /// What the last trial has shown of its plan.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Preview {
+pub(super) struct TrialPreview {
     cost: StepCost,
     details: Vec<PlanLine>,
     /// The line about its backup.
@@ -44,7 +45,7 @@ pub(super) struct Preview {
     sum: PlanSummary,
 }
 
-impl Preview {
+impl TrialPreview {
     pub(super) fn of_offline(advisor: &Advisor<'_>, context: &Context, plan: &RecoveryPlan) -> Self {
         let cost = cost::of_offline(advisor.host, plan);
         let room = backup_evidence(context, plan);
@@ -70,17 +71,17 @@ impl Preview {
 pub(super) struct Tried {
     pub(super) action: String,
     pub(super) code: Option<String>,
-    pub(super) preview: Option<Preview>,
+    pub(super) preview: Option<TrialPreview>,
 }
 
 impl Tried {
-    pub(super) fn of(shown: &NextStep, preview: Option<Preview>) -> Self {
+    pub(super) fn of(shown: &NextStep, preview: Option<TrialPreview>) -> Self {
         Self { action: shown.action().unwrap_or_default(), code: shown.code.clone(), preview }
     }
 
     /// Returns the step with the words of its action.
-    fn step(self, task: Task) -> OutlineStep {
-        let Preview { cost, details, backup, .. } = self.preview.unwrap_or_default();
+    fn step(self, task: OutlineTask) -> OutlineStep {
+        let TrialPreview { cost, details, backup, .. } = self.preview.unwrap_or_default();
         let mut details: Vec<_> = details.into_iter().chain(backup).map(|line| (line.label, line.text)).collect();
         if details.is_empty() {
             details.push(("Does", sentence(&self.action)));
@@ -93,7 +94,7 @@ impl Tried {
 /// Builds the outline of one route.
 pub(super) struct Outliner<'r, 'a> {
     pub(super) advisor: &'r mut Advisor<'a>,
-    pub(super) known: Known,
+    pub(super) known: RouteKnowledge,
     pub(super) found: Situation<'r>,
     /// The bytes that the next startup reads.
     pub(super) startup_bytes: u64,
@@ -101,7 +102,7 @@ pub(super) struct Outliner<'r, 'a> {
 
 impl Outliner<'_, '_> {
     /// Returns the route that begins with `first`, for which the driver has made `proposal` just now.
-    pub(super) fn outline(mut self, first: &Step, proposal: &mut Proposal, choose: &Chooser<'_>) -> Outline {
+    pub(super) fn outline(mut self, first: &RouteStep, proposal: &mut Proposal, choose: &Chooser<'_>) -> Outline {
         let mut outline = Outline { spared: self.known.choices.spared.clone(), ..Outline::default() };
         let head = self.first_step(first, proposal);
         let mut planned = vec![first.clone()];
@@ -119,7 +120,8 @@ impl Outliner<'_, '_> {
             }
             match self.later_steps(head.as_ref(), later, &route.steps) {
                 Ok(steps) => {
-                    let pending = (!route.later.is_empty()).then(|| self.unplanned(&Step::SendLimits(route.later)));
+                    let pending =
+                        (!route.later.is_empty()).then(|| self.unplanned(&RouteStep::SendLimits(route.later)));
                     outline.steps = steps.into_iter().chain(pending.flatten()).collect();
                     (outline.is_open, planned) = (route.is_open, route.steps);
                     break;
@@ -134,20 +136,20 @@ impl Outliner<'_, '_> {
     /// Returns the outline of a broker that needs no step.
     pub(super) fn without_steps(self) -> Outline {
         let pending = &self.known.choices.pending;
-        let steps = if pending.is_empty() { None } else { self.unplanned(&Step::SendLimits(pending.clone())) };
+        let steps = if pending.is_empty() { None } else { self.unplanned(&RouteStep::SendLimits(pending.clone())) };
         self.finish(Outline { steps: steps.into_iter().collect(), ..Outline::default() }, &[])
     }
 
-    fn finish(&self, mut outline: Outline, planned: &[Step]) -> Outline {
+    fn finish(&self, mut outline: Outline, planned: &[RouteStep]) -> Outline {
         let mut pressures = self.known.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
-        let has_quota = outline.has(Task::Quota) || pressures.any(|pressure| pressure.quota_age.is_some());
-        if has_quota && outline.has(Task::Limit) && !outline.has(Task::LiftQuota) {
-            outline.steps.extend(self.unplanned(&Step::LiftQuota));
+        let has_quota = outline.has(OutlineTask::Quota) || pressures.any(|pressure| pressure.quota_age.is_some());
+        if has_quota && outline.has(OutlineTask::Limit) && !outline.has(OutlineTask::LiftQuota) {
+            outline.steps.extend(self.unplanned(&RouteStep::LiftQuota));
         }
         settle_start_loss(&mut outline);
         // Kafka recovers by itself unless a step has done that.
-        if !outline.has(Task::Recover) && !outline.has(Task::Check) {
-            for start in outline.steps.iter_mut().filter(|step| step.task == Task::Start) {
+        if !outline.has(OutlineTask::Recover) && !outline.has(OutlineTask::Check) {
+            for start in outline.steps.iter_mut().filter(|step| step.task == OutlineTask::Start) {
                 start.seconds += self.read_seconds();
                 start.effect = time_text(start.seconds);
             }
@@ -160,9 +162,9 @@ impl Outliner<'_, '_> {
         outline
     }
 
-    fn first_step(&mut self, step: &Step, proposal: &mut Proposal) -> Option<OutlineStep> {
+    fn first_step(&mut self, step: &RouteStep, proposal: &mut Proposal) -> Option<OutlineStep> {
         let preview = self.advisor.preview.take();
-        if let Step::AskAboutFiles { dir, needed, files, choices } = step {
+        if let RouteStep::AskAboutFiles { dir, needed, files, choices } = step {
             let (shown, request) = self.files(dir, *needed, files, choices);
             proposal.step = request;
             return Some(shown);
@@ -176,10 +178,10 @@ impl Outliner<'_, '_> {
     fn later_steps<'s>(
         &mut self,
         head: Option<&OutlineStep>,
-        later: &'s [Step],
-        all: &[Step],
-    ) -> Result<Vec<OutlineStep>, (&'s Step, Failure)> {
-        let mut is_after_start = head.is_some_and(|step| step.task == Task::Start);
+        later: &'s [RouteStep],
+        all: &[RouteStep],
+    ) -> Result<Vec<OutlineStep>, (&'s RouteStep, NoPlan)> {
+        let mut is_after_start = head.is_some_and(|step| step.task == OutlineTask::Start);
         let mut steps = Vec::new();
         for group in later.chunk_by(|a, b| a.move_while_running().and(b.move_while_running()).is_some()) {
             let Some(step) = group.first() else { continue };
@@ -189,37 +191,37 @@ impl Outliner<'_, '_> {
             }
             let shown =
                 if is_after_start { self.unplanned(step) } else { self.later(step).map_err(|error| (step, error))? };
-            is_after_start |= shown.as_ref().is_some_and(|step| step.task == Task::Start);
+            is_after_start |= shown.as_ref().is_some_and(|step| step.task == OutlineTask::Start);
             steps.extend(shown);
         }
         Ok(steps)
     }
 
     /// Returns one step for a `group` of moves. Their destinations may have room only after the other steps of `all`.
-    fn later_moves(&self, group: &[Step], all: &[Step]) -> OutlineStep {
-        let remedies: Vec<&Remedy> = group.iter().filter_map(Step::move_while_running).collect();
+    fn later_moves(&self, group: &[RouteStep], all: &[RouteStep]) -> OutlineStep {
+        let remedies: Vec<&Remedy> = group.iter().filter_map(RouteStep::move_while_running).collect();
         let ends = self.known.with_space(|space| route::headings(space, all));
         OutlineStep {
-            effect: moves::brief_at_end(&remedies, &self.known.budgets, &ends),
-            seconds: group.iter().map(Step::seconds).sum(),
-            details: remedies.iter().map(|remedy| ("Does", sentence(&live::what(remedy)))).collect(),
-            ..OutlineStep::new(Task::Move, move_title(&remedies))
+            effect: move_text::brief_at_end(&remedies, &self.known.budgets, &ends),
+            seconds: group.iter().map(RouteStep::seconds).sum(),
+            details: remedies.iter().map(|remedy| ("Does", sentence(&list::remedy_title(remedy)))).collect(),
+            ..OutlineStep::new(OutlineTask::Move, move_title(&remedies))
         }
     }
 
     /// Tries a step on the host as it is now. The steps before it have not made room for it yet.
-    fn later(&mut self, step: &Step) -> Result<Option<OutlineStep>, Failure> {
+    fn later(&mut self, step: &RouteStep) -> Result<Option<OutlineStep>, NoPlan> {
         self.advisor.preview = None;
         let tried = match step {
-            Step::AskAboutFiles { dir, needed, files, choices } => {
+            RouteStep::AskAboutFiles { dir, needed, files, choices } => {
                 return Ok(Some(self.files(dir, *needed, files, choices).0));
             }
-            Step::SendLimits(_) => return Ok(self.unplanned(step)),
+            RouteStep::SendLimits(_) => return Ok(self.unplanned(step)),
             // Its plan would scan the broker, and the report has all that it accepts.
-            Step::Repair(Repair::AcceptLoss) => {
+            RouteStep::Repair(RouteRepair::AcceptLoss) => {
                 Tried { action: "accept the loss that has happened".to_owned(), code: None, preview: None }
             }
-            Step::Repair(repair) => self.advisor.preview_repair(*repair, self.found)?,
+            RouteStep::Repair(repair) => self.advisor.preview_repair(*repair, self.found)?,
             _ => {
                 let shown = self.advisor.prepare(step, Some(self.found), &self.known)?.shown;
                 if !matches!(shown.kind, StepKind::Plan { .. }) {
@@ -231,16 +233,17 @@ impl Outliner<'_, '_> {
         Ok(Some(self.planned(step, tried)))
     }
 
-    fn planned(&self, step: &Step, tried: Tried) -> OutlineStep {
+    fn planned(&self, step: &RouteStep, tried: Tried) -> OutlineStep {
         let sum = tried.preview.as_ref().map_or_default(|preview| preview.sum);
         match step {
-            Step::Cleanup(volumes) => self.cleanup(volumes, sum, tried.step(Task::Cleanup)),
-            Step::Repair(Repair::AcceptLoss) => {
-                OutlineStep { cost: cost::of_acceptance(&self.found.report.loss), ..tried.step(Task::AcceptLoss) }
-            }
-            Step::Repair(Repair::Fix) => tried.step(Task::Fix),
-            Step::Repair(Repair::Recover | Repair::SkipRecovery | Repair::RecoverFaster) => {
-                let mut shown = tried.step(Task::Recover);
+            RouteStep::Cleanup(volumes) => self.cleanup(volumes, sum, tried.step(OutlineTask::Cleanup)),
+            RouteStep::Repair(RouteRepair::AcceptLoss) => OutlineStep {
+                cost: cost::of_acceptance(&self.found.report.loss),
+                ..tried.step(OutlineTask::AcceptLoss)
+            },
+            RouteStep::Repair(RouteRepair::Fix) => tried.step(OutlineTask::Fix),
+            RouteStep::Repair(RouteRepair::Recover | RouteRepair::SkipRecovery | RouteRepair::RecoverFaster) => {
+                let mut shown = tried.step(OutlineTask::Recover);
                 shown.seconds += copy_seconds(sum.quarantine_bytes);
                 if sum.changed > 0 {
                     shown.effect = format!("changes {}", plural(sum.changed, "partition", "partitions"));
@@ -259,7 +262,7 @@ impl Outliner<'_, '_> {
                     let cost = StepCost { limits: words.cost.limits.clone(), quota: words.cost.quota, ..cost };
                     OutlineStep { code, cost, details, ..words }
                 }
-                None => tried.step(Task::Repair),
+                None => tried.step(OutlineTask::Repair),
             },
         }
     }
@@ -285,7 +288,7 @@ impl Outliner<'_, '_> {
         } else if topics.is_empty() && moves.is_empty() {
             "Delete what Kafka no longer needs".to_owned()
         } else if topics.is_empty() {
-            shown.effect = moves::brief(&moves, &self.known.budgets);
+            shown.effect = move_text::brief(&moves, &self.known.budgets);
             move_title(&moves)
         } else if let Some(seconds @ NOTABLE_SECONDS..) = age
             && volumes.iter().all(|volume| volume.emptied == 0)
@@ -308,44 +311,47 @@ impl Outliner<'_, '_> {
         needed: u64,
         files: &Remedy,
         choices: &Choices,
-    ) -> (OutlineStep, Option<super::Step>) {
+    ) -> (OutlineStep, Option<RequestStep>) {
         let question = self.advisor.ask_about_files(dir, needed, files, choices.clone());
         let request = self.advisor.try_files(dir, needed, files, choices.clone());
-        let tried =
-            Tried { action: live::what(files), code: question.code.clone(), preview: self.advisor.preview.take() };
+        let tried = Tried {
+            action: list::remedy_title(files),
+            code: question.code.clone(),
+            preview: self.advisor.preview.take(),
+        };
         let shown = match request {
-            Some(_) => tried.step(Task::DeleteFiles),
+            Some(_) => tried.step(OutlineTask::DeleteFiles),
             None => outside(&question),
         };
         (OutlineStep { effect: format!("frees {}", bytes(files.freed)), ..shown }, request)
     }
 
     /// Returns a change to the running cluster as it is known without its plan.
-    fn unplanned(&self, step: &Step) -> Option<OutlineStep> {
+    fn unplanned(&self, step: &RouteStep) -> Option<OutlineStep> {
         let (task, action, effect) = match step {
-            Step::Manual(step) => return self.manual(step),
-            Step::SendLimits(limits) => (Task::Limit, limits_title(limits), String::new()),
-            Step::SlowProducers { bytes_per_s, lowest, .. } => {
+            RouteStep::Manual(step) => return self.manual(step),
+            RouteStep::SendLimits(limits) => (OutlineTask::Limit, limits_title(limits), String::new()),
+            RouteStep::SlowProducers { bytes_per_s, lowest, .. } => {
                 let action = format!("slow each producer to {}", rate(*bytes_per_s));
-                (Task::Quota, action, format!("never below {}", rate(*lowest)))
+                (OutlineTask::Quota, action, format!("never below {}", rate(*lowest)))
             }
-            Step::LiftQuota => (Task::LiftQuota, "lift the quota".to_owned(), String::new()),
-            Step::Relieve(ClusterChange { remedy, .. }) => self.remedy_words(remedy),
+            RouteStep::LiftQuota => (OutlineTask::LiftQuota, "lift the quota".to_owned(), String::new()),
+            RouteStep::Relieve(ClusterChange { remedy, .. }) => self.remedy_words(remedy),
             _ => return None,
         };
         let mut shown = OutlineStep { effect, ..Tried { action, code: None, preview: None }.step(task) };
-        if let Step::SlowProducers { bytes_per_s, lowest, .. } = step {
+        if let RouteStep::SlowProducers { bytes_per_s, lowest, .. } = step {
             shown.cost.quota = Some(QuotaRange { rate: *bytes_per_s, lowest: *lowest });
         }
         let limits = step.limits();
         if !limits.is_empty() {
             self.count_limits(limits, &mut shown);
         }
-        if let Step::Relieve(ClusterChange { remedy, .. }) = step
+        if let RouteStep::Relieve(ClusterChange { remedy, .. }) = step
             && let RemedyAction::Files { dir, names, .. } = &remedy.action
         {
             shown.code = Some(SpaceStep::OTHER_FILES.to_owned());
-            shown.cost.files = if task == Task::DeleteFiles {
+            shown.cost.files = if task == OutlineTask::DeleteFiles {
                 names.iter().map(|name| dir.join(name)).collect()
             } else {
                 BTreeSet::new()
@@ -353,7 +359,7 @@ impl Outliner<'_, '_> {
         }
         let delay = self.known.budgets.iter().map(VolumeBudget::retention_delay_s).max();
         shown.seconds = match step {
-            Step::SendLimits(_) => delay.unwrap_or(0),
+            RouteStep::SendLimits(_) => delay.unwrap_or(0),
             _ => step.seconds(),
         };
         Some(shown)
@@ -362,7 +368,7 @@ impl Outliner<'_, '_> {
     /// Adds what `limits` delete at once, and how much their topics keep afterwards.
     fn count_limits(&self, limits: Vec<PendingLimit>, shown: &mut OutlineStep) {
         shown.details.extend(limits.iter().map(|limit| ("Sets", limit_settings(limit))));
-        shown.cost = limit_loss::bound(&self.advisor.context, self.advisor.host, limits);
+        shown.cost = cost::bound_of_limits(&self.advisor.context, self.advisor.host, limits);
         for limit in &shown.cost.limits {
             let Some(size) = limit.value("retention.bytes").and_then(|bytes| u64::try_from(bytes).ok()) else {
                 continue;
@@ -377,37 +383,41 @@ impl Outliner<'_, '_> {
         }
     }
 
-    fn remedy_words(&self, remedy: &Remedy) -> (Task, String, String) {
-        let frees = format!("frees {}", live::frees(remedy));
+    fn remedy_words(&self, remedy: &Remedy) -> (OutlineTask, String, String) {
+        let frees = format!("frees {}", list::remedy_frees(remedy));
         match &remedy.action {
-            RemedyAction::Retention(limit) => {
-                (Task::Limit, format!("limit {} to {} per partition", limit.topic, bytes(limit.bytes)), String::new())
+            RemedyAction::Retention(limit) => (
+                OutlineTask::Limit,
+                format!("limit {} to {} per partition", limit.topic, bytes(limit.bytes)),
+                String::new(),
+            ),
+            RemedyAction::Fit(_) => (OutlineTask::Limit, list::remedy_title(remedy), String::new()),
+            _ if remedy.is_move() => {
+                (OutlineTask::Move, list::remedy_title(remedy), move_text::brief(&[remedy], &self.known.budgets))
             }
-            RemedyAction::Fit(_) => (Task::Limit, live::what(remedy), String::new()),
-            _ if remedy.is_move() => (Task::Move, live::what(remedy), moves::brief(&[remedy], &self.known.budgets)),
             _ if remedy.may_be_needed() => {
-                (Task::Outside, format!("if it is no longer needed, {}", live::what(remedy)), frees)
+                (OutlineTask::Outside, format!("if it is no longer needed, {}", list::remedy_title(remedy)), frees)
             }
-            _ if remedy.is_outside_kafka() => (Task::DeleteFiles, live::what(remedy), frees),
-            _ => (Task::Limit, live::what(remedy), frees),
+            _ if remedy.is_outside_kafka() => (OutlineTask::DeleteFiles, list::remedy_title(remedy), frees),
+            _ => (OutlineTask::Limit, list::remedy_title(remedy), frees),
         }
     }
 
     fn manual(&self, step: &NextStep) -> Option<OutlineStep> {
         let step = &self.advisor.naming_this_broker(step.clone().into()).shown;
         step.text()?;
-        let mut shown = OutlineStep { task: Task::of_manual(step), ..outside(step) };
+        let mut shown = OutlineStep { task: OutlineTask::of_manual(step), ..outside(step) };
         match shown.task {
-            Task::Start => {
+            OutlineTask::Start => {
                 shown.cost = cost::of_start(&self.found.report.loss);
                 shown.seconds = START_SECONDS;
             }
-            Task::Check => {
+            OutlineTask::Check => {
                 shown.seconds = self.read_seconds() + STEP_SECONDS;
                 shown.effect = time_text(shown.seconds);
             }
-            Task::Stop => shown.seconds = STEP_SECONDS,
-            Task::ResetGroups => {
+            OutlineTask::Stop => shown.seconds = STEP_SECONDS,
+            OutlineTask::ResetGroups => {
                 shown.cost = StepCost { class: Class::B, claim: LossClaim::Risk(Class::B), ..StepCost::default() };
                 shown.seconds = STEP_SECONDS;
             }
@@ -430,7 +440,7 @@ impl Outliner<'_, '_> {
 fn settle_start_loss(outline: &mut Outline) {
     let decided: BTreeSet<String> =
         outline.costs().flat_map(|cost| &cost.decisions).map(|(partition, _)| partition.clone()).collect();
-    for start in outline.steps.iter_mut().filter(|step| step.task == Task::Start && !decided.is_empty()) {
+    for start in outline.steps.iter_mut().filter(|step| step.task == OutlineTask::Start && !decided.is_empty()) {
         let mut loss = std::mem::take(&mut start.cost.loss);
         loss.entries.retain(|entry| !decided.contains(&entry.partition));
         start.cost = cost::of_start(&loss);
@@ -439,7 +449,7 @@ fn settle_start_loss(outline: &mut Outline) {
 
 fn outside(step: &NextStep) -> OutlineStep {
     let details = step.text().map(|text| ("Step", text)).into_iter().collect();
-    OutlineStep { code: step.code.clone(), details, ..OutlineStep::new(Task::Outside, manual_title(step)) }
+    OutlineStep { code: step.code.clone(), details, ..OutlineStep::new(OutlineTask::Outside, manual_title(step)) }
 }
 
 fn time_text(seconds: u64) -> String {
@@ -448,7 +458,7 @@ fn time_text(seconds: u64) -> String {
 
 fn move_title(moves: &[&Remedy]) -> String {
     match moves {
-        [only] => capitalized(&live::what(only)),
+        [only] => capitalized(&list::remedy_title(only)),
         _ => format!("Move {}", plural(moves.len() as u64, "partition", "partitions")),
     }
 }

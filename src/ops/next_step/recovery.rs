@@ -1,34 +1,44 @@
-//! The next step for damaged partitions: the recovery that loses the least, unless other brokers can prevent the loss.
+//! Chooses the recovery that loses the least, unless other brokers can prevent the loss.
+//!
+//! A salvage that a recovery cannot use is a step of its own, and in some cases the operator can do better than every
+//! repair option. An undamaged broker gets a recovery if that spares Kafka a second pass over what the check has
+//! scanned.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{Advisor, Proposal, Step, by_hand};
-use crate::check::step::{ClusterStep, NextStep};
-use crate::format::file_name::DirName;
+use super::{Advisor, Proposal, RequestStep};
+use crate::check::step::{ClusterStep, HostStep, NextStep};
+use crate::engine::{DraftPlan, PlanHandle};
+use crate::format::file_name::{DirName, LOG_START_CHECKPOINT};
 use crate::host::cluster::peers;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::OpError;
-use crate::ops::offline::options::repair_options;
-use crate::ops::offline::prepare::{Planner, Purpose};
+use crate::ops::offline::gate::check_stopped;
+use crate::ops::offline::prepare::{Observer, OfflinePlanner, PlanPurpose, repair_options};
 use crate::ops::offline::repeated_options;
-use crate::ops::offline::request::{Recovery, Request, Rest};
-use crate::plan::loss::{Copies, LossEntry, RecordState};
-use crate::plan::salvage::choices::SalvageChoices;
-use crate::plan::{EvidenceSource, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict};
+use crate::ops::offline::request::{RecoverRequest, Request, Rest};
+use crate::ops::offline::salvage::refusals;
+use crate::plan::loss::{Count, LossEntry, OtherCopies, RecordState};
+use crate::plan::salvage::{SalvageChoices, TransactionOutcome, count};
+use crate::plan::{EvidenceSource, LossReason, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict};
 use crate::present::leaders::export_command;
-use crate::present::loss::{MAX_NAMES, decision, fitting_names, names_text};
-use crate::present::offline::compare::damaged;
+use crate::present::next_step::faster_recovery;
 use crate::present::offline::has_steps;
-use crate::present::offline::options::PartitionRepairs;
-use crate::terms::CommandLine;
+use crate::present::offline::repair_options::{PartitionRepairs, RepairOption, damaged, option_name};
+use crate::present::partition_text::{MAX_NAMES, decision, fitting_names, names_text};
+use crate::present::text::plural;
+use crate::terms::{CommandLine, GlobalOptions, Offset, TopicPartition};
+
+/// Kafka reads less than this in about the time that an operator needs to confirm a plan.
+const MIN_SAVED_BYTES: u64 = 1_000_000_000;
 
 /// What the trials of a recovery lead to.
 pub(super) enum RepairStep {
     /// The step, and what it does.
-    Recover(Box<Step>, String),
+    Recover(Box<RequestStep>, String),
     /// A salvage with decisions, which keeps more of one partition than any option of a recovery.
-    Salvage(Box<Step>, String),
+    Salvage(Box<RequestStep>, String),
     /// Something outside krescue comes first, because it may keep records that the best option would lose.
     Wait(Box<Proposal>),
     Nothing,
@@ -36,7 +46,7 @@ pub(super) enum RepairStep {
 
 impl Advisor<'_> {
     /// Returns the step that repairs the partitions of `base`, or `None` if a recovery would change no partition.
-    pub(crate) fn repair(&mut self, base: Recovery) -> Option<Proposal> {
+    pub(crate) fn repair(&mut self, base: RecoverRequest) -> Option<Proposal> {
         match self.repair_step(base) {
             Ok(RepairStep::Recover(step, action) | RepairStep::Salvage(step, action)) => {
                 self.propose_step(*step, &action, None)
@@ -49,10 +59,13 @@ impl Advisor<'_> {
 
     /// Compares the options of each damaged partition, and leaves them in [`Self::repairs`]. Returns the scan, and a step
     /// whose context has the donors. `base` distrusts the clean shutdown marker afterwards, if that helps.
-    pub(super) fn compare_options(&mut self, base: &mut Recovery) -> Result<(Arc<RecoveryPlan>, Step), OpError> {
+    pub(super) fn compare_options(
+        &mut self,
+        base: &mut RecoverRequest,
+    ) -> Result<(Arc<RecoveryPlan>, RequestStep), OpError> {
         let mut scan = self.scan_for(base)?;
         if !base.distrusts_marker && fails_under_marker(&scan) {
-            let distrusting = Recovery { distrusts_marker: true, ..base.clone() };
+            let distrusting = RecoverRequest { distrusts_marker: true, ..base.clone() };
             self.scan = None;
             let again = self.scan_for(&distrusting)?;
             if untrimmed(&again) < untrimmed(&scan) {
@@ -76,7 +89,7 @@ impl Advisor<'_> {
         Ok((scan, step))
     }
 
-    pub(super) fn repair_step(&mut self, mut base: Recovery) -> Result<RepairStep, OpError> {
+    pub(super) fn repair_step(&mut self, mut base: RecoverRequest) -> Result<RepairStep, OpError> {
         let (scan, mut step) = self.compare_options(&mut base)?;
         let repairs = self.repairs.clone();
         if let Some(wait) = self.wait_for_others(repairs.iter().flat_map(lost_by), CommandLine::recover().build()) {
@@ -86,7 +99,7 @@ impl Advisor<'_> {
         let better = repairs.iter().find_map(|partition| {
             let dir = scan.log_dirs.iter().find(|dir| dir.path == partition.log_dir)?;
             let log = (dir.partitions.iter()).find(|log| log.dir_name == partition.dir_name)?;
-            by_hand::keeps_more(log, partition, &options)
+            keeps_more(log, partition, &options)
         });
         if let Some(better) = better {
             return Ok(RepairStep::Wait(Box::new(better.into())));
@@ -104,10 +117,10 @@ impl Advisor<'_> {
         let chosen = repairs.iter().filter_map(|partition| Some((partition, partition.best()?.decision)));
         let chosen: Vec<_> = chosen.collect();
         if chosen.is_empty() && !has_steps(&scan) {
-            let refused = repairs.iter().find_map(by_hand::for_refused_salvage);
+            let refused = repairs.iter().find_map(for_refused_salvage);
             return Ok(refused.map_or(RepairStep::Nothing, |next| RepairStep::Wait(Box::new(next.into()))));
         }
-        let action = action(&base, &chosen) + &self.export_first(&repairs).unwrap_or_default();
+        let action = recovery_action(&base, &chosen) + &self.export_first(&repairs).unwrap_or_default();
         let best = chosen.iter().map(|(repairs, choice)| (repairs.partition.clone(), *choice));
         let names: Vec<_> = chosen.iter().map(|(repairs, _)| &repairs.dir_name).collect();
         if base.rest == Rest::Undecided && !base.like_kafka && fitting_names(&names, MAX_NAMES) < names.len() {
@@ -122,7 +135,8 @@ impl Advisor<'_> {
     fn export_first(&self, repairs: &[PartitionRepairs]) -> Option<String> {
         let holders = self.host.holders();
         let (name, first) = repairs.iter().find_map(|repairs| {
-            lost_by(repairs).find(|loss| loss.state != RecordState::Missing && loss.other_copies == Copies::None)?;
+            lost_by(repairs)
+                .find(|loss| loss.state != RecordState::Missing && loss.other_copies == OtherCopies::None)?;
             Some((&repairs.dir_name, holders(&repairs.partition).proof?.same_until()))
         })?;
         let command = export_command(&repeated_options(&self.context), name, first);
@@ -135,15 +149,15 @@ impl Advisor<'_> {
             && self.repairs.iter().all(|repairs| repairs.best().is_none())
     }
 
-    fn scan_for(&mut self, base: &Recovery) -> Result<Arc<RecoveryPlan>, OpError> {
+    fn scan_for(&mut self, base: &RecoverRequest) -> Result<Arc<RecoveryPlan>, OpError> {
         if let Some(scan) = &self.scan {
             return Ok(Arc::clone(scan));
         }
-        crate::ops::offline::gate::check_stopped(self.host)?;
-        let mut planner = Planner {
+        check_stopped(self.host)?;
+        let mut planner = OfflinePlanner {
             context: &self.context,
             host: self.host,
-            purpose: Purpose::Trial,
+            purpose: PlanPurpose::Trial,
             earlier: None,
             observer: &mut self.observer,
         };
@@ -152,7 +166,7 @@ impl Advisor<'_> {
     }
 
     /// Checks that a plan follows every decision of its step. Some options need a backup.
-    pub(super) fn follows_decisions(step: &Step, plan: &RecoveryPlan) -> bool {
+    pub(super) fn follows_decisions(step: &RequestStep, plan: &RecoveryPlan) -> bool {
         let Request::Recover(recovery) = &step.request else {
             return true;
         };
@@ -187,7 +201,7 @@ impl Advisor<'_> {
         let mut silent = BTreeSet::new();
         let mut ahead = BTreeSet::new();
         let mut names = BTreeSet::new();
-        for entry in entries.filter(|entry| entry.other_copies == Copies::Unknown) {
+        for entry in entries.filter(|entry| entry.other_copies == OtherCopies::Unknown) {
             let name = DirName::parse(&entry.partition);
             let Some(known) = name.partition().map(&holders) else {
                 continue;
@@ -224,6 +238,109 @@ impl Advisor<'_> {
             return None;
         };
         Some(NextStep::from(step).with_code(NextStep::OTHER_REPLICAS).into())
+    }
+
+    /// Returns the first salvage among `partitions` that works, or else what the first refused one needs.
+    pub(crate) fn first_salvage(&mut self, partitions: impl Iterator<Item = TopicPartition>) -> Option<Proposal> {
+        let mut refused = None;
+        for partition in partitions {
+            let step = self.salvage_step(&partition, SalvageChoices::default());
+            match self.propose_step(step, &format!("salvage {partition}"), None) {
+                Some(proposal) if proposal.step.is_some() => return Some(proposal),
+                other => refused = refused.or(other),
+            }
+        }
+        refused
+    }
+
+    /// Returns a salvage with `choices` and the decisions that it needs, and what it does, if it keeps more of `scanned`
+    /// than `best`.
+    ///
+    /// It aborts each transaction whose outcome is unknown. That delivers no aborted record, and a truncation would
+    /// not commit the transaction either. It keeps ambiguous batches, and drops only those that overlap others.
+    pub(super) fn decided_salvage(
+        &mut self,
+        (scanned, partition): (&PartitionPlan, &TopicPartition),
+        best: Option<&RepairOption>,
+        mut choices: SalvageChoices,
+    ) -> Option<(RequestStep, String)> {
+        let mut undecided = 0;
+        let (step, plan) = loop {
+            let step = self.salvage_step(partition, choices.clone());
+            let mut questions = Questions { progress: &mut self.observer, transactions: BTreeSet::new(), ambiguous: 0 };
+            let mut planner = OfflinePlanner {
+                context: &step.context,
+                host: self.host,
+                purpose: PlanPurpose::Trial,
+                earlier: None,
+                observer: &mut questions,
+            };
+            if let Ok(draft) = planner.plan(&step.request) {
+                break (step, draft?.made.plan);
+            }
+            // The batches come first, because they can hold the markers.
+            if questions.ambiguous > 0 && !choices.drops_ambiguous {
+                choices.drops_ambiguous = choices.keeps_ambiguous;
+                choices.keeps_ambiguous = questions.ambiguous != undecided;
+                undecided = questions.ambiguous;
+                continue;
+            }
+            // One decision can show that the producer's next transaction needs one too.
+            let decided = choices.transactions.len();
+            let open = questions.transactions.into_iter();
+            let aborts = open.map(|first| (first, TransactionOutcome::Abort));
+            choices.transactions.extend(aborts);
+            if choices.transactions.len() == decided {
+                return None;
+            }
+        };
+        let mut logs = plan.partitions();
+        let (end, salvage) = logs.find_map(|log| Some((log.log_end_offset?, log.verdict.salvage()?)))?;
+        let keeps_more = best.is_none_or(|best| {
+            let counted = match best.lost() {
+                Count::Exact(records) | Count::AtLeast(records) | Count::AtMost(records) => records,
+                Count::Unknown => 0,
+            };
+            // Only the salvage knows where the log ended.
+            let cut = scanned.log_end_offset.filter(|offset| best.decision == OnLoss::LikeKafka && *offset < end);
+            let truncated = cut.map_or(0, |offset| end.0.abs_diff(offset.0));
+            // The records of an undecided transaction get no COMMIT either way.
+            count(&salvage.lost_offsets()) < counted.max(truncated)
+        });
+        keeps_more.then(|| (step, salvage_action(partition, &choices)))
+    }
+
+    fn salvage_step(&self, partition: &TopicPartition, choices: SalvageChoices) -> RequestStep {
+        let mut step = self.step(Request::Salvage(partition.clone(), choices));
+        step.context.bootstrap = self.donors().or(step.context.bootstrap);
+        step
+    }
+
+    /// Proposes to recover an undamaged broker if that saves time. It is optional, so no step is spent on removing an
+    /// obstacle to it.
+    pub(super) fn faster_than_start(&mut self) -> Option<Proposal> {
+        // What is not stored, the recovery would have to read in Kafka's place.
+        let stored = self.host.stored_scan();
+        let scan = self.scan.as_ref()?;
+        let recovered = || scan.partitions().filter(|log| log.verdict.is_applied());
+        let skipped: u64 = recovered().map(PartitionPlan::skipped_bytes).sum();
+        let saved = (stored.bytes + skipped).min(recovered().map(unflushed_bytes).sum());
+        // Kafka's own recovery would truncate at any damage in the skipped batches, so no saving is too small then.
+        if saved < MIN_SAVED_BYTES && skipped == 0 {
+            return None;
+        }
+        let mut step = self.step(Request::Recover(RecoverRequest::default()));
+        let plan = match self.trial(&step) {
+            Err(refusal) if refusal.shortage.is_some() => {
+                step = step.without_backup()?;
+                self.trial(&step)
+            }
+            tried => tried,
+        };
+        plan.ok()??;
+        let bytes_per_second = if skipped == 0 { stored.bytes_per_second } else { None };
+        let action = faster_recovery(saved, bytes_per_second);
+        Some(step.propose(&action, Some(FindingCode::UncleanStop.name())))
     }
 }
 
@@ -270,7 +387,7 @@ fn is_unloadable(log: &PartitionPlan) -> bool {
     matches!(log.verdict, Verdict::Refused { .. })
 }
 
-fn action(base: &Recovery, chosen: &[(&PartitionRepairs, OnLoss)]) -> String {
+fn recovery_action(base: &RecoverRequest, chosen: &[(&PartitionRepairs, OnLoss)]) -> String {
     let names: Vec<&str> = chosen.iter().map(|(repairs, _)| repairs.dir_name.as_str()).collect();
     let all = |wanted| chosen.iter().all(|(_, choice)| *choice == wanted);
     let verb = match () {
@@ -284,4 +401,88 @@ fn action(base: &Recovery, chosen: &[(&PartitionRepairs, OnLoss)]) -> String {
         (false, true) => format!("{verb} {} and recover the broker", names_text(&names)),
         (false, false) => format!("{verb} {}", names_text(&names)),
     }
+}
+
+/// Collects what a refused salvage asks the operator.
+struct Questions<'a> {
+    progress: &'a mut dyn Observer,
+    /// The first offsets of the transactions whose outcome no file shows.
+    transactions: BTreeSet<Offset>,
+    /// The number of ranges with ambiguous batches.
+    ambiguous: usize,
+}
+
+impl Observer for Questions<'_> {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        self.progress.follow(handle)
+    }
+
+    fn on_scanned(&mut self, plan: &RecoveryPlan) -> Result<(), OpError> {
+        let all = || plan.partitions().flat_map(refusals);
+        self.transactions = all().filter_map(|finding| finding.offset).collect();
+        self.ambiguous = all().filter(|finding| finding.position.is_some()).count();
+        Ok(())
+    }
+}
+
+fn salvage_action(partition: &TopicPartition, choices: &SalvageChoices) -> String {
+    let decided = choices.transactions.len() as u64;
+    let aborts = (decided > 0).then(|| {
+        let transactions = plural(decided, "transaction", "transactions");
+        format!(", and abort {transactions} whose outcome no file shows")
+    });
+    let batches = match (choices.keeps_ambiguous, choices.drops_ambiguous) {
+        (true, true) => " with the ambiguous batches that overlap no others",
+        (true, false) => " with the batches that may not be its own",
+        (false, true) => " without the batches whose offsets overlap",
+        (false, false) => "",
+    };
+    format!("salvage {partition}{batches}{}", aborts.unwrap_or_default())
+}
+
+/// Returns the bytes that startup reads. It stops at the zeros of a preallocated segment.
+fn unflushed_bytes(log: &PartitionPlan) -> u64 {
+    let scanned = log.segments.iter().filter(|segment| segment.scanned);
+    scanned.filter_map(|segment| segment.valid_bytes).sum()
+}
+
+/// Returns a step that keeps valid records which the best option of `repairs` deletes. `log` is their scan.
+///
+/// `options` are the global options of a command.
+fn keeps_more(log: &PartitionPlan, repairs: &PartitionRepairs, options: &GlobalOptions) -> Option<NextStep> {
+    let (Verdict::Ask(ask), OnLoss::LikeKafka) = (&log.verdict, repairs.best()?.decision) else {
+        return None;
+    };
+    let decision = format!("{}={}", repairs.partition, option_name(OnLoss::LikeKafka));
+    let give_up = CommandLine::recover().decide(decision).with(options);
+    if ask.reason == LossReason::SwapIncomplete && has_originals(log) {
+        let step = HostStep::MoveSwapFilesOut { dir: repairs.log_dir.join(&log.dir_name), give_up };
+        return Some(NextStep::from(step).about(FindingCode::SwapIncomplete));
+    }
+    // Kafka never moves the log start offset beyond the high watermark.
+    if ask.reason == LossReason::LogStartBeyondEnd && log.log_start_offset > log.high_watermark {
+        let checkpoint = repairs.log_dir.join(LOG_START_CHECKPOINT);
+        let step = HostStep::CorrectLogStart { partition: log.dir_name.clone(), checkpoint, give_up };
+        return Some(NextStep::from(step).about(FindingCode::LogStartBeyondEnd));
+    }
+    None
+}
+
+/// Checks that no segment was deleted for a damaged swap yet. Kafka deletes the one with the same name first.
+fn has_originals(log: &PartitionPlan) -> bool {
+    let swaps = log.findings.iter();
+    let mut swaps = swaps.filter(|finding| finding.code == FindingCode::SwapIncomplete);
+    swaps.all(|swap| {
+        let original = swap.file.as_deref().and_then(|name| name.strip_suffix(".swap"));
+        log.stamps.iter().any(|stamp| Some(&*stamp.name) == original)
+    })
+}
+
+/// Returns what the operator can do about damage that stays, because its salvage is refused.
+fn for_refused_salvage(repairs: &PartitionRepairs) -> Option<NextStep> {
+    let mut options = repairs.options.iter();
+    let salvage = options.find(|option| option.decision == OnLoss::Salvage)?;
+    let refusal = salvage.outcome.as_ref().err()?.clone();
+    let step = HostStep::AllowSalvage { partition: repairs.dir_name.clone(), refusal };
+    Some(NextStep::from(step).about(FindingCode::DecisionRefused))
 }

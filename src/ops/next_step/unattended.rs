@@ -8,33 +8,30 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::recovery::{is_untrimmed, needs_decided_salvage};
-use super::repairs::{Candidate, partitions_of, wrong_index};
-use super::{Advisor, Step};
-use crate::engine::{IndexCheck, StoredPlan};
+use super::repairs::{RepairCandidate, partitions_of, wrong_index};
+use super::{Advisor, RequestStep};
+use crate::engine::{StoredPlan, TxnIndexCheck};
 use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::OpError;
-use crate::ops::offline::account::{Books, Effort};
+use crate::ops::offline::account::{Books, Effort, Inventory};
 use crate::ops::offline::gate::check_plan;
-use crate::ops::offline::inventory::Inventory;
 use crate::ops::offline::prepare::Prepared;
-use crate::ops::offline::request::{Recovery, Request};
-use crate::ops::preflight::rules::startup_problems;
-use crate::ops::preflight::split::half_splits;
-use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
+use crate::ops::offline::request::{RecoverRequest, Request};
+use crate::ops::preflight::rules::{half_splits, startup_problems};
+use crate::plan::loss::{LossAccount, LossCause, LossEntry, RecordState};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
-use crate::plan::salvage::choices::SalvageChoices;
+use crate::plan::salvage::SalvageChoices;
 use crate::plan::{OnLoss, PartitionPlan, PlanKind, Verdict, WayBack};
-use crate::present::loss::decision;
-use crate::present::offline::compare::damaged;
 use crate::present::offline::has_work;
-use crate::present::offline::options::{PartitionRepairs, Repair};
+use crate::present::offline::repair_options::{PartitionRepairs, RepairOption, damaged};
+use crate::present::partition_text::decision;
 use crate::terms::TopicPartition;
 
 /// A partition that a recovery would leave to Kafka, and the repairs that krescue may choose for it, best first.
 struct OpenPartition<'a> {
     partition: &'a TopicPartition,
-    repairs: Vec<&'a Repair>,
+    repairs: Vec<&'a RepairOption>,
 }
 
 impl Advisor<'_> {
@@ -55,13 +52,13 @@ impl Advisor<'_> {
 
     /// Returns the next step that comes before the scan: the end of a compaction, a fix that keeps records, or the salvage
     /// of an emptied segment.
-    pub(crate) fn unattended_fix(&mut self, tried: &[Request]) -> Option<Step> {
+    pub(crate) fn unattended_fix(&mut self, tried: &[Request]) -> Option<RequestStep> {
         let problems = startup_problems(self.host, &self.host.startup());
         let mut steps = Vec::new();
         for problem in &problems {
             let deletes = matches!(problem.at_boot, StartupEffect::MarksStray | StartupEffect::EmptiesSegments);
             if problem.kind == ProblemKind::UnfinishedCompaction
-                && let Some(Candidate::Untried { step, .. }) = self.finish_compaction(problem)
+                && let Some(RepairCandidate::Untried { step, .. }) = self.finish_compaction(problem)
             {
                 steps.push(*step);
             } else if deletes && !problem.fixes.is_empty() {
@@ -82,10 +79,10 @@ impl Advisor<'_> {
     /// by another plan of `base`.
     pub(crate) fn unattended_repair(
         &mut self,
-        base: &Recovery,
+        base: &RecoverRequest,
         planned: &Prepared,
         tried: &[Request],
-    ) -> Result<Option<Step>, OpError> {
+    ) -> Result<Option<RequestStep>, OpError> {
         let plan = planned.kept.plan();
         if let Some(step) = self.index_repair(planned, tried) {
             return Ok(Some(step));
@@ -113,25 +110,25 @@ impl Advisor<'_> {
         }
         let recoveries = fallbacks(&open).into_iter().map(|decisions| {
             let decisions = [base.decisions.clone(), decisions].concat();
-            Step { request: Request::Recover(Recovery { decisions, ..base.clone() }), ..step.clone() }
+            RequestStep { request: Request::Recover(RecoverRequest { decisions, ..base.clone() }), ..step.clone() }
         });
         Ok(self.first_applicable(recoveries.collect(), tried))
     }
 
     /// Returns the first of `steps` that passes the gate, if need be without its backup.
-    fn first_applicable(&mut self, steps: Vec<Step>, tried: &[Request]) -> Option<Step> {
+    fn first_applicable(&mut self, steps: Vec<RequestStep>, tried: &[Request]) -> Option<RequestStep> {
         let mut untried = steps.into_iter().filter(|step| !tried.contains(&step.request));
         untried.find_map(|step| self.try_step(step, "", None).ok()?.step)
     }
 
     /// Rebuilds the transaction indexes that are known to be wrong, and the time indexes by which retention would delete
     /// records too early.
-    fn index_repair(&mut self, planned: &Prepared, tried: &[Request]) -> Option<Step> {
+    fn index_repair(&mut self, planned: &Prepared, tried: &[Request]) -> Option<RequestStep> {
         let context = &self.context;
         let host = self.host;
         let scan = planned.kept.plan();
-        let mut problems = IndexCheck::remembered(host.disk(), scan, host.usable_state_dir(context)).problems;
-        if planned.loss.of_cause(Cause::StartupRetention).any(|entry| entry.state == RecordState::Valid) {
+        let mut problems = TxnIndexCheck::remembered(host.disk(), scan, host.usable_state_dir(context)).problems;
+        if planned.loss.of_cause(LossCause::StartupRetention).any(|entry| entry.state == RecordState::Valid) {
             let books = Books { context, host, inventory: Inventory::of(host, &host.startup()) };
             let found = books.account_of_start(scan, Effort::Full).1.problems;
             let deletes =
@@ -152,7 +149,7 @@ impl Advisor<'_> {
         (log, partition): (&PartitionPlan, &TopicPartition),
         options: Option<&PartitionRepairs>,
         tried: &[Request],
-    ) -> Option<Step> {
+    ) -> Option<RequestStep> {
         let is_tried =
             tried.iter().any(|request| matches!(request, Request::Salvage(salvaged, _) if salvaged == partition));
         if is_tried || !is_truncated(log) || !self.is_last_copy(partition) || !needs_decided_salvage(log, options) {
@@ -165,7 +162,7 @@ impl Advisor<'_> {
     }
 
     /// Checks whether a repair is certain to be no worse than Kafka's startup.
-    fn may_choose(&self, repair: &Repair, log: &PartitionPlan, partition: &TopicPartition) -> bool {
+    fn may_choose(&self, repair: &RepairOption, log: &PartitionPlan, partition: &TopicPartition) -> bool {
         if repair.outcome.is_err() {
             return false;
         }
@@ -191,8 +188,8 @@ impl Advisor<'_> {
 ///
 /// A gap is left out. It stays for as long as its segment, and must not fail every start.
 pub(crate) fn count_lost_ranges(loss: &LossAccount) -> usize {
-    let lost_ends = loss.of_cause(Cause::AlreadyLost).filter(|entry| entry.last_offset.is_none());
-    let ranges = loss.of_cause(Cause::Plan).chain(lost_ends);
+    let lost_ends = loss.of_cause(LossCause::AlreadyLost).filter(|entry| entry.last_offset.is_none());
+    let ranges = loss.of_cause(LossCause::Plan).chain(lost_ends);
     ranges.filter(|entry| entry.is_data_loss() && !entry.accepted).count()
 }
 
@@ -208,7 +205,7 @@ pub(crate) fn losses_for_the_operator(host: &Host) -> Vec<Problem> {
 
 /// Returns the sets of decisions to try, best first. The host's policy may forbid a loss, and a salvage needs space.
 fn fallbacks(open: &[OpenPartition<'_>]) -> Vec<Vec<(TopicPartition, OnLoss)>> {
-    let choose = |is_wanted: fn(&Repair) -> bool| -> Vec<_> {
+    let choose = |is_wanted: fn(&RepairOption) -> bool| -> Vec<_> {
         let best = |damaged: &OpenPartition<'_>| {
             let repair = damaged.repairs.iter().find(|repair| is_wanted(repair))?;
             Some((damaged.partition.clone(), repair.decision))
@@ -226,7 +223,7 @@ fn fallbacks(open: &[OpenPartition<'_>]) -> Vec<Vec<(TopicPartition, OnLoss)>> {
     sets
 }
 
-fn is_lossless(repair: &Repair) -> bool {
+fn is_lossless(repair: &RepairOption) -> bool {
     !repair.loss.entries.iter().any(LossEntry::is_data_loss)
 }
 

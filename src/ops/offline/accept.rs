@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::account::{Books, Effort};
 use super::spec::plan_preflight_fixes;
-use crate::check::Evidence;
+use crate::check::MitigatingEvidence;
 use crate::disk::RealStorage;
 use crate::engine::{DraftPlan, read_accepted_losses};
 use crate::format::file_name::{FileKind, HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, segment_file_name};
@@ -14,13 +14,13 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::check::rule_facts;
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::cluster::missing::replicas::missing_replicas;
-use crate::ops::offline::inventory::Inventory;
+use crate::ops::offline::account::Inventory;
 use crate::ops::{Context, OpError};
 use crate::plan::loss::{
-    ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, LossAccount, Outlook, has_lost_tail,
+    ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, LossAccount, LossOutlook, has_lost_tail,
 };
 use crate::plan::preflight::{Fix, LogDirFacts, Problem, StartupEffect, StartupFacts};
-use crate::plan::{RecoveryPlan, Repair};
+use crate::plan::{DirRepair, RecoveryPlan};
 use crate::terms::Offset;
 
 /// The acceptances of lost segments and partitions that still hold. The engine applies those of lost tails.
@@ -42,14 +42,14 @@ impl Acceptances {
     }
 
     /// Returns these acceptances as evidence for the verdict.
-    pub(crate) fn evidence(&self, host: &Host, facts: &StartupFacts) -> Evidence {
+    pub(crate) fn evidence(&self, host: &Host, facts: &StartupFacts) -> MitigatingEvidence {
         let segments = self.0.iter().filter(|(kind, ..)| *kind == AcceptedKind::Segment);
         let missing = missing_replicas(host, facts);
         let mut lost = missing.iter().filter(|replica| replica.is_lost()).map(|replica| replica.partition.to_string());
-        Evidence {
+        MitigatingEvidence {
             accepted_segments: segments.map(|(_, name, offset)| (name.clone(), *offset)).collect(),
             has_accepted_partitions: lost.all(|name| self.covers(AcceptedKind::Partition, &name, Offset::ZERO)),
-            ..Evidence::default()
+            ..MitigatingEvidence::default()
         }
     }
 }
@@ -117,7 +117,7 @@ pub(super) fn plan_acceptance(
         let logged = missing.logged.iter().filter(|(path, _)| *path == dir.path).map(|(_, loss)| loss.clone());
         let current = AcceptedLosses(current.chain(logged).collect());
         let stored = read_accepted_losses(&RealStorage, &dir.path);
-        let write = Repair::Write {
+        let write = DirRepair::Write {
             file: ACCEPTED_LOSSES.to_owned(),
             text: current.encode(),
             replaces: dir.entry(ACCEPTED_LOSSES).map(|file| file.len),
@@ -136,12 +136,12 @@ pub(super) fn plan_acceptance(
     let mut inventory = Inventory::of(host, &facts);
     inventory.missing.extend(missing.losses);
     let books = Books { context, host, inventory };
-    let mut loss = books.account(Some(scan), Outlook::StartNow, Effort::Full);
+    let mut loss = books.account(Some(scan), LossOutlook::StartNow, Effort::Full);
     books.name_groups(&mut loss, Some(scan));
     Ok((made, loss))
 }
 
-fn fix_of(dir: &Path, write: Repair) -> Problem {
+fn fix_of(dir: &Path, write: DirRepair) -> Problem {
     let problem = Problem::new(FindingCode::DecisionTaken, StartupEffect::Nothing, "");
     problem.dir(dir).fix([Fix::Dir(write)])
 }

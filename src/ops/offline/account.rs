@@ -1,10 +1,20 @@
 //! Draws up the loss account of a stopped broker: for a start now, or for a start after a plan.
+//!
+//! The running cluster supplies its part: where the replicas will truncate to their leaders, and what the consumer
+//! groups have committed. The account of a cleanup also names the open transactions that it would split.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
 
+use tokio::time::timeout;
+
+use super::accept::Acceptances;
+use crate::client::OffsetSpec;
+use crate::disk::release_free_memory;
 use crate::engine::{
-    CommitReach, IndexCheck, JobOutcome, JobState, PlanStore, SavedFolders, check_txn_indexes, damaged_partitions,
-    list_jobs,
+    CommitReach, JobOutcome, JobState, PlanStore, ReplicaOnDisk, SavedFolders, TxnIndexCheck, check_txn_indexes,
+    damaged_partitions, list_jobs, read_follower_logs, read_split_transaction,
 };
 use crate::format::file_name::DirName;
 use crate::host::Host;
@@ -12,27 +22,35 @@ use crate::host::cluster::ClusterEvidence;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::mirror::GROUPS_TOPIC;
 use crate::ops::Context;
-use crate::ops::cleanup::split_transactions::name_split_transactions;
+use crate::ops::admin::unread_records::group_commits;
 use crate::ops::cluster::missing::MissingRecords;
+use crate::ops::cluster::missing::replicas::missing_replicas;
 use crate::ops::cluster::transactions;
-use crate::ops::retention::extent::Extent;
-use crate::ops::retention::host_logs::read_logs;
+use crate::ops::cluster::truncations::is_stray;
+use crate::ops::retention::host_logs::{Extent, read_logs};
 use crate::ops::retention::{HostLogs, Unsure};
 use crate::plan::cleanup::GroupCommits;
-use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, Outlook, RecordState, Unchecked, signs_of_lost_writes};
-use crate::plan::preflight::Problem;
+use crate::plan::loss::{
+    AcceptedKind, Count, Holders, LossAccount, LossCause, LossEntry, LossOutlook, OtherCopies, RecordState, Unchecked,
+    is_dense, signs_of_lost_writes,
+};
+use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts};
 use crate::plan::retention::{LogFacts, WhatIf, WhatIfScope};
-use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan};
+use crate::plan::{FollowerLog, PartitionPlan, PlanKind, RecoveryPlan, TruncationCause, TruncationForecast, Verdict};
 use crate::terms::{Offset, TopicPartition};
-
-use super::cluster_losses::{self, Truncations};
-use super::inventory::Inventory;
 
 /// The topic in which share groups keep their positions.
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
 
 /// How many of the last jobs are searched for what krescue itself has changed.
 const MAX_JOBS: usize = 16;
+
+/// The time for all requests about groups.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The most bytes of batches that are read to find the transactions that one plan splits. Beyond that, the account says
+/// that it did not check.
+const MAX_READ_BYTES: u64 = 16 << 20;
 
 /// How much an account may read beyond the plan and the facts that it is given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,7 +81,7 @@ impl DiskReading {
     /// Returns the account that holds once `plan` is applied and the broker has started.
     pub(crate) fn account_after(self, context: &Context, host: &Host, plan: &RecoveryPlan) -> LossAccount {
         let books = Books { context, host, inventory: self.inventory };
-        let (mut account, _) = books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs);
+        let (mut account, _) = books.account_with(Some(plan), LossOutlook::AfterPlan, Effort::Full, self.logs);
         if plan.act == PlanKind::CleanUp {
             account.merge(books.cuts_after(plan).unwrap_or_default());
             name_split_transactions(host, plan, &mut account);
@@ -86,13 +104,13 @@ pub(crate) struct Books<'a> {
 
 impl Books<'_> {
     /// Returns the account, without the consumer groups. Without `plan`, no log dir could be read.
-    pub(crate) fn account(&self, plan: Option<&RecoveryPlan>, outlook: Outlook, effort: Effort) -> LossAccount {
+    pub(crate) fn account(&self, plan: Option<&RecoveryPlan>, outlook: LossOutlook, effort: Effort) -> LossAccount {
         self.account_with(plan, outlook, effort, None).0
     }
 
     /// Returns the account of a start now, and the check of the indexes that Kafka would trust after it.
-    pub(crate) fn account_of_start(&self, scan: &RecoveryPlan, effort: Effort) -> (LossAccount, IndexCheck) {
-        let (account, mut problems) = self.account_with(Some(scan), Outlook::StartNow, effort, None);
+    pub(crate) fn account_of_start(&self, scan: &RecoveryPlan, effort: Effort) -> (LossAccount, TxnIndexCheck) {
+        let (account, mut problems) = self.account_with(Some(scan), LossOutlook::StartNow, effort, None);
         // Kafka creates this topic for the first transactional producer.
         let image = self.host.topics().image.as_ref();
         let has_transactions = image.is_none_or(|image| image.topic(transactions::STATE_TOPIC).is_some());
@@ -100,7 +118,7 @@ impl Books<'_> {
         let state_dir = self.host.usable_state_dir(self.context);
         let of_transactions = match effort {
             Effort::Full => check_txn_indexes(disk, scan, state_dir, has_transactions, self.applied_plans()),
-            Effort::Given => IndexCheck::remembered(disk, scan, state_dir),
+            Effort::Given => TxnIndexCheck::remembered(disk, scan, state_dir),
         };
         problems.extend(of_transactions.problems);
         // The scan has its own read errors, and repeats the warnings of an earlier verification.
@@ -113,14 +131,14 @@ impl Books<'_> {
             problem.finding.severity == Severity::Loss
                 || !known.contains(&(problem.partition.clone(), problem.finding.code))
         });
-        (account, IndexCheck { problems, ..of_transactions })
+        (account, TxnIndexCheck { problems, ..of_transactions })
     }
 
     /// Returns the account, and the problems of the time indexes that it has read.
     fn account_with(
         &self,
         plan: Option<&RecoveryPlan>,
-        outlook: Outlook,
+        outlook: LossOutlook,
         effort: Effort,
         read: Option<HostLogs>,
     ) -> (LossAccount, Vec<Problem>) {
@@ -149,7 +167,7 @@ impl Books<'_> {
             account.unchecked.insert(Unchecked::Retention);
             return (account, Vec::new());
         }
-        let Truncations { entries, is_complete, .. } = cluster_losses::truncations(self.host, plan, &replicated);
+        let Truncations { entries, is_complete, .. } = truncations(self.host, plan, &replicated);
         account.merge(entries);
         if is_complete {
             account.unchecked.remove(&Unchecked::Leader);
@@ -223,13 +241,13 @@ impl Books<'_> {
         }
         spec.selection = Some((!damaged.is_empty()).then_some(damaged)?);
         let listed = self.host.start_plan(spec).ok()?.join().ok()?.plan;
-        let known = LossAccount::of_plan(&listed, Outlook::StartNow, &self.host.holders());
+        let known = LossAccount::of_plan(&listed, LossOutlook::StartNow, &self.host.holders());
         let starts = offsets_of(Some(cleanup), |log| log.log_start_offset);
         let cluster = self.host.cluster();
         let followed =
             listed.partitions().filter(|log| cluster.and_then(|cluster| has_copy(log, &known, cluster)) == Some(true));
         let followed: BTreeSet<_> = followed.map(|log| &log.dir_name).collect();
-        let cuts = known.of_cause(Cause::StartupRecovery).filter(|entry| !followed.contains(&entry.partition));
+        let cuts = known.of_cause(LossCause::StartupRecovery).filter(|entry| !followed.contains(&entry.partition));
         let left = cuts.filter(|cut| cut.first_offset >= starts.get(&*cut.partition).copied());
         Some(left.cloned().collect())
     }
@@ -238,7 +256,7 @@ impl Books<'_> {
     /// retention alone, which is due at most startups.
     pub(crate) fn name_groups(&self, account: &mut LossAccount, plan: Option<&RecoveryPlan>) {
         let is_noticed =
-            |entry: &LossEntry| entry.cause != Cause::StartupRetention && entry.other_copies != Copies::Proved;
+            |entry: &LossEntry| entry.cause != LossCause::StartupRetention && entry.other_copies != OtherCopies::Proved;
         let (commits, is_complete) = if account.entries.iter().any(is_noticed) {
             // A truncation deletes the end of a log, where the groups are that were consuming.
             let needs_all =
@@ -247,7 +265,7 @@ impl Books<'_> {
         } else {
             (GroupCommits::skipped(), false)
         };
-        let leader_ends = cluster_losses::leader_ends(self.host, account, &commits);
+        let leader_ends = leader_ends(self.host, account, &commits);
         let ends = offsets_of(plan, |log| log.log_end_offset);
         let end_of = |name: &str| leader_ends.get(name).or(ends.get(name)).copied();
         account.name_groups(&commits, is_complete, end_of);
@@ -278,7 +296,7 @@ impl Books<'_> {
 pub(crate) fn has_copy(log: &PartitionPlan, loss: &LossAccount, cluster: &ClusterEvidence) -> Option<bool> {
     let proof = cluster.proof(log.topic_partition.as_ref()?)?;
     let cuts = loss.entries.iter().filter(|entry| {
-        entry.partition == log.dir_name && (entry.cause == Cause::StartupRecovery || entry.last_offset.is_none())
+        entry.partition == log.dir_name && (entry.cause == LossCause::StartupRecovery || entry.last_offset.is_none())
     });
     let first = cuts.clone().map(|cut| cut.first_offset).min()??;
     let last = cuts.filter_map(|cut| cut.last_offset).max().unwrap_or(first);
@@ -322,8 +340,8 @@ fn add_retention(account: &mut LossAccount, plan: Option<&RecoveryPlan>, read: &
             let inside = facts.segments.iter().filter(|segment| bases.contains(&segment.base_offset));
             entries.extend((first < bases.end).then(|| LossEntry {
                 bytes: inside.map(|segment| segment.bytes).sum(),
-                other_copies: Copies::None,
-                ..LossEntry::new(&facts.dir_name, (Some(first), Some(bases.end)), Cause::StartupRetention, state)
+                other_copies: OtherCopies::None,
+                ..LossEntry::new(&facts.dir_name, (Some(first), Some(bases.end)), LossCause::StartupRetention, state)
             }));
         }
     }
@@ -383,7 +401,7 @@ pub(crate) fn consumer_commits(
     partitions: &[TopicPartition],
     reach: CommitReach,
 ) -> (GroupCommits, CommitSource) {
-    let asked = match cluster_losses::commits(host, partitions) {
+    let asked = match cluster_commits(host, partitions) {
         Some(asked) if asked.unread.is_empty() => return (asked, CommitSource::Cluster),
         asked => asked.unwrap_or_default(),
     };
@@ -424,4 +442,245 @@ fn limits_of_scan(plan: &RecoveryPlan) -> BTreeSet<Unchecked> {
 fn offsets_of(plan: Option<&RecoveryPlan>, offset: fn(&PartitionPlan) -> Option<Offset>) -> HashMap<&str, Offset> {
     let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
     logs.filter_map(|log| Some((log.dir_name.as_str(), offset(log)?))).collect()
+}
+
+/// What the account needs from the listings of the log dirs. It is small, so that the listings can be freed.
+pub(crate) struct Inventory {
+    /// The segments and the partitions that are not on disk.
+    pub(super) missing: Vec<LossEntry>,
+    /// The partitions on disk that may have other replicas.
+    replicated: Vec<TopicPartition>,
+}
+
+impl Inventory {
+    pub(crate) fn of(host: &Host, facts: &StartupFacts) -> Self {
+        let holders = host.holders();
+        let logs = facts.dirs.iter().flat_map(LogDirFacts::logs);
+        let partitions = logs.filter_map(|log| match &log.parsed {
+            DirName::Normal(partition) if !log.parsed.is_cluster_metadata() => Some(partition),
+            _ => None,
+        });
+        let replicated = partitions.filter(|partition| !holders(partition).is_sole_replica());
+        Self { missing: missing_files(host, facts, &holders), replicated: replicated.cloned().collect() }
+    }
+
+    /// Makes the inventory, and frees `facts`.
+    pub(crate) fn replacing(host: &Host, facts: Arc<StartupFacts>) -> Self {
+        let inventory = Self::of(host, &facts);
+        drop(facts);
+        release_free_memory();
+        inventory
+    }
+}
+
+fn missing_files(host: &Host, facts: &StartupFacts, holders: &dyn Fn(&TopicPartition) -> Holders) -> Vec<LossEntry> {
+    let accepted = Acceptances::read(host, facts);
+    let missing = |name: &str, partition, range| LossEntry {
+        other_copies: holders(partition).copies_of_range(),
+        ..LossEntry::new(name, range, LossCause::AlreadyLost, RecordState::Missing)
+    };
+    let mut entries = Vec::new();
+    for log in facts.dirs.iter().flat_map(LogDirFacts::logs) {
+        let DirName::Normal(partition) = &log.parsed else {
+            continue;
+        };
+        let name = &log.dir_name;
+        entries.extend(log.emptied_segments().into_iter().map(|(base, end)| LossEntry {
+            accepted: accepted.covers(AcceptedKind::Segment, name, base),
+            ..missing(name, partition, (Some(base), Some(end)))
+        }));
+        let gaps = log.gaps.gaps.iter();
+        entries.extend(gaps.map(|gap| missing(name, partition, (Some(gap.from), Some(gap.to)))));
+    }
+    // An emptied segment is also a gap.
+    entries.dedup_by(|a, b| (&a.partition, a.first_offset) == (&b.partition, b.first_offset));
+    for replica in missing_replicas(host, facts).iter().filter(|replica| replica.is_accountable(host)) {
+        let name = replica.partition.to_string();
+        entries.push(LossEntry {
+            accepted: accepted.covers(AcceptedKind::Partition, &name, Offset::ZERO),
+            ..missing(&name, &replica.partition, (Some(Offset::ZERO), None))
+        });
+    }
+    entries
+}
+
+/// What the replicas of a stopped broker truncate when they follow their leaders.
+#[derive(Debug, Default)]
+struct Truncations {
+    entries: Vec<LossEntry>,
+    /// Whether it is known for every partition where it truncates.
+    is_complete: bool,
+}
+
+/// Predicts the truncation of `partitions`, with the log end offsets that they have after `plan`.
+///
+/// It predicts nothing unless the cluster has answered the inspection and the broker is stopped.
+fn truncations(host: &Host, plan: Option<&RecoveryPlan>, partitions: &[&TopicPartition]) -> Truncations {
+    let mut found = Truncations::default();
+    let cluster = host.cluster();
+    if !host.presence.is_down() {
+        return found;
+    }
+    let Some((cluster, node_id)) = cluster.zip(host.node_id()) else {
+        return found;
+    };
+    let planned = plan.into_iter().flat_map(RecoveryPlan::partitions);
+    let planned: HashMap<&str, _> = planned.map(|log| (log.dir_name.as_str(), log)).collect();
+    let plan_of = |partition: &TopicPartition| planned.get(&*partition.to_string()).copied();
+    let mut on_disk = read_follower_logs(host.disk(), &host.log_dirs);
+    let mut unanswered = partitions.len();
+    for &partition in partitions {
+        let known = cluster.metadata.partitions.get(partition);
+        let Some((known, local)) = known.zip(on_disk.remove(partition)) else {
+            continue;
+        };
+        if known.replicas == [node_id] || is_stray(&cluster.metadata, node_id, partition, &local) {
+            unanswered -= 1;
+        } else if let Some(compared) = cluster.comparisons.get(partition)
+            && let Some(log) = after_startup(local, plan_of(partition))
+        {
+            unanswered -= 1;
+            if let Some(entry) = entry_of(partition, &compared.forecast(log), plan_of(partition)) {
+                found.entries.push(entry);
+            }
+        }
+    }
+    found.is_complete = unanswered == 0;
+    found
+}
+
+/// Returns the commits of all groups in `partitions`, or `None` if the cluster does not answer.
+pub(crate) fn cluster_commits(host: &Host, partitions: &[TopicPartition]) -> Option<GroupCommits> {
+    let cluster = host.cluster()?;
+    let ask = || {
+        let asked =
+            cluster.ask_again(|client| async move { timeout(TIMEOUT, group_commits(&client, partitions)).await });
+        asked?.ok()?.ok()
+    };
+    let (asked, known) = cluster.commits.get_or_init(|| (partitions.iter().cloned().collect(), ask()));
+    if partitions.iter().all(|partition| asked.contains(partition)) { known.clone() } else { ask() }
+}
+
+/// Returns the leader's log end offset of each partition that `account` truncates to its leader.
+///
+/// Clients have gone on since the inspection, so a leader is asked again if one of `commits` is after its end.
+fn leader_ends(host: &Host, account: &LossAccount, commits: &GroupCommits) -> HashMap<String, Offset> {
+    let mut ends = HashMap::new();
+    let Some(cluster) = host.cluster() else {
+        return ends;
+    };
+    let truncated = account
+        .of_cause(LossCause::StartupTruncation)
+        .filter_map(|entry| cluster.comparisons.get_key_value(DirName::parse(&entry.partition).partition()?));
+    let mut outdated: HashMap<i32, Vec<TopicPartition>> = HashMap::new();
+    for (partition, compared) in truncated {
+        let end = compared.leader_log.log_end;
+        ends.insert(partition.to_string(), end);
+        let mut committed = commits.committed.get(partition).into_iter().flatten();
+        if committed.any(|(_, at)| *at > end)
+            && let Some(known) = cluster.leaders.get(partition)
+        {
+            outdated.entry(known.leader).or_default().push(partition.clone());
+        }
+    }
+    for (leader, partitions) in outdated {
+        let answers = cluster.ask_again(|client| async move {
+            timeout(TIMEOUT, client.offsets(leader, OffsetSpec::LogEnd, &partitions)).await.ok()?.ok()
+        });
+        let answers = answers.flatten().into_iter().flatten();
+        ends.extend(answers.filter_map(|(partition, end)| Some((partition.to_string(), end.ok()??))));
+    }
+    ends
+}
+
+/// Returns the log with which a replica begins to fetch, or `None` if its files do not show its leader epochs.
+fn after_startup(local: ReplicaOnDisk, plan: Option<&PartitionPlan>) -> Option<FollowerLog> {
+    let mut log = local.log;
+    let end = plan.and_then(|plan| plan.log_end_offset).unwrap_or(log.log_end);
+    // Recovery reads the missing epochs from the batches.
+    let lacks_epochs = local.is_recovered && log.epochs.latest().is_none() && end > log.log_start;
+    if lacks_epochs || end > log.log_end {
+        return None;
+    }
+    let start = plan.and_then(|plan| plan.log_start_offset);
+    (log.log_start, log.log_end) = (start.unwrap_or(log.log_start).min(end), end);
+    log.epochs.truncate_from_end(end);
+    log.high_watermark = log.high_watermark.map(|at| at.min(end));
+    Some(log)
+}
+
+fn entry_of(
+    partition: &TopicPartition,
+    forecast: &TruncationForecast,
+    plan: Option<&PartitionPlan>,
+) -> Option<LossEntry> {
+    let end = forecast.log_end;
+    let records = if forecast.is_expired() { forecast.records } else { forecast.unexpired_records() };
+    let first = Offset(end.0.saturating_sub_unsigned(records));
+    let may_be_resent = plan.and_then(|plan| plan.high_watermark).is_some_and(|watermark| watermark <= first);
+    let (state, other_copies) = match forecast.cause? {
+        _ if forecast.is_expired() => (RecordState::Expired, OtherCopies::None),
+        TruncationCause::HighWatermark => (RecordState::Valid, OtherCopies::Unknown),
+        // A producer that got no acknowledgement sends its records again, to the new leader.
+        _ if may_be_resent => (RecordState::Valid, OtherCopies::Unknown),
+        // Any other replica that has these records truncates them too.
+        _ => (RecordState::Valid, OtherCopies::None),
+    };
+    let name = partition.to_string();
+    let range = (Some(first), Some(end));
+    let entry = LossEntry::new(&name, range, LossCause::StartupTruncation, state);
+    let is_exact = plan.is_some_and(|plan| plan.log_end_offset.is_some() && is_dense(plan));
+    // The size of a part of a segment is unknown, so only a log that is deleted whole has one.
+    let whole = if state == RecordState::Expired { plan } else { None };
+    Some(LossEntry {
+        count: if is_exact { Count::Exact(records) } else { entry.count },
+        bytes: whole.map_or(0, |log| log.segments.iter().map(|segment| segment.bytes).sum()),
+        other_copies,
+        ..entry
+    })
+}
+
+/// Names in each entry of valid records that `plan` deletes the oldest open transaction that begins before its end.
+pub(crate) fn name_split_transactions(host: &Host, plan: &RecoveryPlan, account: &mut LossAccount) {
+    let mut log_dirs = HashMap::new();
+    for dir in &plan.log_dirs {
+        let shortened = dir.partitions.iter().filter(|log| matches!(log.verdict, Verdict::Delete(_)));
+        log_dirs.extend(shortened.map(|log| (&log.dir_name, &dir.path)));
+    }
+    let may_read_batches = host.presence.is_down() && !host.skips_batches();
+    let mut budget = if may_read_batches { MAX_READ_BYTES } else { 0 };
+    for entry in &mut account.entries {
+        if entry.cause != LossCause::Plan || entry.state != RecordState::Valid {
+            continue;
+        }
+        let (Some(log_dir), Some(last)) = (log_dirs.get(&entry.partition), entry.last_offset) else { continue };
+        let read = read_split_transaction(host.disk(), &log_dir.join(&entry.partition), last.plus(1), &mut budget);
+        entry.split_transaction = read.as_ref().and_then(|read| read.oldest);
+        if !read.is_some_and(|read| read.is_complete) {
+            account.unchecked.insert(Unchecked::SplitTransactions);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_records_before_the_start_of_the_leader_have_expired() {
+        let entry = |leader_start| {
+            let forecast = TruncationForecast {
+                log_end: Offset(100),
+                cut_to: Offset(leader_start),
+                records: 100,
+                acknowledged: 0,
+                epoch: None,
+                cause: Some(TruncationCause::LeaderStartsBehind),
+            };
+            let entry = entry_of(&TopicPartition::new("orders", 0), &forecast, None).unwrap();
+            (entry.state, entry.first_offset)
+        };
+        assert_eq!(entry(500), (RecordState::Expired, Some(Offset(0))));
+        assert_eq!(entry(60), (RecordState::Valid, Some(Offset(60))));
+    }
 }

@@ -8,7 +8,7 @@ use crate::host::chosen_node;
 use crate::ops::Context;
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::command_line::{command_of, short_hash};
-use crate::settings::{Source, Sourced, broker_login};
+use crate::settings::{SettingSource, Sourced, broker_login};
 use crate::terms::{CommandLine, GlobalOptions, KafkaVersion};
 
 /// Returns the options of this run that a new plan needs to come out the same.
@@ -109,6 +109,6 @@ pub(super) fn join(dirs: &[PathBuf]) -> String {
 
 /// Returns the value of a setting if a flag set it. Other sources apply to the next command by themselves.
 pub(super) fn flag<T>(setting: Option<&Sourced<T>>) -> Option<&T> {
-    let setting = setting.filter(|setting| matches!(setting.source, Source::Flag { .. }))?;
+    let setting = setting.filter(|setting| matches!(setting.source, SettingSource::Flag { .. }))?;
     Some(&setting.value)
 }

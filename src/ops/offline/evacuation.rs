@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::prepare::Planner;
+use super::prepare::OfflinePlanner;
 use super::salvage::check_salvaged;
 use super::spec::{PlanOptions, plan_spec};
 use crate::disk::{RealStorage, Storage as _, Volume, watch_log_dirs};
@@ -21,7 +21,7 @@ use crate::plan::evacuation::{evacuation_command, unsalvaged};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{HandOver, OnLoss, RecoveryPlan, Verdict};
 use crate::present::offline::has_work;
-use crate::settings::{Source, Sourced};
+use crate::settings::{SettingSource, Sourced};
 use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::Evacuate;
 use crate::terms::{CommandLine, Placeholder, TopicPartition, shell};
@@ -111,16 +111,16 @@ impl EvacuationRequest {
         dirs.targets.iter().flat_map(|target| unsalvaged_in(target)).next()?;
         let is_formatted = |dir: &PathBuf| dir.join(META_PROPERTIES).exists();
         let mut context = context.clone();
-        let source = Source::Flag { name: "--log-dirs" };
+        let source = SettingSource::Flag { name: "--log-dirs" };
         context.settings.log_dirs = Some(Sourced::new(dirs.afterwards(is_formatted), source));
         if let (None, Some(path)) = (&context.settings.config, &host.candidate.broker.path) {
-            context.settings.config = Some(Sourced::new(path.clone(), Source::Flag { name: "--config" }));
+            context.settings.config = Some(Sourced::new(path.clone(), SettingSource::Flag { name: "--config" }));
         }
         Some(context)
     }
 
     /// Plans the copy. Once the broker is inspected without the source, it plans the salvage of the copies instead.
-    pub(super) fn plan(&self, planner: &mut Planner<'_>) -> Result<DraftPlan, OpError> {
+    pub(super) fn plan(&self, planner: &mut OfflinePlanner<'_>) -> Result<DraftPlan, OpError> {
         let context = planner.context;
         let host = planner.host;
         let dirs = self.dirs(host)?;
@@ -132,7 +132,7 @@ impl EvacuationRequest {
 
     fn plan_salvage(
         &self,
-        planner: &mut Planner<'_>,
+        planner: &mut OfflinePlanner<'_>,
         dirs: &Dirs,
         damaged: &BTreeSet<TopicPartition>,
     ) -> Result<DraftPlan, OpError> {

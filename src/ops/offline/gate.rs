@@ -1,25 +1,28 @@
-//! Every precondition of a job: the broker's state, the Kafka version, the host's policy, permissions and space.
+//! Checks every precondition of a job: the broker's state, the Kafka version, the host's policy, permissions and space.
 //!
-//! A job needs a [`Token`], and only [`pass`] makes one. The job itself takes the locks, and checks that no file changed
-//! since the plan was made.
+//! A job needs a [`Token`], and only [`pass`] makes one. The job itself takes the locks, and checks that no file
+//! changed since the plan was made.
+//!
+//! The gate refuses a plan whose result depends on a Kafka version that is unknown or untested.
+//! [`RecoveryPlan::needs_kafka_version`] decides which plans those are. Before a plan deletes a replica, the gate
+//! repeats the proof of its copy, because a stored plan can be older than the leader.
 
 use std::path::PathBuf;
 
-use super::backup_room::check_container_limits;
-use super::copies::check_copies;
-use super::stored::log_dirs_of;
-use super::version::check_version;
-use crate::disk::{BrokerUser, Volume, dirs_mounted_by_containers, users_in};
-use crate::engine::{Obstacle, Shortage, audit_refusal, check_obstacles};
+use super::backups::check_container_limits;
+use super::store::log_dirs_of;
+use crate::disk::{BrokerUser, RealStorage, Volume, dirs_mounted_by_containers, users_in};
+use crate::engine::{ApplyObstacle, Shortage, audit_refusal, check_obstacles, read_follower_logs};
 use crate::host::launch::is_podman_silent;
-use crate::host::{Host, Presence};
+use crate::host::{Host, HostAccess, HostBrokerState, VersionBasis, VersionChoice};
 use crate::ops::metadata::check_still_safe;
 use crate::ops::service::hold_line;
 use crate::ops::state_dir::check_state_dir;
 use crate::ops::{Context, ErrorCode, OpError, clock};
-use crate::plan::{PolicyRequest, RecoveryPlan};
-use crate::settings::Source;
-use crate::terms::{CommandLine, rights};
+use crate::plan::{OnLoss, PartitionPlan, PlanKind, PolicyRequest, RecoveryPlan, Verdict};
+use crate::present::command_line::short_hash;
+use crate::settings::SettingSource;
+use crate::terms::{CommandLine, KafkaVersion, rights};
 
 /// The proof that a plan has passed the gate.
 #[derive(Debug)]
@@ -34,7 +37,7 @@ pub(crate) struct Token {
 
 /// Why a plan cannot be made or applied.
 #[derive(Debug)]
-pub(crate) struct Refusal {
+pub(crate) struct GateRefusal {
     pub(crate) error: OpError,
     /// Set if more free space would remove the cause.
     pub(crate) shortage: Option<Shortage>,
@@ -42,14 +45,14 @@ pub(crate) struct Refusal {
     is_audited: bool,
 }
 
-impl From<OpError> for Refusal {
+impl From<OpError> for GateRefusal {
     fn from(error: OpError) -> Self {
         Self { error, shortage: None, is_audited: false }
     }
 }
 
-impl From<Obstacle> for Refusal {
-    fn from(obstacle: Obstacle) -> Self {
+impl From<ApplyObstacle> for GateRefusal {
+    fn from(obstacle: ApplyObstacle) -> Self {
         Self {
             error: OpError::refused(obstacle.text).hint("Nothing was changed."),
             shortage: obstacle.shortage,
@@ -65,7 +68,7 @@ pub(crate) fn pass(
     host: &Host,
     (plan, hash): (&RecoveryPlan, &str),
     yes_to_all: bool,
-) -> Result<Token, Refusal> {
+) -> Result<Token, GateRefusal> {
     if host.assumes_stop {
         return Err(OpError::refused("the broker is not known to be stopped")
             .code(ErrorCode::BrokerStateUnknown)
@@ -75,7 +78,7 @@ pub(crate) fn pass(
     let host = &host.refreshed();
     if let Err(mut refusal) = check_plan(context, host, plan, yes_to_all) {
         if refusal.is_audited {
-            let what = format!("plan {}", crate::present::command_line::short_hash(hash));
+            let what = format!("plan {}", short_hash(hash));
             refusal.error = audited(context, &what, refusal.error);
         }
         return Err(refusal);
@@ -93,7 +96,12 @@ pub(crate) fn pass(
 }
 
 /// Returns the refusal that an apply of `plan` would get now. It records nothing.
-pub(crate) fn check_plan(context: &Context, host: &Host, plan: &RecoveryPlan, yes_to_all: bool) -> Result<(), Refusal> {
+pub(crate) fn check_plan(
+    context: &Context,
+    host: &Host,
+    plan: &RecoveryPlan,
+    yes_to_all: bool,
+) -> Result<(), GateRefusal> {
     if !plan.beside_broker {
         check_stopped(host)?;
     } else if !plan.is_outside_only() {
@@ -108,7 +116,10 @@ pub(crate) fn check_plan(context: &Context, host: &Host, plan: &RecoveryPlan, ye
     let state_dir = &std::path::absolute(state_dir).unwrap_or_else(|_| state_dir.clone());
     let request = PolicyRequest { plan, yes_to_all, state_dir };
     if let Some(cause) = context.settings.policy.forbids(request) {
-        return Err(Refusal { is_audited: true, ..forbidden(context, &cause).code(ErrorCode::Precondition).into() });
+        return Err(GateRefusal {
+            is_audited: true,
+            ..forbidden(context, &cause).code(ErrorCode::Precondition).into()
+        });
     }
     check_obstacles(state_dir, plan, &locked_dirs(host, plan), host.named_by)?;
     Ok(check_container_limits(context, plan)?)
@@ -154,7 +165,7 @@ fn audited(context: &Context, what: &str, error: OpError) -> OpError {
 }
 
 pub(crate) fn is_read_only_by_flag(context: &Context) -> bool {
-    matches!(context.settings.read_only.source, Source::Flag { .. })
+    matches!(context.settings.read_only.source, SettingSource::Flag { .. })
 }
 
 fn forbidden(context: &Context, cause: &str) -> OpError {
@@ -170,8 +181,8 @@ fn forbidden(context: &Context, cause: &str) -> OpError {
 /// Refuses unless the broker is known to be stopped.
 pub(crate) fn check_stopped(host: &Host) -> Result<(), OpError> {
     match &host.presence {
-        Presence::Down => check_stays_down(host),
-        Presence::Running { how, .. } => {
+        HostBrokerState::Down => check_stays_down(host),
+        HostBrokerState::Running { how, .. } => {
             let stop = match hold_line(host) {
                 Some(line) => format!("Stop the broker first: {line}"),
                 None => "Stop the broker first, and anything that would restart it.".to_owned(),
@@ -181,7 +192,7 @@ pub(crate) fn check_stopped(host: &Host) -> Result<(), OpError> {
                 .hint(stop)
                 .hint(format!("`{}` can inspect the files while the broker is running.", CommandLine::scan())))
         }
-        Presence::Unknown { why } => {
+        HostBrokerState::Unknown { why } => {
             Err(OpError::refused(format!("it is unknown whether a broker is using these log dirs: {why}"))
                 .code(ErrorCode::BrokerStateUnknown)
                 .hint(rights::by_user(
@@ -226,7 +237,7 @@ fn check_no_unknown_container(host: &Host) -> Result<(), OpError> {
 /// Refuses to change `dirs` while the broker is running, unless it has taken all of them offline. It has if it holds
 /// the locks of other dirs only, and no process has a file of `dirs` open or mapped.
 pub(crate) fn check_dirs_offline(host: &Host, dirs: &[PathBuf]) -> Result<(), OpError> {
-    let Presence::Running { locked, how, .. } = &host.presence else {
+    let HostBrokerState::Running { locked, how, .. } = &host.presence else {
         return check_stays_down(host);
     };
     let refused = |cause: String| {
@@ -253,4 +264,72 @@ pub(crate) fn check_dirs_offline(host: &Host, dirs: &[PathBuf]) -> Result<(), Op
     } else {
         error
     })
+}
+
+/// Refuses `plan` if it needs the Kafka version, and the version was guessed or is untested.
+///
+/// The hash does not cover the source of the version, so the same plan may have been made once with a guess and once
+/// with `--kafka-version`. Either the plan or the current inspection may therefore confirm the version.
+fn check_version(host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
+    if !plan.needs_kafka_version() {
+        return Ok(());
+    }
+    let is_known = !plan.is_version_guessed || host.settles_version_of(plan);
+    check_known_and_tested(plan.kafka_version, &plan.version_source, is_known)
+}
+
+/// Refuses before a long scan what [`check_version`] would refuse after it.
+pub(crate) fn check_version_before_planning(host: &Host, act: PlanKind) -> Result<(), OpError> {
+    let VersionChoice { version, source, basis } = &host.version;
+    let is_known = *basis != VersionBasis::Assumed || host.last_release.is_some();
+    if act.always_needs_kafka_version() { check_known_and_tested(*version, source, is_known) } else { Ok(()) }
+}
+
+fn check_known_and_tested(version: KafkaVersion, source: &str, is_known: bool) -> Result<(), OpError> {
+    if !is_known {
+        return Err(OpError::refused("the broker's Kafka version is unknown").code(ErrorCode::VersionUnknown).hint(
+            format!(
+                "The result depends on the version, and {version} is only a guess. Run the command again with \
+             --kafka-version and the version that will start (2.8 to 4.4)."
+            ),
+        ));
+    }
+    if version.is_compared() {
+        return Ok(());
+    }
+    Err(OpError::refused(format!(
+        "Kafka {version} ({source}) is outside the versions that krescue was tested with (2.8 to 4.4)"
+    ))
+    .code(ErrorCode::VersionUnsupported)
+    .hint("To use the rules of a tested version at your own risk, name that version with --kafka-version."))
+}
+
+/// Refuses `plan` if it deletes a replica that its leader is not proved to have now.
+fn check_copies(host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
+    let deletes = |log: &PartitionPlan| match &log.verdict {
+        Verdict::Ask(ask) => ask.decided == OnLoss::SetAside && plan.quarantine.is_none(),
+        _ => log.drops_replica(),
+    };
+    if !plan.partitions().any(deletes) {
+        return Ok(());
+    }
+    let asked = host.with_access(HostAccess::PLAN);
+    let cluster = asked.cluster();
+    let on_disk = read_follower_logs(&RealStorage, &log_dirs_of(plan));
+    let proof_of = |log: &PartitionPlan| {
+        let partition = log.topic_partition.as_ref()?;
+        let end = on_disk.get(partition)?.log.log_end;
+        let end = end.max(log.high_watermark.unwrap_or_default());
+        cluster?.proof(partition).filter(|proof| proof.covers(end))
+    };
+    let mut dropped = plan.partitions().filter(|log| deletes(log));
+    let Some(log) = dropped.find(|log| proof_of(log).is_none()) else {
+        return Ok(());
+    };
+    let name = &log.dir_name;
+    Err(OpError::refused(format!(
+        "the plan deletes the replica {name}, but no running leader is proved to have its records now"
+    ))
+    .code(ErrorCode::Precondition)
+    .hint("Nothing was changed. Name a running broker with --bootstrap HOST:PORT, or make the plan again."))
 }

@@ -1,13 +1,17 @@
-//! Starts the job that applies a stored plan, and interprets how it ended.
+//! Starts the job that applies a stored plan, and gives the exit code: of the job, or of a plan that gets no job.
 
 use std::path::Path;
 
 use super::gate::Token;
 use crate::engine::{self, Confirmed, JobHandle, JobId, JobOutcome, JobSpec};
-use crate::host::Candidate;
 use crate::host::launch::enter_container_of;
+use crate::host::{BrokerCandidate, Host, has_problems};
+use crate::log::FindingCode;
 use crate::ops::{Context, Exit, OpError, clock};
-use crate::settings::{BrokerConfig, Source, Sourced};
+use crate::plan::{LogDirPlan, RecoveryPlan};
+use crate::present::offline::effect::salvage_loses_records;
+use crate::present::offline::{has_steps, misses_clean_marker};
+use crate::settings::{BrokerConfig, SettingSource, Sourced};
 
 /// Starts a process that applies the plan of `token`. The process outlives this one.
 pub(crate) fn start_job(context: &Context, token: Token, confirmed: Confirmed) -> Result<JobHandle, OpError> {
@@ -30,8 +34,8 @@ pub(crate) fn start_job(context: &Context, token: Token, confirmed: Confirmed) -
 pub(crate) fn run_job(context: &Context, id: &JobId) -> Result<JobOutcome, OpError> {
     let state_dir = &context.state_dir()?.value;
     if let Some(job) = engine::list_jobs(state_dir).into_iter().flatten().find(|job| job.id == *id) {
-        let log_dirs = Sourced::new(job.spec.also_locked, Source::Default);
-        enter_container_of(&Candidate::new("a job", BrokerConfig::of_log_dirs(log_dirs)));
+        let log_dirs = Sourced::new(job.spec.also_locked, SettingSource::Default);
+        enter_container_of(&BrokerCandidate::new("a job", BrokerConfig::of_log_dirs(log_dirs)));
     }
     Ok(engine::run_job(state_dir, id, &context.settings.policy)?)
 }
@@ -52,4 +56,30 @@ pub(crate) fn killed_cause(stderr: &Path) -> String {
     let output = std::fs::read_to_string(stderr).unwrap_or_default();
     let message = output.lines().next().unwrap_or("no error message");
     format!("the job's process was killed ({message})")
+}
+
+/// Returns the exit code of a command that only shows `plan`.
+pub(crate) fn exit_of_shown(host: &Host, plan: &RecoveryPlan) -> Exit {
+    let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.findings);
+    let of_partitions = plan.partitions().flat_map(|log| &log.findings);
+    let is_quiet = plan.undoes.is_none()
+        && is_complete(host, plan)
+        && !has_steps(plan)
+        && !has_problems(of_dirs.chain(of_partitions));
+    if is_quiet { Exit::Ok } else { Exit::Findings }
+}
+
+/// Returns the exit code of `--apply` for a plan that has nothing to apply.
+pub(crate) fn exit_without_job(host: &Host, plan: &RecoveryPlan) -> Exit {
+    if is_complete(host, plan) && !salvage_loses_records(plan) { Exit::Ok } else { Exit::Findings }
+}
+
+/// Checks whether the plan leaves no selected partition and no log dir unresolved.
+fn is_complete(host: &Host, plan: &RecoveryPlan) -> bool {
+    let has_failed = |dir: &LogDirPlan| {
+        dir.partitions.is_empty() && dir.findings.iter().any(|finding| finding.code == FindingCode::LogDir)
+    };
+    host.broken.is_empty()
+        && !plan.partitions().any(|log| log.verdict.is_unresolved())
+        && !plan.log_dirs.iter().any(|dir| has_failed(dir) || misses_clean_marker(plan, dir))
 }

@@ -1,29 +1,28 @@
 //! Turns a request into a stored plan with its loss account: inspect, plan, account, store.
+//!
+//! The repair options of a damaged partition are found by making a trial plan for every one.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use super::accept::plan_acceptance;
 use super::account::DiskReading;
 use super::backups::draft_undo;
-use super::balance::plan_balance;
-use super::gate::{check_dirs_offline, check_stopped};
-use super::relocation::{check_movable, destination, plan_move};
-use super::request::{MetadataAction, Recovery, Request};
+use super::gate::{check_dirs_offline, check_stopped, check_version_before_planning};
+use super::relocation::{check_movable, destination, plan_balance, plan_move};
+use super::request::{MetadataAction, RecoverRequest, Request, Rest};
 use super::salvage::{check_salvageable, check_salvaged, donor_dir, donor_folder};
 use super::spec::{
     PlanOptions, check_decisions, check_not_refused, check_truncatable, plan_preflight_fixes, plan_spec,
     truncation_hand_over,
 };
-use super::store::{PreparedPlan, store_plan, writable_state_dir};
-use super::stored::dir_of_another_broker;
-use super::version::check_version_before_planning;
+use super::store::{PreparedPlan, dir_of_another_broker, store_plan, writable_state_dir};
 use crate::disk::release_free_memory;
 use crate::engine::{
     AcknowledgedCut, CleanupDraft, Decisions, DraftPlan, EarlierScan, PlanHandle, PlanSpec, PlanStore, PlanUse,
     TruncationSpec, start_plan_from,
 };
-use crate::host::HostAccess;
-use crate::host::{Host, SearchResult, only_candidate};
+use crate::host::{Host, HostAccess, SearchResult, only_candidate};
 use crate::ops::cleanup::{CleanupInspection, check_real_clock, depends_on_given_time, dirs_of_volume, spares_broker};
 use crate::ops::metadata::{MetadataRequest, inspect_for_plan};
 use crate::ops::preflight::rules::startup_problems;
@@ -32,16 +31,17 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::cleanup::Choices;
 use crate::plan::loss::LossAccount;
 use crate::plan::metadata::NodeFacts;
-use crate::plan::salvage::choices::SalvageChoices;
+use crate::plan::salvage::SalvageChoices;
 use crate::plan::saved_scan::UnusedReason;
-use crate::plan::{HandOver, OnLoss, RecoveryPlan};
+use crate::plan::{HandOver, OnLoss, PartitionPlan, RecoveryPlan};
 use crate::present::balance::BalanceReport;
 use crate::present::cleanup::request::CleanupRequest;
+use crate::present::offline::repair_options::{OPTIONS, PartitionRepairs, compare, damaged, may_apply};
 use crate::terms::{CommandLine, TopicPartition};
 
 /// Why a plan is made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum PlanPurpose {
     /// The operator reviews the plan, and may apply it later.
     Review,
     /// The plan is applied next, so anything that is known to prevent that refuses it before the scan.
@@ -90,7 +90,7 @@ pub(crate) struct Prepared {
 }
 
 /// Refuses a request that is wrong on any broker.
-pub(crate) fn check_request(context: &Context, request: &Request, purpose: Purpose) -> Result<(), OpError> {
+pub(crate) fn check_request(context: &Context, request: &Request, purpose: PlanPurpose) -> Result<(), OpError> {
     match request {
         Request::Recover(recovery)
             if recovery.hand_over == Some(HandOver::Clean) && !recovery.partitions.is_empty() =>
@@ -101,7 +101,7 @@ pub(crate) fn check_request(context: &Context, request: &Request, purpose: Purpo
         Request::Truncate { partition, .. } => check_truncatable(partition),
         Request::Salvage(partition, _) => check_salvageable(partition),
         Request::Move { partition, .. } => check_movable(partition),
-        Request::Cleanup { .. } if purpose != Purpose::Review => check_real_clock(context),
+        Request::Cleanup { .. } if purpose != PlanPurpose::Review => check_real_clock(context),
         _ => Ok(()),
     }
 }
@@ -128,35 +128,35 @@ pub(crate) fn access_of(request: &Request) -> HostAccess {
 }
 
 /// Refuses `request` if the broker's state or version rules it out.
-pub(crate) fn check_before_planning(host: &Host, request: &Request, purpose: Purpose) -> Result<(), OpError> {
+pub(crate) fn check_before_planning(host: &Host, request: &Request, purpose: PlanPurpose) -> Result<(), OpError> {
     match request {
         Request::Cleanup { request, choices, beside_broker: true } if spares_broker(host, request, &choices.rows) => {}
         Request::Cleanup { request, beside_broker: true, .. } => {
             check_dirs_offline(host, &dirs_of_volume(host, request.on.as_deref())?)?;
         }
         // A cleanup can be reviewed while the broker is running, and a metadata repair words its own refusal.
-        Request::Cleanup { .. } if purpose == Purpose::Review => {}
+        Request::Cleanup { .. } if purpose == PlanPurpose::Review => {}
         Request::Metadata(..) => {}
         _ => check_stopped(host)?,
     }
     match request.kind() {
-        Some(kind) if purpose != Purpose::Review => check_version_before_planning(host, kind),
+        Some(kind) if purpose != PlanPurpose::Review => check_version_before_planning(host, kind),
         _ => Ok(()),
     }
 }
 
 /// Makes the plans of one broker.
-pub(crate) struct Planner<'a> {
+pub(crate) struct OfflinePlanner<'a> {
     pub(crate) context: &'a Context,
     pub(crate) host: &'a Host,
-    pub(crate) purpose: Purpose,
+    pub(crate) purpose: PlanPurpose,
     /// A scan whose results are taken for the partitions that have not changed since.
     pub(crate) earlier: Option<EarlierScan>,
     pub(crate) observer: &'a mut dyn Observer,
 }
 
 /// A plan that is not stored yet.
-pub(crate) struct Draft {
+pub(crate) struct UnstoredPlan {
     pub(crate) made: DraftPlan,
     /// Whether the plan must not be stored, because it could be applied later in a state that it was not made for.
     pub(crate) is_preview: bool,
@@ -164,13 +164,13 @@ pub(crate) struct Draft {
     loss: Option<LossAccount>,
 }
 
-impl From<DraftPlan> for Draft {
+impl From<DraftPlan> for UnstoredPlan {
     fn from(made: DraftPlan) -> Self {
         Self { made, is_preview: false, loss: None }
     }
 }
 
-impl Draft {
+impl UnstoredPlan {
     /// Draws up the loss account and stores both. A plan that cannot be stored is returned for display.
     pub(crate) fn store(self, context: &Context, host: &Host) -> Result<Prepared, OpError> {
         let loss = (self.loss).unwrap_or_else(|| {
@@ -187,7 +187,7 @@ impl Draft {
     }
 }
 
-impl Planner<'_> {
+impl OfflinePlanner<'_> {
     /// Plans `request`, and stores the plan with its loss account. Returns `None` for a balance that needs no move.
     pub(crate) fn prepare(&mut self, request: &Request) -> Result<Option<Prepared>, OpError> {
         let draft = self.plan(request)?;
@@ -195,7 +195,7 @@ impl Planner<'_> {
     }
 
     /// Plans `request`. Returns `None` for a balance that needs no move.
-    pub(crate) fn plan(&mut self, request: &Request) -> Result<Option<Draft>, OpError> {
+    pub(crate) fn plan(&mut self, request: &Request) -> Result<Option<UnstoredPlan>, OpError> {
         let context = self.context;
         let host = self.host;
         check_request(context, request, self.purpose)?;
@@ -228,7 +228,7 @@ impl Planner<'_> {
             Request::AcceptLoss => {
                 let scan = self.scan(plan_spec(context, host, PlanOptions::default())?)?;
                 let (made, loss) = plan_acceptance(context, host, &scan.plan)?;
-                return Ok(Some(Draft { loss: Some(loss), ..made.into() }));
+                return Ok(Some(UnstoredPlan { loss: Some(loss), ..made.into() }));
             }
             Request::Cleanup { request, choices, beside_broker } => {
                 return self.cleanup((request, choices), *beside_broker).map(Some);
@@ -237,7 +237,7 @@ impl Planner<'_> {
             Request::Balance { tolerance } => {
                 let (report, made) = plan_balance(context, host, *tolerance)?;
                 self.observer.on_balance(&report)?;
-                return Ok(made.map(Draft::from));
+                return Ok(made.map(UnstoredPlan::from));
             }
             Request::Evacuate(request) => request.plan(self)?,
             Request::Metadata(action, sources) => {
@@ -260,7 +260,7 @@ impl Planner<'_> {
     }
 
     /// Plans a recovery, even if it cannot follow some of its decisions.
-    pub(crate) fn recovery(&mut self, recovery: &Recovery) -> Result<DraftPlan, OpError> {
+    pub(crate) fn recovery(&mut self, recovery: &RecoverRequest) -> Result<DraftPlan, OpError> {
         let selected = recovery.partitions.iter().cloned();
         let options = PlanOptions {
             hand_over: recovery.hand_over.unwrap_or_else(|| recovery.default_hand_over()),
@@ -309,7 +309,7 @@ impl Planner<'_> {
         &mut self,
         (request, choices): (&CleanupRequest, &Choices),
         beside_broker: bool,
-    ) -> Result<Draft, OpError> {
+    ) -> Result<UnstoredPlan, OpError> {
         let context = self.context;
         let host = self.host;
         let (mut read, on_disk) = CleanupInspection::read_with_facts(context, host, (request, choices), beside_broker)?;
@@ -319,7 +319,7 @@ impl Planner<'_> {
         let shortfall = read.shortfall_text();
         drop(read);
         release_free_memory();
-        let must_be_enough = self.purpose != Purpose::Review && !choices.is_lossless;
+        let must_be_enough = self.purpose != PlanPurpose::Review && !choices.is_lossless;
         if must_be_enough && let Some(shortfall) = shortfall {
             return Err(shortfall_refusal(&shortfall, if choices.volumes.is_empty() { made.chosen.freed } else { 0 }));
         }
@@ -331,9 +331,9 @@ impl Planner<'_> {
                 on_disk.account_after(context, host, &made.made.plan)
             }
         };
-        Ok(Draft {
+        Ok(UnstoredPlan {
             is_preview: is_in_use || depends_on_given_time(context, &made),
-            loss: (self.purpose != Purpose::Trial).then(account),
+            loss: (self.purpose != PlanPurpose::Trial).then(account),
             made: made.made,
         })
     }
@@ -341,13 +341,13 @@ impl Planner<'_> {
     /// Reads the batches that `spec` asks for.
     pub(crate) fn scan(&mut self, mut spec: PlanSpec) -> Result<DraftPlan, OpError> {
         spec.state_dir = writable_state_dir(self.context);
-        if self.purpose == Purpose::Trial {
+        if self.purpose == PlanPurpose::Trial {
             spec.state_dir = None;
             spec.records_damage = false;
         }
         let usage = match self.purpose {
-            Purpose::Trial => PlanUse::Trial,
-            Purpose::Review | Purpose::Apply => PlanUse::Apply,
+            PlanPurpose::Trial => PlanUse::Trial,
+            PlanPurpose::Review | PlanPurpose::Apply => PlanUse::Apply,
         };
         let mut sources = self.host.plan_sources(usage);
         sources.earlier = self.earlier.take();
@@ -369,6 +369,24 @@ impl Planner<'_> {
         }
         self.observer.follow(start_plan_from(spec, sources)?)
     }
+
+    /// Plans a recovery. With [`Rest::Best`], each damaged partition without a decision gets its best option.
+    fn decided_recovery(&mut self, recovery: &RecoverRequest) -> Result<DraftPlan, OpError> {
+        let made = self.recovery(recovery)?;
+        if recovery.rest != Rest::Best {
+            return Ok(made);
+        }
+        let sources = (self.context, self.host);
+        let repairs = repair_options(sources, (&made.plan, recovery), |log| recovery.leaves_open(log), self.observer)?;
+        let best = repairs.iter().filter_map(|repairs| Some((repairs.partition.clone(), repairs.best()?.decision)));
+        let mut decided = recovery.clone();
+        decided.decisions.extend(best);
+        if decided == *recovery {
+            return Ok(made);
+        }
+        self.earlier = Some(EarlierScan { plan: Arc::new(made.plan), is_for_gate: self.purpose == PlanPurpose::Trial });
+        self.recovery(&decided)
+    }
 }
 
 fn of_another_broker(plan: &str, dir: &Path) -> OpError {
@@ -384,4 +402,38 @@ fn shortfall_refusal(shortfall: &str, freed: u64) -> OpError {
         format!("Enlarge the volume, or move a partition to another one with {}.", CommandLine::move_replica())
     };
     OpError::refused(format!("nothing was deleted. {shortfall}")).code(ErrorCode::NotEnoughSpace).hint(next)
+}
+
+/// Returns the options of the partitions of `scan` that `is_wanted`. The one that Kafka would cut the most comes first.
+///
+/// `base` has the choices that every trial shares.
+pub(crate) fn repair_options(
+    (context, host): (&Context, &Host),
+    (scan, base): (&RecoveryPlan, &RecoverRequest),
+    is_wanted: impl Fn(&PartitionPlan) -> bool,
+    observer: &mut dyn Observer,
+) -> Result<Vec<PartitionRepairs>, OpError> {
+    let mut damaged = damaged(scan);
+    damaged.retain(|(_, log, _)| is_wanted(log));
+    let mut planner = OfflinePlanner { context, host, purpose: PlanPurpose::Trial, earlier: None, observer };
+    let mut tried = Vec::new();
+    for option in OPTIONS {
+        let applies = damaged.iter().filter(|(_, log, _)| may_apply(option, log));
+        let partitions: Vec<_> = applies.map(|(.., partition)| (*partition).clone()).collect();
+        if partitions.is_empty() {
+            continue;
+        }
+        let recovery = RecoverRequest {
+            // The marker covers a whole log dir, so a trial of some partitions cannot have it.
+            hand_over: base.hand_over.filter(|hand_over| *hand_over != HandOver::Clean),
+            decisions: partitions.iter().map(|partition| (partition.clone(), option)).collect(),
+            partitions,
+            rest: Rest::Undecided,
+            like_kafka: false,
+            distrusts_marker: base.distrusts_marker,
+            from: base.from.clone(),
+        };
+        tried.push((option, planner.recovery(&recovery)?.plan));
+    }
+    Ok(compare(&damaged, &tried, &host.holders()))
 }

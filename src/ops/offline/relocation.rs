@@ -1,14 +1,25 @@
-//! Plans the move of a partition to another log dir of a stopped broker.
+//! Plans to move partitions between the log dirs of a stopped broker: one partition, or enough to even out the dirs.
 
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use super::spec::check_not_refused;
-use crate::engine::HeldSpace;
-use crate::engine::{DraftPlan, RelocationSpec, make_relocation};
+use crate::disk::not_a_log_dir_text;
+use crate::engine::{DraftPlan, HeldSpace, RelocationSpec, make_relocation, make_relocations};
 use crate::format::file_name::DirName;
 use crate::host::Host;
+use crate::ops::volumes::usage::{Walk, inspect_volumes};
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::terms::TopicPartition;
+use crate::plan::Verdict;
+use crate::plan::balance::{Balance, DirLoad, is_partition_data};
+use crate::plan::volumes::{LogDirState, VolumeReport};
+use crate::present::balance::BalanceReport;
+use crate::present::text::{plural, sentence};
+use crate::terms::{CommandLine, TopicPartition};
+
+/// The number of partitions that are named one by one if they cannot be moved.
+const MAX_NAMED: usize = 8;
 
 /// Refuses to move the KRaft metadata log.
 pub(crate) fn check_movable(partition: &TopicPartition) -> Result<(), OpError> {
@@ -67,4 +78,110 @@ pub(crate) fn relocation_spec(
         now: known.now,
         replicas: known.replicas,
     }
+}
+
+/// Returns the balance, and its plan if it has any move.
+pub(crate) fn plan_balance(
+    context: &Context,
+    host: &Host,
+    tolerance: u8,
+) -> Result<(BalanceReport, Option<DraftPlan>), OpError> {
+    let mut walk = Walk::new(context, inspect_volumes(host, None));
+    walk.run(host.disk(), |_| ControlFlow::Continue(()));
+    let volumes = walk.report(100);
+    let (mut loads, mut left_out) = loads(host, &volumes);
+    let mut rows = volumes.rows.iter();
+    let lacks_dir =
+        rows.any(|row| row.has_unreadable_parts() || !matches!(row.state, LogDirState::Online | LogDirState::Cordoned));
+    let mut refused: BTreeMap<String, String> = BTreeMap::new();
+    let mut common: Option<RelocationSpec> = None;
+    // Each round that is not the last one removes a candidate.
+    let (balance, plan) = loop {
+        let balance = Balance::plan(&loads, tolerance);
+        let specs = balance.moves.iter();
+        let specs = specs.map(|planned| RelocationSpec {
+            partition: planned.partition.clone(),
+            to: planned.to.clone(),
+            ..common
+                .get_or_insert_with(|| relocation_spec(context, host, &planned.partition, planned.to.clone()))
+                .clone()
+        });
+        let specs: Vec<_> = specs.collect();
+        let Some((first, others)) = specs.split_first() else {
+            break (balance, None);
+        };
+        let mut made = make_relocations(host.disk(), first, others)?;
+        let known = refused.len();
+        refused.extend(made.plan.partitions().filter_map(|log| match &log.verdict {
+            Verdict::Refused { cause } => Some((log.dir_name.clone(), cause.clone())),
+            _ => None,
+        }));
+        if refused.len() == known {
+            HeldSpace::of_moves(host.disk(), &made.plan).discount_moves(&mut made.plan);
+            break (balance, Some(made));
+        }
+        for load in &mut loads {
+            load.movable.retain(|(partition, _)| !refused.contains_key(&partition.to_string()));
+        }
+    };
+    let named = refused.iter().take(MAX_NAMED);
+    left_out.extend(named.map(|(name, cause)| format!("{name} stays. {}", sentence(cause))));
+    if refused.len() > MAX_NAMED {
+        let more = (refused.len() - MAX_NAMED) as u64;
+        let more = plural(more, "more partition", "more partitions");
+        left_out.push(format!("{more} cannot be moved."));
+    }
+    Ok((BalanceReport { balance, left_out, lacks_dir }, plan))
+}
+
+/// Returns the usable log dirs with their movable partitions, and a sentence for everything else.
+fn loads(host: &Host, report: &VolumeReport) -> (Vec<DirLoad>, Vec<String>) {
+    let mut copies: BTreeMap<&str, u32> = BTreeMap::new();
+    for log in report.rows.iter().flat_map(|row| &row.facts.usage.logs) {
+        *copies.entry(&log.name).or_default() += 1;
+    }
+    let replicas = host.replicas();
+    let mut loads = Vec::new();
+    let mut left_out = Vec::new();
+    let mut without_isr = 0;
+    let mut duplicated = 0;
+    for row in &report.rows {
+        if host.is_foreign_dir(&row.facts.dir) && DirLoad::of(row).is_some() {
+            left_out.push(format!("{}.", not_a_log_dir_text(&row.facts.dir)));
+            continue;
+        }
+        let load = if row.has_unreadable_parts() { None } else { DirLoad::of(row) };
+        let Some(mut load) = load else {
+            let state = if row.has_unreadable_parts() { "not fully readable" } else { row.state.label() };
+            left_out.push(format!("{} is left out: it is {state}.", row.facts.dir.display()));
+            continue;
+        };
+        let logs = row.facts.usage.logs.iter();
+        for log in logs.filter(|log| is_partition_data(log.kind) && !log.elsewhere) {
+            let DirName::Normal(partition) = DirName::parse(&log.name) else {
+                continue;
+            };
+            if copies.get(log.name.as_str()) != Some(&1) {
+                duplicated += 1;
+            } else if replicas(&partition).is_none() {
+                without_isr += 1;
+            } else {
+                load.movable.push((partition, log.usage.sum(is_partition_data).allocated));
+            }
+        }
+        loads.push(load);
+    }
+    if duplicated > 0 {
+        left_out.push(format!(
+            "Partitions that are in two log dirs stay. Run {} to compare them.",
+            CommandLine::preflight()
+        ));
+    }
+    if without_isr > 0 {
+        left_out.push(format!(
+            "{} because the ISR is unknown. Ask the cluster with --bootstrap HOST:PORT.",
+            plural(without_isr, "partition stays", "partitions stay")
+        ));
+    }
+    (loads, left_out)
 }

@@ -5,22 +5,20 @@ use std::path::PathBuf;
 
 use super::commands::{flag, planning_options};
 use super::evacuation::EvacuationRequest;
-use super::lists;
 use crate::engine::WrongIndex;
-use crate::host::names::topic_arguments;
+use crate::host::names::{self, topic_arguments};
 use crate::ops::Context;
-use crate::ops::metadata::Sources;
+use crate::ops::metadata::MetadataInputs;
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::cleanup::{Choices, RowName};
 use crate::plan::metadata::MetadataMethod;
-use crate::plan::salvage::TransactionOutcome;
-use crate::plan::salvage::choices::SalvageChoices;
-use crate::plan::{HandOver, OnLoss, PlanKind, TruncationTarget};
+use crate::plan::salvage::{SalvageChoices, TransactionOutcome};
+use crate::plan::{HandOver, OnLoss, PartitionPlan, PlanKind, TruncationTarget};
 use crate::present::cleanup::cleanup_command;
-use crate::present::cleanup::request::{CleanupRequest, Copies};
-use crate::present::command_line::{hand_over_word, short_hash, truncation};
-use crate::present::offline::decision::option_name;
-use crate::settings::Quarantine;
+use crate::present::cleanup::request::{BackupChoice, CleanupRequest};
+use crate::present::command_line::{hand_over_value, short_hash, truncation};
+use crate::present::offline::repair_options::option_name;
+use crate::settings::QuarantineSetting;
 use crate::terms::command_line::grammar::{Cleanup, Evacuate, MetadataPlan, Recover, Salvage, Verify};
 use crate::terms::command_line::{Builder, Subcommand};
 use crate::terms::{CommandLine, TopicPartition};
@@ -28,7 +26,7 @@ use crate::terms::{CommandLine, TopicPartition};
 /// An operation on the log dirs of a broker. The backup and the sources of facts come from the [`Context`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Request {
-    Recover(Recovery),
+    Recover(RecoverRequest),
     Truncate {
         partition: TopicPartition,
         target: TruncationTarget,
@@ -56,7 +54,7 @@ pub(crate) enum Request {
     },
     /// Copies a log dir off a failing disk, or salvages the copies.
     Evacuate(EvacuationRequest),
-    Metadata(MetadataAction, Sources),
+    Metadata(MetadataAction, MetadataInputs),
     /// Undoes the applied plan whose hash starts with these digits.
     Undo(String),
 }
@@ -64,7 +62,7 @@ pub(crate) enum Request {
 /// The operator's choices for a recovery.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub(crate) struct Recovery {
+pub(crate) struct RecoverRequest {
     pub(crate) hand_over: Option<HandOver>,
     /// No partitions means all.
     pub(crate) partitions: Vec<TopicPartition>,
@@ -92,7 +90,7 @@ pub(crate) enum Rest {
     Found(BTreeMap<TopicPartition, OnLoss>),
 }
 
-impl Recovery {
+impl RecoverRequest {
     /// Returns the values of `--decide`.
     fn decision_values(&self) -> Vec<String> {
         let mut listed: Vec<_> = self.decisions.iter().collect();
@@ -104,7 +102,7 @@ impl Recovery {
             listed.retain(|(partition, choice)| best.get(partition) != Some(choice));
         }
         let has_rest = self.rest == Rest::Best || listed.len() < self.decisions.len();
-        let set_aside = lists::name_of(&self.set_aside());
+        let set_aside = names::name_of(&self.set_aside());
         listed.retain(|(_, choice)| set_aside.is_none() || *choice != OnLoss::SetAside);
         let set_aside = set_aside.map(|list| format!("{list}={}", option_name(OnLoss::SetAside)));
         let values = listed.iter().map(|(partition, choice)| format!("{partition}={}", option_name(*choice)));
@@ -129,6 +127,19 @@ impl Recovery {
         let is_default = hand_over == HandOver::Clean || hand_over == self.default_hand_over();
         self.hand_over = if is_default { None } else { Some(hand_over) };
         self
+    }
+
+    /// Checks whether no decision names `log`.
+    pub(crate) fn leaves_open(&self, log: &PartitionPlan) -> bool {
+        !self.decisions.iter().any(|(partition, _)| Some(partition) == log.topic_partition.as_ref())
+    }
+
+    fn subcommand(&self) -> Builder<Recover> {
+        let (names, list) = selection(&self.partitions);
+        CommandLine::recover()
+            .when(self.distrusts_marker, Builder::<Recover>::distrust_marker)
+            .each(names, Builder::<Recover>::name)
+            .each(list, Builder::<Recover>::partition)
     }
 }
 
@@ -194,7 +205,7 @@ impl Request {
         match self {
             Self::Recover(recovery) => recovery.set_aside(),
             Self::RebuildIndexes(partitions, _) => partitions.iter().cloned().collect(),
-            Self::Cleanup { choices, .. } => lists::moved_by(&choices.rows),
+            Self::Cleanup { choices, .. } => names::moved_by(&choices.rows),
             _ => BTreeSet::new(),
         }
     }
@@ -212,7 +223,7 @@ impl Request {
     /// Returns the command that makes the same plan again, without `--apply`.
     pub(crate) fn command_line(&self, context: &Context) -> CommandLine {
         let line = self.with_choices().with(&planning_options(context));
-        let is_said = matches!(self, Self::Cleanup { request, .. } if request.copies == Copies::None);
+        let is_said = matches!(self, Self::Cleanup { request, .. } if request.copies == BackupChoice::None);
         let quarantine = flag(context.settings.quarantine.as_ref());
         let place = if self.takes_quarantine() && !is_said { quarantine.map(quarantine_word) } else { None };
         place.into_iter().fold(line, CommandLine::quarantine)
@@ -228,7 +239,7 @@ impl Request {
             Self::RebuildIndexes(..) => CommandLine::verify().fix().build(),
             Self::Cleanup { request, choices, beside_broker } => {
                 let mut choices = choices.clone();
-                if let Some(name) = lists::name_of(&self.listed()) {
+                if let Some(name) = names::name_of(&self.listed()) {
                     choices.rows = vec![RowName::Move(name)];
                 }
                 cleanup_command(request, &choices).when(*beside_broker, Builder::<Cleanup>::while_running).build()
@@ -245,13 +256,13 @@ impl Request {
         match self {
             Self::Recover(recovery) => recovery
                 .subcommand()
-                .each(recovery.hand_over, |line, mode| line.hand_over(hand_over_word(mode)))
+                .each(recovery.hand_over, |line, mode| line.hand_over(hand_over_value(mode)))
                 .when(recovery.like_kafka, Builder::<Recover>::like_kafka)
                 .each(&recovery.from, |line, dir| line.from(dir.display()))
                 .each(recovery.decision_values(), Builder::<Recover>::decide)
                 .build(),
             Self::Truncate { partition, target, hand_over } => truncation(partition, *target)
-                .each(*hand_over, |line, mode| line.hand_over(hand_over_word(mode)))
+                .each(*hand_over, |line, mode| line.hand_over(hand_over_value(mode)))
                 .build(),
             Self::Salvage(partition, choices) => salvage_command(partition, choices),
             Self::Evacuate(request) => request
@@ -266,16 +277,6 @@ impl Request {
             Self::Metadata(action, sources) => metadata_command(*action, sources),
             _ => self.subcommand(),
         }
-    }
-}
-
-impl Recovery {
-    fn subcommand(&self) -> Builder<Recover> {
-        let (names, list) = selection(&self.partitions);
-        CommandLine::recover()
-            .when(self.distrusts_marker, Builder::<Recover>::distrust_marker)
-            .each(names, Builder::<Recover>::name)
-            .each(list, Builder::<Recover>::partition)
     }
 }
 
@@ -307,7 +308,7 @@ fn salvage_command(partition: &TopicPartition, choices: &SalvageChoices) -> Comm
         .build()
 }
 
-fn metadata_command(action: MetadataAction, sources: &Sources) -> CommandLine {
+fn metadata_command(action: MetadataAction, sources: &MetadataInputs) -> CommandLine {
     let line = match action.method() {
         _ if action == (MetadataAction::Repair { refetch: true }) => CommandLine::metadata_repair().refetch(),
         MetadataMethod::Rebuild => CommandLine::metadata_rebuild(),
@@ -324,10 +325,10 @@ fn metadata_command(action: MetadataAction, sources: &Sources) -> CommandLine {
         .build()
 }
 
-fn quarantine_word(place: &Quarantine) -> String {
+fn quarantine_word(place: &QuarantineSetting) -> String {
     match place {
-        Quarantine::Dir(dir) => dir.display().to_string(),
-        Quarantine::None => "none".to_owned(),
+        QuarantineSetting::Dir(dir) => dir.display().to_string(),
+        QuarantineSetting::None => "none".to_owned(),
     }
 }
 
@@ -336,7 +337,7 @@ fn selection(partitions: &[TopicPartition]) -> (Vec<String>, Option<String>) {
     if partitions.is_empty() {
         return (Vec::new(), None);
     }
-    let saved = lists::name_of(&partitions.iter().cloned().collect());
+    let saved = names::name_of(&partitions.iter().cloned().collect());
     if let Some(names) = saved.map(|name| vec![name]).or_else(|| topic_arguments(partitions)) {
         return (names, None);
     }

@@ -1,11 +1,28 @@
-//! Keeps a plan in the state dir under its hash, so that a later command or a job can apply exactly that plan.
+//! Keeps a plan in the state dir under its hash, and matches it with the command and the broker that later apply it.
+//!
+//! A stored plan is applied exactly as it was shown. An option that contradicts it is an error and is never ignored.
 
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
+use super::commands::{flag, join};
+use super::planning_options;
+use super::prepare::{self, Observer, OfflinePlanner, PlanPurpose, repair_options};
+use super::relocation::destination;
+use super::request::{RecoverRequest, Request, Rest};
 use crate::engine::{DraftPlan, PlanStore, StoredPlan, prune_history};
+use crate::host::{BrokerCandidate, Host, HostAccess, chosen_node};
+use crate::log::FindingCode;
 use crate::ops::state_dir::is_usable;
-use crate::ops::{Context, OpError};
-use crate::plan::RecoveryPlan;
+use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::preflight::METADATA_LOG_DIR;
+use crate::plan::salvage::TransactionOutcome;
+use crate::plan::{HandOver, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, TruncationTarget, Verdict};
+use crate::present::command_line::{command_of, hand_over_value, short_hash};
+use crate::present::offline::repair_options::option_name;
+use crate::present::partition_text::decision;
+use crate::settings::{BrokerConfig, SettingSource, Sourced};
+use crate::terms::{CommandLine, Offset, TopicPartition, shell};
 
 /// A finished plan with its hash.
 pub(crate) enum PreparedPlan {
@@ -56,4 +73,286 @@ pub(crate) fn store_plan(context: &Context, made: DraftPlan) -> Result<PreparedP
 /// Loads the stored plan whose hash starts with `prefix`.
 pub(crate) fn find_plan(context: &Context, prefix: &str) -> Result<StoredPlan, OpError> {
     Ok(PlanStore::new(&context.state_dir()?.value).find(prefix)?)
+}
+
+/// Inspects the broker that `plan` is for. If none was named and the search finds another, inspects just the plan's dirs.
+pub(crate) fn inspect_broker_of(context: &Context, plan: &RecoveryPlan) -> Result<Host, OpError> {
+    let dirs = log_dirs_of(plan);
+    let settings = &context.settings;
+    let is_named = settings.config.is_some() || settings.log_dirs.is_some() || chosen_node().is_some();
+    match Host::find(context, HostAccess::FILES) {
+        Ok(host) if is_for(plan, &host.log_dirs) => Ok(host),
+        Err(error) if is_named => Err(error),
+        Ok(host) if is_named => Err(OpError::refused(format!(
+            "the plan is for the log dirs {}, but this command names {}",
+            join(&dirs),
+            join(&host.log_dirs)
+        ))
+        .code(ErrorCode::PlanMismatch)
+        .hint("Use the same --node, --config or --log-dirs as when the plan was made.")),
+        _ => {
+            let source = SettingSource::Flag { name: "--yes" };
+            let broker = BrokerConfig::of_log_dirs(Sourced::new(dirs, source));
+            let candidate = BrokerCandidate::new("the plan's log dirs", broker);
+            Host::open(context, candidate, HostAccess::FILES)
+        }
+    }
+}
+
+/// Checks whether `plan` is for `log_dirs`, in any order. An undo omits the dirs that its original could not list.
+fn is_for(plan: &RecoveryPlan, log_dirs: &[PathBuf]) -> bool {
+    // The source may be out of `log.dirs` already, and a target may not be in it yet.
+    if plan.evacuation().is_some() {
+        return plan.log_dirs.iter().any(|dir| log_dirs.contains(&dir.path));
+    }
+    let is_planned = |dir: &PathBuf| plan.log_dirs.iter().any(|planned| planned.path == *dir);
+    let all_exist = partition_log_dirs(plan).all(|dir| log_dirs.iter().any(|log_dir| log_dir == dir));
+    all_exist && (plan.undoes.is_some() || plan.beside_broker || log_dirs.iter().all(is_planned))
+}
+
+/// Returns the first log dir of `plan` that is not one of `log_dirs`, after resolving links.
+pub(crate) fn dir_of_another_broker<'a>(plan: &'a RecoveryPlan, log_dirs: &[PathBuf]) -> Option<&'a Path> {
+    let real = |dir: &Path| dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
+    partition_log_dirs(plan).find(|dir| !log_dirs.iter().any(|ours| real(ours) == real(dir)))
+}
+
+/// Returns the dirs of `plan` that must be in `log.dirs`. A separate `metadata.log.dir` is not.
+fn partition_log_dirs(plan: &RecoveryPlan) -> impl Iterator<Item = &Path> {
+    let may_be_separate = matches!(plan.act, PlanKind::Metadata(_)) && plan.log_dirs.len() > 1;
+    let dirs = plan.log_dirs.iter().filter(move |dir| {
+        !(may_be_separate && matches!(&dir.partitions[..], [log] if log.dir_name == METADATA_LOG_DIR))
+    });
+    dirs.map(|dir| dir.path.as_path())
+}
+
+pub(super) fn log_dirs_of(plan: &RecoveryPlan) -> Vec<PathBuf> {
+    plan.log_dirs.iter().map(|dir| dir.path.clone()).collect()
+}
+
+/// Refuses a stored plan that `request` would not have made.
+pub(crate) fn check_stored(context: &Context, request: &Request, stored: &StoredPlan) -> Result<(), OpError> {
+    let plan = &stored.plan;
+    let check = |matches: bool| matches.then_some(()).ok_or_else(|| wrong_plan(context, stored, request.subcommand()));
+    match request {
+        Request::Recover(recovery) => {
+            check_act(stored, PlanKind::Recover)?;
+            check_hand_over(stored, recovery.hand_over)?;
+            check_partitions(stored, &recovery.partitions)?;
+            check_decided(stored, &recovery.decisions, recovery.like_kafka)?;
+        }
+        Request::Truncate { partition, target, hand_over } => {
+            check(is_truncation(plan, partition, *target))?;
+            check_hand_over(stored, *hand_over)?;
+        }
+        Request::Salvage(partition, choices) => {
+            check(is_salvage(plan, partition, &choices.transactions))?;
+        }
+        Request::Fix | Request::RebuildIndexes(..) | Request::AcceptLoss => {
+            check_act(stored, PlanKind::Mend)?;
+            check(plan.accepts_losses() == (*request == Request::AcceptLoss))?;
+        }
+        Request::Cleanup { beside_broker, .. } => {
+            check(plan.act == PlanKind::CleanUp && plan.undoes.is_none() && plan.beside_broker == *beside_broker)?;
+        }
+        Request::Move { partition, to } => {
+            let to = destination(&inspect_broker_of(context, plan)?, to)?;
+            check(is_move(plan, partition, &to))?;
+        }
+        Request::Balance { .. } => {
+            check_act(stored, PlanKind::Move)?;
+            check(plan.evacuation().is_none())?;
+        }
+        Request::Evacuate(request) => check(request.has_made(plan))?,
+        Request::Metadata(..) => {
+            check(plan.undoes.is_none())?;
+            let is_own =
+                matches!(plan.act, PlanKind::Metadata(repair) if repair.subcommand().name() == request.command());
+            let kind = if is_own { plan.act } else { request.kind().unwrap_or(plan.act) };
+            check_act(stored, kind)?;
+        }
+        Request::Undo(undone) => check(is_undo(plan, undone))
+            .map_err(|error| error.hint("An undo is a plan of its own, so --yes takes a new hash."))?,
+    }
+    check_quarantine(context, stored)
+}
+
+/// Refuses a plan that another command made.
+fn check_act(stored: &StoredPlan, act: PlanKind) -> Result<(), OpError> {
+    let kind = match stored.plan.act {
+        same if same == act => return Ok(()),
+        _ if stored.plan.undoes.is_some() => "an undo",
+        PlanKind::Recover => "a recovery",
+        PlanKind::Truncate => "a truncation",
+        PlanKind::Mend => "a set of repairs",
+        PlanKind::Metadata(_) => "a repair of the metadata log",
+        PlanKind::CleanUp => "a cleanup",
+        PlanKind::Move => "a move",
+        PlanKind::Salvage => "a salvage",
+    };
+    let hash = short_hash(&stored.hash);
+    Err(OpError::usage(format!("plan {hash} is {kind}, which this command cannot apply"))
+        .code(ErrorCode::PlanMismatch)
+        .hint(format!("Give the hash to `{}` instead.", command_of(&stored.plan))))
+}
+
+/// Checks whether `plan` truncates `partition` to `target`.
+fn is_truncation(plan: &RecoveryPlan, partition: &TopicPartition, target: TruncationTarget) -> bool {
+    plan.undoes.is_none()
+        && named(plan, partition).any(|log| matches!(&log.verdict, Verdict::Truncate(cut) if cut.asked == target))
+}
+
+/// Checks whether `plan` salvages `partition`, and gives these transactions these outcomes.
+fn is_salvage(
+    plan: &RecoveryPlan,
+    partition: &TopicPartition,
+    transactions: &BTreeMap<Offset, TransactionOutcome>,
+) -> bool {
+    let mut salvages = named(plan, partition).filter_map(|log| log.verdict.salvage());
+    plan.act == PlanKind::Salvage && salvages.any(|salvage| salvage.follows(transactions))
+}
+
+/// Checks whether `plan` moves `partition` to the log dir `to`.
+fn is_move(plan: &RecoveryPlan, partition: &TopicPartition, to: &Path) -> bool {
+    plan.act == PlanKind::Move
+        && !plan.is_balance()
+        && plan.evacuation().is_none()
+        && named(plan, partition).any(|log| matches!(&log.verdict, Verdict::Move(relocation) if relocation.to == to))
+}
+
+/// Checks whether `plan` undoes the plan whose hash starts with `prefix`.
+fn is_undo(plan: &RecoveryPlan, prefix: &str) -> bool {
+    let prefix = prefix.to_ascii_lowercase();
+    plan.undoes.as_ref().is_some_and(|undone| undone.starts_with(&prefix))
+}
+
+/// Returns the error for a hash that does not belong to `command`.
+fn wrong_plan(context: &Context, stored: &StoredPlan, command: CommandLine) -> OpError {
+    let hash = short_hash(&stored.hash);
+    let words = command.arguments_text();
+    OpError::usage(format!("plan {hash} was not made by `{words}`"))
+        .code(ErrorCode::PlanMismatch)
+        .hint(format!("Show the right plan and its hash: {}", command.with(&planning_options(context))))
+}
+
+/// Checks `--decide` and `--like-kafka` against a stored recovery.
+fn check_decided(stored: &StoredPlan, decisions: &[(TopicPartition, OnLoss)], like_kafka: bool) -> Result<(), OpError> {
+    for (partition, choice) in decisions {
+        if !named(&stored.plan, partition).any(|log| was_planned_with(log, *choice)) {
+            let option =
+                format!("--decide {partition}={}", option_name(*choice), partition = shell::quote_display(&partition));
+            return Err(contradicts(&option, stored, "was not made with that decision"));
+        }
+    }
+    let is_decided =
+        |log: &PartitionPlan| decisions.iter().any(|(partition, _)| log.topic_partition.as_ref() == Some(partition));
+    let mut others = stored.plan.partitions().filter(|log| !is_decided(log));
+    let different = others.find(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.decided != OnLoss::LikeKafka));
+    if like_kafka && let Some(log) = different {
+        let how = format!("does not repair {} as Kafka would", log.dir_name);
+        return Err(contradicts("--like-kafka", stored, &how));
+    }
+    Ok(())
+}
+
+/// Checks `--decide rest=best`. A plan does not record the options that it passed over, so they are tried again.
+pub(crate) fn check_best(
+    context: &Context,
+    request: &Request,
+    stored: &StoredPlan,
+    observer: &mut dyn Observer,
+) -> Result<(), OpError> {
+    let Request::Recover(recovery) = request else {
+        return Ok(());
+    };
+    // An interrupted job has changed the files that the options were compared on.
+    if recovery.rest != Rest::Best || stored.half_applied(&context.state_dir()?.value).is_some() {
+        return Ok(());
+    }
+    let host = inspect_broker_of(context, &stored.plan)?.with_access(prepare::access_of(request));
+    prepare::check_before_planning(&host, request, PlanPurpose::Review)?;
+    let base = RecoverRequest { hand_over: Some(stored.plan.hand_over), ..recovery.clone() };
+    let mut planner = OfflinePlanner { context, host: &host, purpose: PlanPurpose::Trial, earlier: None, observer };
+    let scan = planner.recovery(&base)?.plan;
+    let is_open = |log: &PartitionPlan| base.leaves_open(log);
+    let repairs = repair_options((context, &host), (&scan, &base), is_open, planner.observer)?;
+    let decided = scan.partitions().filter_map(|log| Some((&log.dir_name, decision(log)?)));
+    let best = repairs.iter().filter_map(|repairs| Some((&repairs.dir_name, repairs.best()?.decision)));
+    let expected: BTreeMap<_, _> = decided.chain(best).collect();
+    let different = stored.plan.partitions().find(|log| {
+        is_open(log)
+            && !matches!(log.verdict, Verdict::Skipped { .. })
+            && decision(log) != expected.get(&log.dir_name).copied()
+    });
+    different.map_or(Ok(()), |log| {
+        let how = format!("does not give {} the option that is best now", log.dir_name);
+        Err(contradicts("--decide rest=best", stored, &how))
+    })
+}
+
+/// Checks `--hand-over`.
+fn check_hand_over(stored: &StoredPlan, given: Option<HandOver>) -> Result<(), OpError> {
+    let planned = stored.plan.hand_over;
+    match given.filter(|given| *given != planned) {
+        Some(given) => Err(contradicts(
+            &format!("--hand-over {}", hand_over_value(given)),
+            stored,
+            &format!("was made with --hand-over {}", hand_over_value(planned)),
+        )),
+        None => Ok(()),
+    }
+}
+
+/// Checks `--quarantine`.
+fn check_quarantine(context: &Context, stored: &StoredPlan) -> Result<(), OpError> {
+    if flag(context.settings.quarantine.as_ref()).is_none()
+        || stored.plan.has_move()
+        || stored.plan.has_compaction()
+        || context.quarantine(&log_dirs_of(&stored.plan))? == stored.plan.quarantine
+    {
+        return Ok(());
+    }
+    let how = match &stored.plan.quarantine {
+        Some(dir) => format!("keeps its backup in {}", dir.display()),
+        None => "keeps no backup".to_owned(),
+    };
+    Err(contradicts("--quarantine", stored, &how))
+}
+
+/// Checks `--partition`.
+fn check_partitions(stored: &StoredPlan, given: &[TopicPartition]) -> Result<(), OpError> {
+    if given.is_empty() {
+        return Ok(());
+    }
+    let is_selected = |log: &PartitionPlan| !matches!(log.verdict, Verdict::Skipped { .. });
+    if let Some(missing) = given.iter().find(|partition| !named(&stored.plan, partition).any(is_selected)) {
+        return Err(contradicts("--partition", stored, &format!("does not include {missing}")));
+    }
+    let is_extra = |log: &&PartitionPlan| {
+        is_selected(log) && log.topic_partition.as_ref().is_some_and(|partition| !given.contains(partition))
+    };
+    match stored.plan.partitions().find(is_extra) {
+        Some(log) => Err(contradicts("--partition", stored, &format!("also includes {}", log.dir_name))),
+        None => Ok(()),
+    }
+}
+
+fn named<'a>(plan: &'a RecoveryPlan, partition: &'a TopicPartition) -> impl Iterator<Item = &'a PartitionPlan> {
+    plan.partitions().filter(move |log| log.topic_partition.as_ref() == Some(partition))
+}
+
+/// Checks whether `choice` was given for a partition, even if the plan could not follow it.
+fn was_planned_with(log: &PartitionPlan, choice: OnLoss) -> bool {
+    match &log.verdict {
+        Verdict::Ask(ask) if ask.accepted => ask.decided == choice,
+        Verdict::Salvage(_) => choice == OnLoss::Salvage,
+        _ => log.findings.iter().any(|finding| finding.code == FindingCode::DecisionRefused),
+    }
+}
+
+fn contradicts(option: &str, stored: &StoredPlan, how: &str) -> OpError {
+    let hash = short_hash(&stored.hash);
+    OpError::usage(format!("{option} contradicts plan {hash}, which {how}"))
+        .code(ErrorCode::PlanMismatch)
+        .hint("To apply the plan as it was shown, leave the option out.")
+        .hint("To make a new plan with the option, leave out --apply and --yes.")
 }

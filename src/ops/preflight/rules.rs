@@ -1,28 +1,41 @@
-//! Runs the preflight rules.
+//! Runs the preflight rules, and adds what they cannot know from the facts of a startup.
+//!
+//! - If the log dirs have lost the cluster id, the host is searched for it.
+//! - ZooKeeper lets a broker start only if it answers, has this cluster, and does not have this broker's id.
+//! - The settings of a broker in a container do not use this host's paths, so its advice is completed.
+//! - The checkpoints of a failing disk get a fix.
+//! - A segment that an interrupted job left half split is reported, because Kafka may reach another result on it. Every
+//!   other recovery can be left to Kafka after any step.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
-use crate::check::{CheckFacts, Evidence, can_accept, judge_rules};
+use crate::check::{CheckFacts, MitigatingEvidence, can_accept, judge_rules};
+use crate::client::zookeeper::{Ensemble, ZooKeeperError};
 use crate::disk::RealStorage;
-use crate::engine::read_metadata_dir;
+use crate::engine::{PlanStore, StoredPlan, read_around_bad_sectors, read_metadata_dir};
 use crate::format::file_name::{DirName, LEADER_EPOCH_CHECKPOINT};
-use crate::host::Presence;
 use crate::host::startup::metadata_log_facts;
-use crate::host::{Host, WhileRunning};
+use crate::host::zookeeper::ZooKeeperOutcome;
+use crate::host::{Host, HostBrokerState, WhileRunning};
 use crate::log::{FindingCode, Severity};
 use crate::observe::is_broker;
+use crate::observe::server_log::LoggedClusterId;
 use crate::ops::Context;
 use crate::ops::cleanup::{offline_problems, space_needs};
 use crate::ops::offline::accept::Acceptances;
-use crate::ops::offline::repeated_options;
-use crate::ops::preflight::cluster_id::cluster_id_traces;
+use crate::ops::offline::{repeated_options, resume_command};
 use crate::ops::preflight::config::check_config;
-use crate::ops::preflight::zookeeper::zookeeper_problem;
+use crate::plan::PlanKind;
 use crate::plan::metadata::{may_be_repaired, retention_reminder};
 use crate::plan::preflight::{
-    METADATA_LOG_DIR, Problem, ProblemKind, StartupEffect, StartupFacts, advise_evacuated_in, check_startup, evacuated,
+    ClusterIdTrace, METADATA_LOG_DIR, Problem, ProblemKind, StartupEffect, StartupFacts, advise_evacuated_in,
+    check_startup, evacuated, lacks_cluster_id, rewrite_unreadable_checkpoint,
 };
-use crate::terms::CommandLine;
+use crate::terms::{CommandLine, IoFailure, limits, shell};
+
+/// The default of `zookeeper.session.timeout.ms`.
+const SESSION_TIMEOUT_MS: u64 = 18_000;
 
 /// Returns the problems of the preflight rules. For a running broker, they apply to its next startup.
 pub(crate) fn startup_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
@@ -37,7 +50,7 @@ pub(crate) fn run_rules(host: &Host, facts: &StartupFacts) -> CheckFacts {
     problems.extend(retention_problem(facts));
     problems.extend(zookeeper_problem(host));
     check_config(host, facts, &mut problems);
-    super::container::explain_engine_mounts(host, &mut problems);
+    explain_engine_mounts(host, &mut problems);
     advise(host, facts, &mut problems);
     if let Some(how) = running_broker(host) {
         // The broker stops before it starts again.
@@ -47,7 +60,7 @@ pub(crate) fn run_rules(host: &Host, facts: &StartupFacts) -> CheckFacts {
     let accepted = problems.iter().any(can_accept).then(|| Acceptances::read(host, facts).evidence(host, facts));
     let has_evacuation = problems.iter().any(|problem| problem.kind == ProblemKind::Evacuation);
     let sources = if has_evacuation { evacuated(facts) } else { Vec::new() };
-    let evidence = Evidence {
+    let evidence = MitigatingEvidence {
         denials: host.denials(&problems),
         evacuated: sources.iter().flat_map(|evacuation| &evacuation.copied).map(ToString::to_string).collect(),
         ..accepted.unwrap_or_default()
@@ -58,9 +71,9 @@ pub(crate) fn run_rules(host: &Host, facts: &StartupFacts) -> CheckFacts {
 /// Completes the advice and the fixes with what the rules do not know: the host's paths, disks and other replicas.
 fn advise(host: &Host, facts: &StartupFacts, problems: &mut [Problem]) {
     advise_evacuated_in(facts, &host.launch.view(), problems);
-    super::failing_disk::add_checkpoint_fixes(facts, problems);
+    add_checkpoint_fixes(facts, problems);
     host.withhold_fixes(problems);
-    super::container::add_container_advice(host, problems);
+    add_container_advice(host, problems);
     let holders = host.holders();
     for problem in problems.iter_mut().filter(|problem| problem.fixes.is_empty()) {
         let name = problem.partition.as_deref().map(DirName::parse);
@@ -98,7 +111,7 @@ fn second_broker(how: &str) -> Problem {
 
 /// Returns the evidence that the broker is running, unless another kind of process holds the lock.
 pub(crate) fn running_broker(host: &Host) -> Option<&str> {
-    let Presence::Running { how, pid, locked } = &host.presence else {
+    let HostBrokerState::Running { how, pid, locked } = &host.presence else {
         return None;
     };
     (locked.is_empty() || pid.is_none_or(may_be_broker)).then_some(how)
@@ -121,4 +134,214 @@ fn retention_problem(facts: &StartupFacts) -> Option<Problem> {
     logs.find(|log| log.is_metadata_log() && may_be_repaired(log))?;
     let folded = read_metadata_dir(&RealStorage, &home.join(METADATA_LOG_DIR), None);
     retention_reminder(&folded.ok()??.image)
+}
+
+/// Returns the cluster ids in the node's logs and in its container's variables. Reads nothing while a log dir has the id.
+fn cluster_id_traces(host: &Host, facts: &StartupFacts) -> Vec<ClusterIdTrace> {
+    let mut traces = Vec::new();
+    if !lacks_cluster_id(facts) {
+        return traces;
+    }
+    let mut add = |source: String, logged: Vec<LoggedClusterId>| {
+        for line in logged.into_iter().filter(|line| Some(line.node_id) == facts.config.node_id) {
+            traces.push(ClusterIdTrace {
+                cluster_id: line.cluster_id,
+                incarnation: line.incarnation,
+                source: source.clone(),
+            });
+        }
+    };
+    // Kafka's default logging sends the controller's lines to a file of their own.
+    let logs = host.launch.logs_of_last_run(host.candidate.broker.path.as_deref());
+    let files = logs.into_iter().flat_map(|file| [file.with_file_name("controller.log"), file]);
+    for file in files.collect::<BTreeSet<_>>() {
+        add(file.display().to_string(), LoggedClusterId::in_file(&file));
+    }
+    if let Some(unit) = &host.candidate.unit {
+        add(format!("the journal of {unit}"), LoggedClusterId::in_journal(unit));
+    }
+    traces.extend(host.launch.cluster_id_variables());
+    traces
+}
+
+/// Returns the problem that the broker's next startup has with ZooKeeper. There is none if ZooKeeper was not read.
+fn zookeeper_problem(host: &Host) -> Option<Problem> {
+    let reading = host.topics().zookeeper.as_ref()?;
+    let why = reading.cluster().err().unwrap_or_default();
+    let ours = host.identity.cluster_id.as_deref();
+    let unchecked = |text: String| Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text);
+    let exits = |code, text: String| Problem::new(code, StartupEffect::Exits, text);
+    let mismatch = |ours: &str| {
+        let text = format!("{why}. These log dirs belong to cluster {ours}, so Kafka will exit at startup.");
+        exits(FindingCode::ZookeeperClusterId, text).next(
+            "Check zookeeper.connect with its chroot, and that ZooKeeper runs on its old dataDir. If its data is \
+             lost, restore it from a backup. Do not delete meta.properties: the broker would start without its topics.",
+        )
+    };
+    let is_brokers_way = || {
+        Ensemble::parse(&reading.connect)
+            .is_ok_and(|ensemble| ensemble.servers().iter().all(|server| host.launch.reaches_alike(server)))
+    };
+    let problem = match &reading.outcome {
+        ZooKeeperOutcome::NotRead(_) | ZooKeeperOutcome::Unconfirmed(_) => unchecked(format!("{why}."))
+            .next("Check by hand that ZooKeeper answers and has this cluster: zookeeper-shell.sh HOST:PORT get /cluster/id"),
+        ZooKeeperOutcome::Failed(ZooKeeperError::Unreachable(_)) if !is_brokers_way() => {
+            unchecked(format!("{why}. The broker's container has its own network, in which ZooKeeper may answer."))
+                .next("Check that ZooKeeper is running.")
+        }
+        ZooKeeperOutcome::Failed(ZooKeeperError::Unreachable(_)) => exits(
+            FindingCode::ZookeeperAway,
+            format!("{why}. Kafka will exit before it loads a partition."),
+        )
+        .next("Start ZooKeeper first, or correct zookeeper.connect, DNS or the network."),
+        ZooKeeperOutcome::Failed(ZooKeeperError::NotServed(_)) => exits(
+            FindingCode::ZookeeperAway,
+            format!("{why}. If the ensemble has no quorum, Kafka will exit before it loads a partition."),
+        )
+        .severity(Severity::Warning)
+        .next("Check that a majority of the ZooKeeper servers is up. If they demand TLS or a login, only krescue is refused."),
+        // Without a stored id the broker joins, or founds, whichever cluster it finds.
+        ZooKeeperOutcome::Empty | ZooKeeperOutcome::OtherCluster(_) => match ours {
+            Some(ours) => mismatch(ours),
+            None => unchecked(format!("{why}. Kafka will create a new cluster without topics."))
+                .next("Unless this is a new cluster, check zookeeper.connect with its chroot."),
+        },
+        ZooKeeperOutcome::Confirmed(cluster) => {
+            let id = host.node_id()?;
+if !host.presence.is_down() { return None; }
+            cluster.image.broker(id)?;
+            still_registered(host, id)
+        }
+    };
+    Some(Problem { kind: ProblemKind::Other("zookeeper"), ..problem })
+}
+
+fn still_registered(host: &Host, id: i32) -> Problem {
+    let properties = &host.candidate.broker.properties;
+    let timeout = properties.get("zookeeper.session.timeout.ms");
+    let timeout = timeout.and_then(|ms| ms.trim().parse().ok());
+    let seconds = timeout.unwrap_or(SESSION_TIMEOUT_MS).div_ceil(1000);
+    let text = format!(
+        "ZooKeeper still has a session of broker {id} (/brokers/ids/{id}). If Kafka finishes loading its \
+         partitions before that session expires, it exits with NodeExistsException."
+    );
+    Problem::new(FindingCode::ZookeeperSession, StartupEffect::Exits, text).severity(Severity::Warning).next(format!(
+        "Wait {seconds} s (zookeeper.session.timeout.ms), then run {} again. If the \
+             session is still there, another broker uses this broker.id.",
+        CommandLine::preflight()
+    ))
+}
+
+/// Adds to each step about the configuration what the container calls the log dir, and where its settings come from.
+fn add_container_advice(host: &Host, problems: &mut [Problem]) {
+    let launch = &host.launch;
+    if !launch.is_in_container() {
+        return;
+    }
+    for problem in problems.iter_mut().filter(|problem| problem.fixes.is_empty() && !problem.finding.next.is_empty()) {
+        let inside = problem.dir.as_ref().map(|dir| launch.as_seen_by_broker(dir));
+        let advice = match (problem.finding.code, inside) {
+            (FindingCode::LogDir | FindingCode::MetaProperties | FindingCode::IdentityMismatch, Some(dir)) => {
+                format!(
+                    "In the container, this log dir is {}. Kafka's settings and tools need its paths. ",
+                    dir.display()
+                )
+            }
+            (FindingCode::ConfigInvalid, _) if launch.settings_prefix().is_some() => format!(
+                "Make the change in the container's KAFKA_ variables, and recreate the {}.{} ",
+                if launch.pod.is_some() { "pod" } else { "container" },
+                launch.view().recreation_warning(&host.log_dirs),
+            ),
+            _ => continue,
+        };
+        // A step can end with a command, which must stay last.
+        problem.finding.next.insert_str(0, &advice);
+    }
+}
+
+/// Leaves one problem for each log dir whose volume the engine has not mounted. The rules have seen only the empty mount point,
+/// and would advise to format it.
+fn explain_engine_mounts(host: &Host, problems: &mut Vec<Problem>) {
+    for (volume, point) in host.launch.volumes_to_mount() {
+        let is_in_volume = |problem: &Problem| problem.dir.as_ref().is_some_and(|dir| dir.starts_with(point));
+        let is_unmounted = |problem: &Problem| problem.finding.code == FindingCode::NotMounted && is_in_volume(problem);
+        if !problems.iter().any(is_unmounted) {
+            continue;
+        }
+        let Some((engine, command)) = host.launch.mount_command(volume) else {
+            continue;
+        };
+        problems.retain(|problem| is_unmounted(problem) || !is_in_volume(problem));
+        for problem in problems.iter_mut().filter(|problem| is_unmounted(problem)) {
+            problem.finding.text = format!(
+                "{} mounts the volume {volume} only while a container uses it, so krescue cannot check its files.",
+                engine.name()
+            );
+            problem.finding.next = format!(
+                "Do not format it. Mount it with `{}`, which only waits. Then check again.",
+                shell::join(&command)
+            );
+        }
+    }
+}
+
+/// Gives each offset checkpoint with a bad sector the fix that keeps its readable lines.
+fn add_checkpoint_fixes(facts: &StartupFacts, problems: &mut [Problem]) {
+    for problem in problems {
+        let finding = &problem.finding;
+        if finding.code != FindingCode::Unreadable
+            || problem.partition.is_some()
+            || finding.failure() != Some(IoFailure::BAD_SECTOR)
+        {
+            continue;
+        }
+        let dir = facts.dirs.iter().find(|dir| Some(&dir.path) == problem.dir.as_ref());
+        let file = dir.zip(finding.file.as_deref()).and_then(|(dir, name)| Some((dir, dir.entry(name)?)));
+        if let Some((dir, file)) = file.filter(|(_, file)| file.len <= limits::OFFSET_CHECKPOINT.bytes()) {
+            let bytes = read_around_bad_sectors(&RealStorage, &dir.path.join(&file.name), file.len);
+            rewrite_unreadable_checkpoint(dir, &bytes, problem);
+        }
+    }
+}
+
+/// Returns a problem for each half-split partition, or else one for the job.
+///
+/// There is none once the job cannot be resumed, because the scan of the
+/// partition then predicts the startup.
+pub(crate) fn half_splits(context: &Context, host: &Host) -> Option<Vec<Problem>> {
+    let state_dir = &context.settings.state_dir.as_ref()?.value;
+    let stored = StoredPlan::interrupted(state_dir, &host.log_dirs)?;
+    let undone = stored.plan.undoes.as_ref();
+    let undone = undone.and_then(|hash| PlanStore::new(state_dir).find(hash).ok());
+    let logs = undone.as_ref().unwrap_or(&stored).plan.partitions();
+    let splits = logs.filter(|log| {
+        let mut findings = log.findings.iter();
+        findings.any(|finding| finding.code == FindingCode::OffsetOverflow)
+    });
+    let splits: Vec<&str> = splits.map(|log| log.dir_name.as_str()).collect();
+    // The check itself finds what a recovery or a cleanup has left to do.
+    let is_replanned = stored.plan.undoes.is_none() && matches!(stored.plan.act, PlanKind::Recover | PlanKind::CleanUp);
+    if is_replanned && splits.is_empty() {
+        return None;
+    }
+    let resume = resume_command(context, &stored.plan, &stored.hash);
+    let mut half = stored.half_applied(state_dir)?;
+    half.retain(|(_, name)| splits.contains(name));
+    if half.is_empty() && !is_replanned {
+        let text = "The last job did not finish.";
+        let mut problem = Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text);
+        problem.kind = ProblemKind::UnfinishedJob;
+        return Some(vec![problem.next(format!("Finish the job: {resume}"))]);
+    }
+    let problems = half.into_iter().map(|(dir, name)| {
+        let text =
+            "An interrupted job left a segment half split. Kafka may then index its aborted transactions differently.";
+        let problem = Problem::new(FindingCode::OffsetOverflow, StartupEffect::FailsLater, text)
+            .severity(Severity::Fatal)
+            .dir(dir)
+            .partition(name)
+            .next(format!("Finish the job: {resume}"));
+        Problem { kind: ProblemKind::HalfSplit, ..problem }
+    });
+    Some(problems.collect())
 }

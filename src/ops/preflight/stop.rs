@@ -1,32 +1,51 @@
 //! Checks the consequences of stopping a broker, and of losing one of its log dirs.
+//!
+//! - The brokers that take over must be up. The ISR does not show that: a broker stays in it for some seconds after a
+//!   crash, and for good if only its listener is cut off.
+//! - The controller quorum must outlast the stop of this node.
+//! - An edit of `server.properties` that makes the next startup delete records gets a warning.
 
+use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Arc;
+
+use tokio::task::JoinSet;
 
 use super::config::{LISTENER_OUT_OF_REACH, LISTENER_UNCONFIRMED, other_log_dirs_in_use, own_voter_problem};
 use super::rules::startup_problems;
-use super::{edited_retention, isr_peers, voter_stop};
 use crate::check::verdict::{fails_next_startup, is_unreadable};
+use crate::check::voters::{StopEffect, VoterAnswer, Voters};
 use crate::client::Address;
+use crate::format::file_name::DirName;
+use crate::format::quantity::short_list;
 use crate::host::Host;
+use crate::host::config_edits::ConfigEdits;
 use crate::host::launch::BrokerService;
 use crate::host::pod::Pod;
 use crate::host::ports::{Ports, controllers, has_role};
-use crate::log::Severity;
+use crate::log::{FindingCode, Severity};
+use crate::metadata::LogConfig;
+use crate::ops::cluster::connection::{BlockingClient, lacks_controller_login};
 use crate::ops::deleted::removed_before_stop;
-use crate::ops::diagnosis::{flapping_before_stop, quorum};
-use crate::ops::service::removal;
+use crate::ops::diagnosis::flapping_before_stop;
+use crate::ops::diagnosis::outage::{self, ask_through_broker};
+use crate::ops::metadata::stopped_brokers;
+use crate::ops::quorum::VoterClients;
+use crate::ops::retention::EffectiveConfig;
+use crate::ops::service::container;
 use crate::ops::startup::probe::starting_process;
-use crate::ops::{Context, OpError};
+use crate::ops::{Context, DataOrigin, OpError};
 use crate::plan::preflight::{
-    CheckSource, CheckSources, Grace, Problem, SourceState, StartupFacts, StopEvidence, StopObjection, StopReport,
-    StopVerdict, check_failed, failed_verdict, judge_stop, stop_risks, unknown_isr, without_metadata,
+    CheckSource, CheckSources, Grace, LogDirFacts, PartitionFacts, Problem, ProblemKind, SourceState, StartupEffect,
+    StartupFacts, StopEvidence, StopObjection, StopReport, StopVerdict, check_failed, failed_verdict, judge_stop,
+    not_checked, stop_risks, unknown_isr, without_metadata,
 };
-use crate::present::text::{duration, finding_sentence};
-use crate::terms::{IoFailure, TopicPartition};
+use crate::present::text::{bytes, duration, finding_sentence, plural, topic_list};
+use crate::terms::{CommandLine, IoFailure, TopicPartition};
 
-/// The result of a check.
+/// The result of the check of a failed log dir.
 #[derive(Debug)]
-pub(crate) struct Checked {
+pub(crate) struct FailedDirCheck {
     /// A sentence that begins with the verdict.
     pub(crate) headline: String,
     pub(crate) problems: Vec<Problem>,
@@ -60,12 +79,12 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
     }
     let (of_quorum, controllers) = match lost_quorum(host) {
         Some(lost) => (Some(lost), SourceState::Read),
-        None => voter_stop::check(host),
+        None => check_voter_stop(host),
     };
     let never = |problem| StopObjection { verdict: StopVerdict::DoNotStop, problem };
     let not_yet = |problem| StopObjection { verdict: StopVerdict::NotYet, problem };
     let mut objections = Vec::from_iter(removed_before_stop(context, host).map(never));
-    for problem in removal::problems(host) {
+    for problem in container::removal_problems(host) {
         let is_loss = problem.finding.severity == Severity::Loss;
         objections.push(if is_loss { never(problem) } else { not_yet(problem) });
     }
@@ -74,18 +93,18 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
     objections.extend(failing_restart(host, &next_startup));
     objections.extend(doubtful_restart(host, &next_startup));
     objections
-        .extend(other_log_dirs_in_use(host).into_iter().chain(edited_retention::problem(host, &facts)).map(not_yet));
+        .extend(other_log_dirs_in_use(host).into_iter().chain(edited_retention_problem(host, &facts)).map(not_yet));
     let sources = CheckSources::default()
         .with(CheckSource::LogDirs, log_dirs)
         .with(CheckSource::Metadata, metadata_state(host, &facts))
-        .with(CheckSource::Peers, isr_peers::state(host, &facts))
+        .with(CheckSource::Peers, isr_peers_state(host, &facts))
         .with(CheckSource::Configuration, host.configuration_state())
         .with(CheckSource::Controllers, controllers);
     judge_stop(StopEvidence { by_rules, objections, sources })
 }
 
 /// Returns the problems of the next startup. A running broker keeps its connection to the controllers, so only a new one
-/// shows whether the addresses in its configuration work. [`voter_stop`] asks those of a controller.
+/// shows whether the addresses in its configuration work. [`check_voter_stop`] asks those of a controller.
 fn next_startup_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
     let broker = &host.candidate.broker;
     if !host.presence.is_running() || has_role(broker, "controller") {
@@ -129,7 +148,7 @@ fn metadata_state(host: &Host, facts: &StartupFacts) -> SourceState {
         problem
     } else if host.metadata_log_state() != SourceState::Read {
         unknown_isr("a part of the metadata log could not be read")
-    } else if let Some(seconds) = quorum::outdated_seconds(host) {
+    } else if let Some(seconds) = outage::outdated_seconds(host) {
         unknown_isr(&format!("this node has received no metadata for {}", duration(seconds)))
     } else {
         return SourceState::Read;
@@ -155,8 +174,8 @@ fn lost_quorum(host: &Host) -> Option<StopObjection> {
     if !is_serving {
         return None;
     }
-    let lost = quorum::diagnose(host)?;
-    Some(voter_stop::objection(StopVerdict::NotYet, lost.reason.clone(), lost.step_text()))
+    let lost = outage::diagnose_quorum(host)?;
+    Some(voter_objection(StopVerdict::NotYet, lost.reason.clone(), lost.step_text()))
 }
 
 /// Reports what was on the failed log dir `dir`, and what to do about it.
@@ -164,7 +183,7 @@ fn lost_quorum(host: &Host) -> Option<StopObjection> {
 /// # Errors
 ///
 /// A usage error if `dir` is not one of the broker's log dirs.
-pub(crate) fn check_failed_dir(host: &Host, dir: &Path) -> Result<Checked, OpError> {
+pub(crate) fn check_failed_dir(host: &Host, dir: &Path) -> Result<FailedDirCheck, OpError> {
     let facts = host.startup();
     let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     let mut log_dirs = facts.dirs.iter().map(|log_dir| &log_dir.path);
@@ -178,10 +197,203 @@ pub(crate) fn check_failed_dir(host: &Host, dir: &Path) -> Result<Checked, OpErr
     })?;
     let is_current = host.presence.is_running()
         && metadata_state(host, &facts) == SourceState::Read
-        && isr_peers::state(host, &facts) == SourceState::Read;
+        && isr_peers_state(host, &facts) == SourceState::Read;
     let is_copied = |partition: &TopicPartition| match host.cluster() {
         Some(cluster) => cluster.has_peer_in_sync(partition),
         None => is_current,
     };
-    Ok(Checked { headline: failed_verdict(&facts, failed, is_copied), problems })
+    Ok(FailedDirCheck { headline: failed_verdict(&facts, failed, is_copied), problems })
+}
+
+/// Returns whether each broker that shares an ISR with this running one has answered.
+fn isr_peers_state(host: &Host, facts: &StartupFacts) -> SourceState {
+    // Missing metadata is reported as a source of its own.
+    let (Some(image), Some(node)) = (&facts.image, facts.config.node_id) else {
+        return SourceState::Read;
+    };
+    let mut peers = BTreeSet::new();
+    for (_, partition) in image.topics().flat_map(|(_, topic)| topic.partitions.numbered()) {
+        if partition.isr.contains(&node) {
+            peers.extend(partition.isr.iter().filter(|id| **id != node));
+        }
+    }
+    if peers.is_empty() || !host.presence.is_running() || host.context().whose == DataOrigin::Demo {
+        return SourceState::Read;
+    }
+    // A closed port also shows without a login.
+    let silent = match stopped_brokers(image, &peers).pop_first() {
+        Some(id) => Ok(Some(id)),
+        None => first_without_answer(host, peers),
+    };
+    match silent {
+        Ok(None) => SourceState::Read,
+        Ok(Some(id)) => {
+            SourceState::Missing(Box::new(unknown_isr(&format!("broker {id} is in the ISR, but does not answer"))))
+        }
+        Err(error) => SourceState::missing(
+            format!("krescue could not ask whether the other brokers are up. Cause: {}.", error.in_one_line()),
+            format!("Run {} to see how to connect.", CommandLine::replicas()),
+        ),
+    }
+}
+
+fn first_without_answer(host: &Host, peers: BTreeSet<i32>) -> Result<Option<i32>, OpError> {
+    let live = BlockingClient::of_host(host)?;
+    live.run(async {
+        live.client.metadata(Some(&[])).await?;
+        let mut requests = JoinSet::new();
+        for id in peers {
+            let client = Arc::clone(&live.client);
+            requests.spawn(async move { client.versions(id).await.is_err().then_some(id) });
+        }
+        Ok(requests.join_all().await.into_iter().flatten().min())
+    })
+}
+
+/// Returns what the controller quorum holds against the stop, and whether the other controllers were checked.
+fn check_voter_stop(host: &Host) -> (Option<StopObjection>, SourceState) {
+    let names = |ids: &[i32]| short_list(ids.iter().map(|id| format!("controller {id}")).collect::<Vec<_>>(), 3);
+    match stop_effect(host) {
+        StopEffect::Harmless => (None, SourceState::Read),
+        StopEffect::EndsQuorum { voters, down } if down.is_empty() => {
+            let size = plural(voters as u64, "controller", "controllers");
+            let text = format!(
+                "A stop would end the controller quorum, because it has only {size}. No leader can be elected until \
+                 this node is back."
+            );
+            let next = "Add controllers, or accept the outage. It is unavoidable with fewer than three.";
+            let mut found = voter_objection(StopVerdict::DoNotStop, text, next.to_owned());
+            if voters == 1 {
+                // A cluster with one controller is built for this pause, so it is no fault and no reason to fail a script.
+                found = StopObjection {
+                    verdict: StopVerdict::WithCare,
+                    problem: found.problem.severity(Severity::Routine),
+                };
+            }
+            (Some(found), SourceState::Read)
+        }
+        StopEffect::EndsQuorum { voters, down } => {
+            let text = format!(
+                "A stop would end the controller quorum, because {} of {voters} controllers cannot be reached.",
+                down.len()
+            );
+            let next = format!("Bring back {} first.", names(&down));
+            (Some(voter_objection(StopVerdict::NotYet, text, next)), SourceState::Read)
+        }
+        StopEffect::Unconfirmed(ids) => {
+            let who = if ids.is_empty() { "the other controllers".to_owned() } else { names(&ids) };
+            let text = format!(
+                "It is unknown whether enough controllers would remain, because krescue could not check {who}."
+            );
+            let next = "Check the other controllers. If the cluster needs a login, pass --broker-login or --command-config FILE.";
+            // A missing login is no sign of a fault, so it does not change the exit code.
+            let lacks_login = lacks_controller_login(host.context(), &host.candidate);
+            let severity = if lacks_login { Severity::Routine } else { Severity::Warning };
+            (None, SourceState::Missing(Box::new(not_checked(text).severity(severity).next(next))))
+        }
+    }
+}
+
+fn voter_objection(verdict: StopVerdict, text: String, next: String) -> StopObjection {
+    let problem = Problem::new(FindingCode::ControllerAway, StartupEffect::Nothing, text);
+    let problem = Problem { kind: ProblemKind::Other("stop"), ..problem.severity(Severity::Warning).next(next) };
+    StopObjection { verdict, problem }
+}
+
+fn stop_effect(host: &Host) -> StopEffect {
+    if host.presence.is_down() || !has_role(&host.candidate.broker, "controller") {
+        return StopEffect::Harmless;
+    }
+    let Some(node) = host.node_id() else {
+        return StopEffect::Unconfirmed(Vec::new());
+    };
+    let image = host.current_topics().image.as_ref();
+    let mut brokers = image.iter().flat_map(|image| image.brokers());
+    let mut voters =
+        Voters { node, serves_others: brokers.any(|(id, broker)| id != node && !broker.fenced), ..Voters::default() };
+    let mut listening = Vec::new();
+    for (id, controller) in host.reach_voters() {
+        if controller.refused.is_some() {
+            voters.answers.insert(id, VoterAnswer::Unreachable);
+        } else {
+            voters.answers.insert(id, VoterAnswer::Listening);
+            listening.push((id, controller.address));
+        }
+    }
+    // A closed port shows a dead voter at once, and without a login. Only a request shows a frozen one.
+    if matches!(voters.stop_effect(), StopEffect::Unconfirmed(_)) {
+        let answers = VoterClients::new(host.context(), &host.candidate).ask(&listening);
+        voters.answers.extend(answers.silent.iter().map(|id| (*id, VoterAnswer::Silent)));
+        voters.leader_view = answers.leader_view.ok().or_else(|| ask_through_broker(host)?.ok());
+    }
+    voters.stop_effect()
+}
+
+/// Warns if an edit of `server.properties` makes the next startup delete records.
+fn edited_retention_problem(host: &Host, facts: &StartupFacts) -> Option<Problem> {
+    let path = host.candidate.broker.path.as_ref()?.display();
+    let warning = |text: String| Problem {
+        kind: ProblemKind::Other("stop"),
+        ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text).severity(Severity::Warning)
+    };
+    let (edits, running) = match host.config_edits() {
+        ConfigEdits::Unchanged => return None,
+        ConfigEdits::Unknown => {
+            let text =
+                "The configuration file changed after the broker started, and the effect on retention is unknown.";
+            return Some(
+                warning(text.to_owned())
+                    .severity(Severity::Routine)
+                    .next(format!("Run {} before the next start.", CommandLine::preflight())),
+            );
+        }
+        ConfigEdits::Compared { edits, in_effect } => (edits, in_effect),
+    };
+    let mut edited = running.clone();
+    for edit in &edits {
+        edited.remove(edit.key);
+        edited.extend(edit.in_file.clone().map(|value| (edit.key.to_owned(), value)));
+    }
+    let configs = [running, edited].map(|in_effect| {
+        EffectiveConfig::new(&host.candidate, host.topics(), host.node_id(), facts.version)
+            .without(ConfigEdits::Compared { edits: Vec::new(), in_effect })
+    });
+    let mut topics = BTreeSet::new();
+    let mut total = 0;
+    for log in facts.dirs.iter().flat_map(LogDirFacts::logs).filter(|log| !log.parsed.is_cluster_metadata()) {
+        let DirName::Normal(partition) = &log.parsed else {
+            continue;
+        };
+        let [(before, None), (after, None)] = configs.each_ref().map(|config| config.of(&partition.topic)) else {
+            continue;
+        };
+        let more = expired_bytes(log, &after, facts).saturating_sub(expired_bytes(log, &before, facts));
+        if more > 0 {
+            topics.insert(partition.topic.as_str());
+            total += more;
+        }
+    }
+    topics.first()?;
+    let text = format!(
+        "After a restart, the edited configuration deletes about {} of {}. Edited: {}.",
+        bytes(total),
+        topic_list(topics),
+        topic_list(edits.iter().map(|edit| edit.key))
+    );
+    Some(warning(text).next(format!("Unless that is intended, revert the edit in {path}")))
+}
+
+/// Estimates the bytes that retention deletes. File times stand in for timestamps, so that no file is opened.
+fn expired_bytes(log: &PartitionFacts, config: &LogConfig, facts: &StartupFacts) -> u64 {
+    if !config.cleanup_policy.value.deletes() {
+        return 0;
+    }
+    let mut left = log.bytes();
+    let segments = log.segments().into_iter().take_while(|segment| {
+        left = left.saturating_sub(segment.bytes);
+        let age = facts.now.0.saturating_sub(segment.mtime_ns / 1_000_000);
+        (0..age).contains(&config.retention_ms.value)
+            || u64::try_from(config.retention_bytes.value).is_ok_and(|limit| left >= limit)
+    });
+    segments.map(|segment| segment.bytes).sum()
 }

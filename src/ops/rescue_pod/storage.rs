@@ -1,28 +1,35 @@
 //! Finds a broker's log dirs and the volumes that outlive its pod.
+//!
+//! What the pod does not state comes from the known users, log dirs and version tags of the common Kafka images.
 
 use std::path::{Path, PathBuf};
 
-use serde_json::{Map, Value};
+use serde::Serialize;
+use serde_json::{Map, Value, json};
 
-use super::SCRATCH;
-use super::vendor::Vendor;
-use crate::host::pod::command::{Setting, Shown};
-use crate::host::pod::spec::{BrokerPod, is_persistent, items, mount_path, text};
+use super::{RunAs, SCRATCH};
+use crate::host::pod::spec::{
+    BrokerPod, CONFLUENT_TYPE, ImageSetting, PodValue, STRIMZI_CLUSTER, is_persistent, items, mount_path, text,
+};
+use crate::observe::version_of_jar_name;
 use crate::ops::{ErrorCode, OpError};
-use crate::terms::shell;
+use crate::terms::{KafkaVersion, shell};
 
-const LOG_DIRS: Setting =
-    Setting { key: "log.dirs", variables: &["KAFKA_LOG_DIRS", "KAFKA_CFG_LOG_DIRS", "KAFKA_CFG_LOG_DIR"] };
-const METADATA_DIR: Setting =
-    Setting { key: "metadata.log.dir", variables: &["KAFKA_METADATA_LOG_DIR", "KAFKA_CFG_METADATA_LOG_DIR"] };
+const LOG_DIRS: ImageSetting =
+    ImageSetting { key: "log.dirs", variables: &["KAFKA_LOG_DIRS", "KAFKA_CFG_LOG_DIRS", "KAFKA_CFG_LOG_DIR"] };
+const METADATA_DIR: ImageSetting =
+    ImageSetting { key: "metadata.log.dir", variables: &["KAFKA_METADATA_LOG_DIR", "KAFKA_CFG_METADATA_LOG_DIR"] };
 /// The dirs from which the images take a `server.properties`.
 const CONFIG_DIRS: [&str; 5] =
     ["/bitnami/kafka/config", "/etc/kafka", "/mnt/shared/config", "/opt/bitnami/kafka/config", "/opt/kafka/config"];
 /// The volume that the images of Confluent and Apache declare.
 const IMAGE_VOLUME: &str = "/var/lib/kafka/data";
 
+/// The name of the folder in which Strimzi mounts the config map that it generates for each node.
+const STRIMZI_CONFIG_DIR: &str = "custom-config";
+
 /// What the rescue pod mounts, and where it finds and keeps its files.
-pub(super) struct Storage {
+pub(super) struct RescueStorage {
     /// The broker's claims and host paths.
     pub(super) volumes: Vec<Value>,
     /// Their mounts, at the same paths as in the broker's container.
@@ -35,7 +42,7 @@ pub(super) struct Storage {
     pub(super) doubt: Option<&'static str>,
 }
 
-impl Storage {
+impl RescueStorage {
     /// Finds the storage. `given` replaces the log dirs that the pod implies.
     pub(super) fn of(pod: &BrokerPod<'_>, vendor: Option<Vendor>, given: Option<&[PathBuf]>) -> Result<Self, OpError> {
         let all_mounts = items(pod.container, "/volumeMounts");
@@ -53,7 +60,7 @@ impl Storage {
         let is_strimzi = vendor == Some(Vendor::Strimzi);
         let configured = given.map(<[_]>::to_vec).or_else(|| dirs_of(&shown));
         let is_certain = configured.is_some() || is_strimzi;
-        let has_default = shown == Shown::Unset || is_strimzi;
+        let has_default = shown == PodValue::Unset || is_strimzi;
         let dirs = match (configured, vendor) {
             (Some(dirs), _) => dirs,
             (None, Some(vendor)) if has_default => vendor.default_log_dirs(pod),
@@ -175,8 +182,8 @@ fn check_image_volume(pod: &BrokerPod<'_>, dir: &Path, mount: &Value) -> Result<
     .hint("If it is the claim's, name the log dirs with --log-dirs."))
 }
 
-fn dirs_of(shown: &Shown) -> Option<Vec<PathBuf>> {
-    let (Shown::Value(list) | Shown::Doubtful(list)) = shown else {
+fn dirs_of(shown: &PodValue) -> Option<Vec<PathBuf>> {
+    let (PodValue::Value(list) | PodValue::Doubtful(list)) = shown else {
         return None;
     };
     let dirs = list.split(',').map(str::trim).filter(|dir| !dir.is_empty());
@@ -184,14 +191,14 @@ fn dirs_of(shown: &Shown) -> Option<Vec<PathBuf>> {
 }
 
 /// Returns why the dirs that the pod shows may not be those of the broker.
-fn doubt(pod: &BrokerPod<'_>, log_dirs: &Shown, metadata_dir: &Shown) -> Option<&'static str> {
+fn doubt(pod: &BrokerPod<'_>, log_dirs: &PodValue, metadata_dir: &PodValue) -> Option<&'static str> {
     match (log_dirs, metadata_dir) {
-        (Shown::Doubtful(_), _) => Some("The pod's command may change the log dirs."),
-        (_, Shown::Hidden) => Some("The pod sets metadata.log.dir to a value that it does not show."),
-        (Shown::Unset, _) if !items(pod.container, "/envFrom").is_empty() => {
+        (PodValue::Doubtful(_), _) => Some("The pod's command may change the log dirs."),
+        (_, PodValue::Hidden) => Some("The pod sets metadata.log.dir to a value that it does not show."),
+        (PodValue::Unset, _) if !items(pod.container, "/envFrom").is_empty() => {
             Some("The log dirs are the image's default, but a variable from envFrom may replace it.")
         }
-        (Shown::Unset, _) if mounts_config(pod) => {
+        (PodValue::Unset, _) if mounts_config(pod) => {
             Some("The log dirs are the image's default, but a mounted configuration file may replace it.")
         }
         _ => None,
@@ -223,4 +230,116 @@ fn rescue_mount(pod: &BrokerPod<'_>, mount: &Value) -> Result<Value, OpError> {
         copy.insert("subPath".to_owned(), path.into());
     }
     Ok(copy.into())
+}
+
+/// The broker's configuration, in a config map that outlives its pod.
+pub(super) struct MountedConfig {
+    pub(super) volume: Value,
+    pub(super) mount: Value,
+    pub(super) file: PathBuf,
+}
+
+/// The maker of a broker's image.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Vendor {
+    Strimzi,
+    Bitnami,
+    Confluent,
+    Apache,
+}
+
+impl Vendor {
+    /// Recognizes the vendor by the pod's labels and variables too, because a mirror may rename the image.
+    pub(super) fn of(pod: &BrokerPod<'_>) -> Option<Self> {
+        let image = pod.image;
+        if pod.label(STRIMZI_CLUSTER).is_some() || image.contains("strimzi/kafka") {
+            Some(Self::Strimzi)
+        } else if image.contains("bitnami") || pod.variable("BITNAMI_DEBUG").is_some() {
+            Some(Self::Bitnami)
+        } else if image.contains("cp-kafka") || image.contains("cp-server") {
+            Some(Self::Confluent)
+        } else if image.contains("apache/kafka") {
+            Some(Self::Apache)
+        } else {
+            pod.label(CONFLUENT_TYPE).map(|_| Self::Confluent)
+        }
+    }
+
+    /// Returns the user of the image, which applies if the pod sets none.
+    pub(super) fn image_user(self) -> RunAs {
+        let (user, group) = match self {
+            Self::Strimzi | Self::Bitnami => (1001, 0),
+            Self::Confluent | Self::Apache => (1000, 1000),
+        };
+        RunAs { user, group: Some(group) }
+    }
+
+    /// Returns the log dirs that the vendor uses unless they are configured.
+    fn default_log_dirs(self, pod: &BrokerPod<'_>) -> Vec<PathBuf> {
+        // Each of these mounts a data volume under a name that starts with `data`.
+        let data_mounts = items(pod.container, "/volumeMounts").iter().filter_map(|mount| {
+            let number = text(mount, "/name")?.strip_prefix("data")?.trim_start_matches('-');
+            let is_data = number.bytes().all(|byte| byte.is_ascii_digit());
+            if is_data { text(mount, "/mountPath").map(Path::new) } else { None }
+        });
+        let below = |name: &str| -> Vec<PathBuf> { data_mounts.map(|mount| mount.join(name)).collect() };
+        match self {
+            Self::Strimzi => {
+                let node_id = pod.name.rsplit('-').next().unwrap_or_default();
+                below(&format!("kafka-log{node_id}"))
+            }
+            Self::Bitnami => {
+                let dirs = below("data");
+                // The chart mounts its volume above the log dir. Other manifests may mount the log dir itself.
+                let is_chart = pod.label("app.kubernetes.io/managed-by") == Some("Helm");
+                if is_chart && dirs.len() == 1 { dirs } else { vec!["/bitnami/kafka/data".into()] }
+            }
+            Self::Confluent if pod.label(CONFLUENT_TYPE).is_some() => below("logs"),
+            Self::Confluent => vec!["/var/lib/kafka/data".into()],
+            // Its default is under /tmp, so a pod with a volume configures the log dirs somewhere.
+            Self::Apache => Vec::new(),
+        }
+    }
+
+    /// Returns the configuration, if the vendor mounts it complete. The others assemble it when the container starts.
+    pub(super) fn config(self, pod: &BrokerPod<'_>) -> Option<MountedConfig> {
+        if self != Self::Strimzi {
+            return None;
+        }
+        let mut mounts = items(pod.container, "/volumeMounts").iter();
+        let dir = mounts.find_map(|mount| {
+            let path = Path::new(text(mount, "/mountPath")?);
+            path.ends_with(STRIMZI_CONFIG_DIR).then_some((mount.get("name")?, path))
+        });
+        let (name, path) = dir?;
+        let mut volumes = items(pod.json, "/spec/volumes").iter();
+        let volume = volumes.find(|volume| volume.get("name") == Some(name) && volume.get("configMap").is_some())?;
+        Some(MountedConfig {
+            volume: volume.clone(),
+            mount: json!({ "name": name, "mountPath": path, "readOnly": true }),
+            file: path.join("server.config"),
+        })
+    }
+
+    /// Returns the Kafka version from Strimzi's annotation or the image's tag.
+    pub(super) fn kafka_version(self, pod: &BrokerPod<'_>) -> Option<KafkaVersion> {
+        let named = pod.image.split('@').next()?.rsplit('/').next()?;
+        let tag = named.split_once(':').map(|(_, tag)| tag);
+        let version = match self {
+            Self::Strimzi => {
+                let of_tag = || Some(tag?.split_once("kafka-")?.1);
+                pod.annotation("strimzi.io/kafka-version").or_else(of_tag)?
+            }
+            _ => tag?,
+        };
+        // A tag may go on with a build or an architecture, as in 3.9.0-debian-12-r1 or 7.9.1.arm64.
+        let numbers: Vec<&str> = version.split(['.', '-']).take(3).collect();
+        if numbers.len() < 3 || numbers.iter().any(|number| number.parse::<u16>().is_err()) {
+            return None;
+        }
+        let suffix = if self == Self::Confluent { "-ccs" } else { "" };
+        let jar = format!("kafka_2.13-{}{suffix}.jar", numbers.join("."));
+        Some(version_of_jar_name(&jar)?.version)
+    }
 }

@@ -7,15 +7,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::disk::{ReadOptions, ReadRateLimiter, RealStorage, Storage as _, VolumeSpace, pool_of};
-use crate::engine::{CompactionError, LogReader, read_kept_share, read_key_sample, read_key_usage};
+use crate::engine::{CompactionError, CompactionReader, read_kept_share, read_key_sample, read_key_usage};
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::volumes::pressure::pressure_on;
 use crate::plan::cleanup::{DeleteDelay, most_missing_for_copy};
 use crate::plan::retention::compacted_size::KeyBytes;
-use crate::plan::retention::kept_share::{KeptShare, cleaned_segments};
-use crate::plan::retention::key_sample::KeySample;
+use crate::plan::retention::kept_share::{KeptShare, KeySample, cleaned_segments};
 use crate::plan::retention::{HostRetention, LogFacts, RetainedLog};
 use crate::plan::volumes::CleanerChange;
 use crate::present::text;
@@ -207,7 +206,7 @@ impl KeyReader {
             !self.limiter.is_stopped()
         };
         let options = ReadOptions { pace: &self.limiter, keeps_cache: !self.is_broker_stopped, counter: &counter };
-        let usage = read_key_usage(&LogReader { storage: &RealStorage, dir, options, is_wanted: &is_wanted })?;
+        let usage = read_key_usage(&CompactionReader { storage: &RealStorage, dir, options, is_wanted: &is_wanted })?;
         Ok(KeyBytes {
             live: usage.live.bytes,
             overwritten: usage.overwritten.bytes,

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::cluster::{
+use crate::host::config_edits::ConfigEdits;
+use crate::host::topics::ReportedSettings;
+use crate::host::{BrokerCandidate, TopicSettings};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::metadata::{
     ConfigKey, ConfigLevels, ConfigPhase, ConfigSource, EffectiveSetting, InvalidConfig, LogConfig, MetadataImage,
     ReportedConfig, SettingsTable, misplaced_keys,
 };
-use crate::host::config_edits::ConfigEdits;
-use crate::host::topic_file::ReportedSettings;
-use crate::host::{Candidate, TopicSettings};
-use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::retention::{BrokerRules, cleaner_map_keys};
 use crate::settings::Overrides;
 use crate::terms::{KafkaVersion, TopicPartition};
@@ -36,7 +36,7 @@ pub(crate) struct EffectiveConfig {
 impl EffectiveConfig {
     /// Collects the levels of a broker.
     pub(crate) fn new(
-        candidate: &Candidate,
+        candidate: &BrokerCandidate,
         topics: &TopicSettings,
         broker_id: Option<i32>,
         version: KafkaVersion,
@@ -270,7 +270,7 @@ impl EffectiveConfig {
             }
         }
         for text in
-            crate::cluster::misplaced_broker_keys(self.image.as_deref(), self.broker_id, &self.server_properties)
+            crate::metadata::misplaced_broker_keys(self.image.as_deref(), self.broker_id, &self.server_properties)
         {
             findings.push(finding(text));
         }
@@ -296,9 +296,10 @@ fn value_here(answer: &ReportedConfig, local: Option<&EffectiveSetting>) -> Opti
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::cluster::LeveledValue;
     use ConfigSource::{AllBrokers, Broker, Default, Static, Topic};
+
+    use super::*;
+    use crate::metadata::LeveledValue;
 
     /// Returns which value counts: "theirs" or "ours", with its level.
     fn winner(theirs: ConfigSource, ours: &[ConfigSource]) -> (String, ConfigSource) {

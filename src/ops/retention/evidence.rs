@@ -5,22 +5,32 @@
 //! | this broker, asked while it runs | always |
 //! | a topic override | another broker, an intact metadata log, ZooKeeper or `--topic-config` gives it |
 //! | a dynamic broker config | the topic's overrides are known, and the metadata log is intact |
-//! | `server.properties` or Kafka's default | the topic's overrides are known, and this broker's `server.properties` was read and has not changed since the broker started |
+//! | `server.properties` or Kafka's default | the topic's overrides are known, and that file is current |
+//!
+//! The file is current if it is this broker's, was read, and has not changed since the broker started.
+//!
+//! A cleanup raises the log start offset, and Kafka then deletes the remote segments below it too. So any sign of
+//! tiered storage protects a topic, unless its settings prove that it is not tiered.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::EffectiveConfig;
-use super::tiering::{Tiering, TieringSigns};
-use crate::cluster::{ConfigSource, LogConfigValue, TopicImage};
 use crate::engine::topic_id;
-use crate::host::topic_file::has_unknown_key;
-use crate::host::topics::MetadataDamage;
+use crate::format::remote_log_metadata::REMOTE_METADATA_TOPIC;
+use crate::host::topics::{MetadataDamage, has_unknown_key, topics_on_disk};
 use crate::host::{Host, TopicSettings};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::retention::{LogFacts, PolicyEvidence, RetainedLog, RetentionEvidence};
+use crate::metadata::{ConfigSource, LogConfigValue, TopicImage};
+use crate::plan::retention::{LogFacts, PolicyEvidence, RetainedLog, RetentionEvidence, is_internal};
 use crate::present::text::topic_list;
 use crate::settings::topic_config::TopicEntry;
+
+const INDEX_CACHE: &str = "remote-log-index-cache";
+const CONFLUENT_PREFIX: &str = "confluent.tier.";
+const CONFLUENT_FEATURE: &str = "confluent.tier.feature";
+const CONFLUENT_STATE_TOPIC: &str = "_confluent-tier-state";
+/// The topic setting that turns on Confluent's tiered storage.
+pub(crate) const CONFLUENT_TIER_ENABLE: &str = "confluent.tier.enable";
 
 /// How little is known of a topic's settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,7 +43,7 @@ pub(crate) enum Unsure {
 
 /// The topics whose retention is unknown, and the findings that explain it.
 #[derive(Debug, Default)]
-pub(crate) struct Assessment {
+pub(crate) struct RetentionAssessment {
     pub(crate) unsure: BTreeMap<String, Unsure>,
     pub(crate) findings: Vec<Finding>,
 }
@@ -44,18 +54,18 @@ pub(crate) fn assess(
     host: &Host,
     topics: &TopicSettings,
     config: &EffectiveConfig,
-) -> Assessment {
+) -> RetentionAssessment {
     let signs = TieringSigns::find(host, config);
     let mut by_topic: BTreeMap<String, Vec<&mut RetainedLog>> = BTreeMap::new();
     for log in logs {
         let topic = log.facts.topic_partition.topic.clone();
         by_topic.entry(topic).or_default().push(log);
     }
-    let mut assessment = Assessment::default();
+    let mut assessment = RetentionAssessment::default();
     let mut missing = MissingInputs::default();
     let mut suspected = Vec::new();
     for (topic, logs) in &mut by_topic {
-        let sources = Sources::of(topic, topics, config);
+        let sources = TopicSources::of(topic, topics, config);
         let Some(first) = logs.first() else { continue };
         let mut evidence = sources.evidence(first, logs.iter().any(|log| looks_compacted(&log.facts)));
         let tiering = signs.of_topic(first, config, sources.rules_out_tiering());
@@ -142,7 +152,7 @@ impl MissingInputs {
 }
 
 /// The sources that have settings of one topic.
-struct Sources<'a> {
+struct TopicSources<'a> {
     topic: &'a str,
     config: &'a EffectiveConfig,
     damage: Option<MetadataDamage>,
@@ -150,7 +160,7 @@ struct Sources<'a> {
     entry: Option<&'a TopicEntry>,
 }
 
-impl<'a> Sources<'a> {
+impl<'a> TopicSources<'a> {
     fn of(topic: &'a str, topics: &'a TopicSettings, config: &'a EffectiveConfig) -> Self {
         let image = topics.image.as_ref();
         Self {
@@ -261,4 +271,99 @@ impl<'a> Sources<'a> {
 /// Checks whether a log is internal, or one that the cleaner has worked on.
 fn looks_compacted(log: &LogFacts) -> bool {
     log.topic_partition.topic.starts_with("__") || log.cleaner_offset.is_some()
+}
+
+/// Whether a topic uses tiered storage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Tiering {
+    None,
+    /// The topic has `remote.storage.enable=true`.
+    Apache,
+    /// The topic has a `confluent.tier.*` setting.
+    Confluent,
+    /// The broker uses tiered storage, and the topic's settings do not rule it out.
+    Suspected,
+}
+
+/// The signs of tiered storage on a broker, each as a phrase for a message.
+#[derive(Debug)]
+struct TieringSigns {
+    apache: Option<String>,
+    confluent: Option<String>,
+}
+
+impl TieringSigns {
+    fn find(host: &Host, config: &EffectiveConfig) -> Self {
+        let on_disk = topics_on_disk(&host.log_dirs);
+        let topic = |name: &str| {
+            let is_here = on_disk.contains(name);
+            is_here.then(|| format!("a log dir holds {name}"))
+        };
+        let mut caches = host.log_dirs.iter().map(|dir| dir.join(INDEX_CACHE));
+        let cache = caches.find(|path| path.symlink_metadata().is_ok());
+        let enabled = config.broker_rules().remote_storage;
+        let apache = enabled
+            .then(|| "remote.log.storage.system.enable is true".to_owned())
+            .or_else(|| cache.map(|path| format!("{} exists", path.display())))
+            .or_else(|| topic(REMOTE_METADATA_TOPIC));
+        let settings = config.broker_settings_with_prefix(CONFLUENT_PREFIX);
+        let is_off = settings.get(CONFLUENT_FEATURE).is_some_and(|value| is_false(value));
+        let set = settings.iter().find(|(_, value)| !is_off && !is_false(value));
+        let confluent = set
+            .map(|(key, _)| format!("the broker sets {}", key.escape_debug()))
+            .or_else(|| topic(CONFLUENT_STATE_TOPIC));
+        Self { apache, confluent }
+    }
+
+    /// Decides whether the topic of `log` is tiered. `settings_complete` is true if all its overrides and the broker's own
+    /// settings were read.
+    fn of_topic(&self, log: &RetainedLog, config: &EffectiveConfig, settings_complete: bool) -> Tiering {
+        let topic = &log.facts.topic_partition.topic;
+        let confluent = config.topic_settings_with_prefix(topic, CONFLUENT_PREFIX);
+        let enable = log.config.remote_storage_enable;
+        // Apache Kafka does not tier compacted topics. Confluent does, and it can enable tiering as a broker default.
+        let may_be_apache = self.apache.is_some()
+            && !settings_complete
+            && enable.source != ConfigSource::Topic
+            && !log.limits.policy.compacts();
+        let may_be_confluent = self.confluent.is_some() && !confluent.contains_key(CONFLUENT_TIER_ENABLE);
+        if is_internal(topic) {
+            Tiering::None
+        } else if enable.value {
+            Tiering::Apache
+        } else if confluent.values().any(|value| !is_false(value)) {
+            Tiering::Confluent
+        } else if may_be_apache || may_be_confluent {
+            Tiering::Suspected
+        } else {
+            Tiering::None
+        }
+    }
+
+    /// Returns the finding that explains why `suspected` topics are protected.
+    fn finding(&self, suspected: &[&str]) -> Option<Finding> {
+        if suspected.is_empty() {
+            return None;
+        }
+        let (sign, next) = match (&self.confluent, &self.apache) {
+            (Some(sign), _) => (
+                sign,
+                "If a topic is not tiered, add the line TOPIC confluent.tier.enable=false to --topic-config FILE.",
+            ),
+            (None, sign) => (
+                sign.as_ref()?,
+                "Pass --config FILE, and --bootstrap HOST:PORT if this broker has no metadata log. Or add the line \
+                 TOPIC remote.storage.enable=false to --topic-config FILE.",
+            ),
+        };
+        let text = format!(
+            "topic {} may use tiered storage, because {sign}. krescue deletes no segments of such topics.",
+            topic_list(suspected.iter().copied())
+        );
+        Some(Finding::new(FindingCode::TieredStorage, Severity::Warning, text).next(next))
+    }
+}
+
+fn is_false(value: &str) -> bool {
+    value.trim().eq_ignore_ascii_case("false")
 }

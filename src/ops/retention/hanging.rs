@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::EffectiveConfig;
 use crate::client::{Client, ClusterMetadata};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::admin::workflow::kafka_options;
+use crate::ops::admin::commands::kafka_options;
 use crate::ops::cluster::ReportedLogs;
 use crate::ops::cluster::transactions::transactions_of;
 use crate::ops::offline::planning_options;

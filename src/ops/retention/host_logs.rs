@@ -1,77 +1,39 @@
-//! Reads the segments and the retention settings of all partitions on this host.
+//! Reads the segments and the retention settings of all partitions on this host, as far as a question needs them.
+//!
+//! The leaders report which local segments are in tiered storage. Without them, `__remote_log_metadata` is read from
+//! disk.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::evidence::assess;
-use super::extent::Extent;
 use super::hanging::report_hanging;
-use super::uploads::add_uploads;
 use super::{EffectiveConfig, Unsure};
-use crate::cluster::{LogConfig, MetadataImage, SettingsTable};
-use crate::engine::{BrokerActivity, RetentionSpec, read_retention_with_times};
+use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
+use crate::engine::{
+    AgeCheck, EndNeed, Frontier, LogDirUse, Reading, RemoteLogsRequest, RetentionSpec, read_lineage, read_remote_logs,
+    read_retention_with_times,
+};
 use crate::host::launch::log_of_process;
-use crate::host::topic_file::overruled;
+use crate::host::topics::overruled;
 use crate::host::zookeeper::ZooKeeperReading;
-use crate::host::{Host, Presence};
+use crate::host::{Host, HostBrokerState};
 use crate::log::{Finding, FindingCode, Severity};
+use crate::metadata::{ConfigKey, LogConfig, MetadataImage, SettingsTable};
 use crate::observe::ProcessIdentity;
 use crate::observe::server_log::CleanerLog;
 use crate::ops::cluster::ReportedLogs;
 use crate::ops::{Context, OpError};
 use crate::plan::retention::surprise::LateWrite;
+use crate::plan::retention::uploads::Lineage;
 use crate::plan::retention::{
-    BrokerRules, CheckpointTimes, CleanerGaveUp, FactSources, HostRetention, LogFacts, Placement, RetainedLog,
-    RetentionLimits,
+    BrokerRules, CheckpointTimes, CleanerGaveUp, FactSources, HostRetention, LogFacts, LogRole, RetainedLog,
+    RetentionLimits, TopicPlacement, WhatIf,
 };
+use crate::plan::{PlanKind, RecoveryPlan, Verdict};
 use crate::present::text::topic_list;
-use crate::terms::{Timestamp, TopicPartition};
-
-/// Returns the warning that the topic overrides are unknown.
-fn unknown_overrides(zookeeper: Option<&ZooKeeperReading>) -> Finding {
-    let why = zookeeper.and_then(|reading| reading.cluster().err());
-    let no_log = "this host has no readable KRaft metadata log. A broker in ZooKeeper mode has none";
-    let text = format!("Topic overrides are unknown: {}.", why.as_deref().unwrap_or(no_log));
-    Finding::new(FindingCode::TopicConfigUnknown, Severity::Warning, text).next(
-        "Save the output of kafka-topics.sh --describe or kafka-configs.sh --describe and pass it \
-         with --topic-config FILE. If a broker is running, use --bootstrap HOST:PORT.",
-    )
-}
-
-/// Returns a warning if the broker refused to describe some topics. `has_files` says whether files have their settings.
-fn settings_refused(live: &ReportedLogs, has_files: bool) -> Option<Finding> {
-    let (_, code) = live.refused.first_key_value()?;
-    let names = topic_list(live.refused.keys().map(String::as_str));
-    let instead = if has_files {
-        "krescue uses the values on disk, which may be out of date"
-    } else {
-        "Their overrides are not on disk either, so they are unknown"
-    };
-    let text = format!("The broker did not return the settings of {names} ({code}). {instead}.");
-    let finding = Finding::new(FindingCode::TopicConfigUnknown, Severity::Warning, text);
-    Some(finding.next("Connect as a user with DESCRIBE_CONFIGS on topics: --command-config FILE."))
-}
-
-/// Reads the log cleaner's errors since the running broker started. A restart makes the cleaner try again.
-pub(crate) fn cleaner_log(host: &Host) -> CleanerLog {
-    let proc = Path::new("/proc");
-    let read = |pid| {
-        let log = log_of_process(pid).ok().flatten()?;
-        let began = ProcessIdentity::of(proc, pid).and_then(|life| life.began_ms(proc));
-        Some(CleanerLog::read(&log, began))
-    };
-    host.presence.pid().and_then(read).unwrap_or_default()
-}
-
-fn dead_cleaner(cause: &str) -> Finding {
-    let text = format!(
-        "A log cleaner thread crashed and is not restarted. Its partitions are not compacted, and \
-         compact,delete partitions are not trimmed ({cause})."
-    );
-    Finding::new(FindingCode::CleanerGaveUp, Severity::Warning, text)
-        .next("Fix the cause, then restart the broker when preflight --stop allows it.")
-}
+use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The partitions of a host, with everything that retention depends on.
 #[derive(Debug, Clone)]
@@ -91,40 +53,91 @@ pub(crate) struct HostLogs {
     pub sources: FactSources,
 }
 
-/// Combines the files of a partition with its settings and its metadata.
-fn retained_log(
-    facts: LogFacts,
-    config: &Arc<LogConfig>,
-    broker: BrokerRules,
-    image: Option<&MetadataImage>,
-    broker_id: Option<i32>,
-) -> RetainedLog {
-    let topic = &facts.topic_partition.topic;
-    let in_image = image.and_then(|image| image.partition(&facts.topic_partition));
-    RetainedLog {
-        config: Arc::clone(config),
-        // A broker that holds a tiered topic has tiered storage enabled, whether or not its configuration was read.
-        limits: RetentionLimits::of(topic, config, BrokerRules { remote_storage: true, ..broker }),
-        gave_up: None,
-        leads: in_image.zip(broker_id).map(|(partition, id)| partition.leader == Some(id)),
-        placement: image.zip(in_image).and_then(|(image, partition)| {
-            Some(Placement {
-                partitions: image.topic(topic)?.partitions.numbered().len() as u64,
-                replicas: partition.replicas.len() as u64,
-            })
-        }),
-        facts,
-    }
+/// What a reading of the partitions must answer.
+#[derive(Clone, Copy)]
+pub(crate) enum Extent<'a> {
+    /// Every segment gets its verdict and the reason.
+    Everything,
+    /// The same, but the closed segments of these partitions were read already.
+    Since(&'a [&'a LogFacts]),
+    /// Only what the next retention pass deletes is needed. Segments that the plan has scanned are not read again.
+    NextPass(Option<&'a RecoveryPlan>),
+    /// The log ends are needed too, and what other limits would delete from the named topics and partitions.
+    Cleanup(&'a [String], WhatIf, EndNeed),
 }
 
-/// Records whether the log cleaner has died, or has marked the partition as uncleanable.
-fn with_cleaner_error(mut log: RetainedLog, cleaner: &CleanerLog) -> RetainedLog {
-    let mut given_up = cleaner.given_up.iter();
-    let found = given_up.find(|of| of.partition == log.facts.topic_partition);
-    log.limits.cleaner_gave_up = found.is_some();
-    log.limits.evidence.cleaner_died = cleaner.died.is_some();
-    log.gave_up = found.map(|of| CleanerGaveUp { at: of.at.clone(), cause: of.cause.clone() });
-    log
+impl<'a> Extent<'a> {
+    fn earlier(self) -> &'a [&'a LogFacts] {
+        if let Self::Since(logs) = self { logs } else { &[] }
+    }
+
+    fn ages(self) -> AgeCheck {
+        match self {
+            Self::Cleanup(..) => AgeCheck::Correct,
+            Self::NextPass(Some(plan)) if plan.act == PlanKind::Recover => AgeCheck::ReportSuspects,
+            Self::NextPass(_) | Self::Everything | Self::Since(_) => AgeCheck::ReportExpired,
+        }
+    }
+
+    /// Returns the engine's lookup of how far to read.
+    fn frontiers(
+        self,
+        config: &'a EffectiveConfig,
+        live: Option<&'a ReportedLogs>,
+        now: Timestamp,
+        skips_batches: bool,
+    ) -> impl Fn(&TopicPartition, &str) -> Option<Frontier<'a>> + Sync {
+        let mut scanned = HashMap::new();
+        if let Self::NextPass(Some(plan)) = self {
+            let logs = plan
+                .partitions()
+                .filter(|log| matches!(log.verdict, Verdict::Nothing | Verdict::Recover | Verdict::Ask(_)));
+            scanned.extend(logs.map(|log| match (&log.verdict, log.segments.split_last()) {
+                // A decision can keep the records after the damage.
+                (Verdict::Ask(_), Some((active, closed))) if active.valid_bytes < Some(active.bytes) => {
+                    (&*log.dir_name, closed)
+                }
+                _ => (&*log.dir_name, log.segments.as_slice()),
+            }));
+        }
+        let rules = BrokerRules { remote_storage: true, ..config.broker_rules() };
+        let by_topic = Mutex::new(HashMap::new());
+        move |partition, dir_name| {
+            let topic = partition.topic.as_str();
+            let what_if = match self {
+                Self::Everything | Self::Since(_) => return None,
+                Self::Cleanup(names, limits, _)
+                    if names.is_empty() || names.iter().any(|name| name.starts_with(topic)) =>
+                {
+                    limits
+                }
+                _ => WhatIf::default(),
+            };
+            let mut by_topic = by_topic.lock().unwrap_or_else(PoisonError::into_inner);
+            let own: RetentionLimits = *by_topic
+                .entry(topic.to_owned())
+                .or_insert_with(|| RetentionLimits::of(topic, &config.of(topic).0, rules));
+            let stricter = |limit: i64, other: Option<i64>| {
+                let limits = other.into_iter().chain([limit]);
+                limits.filter(|limit| *limit >= 0 && own.deletes()).min()
+            };
+            let max_bytes = stricter(own.retention_bytes, what_if.retention_bytes);
+            // The size limit waits for a compaction that is due, and that depends on every segment.
+            let needs_all = own.policy.compacts() && max_bytes.is_some() && !skips_batches;
+            let max_age = stricter(own.retention_ms, what_if.retention_ms);
+            let log_start = live.and_then(|live| live.log_starts.get(partition));
+            Some(Frontier {
+                expired_before: max_age.map(|ms| Timestamp(now.0.saturating_sub(ms))),
+                max_bytes: max_bytes.map(i64::unsigned_abs),
+                log_start: log_start.copied().unwrap_or_default(),
+                end: if let Self::Cleanup(.., end) = self { end } else { EndNeed::Never },
+                ages: self.ages(),
+                needs_all,
+                reading: if skips_batches { Reading::Structure } else { Reading::AsBoot },
+                scanned: scanned.get(dir_name).copied().unwrap_or_default(),
+            })
+        }
+    }
 }
 
 /// Reads the logs of a broker for retention, with the settings of the cluster that `--bootstrap` names, if any. A cluster that
@@ -153,15 +166,6 @@ pub(crate) fn ask_and_read(
         read.sources.silence = Some(why);
     }
     Ok(read)
-}
-
-/// Returns the warning that the brokers could not be queried.
-fn cluster_unreachable(why: &str) -> Finding {
-    let text = format!("The brokers could not be queried, so krescue uses the files on disk: {why}");
-    Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text).next(
-        "High watermarks, log start offsets and settings may be out of date. Pass a running \
-         broker with --bootstrap.",
-    )
 }
 
 /// Reads the segments and settings of the selected partitions, as far as `extent` needs them. The answers of the
@@ -230,7 +234,8 @@ pub(crate) fn read_logs(
         .collect();
     findings.extend(cleaner.died.map(|cause| (None, dead_cleaner(&cause))));
     findings.extend(reading.findings.into_iter().map(|(dir, finding)| (Some(dir), finding)));
-    let mut retention = HostRetention { logs, broker, now: context.now, is_served: host.presence != Presence::Down };
+    let mut retention =
+        HostRetention { logs, broker, now: context.now, is_served: host.presence != HostBrokerState::Down };
     report_hanging(context, &config, live, &mut retention, reading.newest_write);
     Ok(HostLogs {
         host: retention,
@@ -241,6 +246,96 @@ pub(crate) fn read_logs(
         settings,
         sources: FactSources { from_zookeeper: topics.is_zookeeper, ..sources(live, reading.checkpoints, metadata) },
     })
+}
+
+/// Returns the warning that the topic overrides are unknown.
+fn unknown_overrides(zookeeper: Option<&ZooKeeperReading>) -> Finding {
+    let why = zookeeper.and_then(|reading| reading.cluster().err());
+    let no_log = "this host has no readable KRaft metadata log. A broker in ZooKeeper mode has none";
+    let text = format!("Topic overrides are unknown: {}.", why.as_deref().unwrap_or(no_log));
+    Finding::new(FindingCode::TopicConfigUnknown, Severity::Warning, text).next(
+        "Save the output of kafka-topics.sh --describe or kafka-configs.sh --describe and pass it \
+         with --topic-config FILE. If a broker is running, use --bootstrap HOST:PORT.",
+    )
+}
+
+/// Returns a warning if the broker refused to describe some topics. `has_files` says whether files have their settings.
+fn settings_refused(live: &ReportedLogs, has_files: bool) -> Option<Finding> {
+    let (_, code) = live.refused.first_key_value()?;
+    let names = topic_list(live.refused.keys().map(String::as_str));
+    let instead = if has_files {
+        "krescue uses the values on disk, which may be out of date"
+    } else {
+        "Their overrides are not on disk either, so they are unknown"
+    };
+    let text = format!("The broker did not return the settings of {names} ({code}). {instead}.");
+    let finding = Finding::new(FindingCode::TopicConfigUnknown, Severity::Warning, text);
+    Some(finding.next("Connect as a user with DESCRIBE_CONFIGS on topics: --command-config FILE."))
+}
+
+/// Reads the log cleaner's errors since the running broker started. A restart makes the cleaner try again.
+pub(crate) fn cleaner_log(host: &Host) -> CleanerLog {
+    let proc = Path::new("/proc");
+    let read = |pid| {
+        let log = log_of_process(pid).ok().flatten()?;
+        let began = ProcessIdentity::of(proc, pid).and_then(|life| life.began_ms(proc));
+        Some(CleanerLog::read(&log, began))
+    };
+    host.presence.pid().and_then(read).unwrap_or_default()
+}
+
+fn dead_cleaner(cause: &str) -> Finding {
+    let text = format!(
+        "A log cleaner thread crashed and is not restarted. Its partitions are not compacted, and \
+         compact,delete partitions are not trimmed ({cause})."
+    );
+    Finding::new(FindingCode::CleanerGaveUp, Severity::Warning, text)
+        .next("Fix the cause, then restart the broker when preflight --stop allows it.")
+}
+
+/// Combines the files of a partition with its settings and its metadata.
+fn retained_log(
+    facts: LogFacts,
+    config: &Arc<LogConfig>,
+    broker: BrokerRules,
+    image: Option<&MetadataImage>,
+    broker_id: Option<i32>,
+) -> RetainedLog {
+    let topic = &facts.topic_partition.topic;
+    let in_image = image.and_then(|image| image.partition(&facts.topic_partition));
+    RetainedLog {
+        config: Arc::clone(config),
+        // A broker that holds a tiered topic has tiered storage enabled, whether or not its configuration was read.
+        limits: RetentionLimits::of(topic, config, BrokerRules { remote_storage: true, ..broker }),
+        gave_up: None,
+        leads: in_image.zip(broker_id).map(|(partition, id)| partition.leader == Some(id)),
+        placement: image.zip(in_image).and_then(|(image, partition)| {
+            Some(TopicPlacement {
+                partitions: image.topic(topic)?.partitions.numbered().len() as u64,
+                replicas: partition.replicas.len() as u64,
+            })
+        }),
+        facts,
+    }
+}
+
+/// Records whether the log cleaner has died, or has marked the partition as uncleanable.
+fn with_cleaner_error(mut log: RetainedLog, cleaner: &CleanerLog) -> RetainedLog {
+    let mut given_up = cleaner.given_up.iter();
+    let found = given_up.find(|of| of.partition == log.facts.topic_partition);
+    log.limits.cleaner_gave_up = found.is_some();
+    log.limits.evidence.cleaner_died = cleaner.died.is_some();
+    log.gave_up = found.map(|of| CleanerGaveUp { at: of.at.clone(), cause: of.cause.clone() });
+    log
+}
+
+/// Returns the warning that the brokers could not be queried.
+fn cluster_unreachable(why: &str) -> Finding {
+    let text = format!("The brokers could not be queried, so krescue uses the files on disk: {why}");
+    Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text).next(
+        "High watermarks, log start offsets and settings may be out of date. Pass a running \
+         broker with --bootstrap.",
+    )
 }
 
 /// Notes in each partition the write whose records arrived with almost no retention left.
@@ -304,11 +399,139 @@ fn sources(
 }
 
 /// Returns whether a broker may be using the log dirs, which limits the read rate.
-fn beside(context: &Context, presence: &Presence) -> BrokerActivity {
+fn beside(context: &Context, presence: &HostBrokerState) -> LogDirUse {
     match presence {
-        Presence::Down => BrokerActivity::Nobody,
-        Presence::Running { .. } | Presence::Unknown { .. } => {
-            BrokerActivity::LiveBroker { bytes_per_second: Some(context.settings.live_read_rate.value) }
+        HostBrokerState::Down => LogDirUse::Nobody,
+        HostBrokerState::Running { .. } | HostBrokerState::Unknown { .. } => {
+            LogDirUse::LiveBroker { bytes_per_second: Some(context.settings.live_read_rate.value) }
         }
     }
+}
+
+/// Sets the upload state and the log start offset of each tiered log. Returns the findings about the metadata topic.
+fn add_uploads(
+    context: &Context,
+    host: &Host,
+    logs: &mut [RetainedLog],
+    live: Option<&ReportedLogs>,
+    is_wanted: &(dyn Fn() -> bool + Sync),
+) -> Vec<Finding> {
+    let is_tiered = |log: &&mut RetainedLog| {
+        log.limits.tiered && log.config.remote_storage_enable.value && log.facts.role == LogRole::Current
+    };
+    let mut tiered = Vec::new();
+    let mut partitions = BTreeMap::new();
+    for log in logs.iter_mut().filter(is_tiered) {
+        let facts = &log.facts;
+        let reported = live.and_then(|live| live.uploads.get(&facts.topic_partition));
+        log.limits.evidence.uploaded_until = reported.copied();
+        let dir = facts.log_dir.join(&facts.dir_name);
+        let lineage = read_lineage(host.disk(), &dir);
+        let lineage = if reported.is_none() { lineage } else { None };
+        let first = facts.segments.first().map(|segment| segment.base_offset);
+        let local_start = first.unwrap_or(Offset::ZERO).max(facts.log_start_offset);
+        if let Some(lineage) = &lineage {
+            let id = (lineage.topic_id, facts.topic_partition.partition);
+            partitions.insert(id, local_start);
+        }
+        tiered.push((log, lineage, local_start));
+    }
+    if tiered.is_empty() {
+        return Vec::new();
+    }
+    let rate = context.settings.live_read_rate.value;
+    let request = RemoteLogsRequest {
+        log_dirs: &host.log_dirs,
+        partitions: &partitions,
+        bytes_per_second: (!host.presence.is_down()).then_some(rate),
+        is_wanted,
+    };
+    let remote = read_remote_logs(host.disk(), &request);
+    for (log, lineage, local_start) in tiered {
+        let partition = &log.facts.topic_partition;
+        if let Some(lineage) = lineage {
+            let known = remote.logs.get(&(lineage.topic_id, partition.partition));
+            log.limits.evidence.uploaded_until = known.map(|known| known.uploaded_until(&lineage, local_start));
+        }
+        // Kafka does not raise the log start offset of a tiered log to its first local segment.
+        if !live.is_some_and(|live| live.log_starts.contains_key(partition)) {
+            let checkpointed = remote.log_starts.get(partition);
+            log.facts.log_start_offset = checkpointed.copied().unwrap_or(Offset::ZERO);
+        }
+    }
+    let findings = remote.unusable.iter().map(|(dir, why)| {
+        let text = format!(
+            "The upload state in {} cannot be read ({why}). Segments that only it knows count as not uploaded.",
+            dir.display()
+        );
+        Finding::new(FindingCode::TieredStorage, Severity::Warning, text)
+            .next("Ask the leaders instead with --bootstrap HOST:PORT (Kafka 3.9 and later).")
+    });
+    findings.collect()
+}
+
+/// Asks the leaders how much of this host's tiered partitions is uploaded. A partition without an answer is left out.
+pub(crate) async fn ask_uploads(client: &Client, host: &Host, logs: &mut ReportedLogs) {
+    let tiered = logs.settings.iter().filter(|(_, settings)| {
+        let enable = settings.get(ConfigKey::REMOTE_STORAGE_ENABLE.topic);
+        enable.is_some_and(|setting| setting.value.eq_ignore_ascii_case("true"))
+    });
+    let topics: Vec<String> = tiered.map(|(topic, _)| topic.clone()).collect();
+    if topics.is_empty() {
+        return;
+    }
+    let Ok(metadata) = client.metadata(Some(&topics)).await else {
+        return;
+    };
+    for (leader, replicas) in local_replicas(&metadata, host) {
+        let partitions: Vec<TopicPartition> = replicas.keys().cloned().collect();
+        let starts = client.offsets(leader, OffsetSpec::LogStart, &partitions);
+        for (partition, answer) in starts.await.unwrap_or_default() {
+            // The replica itself reported only where its local segments start.
+            if let (Some(local), Ok(Some(start))) = (logs.log_starts.get_mut(&partition), answer) {
+                *local = start.min(*local);
+            }
+        }
+        logs.uploads.extend(uploaded_by(client, leader, &replicas).await);
+    }
+}
+
+/// Returns the partitions of `metadata` that this host has under the same topic id, by leader.
+fn local_replicas(metadata: &ClusterMetadata, host: &Host) -> BTreeMap<i32, BTreeMap<TopicPartition, Lineage>> {
+    let mut by_leader: BTreeMap<i32, BTreeMap<_, _>> = BTreeMap::new();
+    for (partition, known) in &metadata.partitions {
+        let mut dirs = host.log_dirs.iter();
+        let local = dirs.find_map(|dir| read_lineage(host.disk(), &dir.join(partition.to_string())));
+        let local = local.filter(|lineage| metadata.topic_ids.get(&partition.topic) == Some(&lineage.topic_id));
+        if let Some((leader, local)) = known.leader.zip(local) {
+            let replicas = by_leader.entry(leader).or_default();
+            replicas.insert(partition.clone(), local);
+        }
+    }
+    by_leader
+}
+
+/// Returns for each replica the offset up to which it equals its `leader`, and the leader has uploaded.
+async fn uploaded_by(
+    client: &Client,
+    leader: i32,
+    replicas: &BTreeMap<TopicPartition, Lineage>,
+) -> Vec<(TopicPartition, Offset)> {
+    let partitions: Vec<TopicPartition> = replicas.keys().cloned().collect();
+    let latest_epochs = replicas.iter().filter_map(|(partition, local)| {
+        Some(EpochRequest { partition: partition.clone(), epoch: local.epochs.last()?.epoch })
+    });
+    let latest_epochs: Vec<_> = latest_epochs.collect();
+    let uploaded = client.last_tiered_offsets(leader, &partitions).await;
+    let ends = client.epoch_ends(leader, &latest_epochs).await;
+    let ends = ends.unwrap_or_default();
+    let uploaded = uploaded.unwrap_or_default().into_iter();
+    uploaded
+        .filter_map(|(partition, last)| {
+            let end = ends.get(&partition)?.ok()?;
+            let local = replicas.get(&partition)?;
+            let shared = local.shared_with_leader(end.epoch?, end.end?)?;
+            Some((partition, shared.min(last.plus(1))))
+        })
+        .collect()
 }

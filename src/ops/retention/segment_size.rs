@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use crate::disk::{VolumeSpace, pool_of};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::retention::RetainedLog;
-use crate::plan::retention::segment_size::{OversizedSegments, oversized_segments};
+use crate::plan::retention::host::{OversizedSegments, oversized_segments};
 use crate::present::text::bytes;
 use crate::terms::{Order, shell};
 

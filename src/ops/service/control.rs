@@ -4,10 +4,10 @@ use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use super::{container, removal};
+use super::container;
 use crate::engine::{AuditAction, JobState, audit_confirmed};
 use crate::host::launch::BrokerService;
-use crate::host::{Host, Presence, presence_of};
+use crate::host::{Host, HostBrokerState, broker_state_of};
 use crate::observe::container_engine::ContainerEngine;
 use crate::observe::protected_program;
 use crate::ops::offline::gate::check_may_change;
@@ -41,7 +41,7 @@ pub(crate) fn check(context: &Context, host: &Host, action: ServiceAction) -> Re
     {
         check_may_change(context, &line.to_string(), Some(cause))?;
     }
-    if let Some(problem) = removal::obstacle(host, action) {
+    if let Some(problem) = container::removal_obstacle(host, action) {
         return Err(OpError::refused(problem.finding.text).hint(problem.finding.next));
     }
     check_service(context, host)?;
@@ -52,10 +52,10 @@ pub(crate) fn check(context: &Context, host: &Host, action: ServiceAction) -> Re
     if let Some(job) = host.last_job(context).filter(|job| job.state == JobState::Running) {
         return Err(OpError::refused(format!("job {} is changing the log dirs", job.id)).hint("Wait for its end."));
     }
-    match presence_of(&host.candidate, &host.guarded) {
-        Presence::Down => Ok(()),
-        Presence::Running { how, .. } => Err(OpError::refused(format!("the log dirs are in use: {how}"))),
-        Presence::Unknown { why } => {
+    match broker_state_of(&host.candidate, &host.guarded) {
+        HostBrokerState::Down => Ok(()),
+        HostBrokerState::Running { how, .. } => Err(OpError::refused(format!("the log dirs are in use: {how}"))),
+        HostBrokerState::Unknown { why } => {
             Err(OpError::refused(format!("it is unknown whether the broker is running: {why}")))
         }
     }
@@ -134,7 +134,7 @@ fn run_calls(host: &Host, order: &ServiceOrder) -> Result<String, OpError> {
         };
     }
     if order.action == ServiceAction::Stop
-        && let Some(pid) = presence_of(&host.candidate, &host.guarded).pid()
+        && let Some(pid) = broker_state_of(&host.candidate, &host.guarded).pid()
     {
         return Err(OpError::failed(format!("the service has stopped, but process {pid} still uses the log dirs"))
             .hint("It may be shutting down, or may have been started in another way."));

@@ -1,8 +1,7 @@
 //! Starts and stops the broker through its service manager. The command line prints a command that does what the dashboard does.
 
-mod container;
+pub(crate) mod container;
 pub(crate) mod control;
-pub(crate) mod removal;
 pub(crate) mod unattended;
 
 use crate::host::Host;
@@ -21,7 +20,7 @@ pub(crate) fn command(host: &Host, action: ServiceAction) -> Option<ServiceComma
     use BrokerService::{Container, Pod, Supervisord, Systemd};
     use ServiceAction::{Start, Stop};
 
-    if removal::obstacle(host, action).is_some() {
+    if container::removal_obstacle(host, action).is_some() {
         return None;
     }
     let call = |words: &[&str]| vec![words.iter().copied().map(str::to_owned).collect::<Vec<_>>()];
@@ -52,13 +51,13 @@ pub(crate) fn command_line(host: &Host, action: ServiceAction) -> Option<String>
 
 /// Returns the line that stops the broker, or else the advice not to stop it unprepared.
 pub(crate) fn stop_line(host: &Host) -> Option<String> {
-    let advice = removal::obstacle(host, ServiceAction::Stop).map(|_| save_first());
+    let advice = container::removal_obstacle(host, ServiceAction::Stop).map(|_| save_first());
     advice.or_else(|| command_line(host, ServiceAction::Stop))
 }
 
 /// Returns [`stop_line`] for a repair. It also keeps other units of systemd from starting the broker.
 pub(crate) fn hold_line(host: &Host) -> Option<String> {
-    let is_harmless = removal::obstacle(host, ServiceAction::Stop).is_none();
+    let is_harmless = container::removal_obstacle(host, ServiceAction::Stop).is_none();
     match (&host.launch.service, &host.candidate.unit) {
         (Some(BrokerService::Systemd(unit)), _) | (None, Some(unit)) if is_harmless => {
             Some(UnitCommands::of(unit).hold)

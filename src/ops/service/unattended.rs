@@ -4,10 +4,10 @@ use std::time::{Duration, Instant};
 
 use crate::disk::Volume;
 use crate::host::ports::is_dedicated_controller;
-use crate::host::{chosen_node, find_candidates, only_candidate, presence_of};
+use crate::host::{broker_state_of, chosen_node, find_candidates, only_candidate};
 use crate::observe::UnitCommands;
 use crate::ops::{Context, OpError};
-use crate::settings::{Source, Sourced};
+use crate::settings::{SettingSource, Sourced};
 
 /// systemd waits this long for a device.
 const MOUNT_TIMEOUT: Duration = Duration::from_secs(90);
@@ -23,7 +23,7 @@ pub(crate) fn without_controllers(context: &Context) -> Context {
         let (controllers, brokers): (Vec<_>, Vec<_>) =
             nodes.into_iter().partition(|node| is_dedicated_controller(&node.broker));
         if let ([_, ..], [broker]) = (controllers.as_slice(), brokers.as_slice()) {
-            let named = |path| Sourced::new(path, Source::Flag { name: "--config" });
+            let named = |path| Sourced::new(path, SettingSource::Flag { name: "--config" });
             context.settings.config = broker.broker.path.clone().map(named);
         }
     }
@@ -37,7 +37,7 @@ pub(crate) fn await_stopped_broker(context: &Context) -> Result<bool, OpError> {
     // A controller that was not named may hide a broker that the search has missed.
     let is_meant =
         !is_dedicated_controller(&node.broker) || context.settings.config.is_some() || chosen_node().is_some();
-    if is_meant && presence_of(&node, log_dirs).is_running() {
+    if is_meant && broker_state_of(&node, log_dirs).is_running() {
         return Ok(false);
     }
     if let Some(unit) = node.unit.as_ref().filter(|unit| UnitCommands::has_drop_in(unit)) {

@@ -1,17 +1,19 @@
 //! The simulated broker of this host, from its startup to its shutdown.
+//!
+//! The logs are so small that a startup is stretched to a time in which it can be watched. On a full volume, a
+//! simulated supervisor keeps starting the broker and writes the server log of those startups.
 
-use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+use std::{fs, io};
 
-use super::cluster::Cluster;
-use super::peers::Producer;
-use super::replica::{Replica, date};
-use super::startup::Startup;
-use super::{Outcome, Script};
+use super::cluster::{Cluster, Producer};
+use super::replica::{SimulatedReplica, append, date};
+use super::{Outcome, ScenarioScript, TICK};
 use crate::client::Address;
 use crate::disk::{LogDirLock, RealStorage, VolumeSpace, files};
 use crate::engine::{
-    AcknowledgedCut, BrokerActivity, Confirmed, JobOutcome, JobSpec, PlanStore, StoredPlan, Who, apply_here, plan_here,
+    AcknowledgedCut, Confirmed, JobOutcome, JobSpec, LogDirUse, PlanStore, StoredPlan, Who, apply_here, plan_here,
 };
 use crate::format::clean_shutdown;
 use crate::format::file_name::{
@@ -21,10 +23,13 @@ use crate::format::file_name::{
 use crate::format::metadata_record::encode;
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::record::NewRecord;
-use crate::observe::BootReport;
-use crate::observe::server_log::{BootEnd, BootPhase};
+use crate::host::last_run::DEMO_LOG;
+use crate::host::launch::Launch;
+use crate::observe::server_log::{LineTime, LoggedProblem, RemovedSegment, StartupEnd, StartupEvent, StartupPhase};
+use crate::observe::{DirReport, LoadedDir, LogBytes, RecoveryProgress, StartupReport, TimeEstimate, WorkReport};
 use crate::ops::clock;
-use crate::plan::{HandOver, OnLoss};
+use crate::ops::startup::setup::loaded_dirs;
+use crate::plan::{HandOver, OnLoss, RecoveryPlan};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// How many replicas outside the ISR fetch a segment in one tick. More would catch up too fast to be watched.
@@ -33,17 +38,33 @@ const FETCHES_PER_TICK: usize = 2;
 pub(super) const RECORDS_PER_TICK: u32 = 40;
 const NO_OP_RECORD: [u8; 4] = [1, 20, 0, 0];
 
-pub(super) struct Broker {
+/// How long a startup takes after a clean shutdown.
+const CLEAN_TIME: Duration = Duration::from_secs(5);
+
+/// The ms from one failed startup to the next.
+const TURN_MS: i64 = 15_000;
+/// The ms that a failed startup lasts.
+const STARTUP_MS: i64 = 2_000;
+const EARLIER_FAILURES: i64 = 4;
+
+const FIRST_LINE: &str = "INFO Registered `kafka:type=kafka.Log4jController` MBean \
+    (org.apache.kafka.server.logger.Log4jControllerRegistration)";
+const FAILURE_LINE: &str = "ERROR Encountered fatal fault: Error starting LogManager \
+    (org.apache.kafka.server.fault.ProcessTerminatingFaultHandler)\njava.io.IOException: No space left on device";
+const SIGNAL_LINE: &str =
+    "INFO Terminating process due to signal SIGTERM (org.apache.kafka.common.utils.internals.LoggingSignalHandler)";
+
+pub(super) struct SimulatedBroker {
     locks: Vec<LogDirLock>,
-    startup: Option<Startup>,
-    metadata: Replica,
+    startup: Option<SimulatedStartup>,
+    metadata: SimulatedReplica,
     producers: Vec<(TopicPartition, Producer)>,
     /// The bytes that a quota still allows the producers to write.
     allowance: f64,
 }
 
-impl Broker {
-    pub(super) fn start(cluster: &Cluster, script: Script) -> Outcome<Self> {
+impl SimulatedBroker {
+    pub(super) fn start(cluster: &Cluster, script: ScenarioScript) -> Outcome<Self> {
         let host = &cluster.host;
         let mut dirs = host.log_dirs.iter().map(|dir| dir.join(format!("{METADATA_TOPIC}-0")));
         let found = dirs.find(|dir| dir.is_dir()).zip(host.topics().image.as_ref());
@@ -56,23 +77,23 @@ impl Broker {
         let busy = cluster.copies.iter().filter(|copy| Some(copy.0.topic.as_str()) == script.busy_topic);
         Ok(Self {
             locks,
-            startup: Some(Startup::new(&recovery.plan, &host.launch, script.recovery_time)),
-            metadata: Replica { dir, start: Offset::ZERO, end: image.next_offset },
+            startup: Some(SimulatedStartup::new(&recovery.plan, &host.launch, script.recovery_time)),
+            metadata: SimulatedReplica { dir, start: Offset::ZERO, end: image.next_offset },
             producers: busy.map(|(partition, copy)| (partition.clone(), Producer::after(copy))).collect(),
             allowance: 0.0,
         })
     }
 
     /// Returns the last report of a startup that `end` interrupts.
-    pub(super) fn interrupted(&self, end: BootEnd) -> Option<BootReport> {
-        Some(BootReport { phase: BootPhase::Ended, end: Some(end), ..self.startup.as_ref()?.report() })
+    pub(super) fn interrupted(&self, end: StartupEnd) -> Option<StartupReport> {
+        Some(StartupReport { phase: StartupPhase::Ended, end: Some(end), ..self.startup.as_ref()?.report() })
     }
 
     /// Does the work of one tick, and returns the progress of a startup.
-    pub(super) fn work(&mut self, cluster: &mut Cluster) -> Outcome<Option<BootReport>> {
-        let report = self.startup.as_ref().map(Startup::report);
+    pub(super) fn work(&mut self, cluster: &mut Cluster) -> Outcome<Option<StartupReport>> {
+        let report = self.startup.as_ref().map(SimulatedStartup::report);
         match &report {
-            Some(BootReport { end: None, .. }) => return Ok(report),
+            Some(StartupReport { end: None, .. }) => return Ok(report),
             Some(_) => open(cluster)?,
             None => self.produce(cluster)?,
         }
@@ -104,7 +125,7 @@ impl Broker {
         let bytes = f64::from(u32::try_from(record_bytes)? * RECORDS_PER_TICK);
         let quota =
             cluster.image.quotas().filter_map(|quota| quota.1.get("producer_byte_rate").copied()).reduce(f64::min);
-        self.allowance += quota.map_or(bytes, |rate| bytes.min(rate * super::TICK.as_secs_f64()));
+        self.allowance += quota.map_or(bytes, |rate| bytes.min(rate * TICK.as_secs_f64()));
         if self.producers.is_empty() || self.allowance < bytes {
             return Ok(());
         }
@@ -143,7 +164,7 @@ impl Broker {
 /// Has the engine recover the logs as Kafka would. It takes the `locks` over, and keeps its records apart from the user's.
 fn recover(cluster: &Cluster, hand_over: HandOver, locks: Vec<LogDirLock>) -> Outcome<StoredPlan> {
     let mut spec = cluster.host.spec(cluster.host.context());
-    (spec.hand_over, spec.beside, spec.damage_state_dir) = (hand_over, BrokerActivity::Nobody, None);
+    (spec.hand_over, spec.beside, spec.damage_state_dir) = (hand_over, LogDirUse::Nobody, None);
     // Kafka does not check its logs when it shuts down.
     spec.decisions.others = if locks.is_empty() { OnLoss::LikeKafka } else { OnLoss::Leave };
     spec.salvage.acknowledged = AcknowledgedCut::default();
@@ -241,7 +262,7 @@ fn follow(cluster: &mut Cluster) -> Outcome {
 
 fn write_checkpoints(cluster: &Cluster) -> Outcome {
     for dir in &cluster.host.log_dirs {
-        let write = |name: &str, offset: fn(&Replica) -> Offset| {
+        let write = |name: &str, offset: fn(&SimulatedReplica) -> Offset| {
             let here = cluster.local.iter().filter(|local| local.1.dir.starts_with(dir));
             let entries = here.map(|(partition, replica)| (partition.clone(), offset(replica))).collect();
             replace(&dir.join(name), &OffsetCheckpoint::new(entries).encode(), clock::now())
@@ -261,4 +282,170 @@ pub(super) fn replace(path: &Path, bytes: &[u8], at: Timestamp) -> Outcome {
         files::rename(&new, path)?;
     }
     Ok(date(&files::edit(path)?, at)?)
+}
+
+/// The progress of a startup, stretched to a time in which it can be watched.
+struct SimulatedStartup {
+    dirs: Vec<LoadedDir>,
+    losses: Vec<LoggedProblem>,
+    began: Instant,
+    began_at: Timestamp,
+    total_ms: u64,
+}
+
+impl SimulatedStartup {
+    fn new(recovery: &RecoveryPlan, launch: &Launch, recovery_time: Duration) -> Self {
+        let dirs = loaded_dirs(recovery, launch);
+        let time = if dirs.iter().all(|dir| dir.is_clean) { CLEAN_TIME } else { recovery_time };
+        Self {
+            dirs,
+            losses: losses(recovery),
+            began: Instant::now(),
+            began_at: clock::now(),
+            total_ms: millis(time).max(1),
+        }
+    }
+
+    /// Returns the state now. Each log dir loads one partition after the other, at a constant rate.
+    fn report(&self) -> StartupReport {
+        let ms = millis(self.began.elapsed()).min(self.total_ms);
+        let is_up = ms == self.total_ms;
+        let mut dirs = Vec::new();
+        let mut works = Vec::new();
+        let mut finished = Vec::new();
+        let mut segments_done = 0;
+        for (index, dir) in self.dirs.iter().enumerate() {
+            // A log that needs no recovery takes its turn too.
+            let cost = |log: &LogBytes| log.bytes().max(1);
+            let mut budget = dir.logs.iter().map(cost).sum::<u64>() * ms / self.total_ms;
+            let mut logs_done = 0;
+            for log in &dir.logs {
+                let Some(rest) = budget.checked_sub(cost(log)) else {
+                    works.extend((log.bytes() > 0).then(|| work(index, log, budget)));
+                    break;
+                };
+                (budget, logs_done) = (rest, logs_done + 1);
+                segments_done += log.segments.len() as u64;
+                finished.push((index, log.name.clone()));
+            }
+            dirs.push(DirReport {
+                path: dir.path.clone(),
+                unclean: Some(!dir.is_clean),
+                offline: false,
+                logs_done,
+                logs_total: Some(dir.logs.len() as u64),
+                logs_by: None,
+                failed: 0,
+                progress: self.progress(dir.logs.iter(), ms),
+            });
+        }
+        StartupReport {
+            at: clock::now(),
+            phase: if is_up { StartupPhase::Ended } else { StartupPhase::Loading },
+            dirs,
+            works,
+            finished,
+            segments_done,
+            progress: self.progress(self.dirs.iter().flat_map(|dir| &dir.logs), ms),
+            bytes_by: None,
+            began: Some(self.began_at),
+            history: None,
+            troubles: if is_up { self.losses.clone() } else { Vec::new() },
+            refused: 0,
+            catch_up: None,
+            first_pass: None,
+            sources: Vec::new(),
+            end: is_up.then_some(StartupEnd::Up),
+            kernel_kill: None,
+        }
+    }
+
+    fn progress<'a>(&self, logs: impl Iterator<Item = &'a LogBytes>, ms: u64) -> Option<RecoveryProgress> {
+        let bytes_total = logs.map(LogBytes::bytes).sum::<u64>();
+        let left = (self.total_ms - ms).cast_signed();
+        (bytes_total > 0).then_some(RecoveryProgress {
+            bytes_done: bytes_total * ms / self.total_ms,
+            bytes_total,
+            bytes_per_s: Some(bytes_total * 1000 / self.total_ms),
+            left: Some(TimeEstimate { least_ms: left, likely_ms: left, most_ms: left }),
+            on_processor: false,
+        })
+    }
+}
+
+/// Returns what Kafka logs about the segments that its recovery deletes.
+fn losses(recovery: &RecoveryPlan) -> Vec<LoggedProblem> {
+    let logs = recovery.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
+    let losses = logs.filter_map(|(dir, log)| {
+        let (last, _) = log.final_segment()?;
+        let deleted = log.segments.iter().filter(|segment| segment.base_offset > last);
+        let segments: Vec<_> =
+            deleted.map(|segment| RemovedSegment { base_offset: segment.base_offset, bytes: segment.bytes }).collect();
+        segments.first()?;
+        let event =
+            StartupEvent::SegmentsDeleted { log: log.dir_name.clone(), dir: dir.path.display().to_string(), segments };
+        Some(LoggedProblem { time: LineTime(clock::now().0), event, cause: None, cut_bytes: None })
+    });
+    losses.collect()
+}
+
+fn work(dir: usize, log: &LogBytes, bytes_done: u64) -> WorkReport {
+    let bases = log.segments.iter().map(|segment| segment.base_offset);
+    let begun = (0..).zip(bases).take_while(|(_, base)| log.before(*base) <= bytes_done);
+    let (segments_done, base_offset) = begun.last().unwrap_or((0, Offset::ZERO));
+    WorkReport {
+        dir,
+        thread: dir,
+        name: log.name.clone(),
+        base_offset,
+        segments_done,
+        segments: Some(log.segments.len() as u64),
+        bytes_done,
+        bytes_total: Some(log.bytes()),
+    }
+}
+
+fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Keeps starting the broker on a full volume, and writes the server log of those startups.
+pub(super) struct SimulatedSupervisor {
+    log: PathBuf,
+    failed_at: Timestamp,
+}
+
+impl SimulatedSupervisor {
+    /// Returns a supervisor whose last startups have failed, the newest one `now`.
+    pub(super) fn in_loop(folder: &Path, now: Timestamp) -> io::Result<Self> {
+        let mut supervisor = Self { log: folder.join(DEMO_LOG), failed_at: now };
+        for turns in (0..EARLIER_FAILURES).rev() {
+            supervisor.log_failure(Timestamp(now.0 - turns * TURN_MS))?;
+        }
+        Ok(supervisor)
+    }
+
+    pub(super) fn is_due(&self, now: Timestamp) -> bool {
+        now.0 - self.failed_at.0 >= TURN_MS
+    }
+
+    pub(super) fn log_failure(&mut self, at: Timestamp) -> io::Result<()> {
+        self.failed_at = at;
+        self.log_startup(Timestamp(at.0 - STARTUP_MS), at, FAILURE_LINE)
+    }
+
+    /// Ends the loop with a startup that gets the signal at once.
+    pub(super) fn stop(self, now: Timestamp) -> io::Result<()> {
+        self.log_startup(now, now, SIGNAL_LINE)
+    }
+
+    fn log_startup(&self, began: Timestamp, ended: Timestamp, last_line: &str) -> io::Result<()> {
+        let text = format!("[{}] {FIRST_LINE}\n[{}] {last_line}\n", line_time(began)?, line_time(ended)?);
+        append(&self.log, text.as_bytes(), ended)
+    }
+}
+
+fn line_time(at: Timestamp) -> io::Result<String> {
+    let time = jiff::Timestamp::from_millisecond(at.0).map_err(io::Error::other)?;
+    Ok(time.strftime("%F %T,%3f").to_string())
 }

@@ -1,25 +1,39 @@
-//! The state of the simulated cluster: its metadata and its replicas.
+//! The state of the simulated cluster: its metadata, its replicas and the records that they begin with.
+//!
+//! The logs of the other brokers continue from where the recording of the real ones begins. A flood is the records with
+//! which a producer has filled the volume before the demo begins.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::Outcome;
-use super::replica::Replica;
-use crate::cluster::MetadataImage;
+use super::broker::{RECORDS_PER_TICK, replace};
+use super::replica::{SimulatedReplica, batches, for_each_record};
+use super::{Outcome, TICK};
+use crate::client::{Client, EpochRequest, OffsetSpec};
 use crate::disk::RealStorage;
-use crate::engine::{BrokerActivity, RetentionSpec, read_retention};
-use crate::format::file_name::METADATA_TOPIC;
+use crate::engine::{LogDirUse, RetentionSpec, read_retention};
+use crate::format::file_name::{HIGH_WATERMARK_CHECKPOINT, METADATA_TOPIC};
 use crate::format::meta_properties::MetaProperties;
 use crate::format::metadata_record::{MetadataRecord, PartitionRecord, Transition, encode};
+use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::format::record::NewRecord;
 use crate::host::Host;
+use crate::metadata::MetadataImage;
 use crate::ops::clock;
+use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::retention::effective::EffectiveConfig;
 use crate::plan::retention::{HighWatermark, LogFacts, RetentionLimits, plan_retention};
 use crate::settings::BrokerListener;
-use crate::terms::{Offset, Timestamp, TopicPartition};
+use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 
-pub(super) type Replicas = BTreeMap<TopicPartition, Replica>;
+const FLOOD_MS: i64 = 600_000;
+/// One batch of the flood stands for the writes of this many ticks.
+const TICKS_PER_BATCH: u32 = 20;
+const FLOOD_SEGMENT_BYTES: u64 = 1 << 20;
+
+pub(super) type Replicas = BTreeMap<TopicPartition, SimulatedReplica>;
 
 pub(super) struct Cluster {
     pub(super) host: Host,
@@ -37,28 +51,6 @@ pub(super) struct Cluster {
     pub(super) commits: BTreeMap<(String, TopicPartition), Offset>,
     /// Retention waits for the first start or change, so that a demo opens with segments to delete.
     next_check: Option<Timestamp>,
-}
-
-fn read_facts(log_dirs: Vec<PathBuf>) -> Outcome<Vec<LogFacts>> {
-    let spec = RetentionSpec {
-        log_dirs,
-        selection: None,
-        beside: BrokerActivity::Nobody,
-        is_sole_in_sync: Arc::new(|_| true),
-        is_compacted: Arc::new(|_| false),
-        threads: None,
-    };
-    Ok(read_retention(&RealStorage, &spec, &|| true)?.logs)
-}
-
-pub(super) fn read_replicas(log_dirs: Vec<PathBuf>) -> Outcome<Replicas> {
-    let logs = read_facts(log_dirs)?.into_iter();
-    let replicas = logs.filter(|log| log.topic_partition.topic != METADATA_TOPIC).map(|log| {
-        let dir = log.log_dir.join(&log.dir_name);
-        let start = log.log_start_offset;
-        (log.topic_partition, Replica { dir, start, end: log.log_end_offset.unwrap_or(start) })
-    });
-    Ok(replicas.collect())
 }
 
 impl Cluster {
@@ -96,7 +88,7 @@ impl Cluster {
         self.image.broker(broker).is_some_and(|broker| !broker.fenced)
     }
 
-    pub(super) fn replica(&self, broker: i32, partition: &TopicPartition) -> Option<&Replica> {
+    pub(super) fn replica(&self, broker: i32, partition: &TopicPartition) -> Option<&SimulatedReplica> {
         self.image.partition(partition).filter(|state| state.replicas.contains(&broker))?;
         if broker != self.id
             && let Some(copy) = self.copies.get(partition)
@@ -213,4 +205,147 @@ impl Cluster {
         }
         Ok(())
     }
+}
+
+fn read_facts(log_dirs: Vec<PathBuf>) -> Outcome<Vec<LogFacts>> {
+    let spec = RetentionSpec {
+        log_dirs,
+        selection: None,
+        beside: LogDirUse::Nobody,
+        is_sole_in_sync: Arc::new(|_| true),
+        is_compacted: Arc::new(|_| false),
+        threads: None,
+    };
+    Ok(read_retention(&RealStorage, &spec, &|| true)?.logs)
+}
+
+fn read_replicas(log_dirs: Vec<PathBuf>) -> Outcome<Replicas> {
+    let logs = read_facts(log_dirs)?.into_iter();
+    let replicas = logs.filter(|log| log.topic_partition.topic != METADATA_TOPIC).map(|log| {
+        let dir = log.log_dir.join(&log.dir_name);
+        let start = log.log_start_offset;
+        (log.topic_partition, SimulatedReplica { dir, start, end: log.log_end_offset.unwrap_or(start) })
+    });
+    Ok(replicas.collect())
+}
+
+/// Gives the other brokers their logs. It takes the leaders and the log ends from the recording, and the records from
+/// this host's replicas.
+pub(super) fn take_over(cluster: &mut Cluster, is_flooded: bool) -> Outcome {
+    let live = BlockingClient::of_host(&cluster.host)?;
+    live.run(copy_recording(cluster, &live.client, is_flooded))
+}
+
+async fn copy_recording(cluster: &mut Cluster, client: &Client, is_flooded: bool) -> Outcome {
+    let metadata = client.metadata(None).await?;
+    let local = cluster.read_local()?;
+    let mut eligible = client.elr_lists(None).await?;
+    for broker in &metadata.brokers {
+        cluster.set_fenced(broker.id, false);
+    }
+    for (partition, known) in &metadata.partitions {
+        let epoch = known.leader_epoch.ok_or("a leader epoch was not recorded")?;
+        let (elr, last_known_elr) = eligible.remove(partition).unwrap_or_default();
+        cluster.change(partition, |record| {
+            (record.leader, record.leader_epoch) = (known.leader.unwrap_or(-1), epoch);
+            (record.isr, record.elr) = (known.isr.clone().into(), elr.into());
+            record.last_known_elr = last_known_elr.into();
+        });
+        let Some((leader, source)) = known.leader.zip(local.get(partition)) else { continue };
+        let own_epoch = source.epochs().last().map_or(epoch, |last| last.epoch);
+        let ends = client.offsets(leader, OffsetSpec::LogEnd, std::slice::from_ref(partition)).await?;
+        let mut end = ends.into_values().flatten().flatten().next().ok_or("a log end was not recorded")?;
+        let question = EpochRequest { partition: partition.clone(), epoch: own_epoch };
+        let shared = client.epoch_ends(leader, &[question]).await.unwrap_or_default();
+        let mut shared = shared.into_values().find_map(|answer| answer.ok()?.end).unwrap_or(end);
+        // The flood came after the recording. This broker stayed in sync until its volume was full.
+        if is_flooded {
+            shared = source.end;
+            end = source.end;
+        }
+
+        let mut copy = source.empty_copy(cluster.copies_dir.join(partition.to_string()))?;
+        copy.copy_valid(source, shared)?;
+        let producer = Producer::after(&copy);
+        producer.write(&mut copy, shared, own_epoch, cluster.image.timestamp)?;
+        copy.begin_epoch(epoch)?;
+        producer.write(&mut copy, end, epoch, cluster.image.timestamp)?;
+        cluster.copies.insert(partition.clone(), copy);
+    }
+    Ok(())
+}
+
+/// A producer that repeats one record.
+#[derive(Default)]
+pub(super) struct Producer {
+    key: Option<Vec<u8>>,
+    value: Option<Vec<u8>>,
+}
+
+impl Producer {
+    /// Takes the newest record of `replica`. Repeating it leaves the state of a compacted topic as it is.
+    pub(super) fn after(replica: &SimulatedReplica) -> Self {
+        let newest = replica.segments().into_iter().rev().find_map(|base| {
+            let bytes = replica.read(base);
+            let mut last = None;
+            let batch = batches(&bytes).filter(|batch| !batch.header().attributes.is_control()).last()?;
+            for_each_record(&batch, |record| {
+                last = Some(Self { key: record.key.map(Vec::from), value: record.value.map(Vec::from) });
+            });
+            last
+        });
+        newest.unwrap_or_default()
+    }
+
+    pub(super) fn record_bytes(&self) -> u64 {
+        self.key.iter().chain(&self.value).map(|bytes| bytes.len() as u64).sum()
+    }
+
+    /// Writes one batch, after which the log ends at `end`.
+    pub(super) fn write(
+        &self,
+        replica: &mut SimulatedReplica,
+        end: Offset,
+        epoch: LeaderEpoch,
+        at: Timestamp,
+    ) -> io::Result<()> {
+        if end <= replica.end {
+            return Ok(());
+        }
+        let record = |_| NewRecord { key: self.key.as_deref(), value: self.value.as_deref(), ..NewRecord::default() };
+        let records = (replica.end.0..end.0).map(record);
+        replica.append(records, epoch, at)?;
+        replica.index()
+    }
+}
+
+/// Appends to `topic` at the rate of the simulated producer, and returns the time at which that has ended.
+pub(crate) fn write_flood(log_dirs: &[PathBuf], topic: &str, began: Timestamp) -> Outcome<Timestamp> {
+    let ended = Timestamp(began.0 + FLOOD_MS);
+    for (partition, mut replica) in read_replicas(log_dirs.to_vec())? {
+        if partition.topic != topic {
+            continue;
+        }
+        extend(&mut replica, began, ended)?;
+        let path = replica.dir.with_file_name(HIGH_WATERMARK_CHECKPOINT);
+        let mut entries = OffsetCheckpoint::parse(&std::fs::read(&path)?)?.entries().to_vec();
+        entries.retain(|(other, _)| *other != partition);
+        entries.push((partition, replica.end));
+        replace(&path, &OffsetCheckpoint::new(entries).encode(), ended)?;
+    }
+    Ok(ended)
+}
+
+fn extend(replica: &mut SimulatedReplica, began: Timestamp, ended: Timestamp) -> Outcome {
+    let active = replica.read(*replica.segments().last().ok_or("a partition has no segment")?);
+    let last = *batches(&active).last().ok_or("an active segment is empty")?.header();
+    replica.end = last.next_offset();
+    let producer = Producer::after(replica);
+    let interval_ms = usize::try_from((TICK * TICKS_PER_BATCH).as_millis())?;
+    for at in (began.0..=ended.0).step_by(interval_ms).map(Timestamp) {
+        replica.roll_if_over(FLOOD_SEGMENT_BYTES, at)?;
+        let end = replica.end.plus((RECORDS_PER_TICK * TICKS_PER_BATCH).into());
+        producer.write(replica, end, last.partition_leader_epoch, at)?;
+    }
+    Ok(())
 }

@@ -1,54 +1,65 @@
 //! The simulated Kafka of the demos. It runs inside the demo's process, on the real files in the demo's folder.
 //!
-//! The rest of krescue sees what it would see of a real broker: locks, files, and answers to its requests. The simulation
-//! begins only in a process whose changes are confined to a demo's folder. `demo-data/README.md` lists what it leaves out.
+//! The rest of krescue sees what it would see of a real broker: locks, files, and answers to its requests. The
+//! simulation begins only in a process whose changes are confined to a demo's folder. `demo-data/README.md` lists what
+//! it leaves out.
+//!
+//! Other processes see the cluster too: the dashboard's reports, and commands in another terminal. The demo's process
+//! keeps a file with what the log dirs do not show. The others answer their own requests from it, but cannot change the
+//! cluster.
 
 mod answer;
 mod broker;
 mod cluster;
-mod flood;
-mod peers;
 mod replica;
-pub(crate) mod shared;
-mod startup;
-mod supervisor;
 
 use std::any::Any;
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use self::broker::Broker;
+use serde::{Deserialize, Serialize};
+
+use self::broker::{SimulatedBroker, SimulatedSupervisor};
 use self::cluster::Cluster;
-pub(crate) use self::flood::write_flood;
-use self::supervisor::Supervisor;
+use self::replica::SimulatedReplica;
 use crate::client::recorded::{self, Reply};
 use crate::disk::{confined_to, files};
 use crate::host::last_run::DEMO_LOG;
 use crate::host::{Host, HostAccess};
 use crate::log::Severity;
-use crate::observe::BootReport;
-use crate::observe::server_log::BootEnd;
+use crate::observe::StartupReport;
+use crate::observe::server_log::StartupEnd;
 use crate::ops::check::check_rules;
 use crate::ops::{Context, OpError, clock};
 use crate::present::service::{ServiceAction, ServiceCommand};
+use crate::terms::{Offset, TopicPartition};
+
+pub(crate) use cluster::write_flood;
 
 const TICK: Duration = Duration::from_millis(500);
 
 type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;
-type Watcher = Box<dyn Fn(BootReport) + Send>;
+type Watcher = Box<dyn Fn(StartupReport) + Send>;
 
 static SIMULATION: Mutex<Option<Simulation>> = Mutex::new(None);
 /// These are apart from the simulation, which stays locked for a whole recovery.
 static IS_ACTIVE: AtomicBool = AtomicBool::new(false);
-static PROGRESS: Mutex<Option<BootReport>> = Mutex::new(None);
+static PROGRESS: Mutex<Option<StartupReport>> = Mutex::new(None);
 static WATCHER: Mutex<Option<Watcher>> = Mutex::new(None);
+
+const SHARED_FILE: &str = "cluster.json";
+
+static ATTACHED: OnceLock<(Context, PathBuf)> = OnceLock::new();
+static LOADED: Mutex<Option<(SharedState, Cluster)>> = Mutex::new(None);
 
 /// What differs between the scenarios.
 #[derive(Debug, Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct Script {
+pub(crate) struct ScenarioScript {
     /// Whether the other brokers are simulated at once. Otherwise, their recording answers until the first start.
     pub(crate) has_peers: bool,
     /// The topic to which a producer writes while the broker is running.
@@ -63,13 +74,107 @@ pub(crate) struct Script {
 
 struct Simulation {
     context: Context,
-    script: Script,
+    script: ScenarioScript,
     folder: &'static Path,
     cluster: Option<Cluster>,
     /// This host's broker, while it is running.
-    broker: Option<Broker>,
+    broker: Option<SimulatedBroker>,
     /// What starts it again, until a startup succeeds or the operator stops it.
-    supervisor: Option<Supervisor>,
+    supervisor: Option<SimulatedSupervisor>,
+}
+
+impl Simulation {
+    fn host(&mut self) -> Outcome<Host> {
+        self.context.now = clock::now();
+        let host = Host::find(&self.context, HostAccess::ALL_FILES)?;
+        let is_inside = |dir: &Path| dir.canonicalize().is_ok_and(|real| real.starts_with(self.folder));
+        match host.log_dirs.iter().find(|dir| !is_inside(dir)) {
+            Some(dir) => Err(format!("{} is outside the demo's folder", dir.display()).into()),
+            None => Ok(host),
+        }
+    }
+
+    /// A broker without peers has only its disk, so its cluster is formed again for each start.
+    fn form_cluster(&mut self, host: &Host) -> Outcome {
+        if self.cluster.as_ref().is_none_or(|cluster| cluster.copies.is_empty()) {
+            let mut cluster = Cluster::of(host, self.folder)?;
+            cluster.fence();
+            if self.cluster.is_none() && recorded::installed().is_some() {
+                cluster::take_over(&mut cluster, self.script.busy_topic.is_some())?;
+            }
+            recorded::simulate(cluster.addresses(), reply);
+            self.cluster = Some(cluster);
+        }
+        Ok(())
+    }
+
+    fn start(&mut self) -> Outcome {
+        let host = self.host()?;
+        if let Some(problem) =
+            check_rules(&host).problems.iter().find(|problem| problem.finding.severity == Severity::Fatal)
+        {
+            return Err(problem.finding.text.clone().into());
+        }
+        self.form_cluster(&host)?;
+        *lock(&WATCHER) = None;
+        if let Some(cluster) = &mut self.cluster {
+            cluster.host = host;
+            self.broker = Some(SimulatedBroker::start(cluster, self.script)?);
+        }
+        self.supervisor = None;
+        // The simulated broker logs nothing from here on, so the failures would remain its last run.
+        let log = self.folder.join(DEMO_LOG);
+        if log.exists() {
+            files::remove_file(&log)?;
+        }
+        self.tick();
+        Ok(())
+    }
+
+    fn stop(&mut self) -> Outcome {
+        if let Some(supervisor) = self.supervisor.take() {
+            supervisor.stop(clock::now())?;
+        }
+        let host = self.host()?;
+        if let Some((broker, cluster)) = self.broker.take().zip(self.cluster.as_mut()) {
+            cluster.host = host;
+            let last = broker.interrupted(StartupEnd::Stopped { signal: "SIGTERM".to_owned() });
+            let stopped = broker.stop(cluster);
+            report(last);
+            self.tick();
+            stopped?;
+        }
+        Ok(())
+    }
+
+    fn restart_if_due(&mut self) {
+        let is_due = self.supervisor.as_ref().is_some_and(|supervisor| supervisor.is_due(clock::now()));
+        if !is_due || self.start().is_ok() {
+            return;
+        }
+        if let Some(supervisor) = &mut self.supervisor
+            && let Err(error) = supervisor.log_failure(clock::now())
+        {
+            tracing::error!(target: "krescue", "Cannot write the demo's server log: {error}");
+        }
+    }
+
+    fn tick(&mut self) {
+        self.restart_if_due();
+        let Some(cluster) = &mut self.cluster else { return };
+        let worked = self.broker.as_mut().map_or(Ok(None), |broker| broker.work(cluster)).map(report);
+        // Like Kafka, the broker does not survive a failed write.
+        if let Err(error) = worked.and_then(|()| cluster.check_retention()) {
+            tracing::error!(target: "krescue", "The simulated broker has crashed: {error}");
+            report(
+                self.broker.take().and_then(|broker| broker.interrupted(StartupEnd::Died { cause: error.to_string() })),
+            );
+            cluster.fence();
+        }
+        if let Err(error) = publish(self.folder, cluster, self.broker.is_some()) {
+            tracing::debug!(target: "krescue", "Cannot share the simulated cluster: {error}");
+        }
+    }
 }
 
 /// Ends the simulation when it is dropped, so that nothing writes to the folder while it is being deleted.
@@ -83,7 +188,7 @@ impl Drop for SimulationGuard {
 }
 
 /// Begins to simulate the broker of a demo's `context`, which is stopped at first.
-pub(crate) fn begin(context: &Context, script: Script) -> Result<SimulationGuard, OpError> {
+pub(crate) fn begin(context: &Context, script: ScenarioScript) -> Result<SimulationGuard, OpError> {
     let folder = confined_to().ok_or_else(|| OpError::refused("a simulation needs the state dir of a demo"))?;
     // The flags of the demo may name a real cluster.
     let context = Context { bootstrap: None, command_config: None, ..context.clone() };
@@ -93,7 +198,7 @@ pub(crate) fn begin(context: &Context, script: Script) -> Result<SimulationGuard
         formed.map_err(|error| OpError::failed(format!("cannot simulate the demo's cluster: {error}")))?;
     }
     if script.is_looping {
-        simulation.supervisor = Some(Supervisor::in_loop(folder, clock::now())?);
+        simulation.supervisor = Some(SimulatedSupervisor::in_loop(folder, clock::now())?);
     }
     *lock(&SIMULATION) = Some(simulation);
     IS_ACTIVE.store(true, Ordering::Relaxed);
@@ -132,13 +237,13 @@ pub(crate) fn run(action: ServiceAction) -> Result<(), OpError> {
 }
 
 /// Sends the rest of the current startup to `watcher`. The simulated broker has no process and no server log to watch.
-pub(crate) fn watch_startup(watcher: impl Fn(BootReport) + Send + 'static) {
+pub(crate) fn watch_startup(watcher: impl Fn(StartupReport) + Send + 'static) {
     let mut current = lock(&WATCHER);
     lock(&PROGRESS).clone().into_iter().for_each(&watcher);
     *current = Some(Box::new(watcher));
 }
 
-fn report(report: Option<BootReport>) {
+fn report(report: Option<StartupReport>) {
     let watcher = lock(&WATCHER);
     *lock(&PROGRESS) = report.clone().filter(|report| report.end.is_none());
     if let Some((watcher, report)) = watcher.as_ref().zip(report) {
@@ -160,96 +265,69 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl Simulation {
-    fn host(&mut self) -> Outcome<Host> {
-        self.context.now = clock::now();
-        let host = Host::find(&self.context, HostAccess::ALL_FILES)?;
-        let is_inside = |dir: &Path| dir.canonicalize().is_ok_and(|real| real.starts_with(self.folder));
-        match host.log_dirs.iter().find(|dir| !is_inside(dir)) {
-            Some(dir) => Err(format!("{} is outside the demo's folder", dir.display()).into()),
-            None => Ok(host),
-        }
-    }
+/// What the demo's process shares with other processes, because the log dirs do not show it.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+struct SharedState {
+    is_running: bool,
+    addresses: BTreeMap<String, i32>,
+    /// It tells a reader that the metadata log has grown.
+    metadata_end: Offset,
+    unwritten: Vec<Vec<u8>>,
+    local: Vec<(TopicPartition, SimulatedReplica)>,
+    copies: Vec<(TopicPartition, SimulatedReplica)>,
+    commits: Vec<((String, TopicPartition), Offset)>,
+}
 
-    /// A broker without peers has only its disk, so its cluster is formed again for each start.
-    fn form_cluster(&mut self, host: &Host) -> Outcome {
-        if self.cluster.as_ref().is_none_or(|cluster| cluster.copies.is_empty()) {
-            let mut cluster = Cluster::of(host, self.folder)?;
-            cluster.fence();
-            if self.cluster.is_none() && recorded::installed().is_some() {
-                peers::take_over(&mut cluster, self.script.busy_topic.is_some())?;
-            }
-            recorded::simulate(cluster.addresses(), reply);
-            self.cluster = Some(cluster);
-        }
-        Ok(())
-    }
+fn publish(folder: &Path, cluster: &Cluster, is_running: bool) -> Outcome {
+    let bytes = serde_json::to_vec(&SharedState {
+        is_running,
+        addresses: cluster.addresses(),
+        metadata_end: cluster.image.next_offset,
+        unwritten: cluster.unwritten.clone(),
+        local: Vec::from_iter(cluster.local.clone()),
+        copies: Vec::from_iter(cluster.copies.clone()),
+        commits: Vec::from_iter(cluster.commits.clone()),
+    })?;
+    broker::replace(&folder.join(SHARED_FILE), &bytes, clock::now())
+}
 
-    fn start(&mut self) -> Outcome {
-        let host = self.host()?;
-        if let Some(problem) =
-            check_rules(&host).problems.iter().find(|problem| problem.finding.severity == Severity::Fatal)
-        {
-            return Err(problem.finding.text.clone().into());
-        }
-        self.form_cluster(&host)?;
-        *lock(&WATCHER) = None;
-        if let Some(cluster) = &mut self.cluster {
-            cluster.host = host;
-            self.broker = Some(Broker::start(cluster, self.script)?);
-        }
-        self.supervisor = None;
-        // The simulated broker logs nothing from here on, so the failures would remain its last run.
-        let log = self.folder.join(DEMO_LOG);
-        if log.exists() {
-            files::remove_file(&log)?;
-        }
-        self.tick();
-        Ok(())
-    }
+fn read_shared(folder: &Path) -> Option<SharedState> {
+    serde_json::from_slice(&fs::read(folder.join(SHARED_FILE)).ok()?).ok()
+}
 
-    fn stop(&mut self) -> Outcome {
-        if let Some(supervisor) = self.supervisor.take() {
-            supervisor.stop(clock::now())?;
-        }
-        let host = self.host()?;
-        if let Some((broker, cluster)) = self.broker.take().zip(self.cluster.as_mut()) {
-            cluster.host = host;
-            let last = broker.interrupted(BootEnd::Stopped { signal: "SIGTERM".to_owned() });
-            let stopped = broker.stop(cluster);
-            report(last);
-            self.tick();
-            stopped?;
-        }
-        Ok(())
+/// Answers the requests of this process from the simulation in the demo's `folder`, if another process runs one.
+pub(crate) fn attach(context: &Context, folder: &Path) {
+    if let Some(state) = read_shared(folder) {
+        ATTACHED.get_or_init(|| (context.clone(), folder.to_owned()));
+        recorded::simulate(state.addresses, reply_from_shared);
     }
+}
 
-    fn restart_if_due(&mut self) {
-        let is_due = self.supervisor.as_ref().is_some_and(|supervisor| supervisor.is_due(clock::now()));
-        if !is_due || self.start().is_ok() {
-            return;
-        }
-        if let Some(supervisor) = &mut self.supervisor
-            && let Err(error) = supervisor.log_failure(clock::now())
-        {
-            tracing::error!(target: "krescue", "Cannot write the demo's server log: {error}");
-        }
-    }
+/// Checks whether another process runs a simulated broker on the log dirs of this one.
+pub(crate) fn is_running_elsewhere() -> bool {
+    ATTACHED.get().and_then(|attached| read_shared(&attached.1)).is_some_and(|state| state.is_running)
+}
 
-    fn tick(&mut self) {
-        self.restart_if_due();
-        let Some(cluster) = &mut self.cluster else { return };
-        let worked = self.broker.as_mut().map_or(Ok(None), |broker| broker.work(cluster)).map(report);
-        // Like Kafka, the broker does not survive a failed write.
-        if let Err(error) = worked.and_then(|()| cluster.check_retention()) {
-            tracing::error!(target: "krescue", "The simulated broker has crashed: {error}");
-            report(
-                self.broker.take().and_then(|broker| broker.interrupted(BootEnd::Died { cause: error.to_string() })),
-            );
-            cluster.fence();
-        }
-        if let Err(error) = shared::publish(self.folder, cluster, self.broker.is_some()) {
-            tracing::debug!(target: "krescue", "Cannot share the simulated cluster: {error}");
-        }
+fn reply_from_shared(broker: i32, request: &dyn Any) -> Reply {
+    let mut loaded = lock(&LOADED);
+    let state = ATTACHED.get().and_then(|attached| read_shared(&attached.1));
+    if state.as_ref() != loaded.as_ref().map(|loaded| &loaded.0) {
+        *loaded = state.and_then(|state| Some((state.clone(), load_shared(state)?)));
     }
+    match loaded.as_ref() {
+        Some((_, cluster)) if cluster.is_up(broker) => Reply::Up(answer::read(cluster, broker, request)),
+        _ => Reply::Down,
+    }
+}
+
+fn load_shared(state: SharedState) -> Option<Cluster> {
+    let (context, folder) = ATTACHED.get()?;
+    let mut cluster = Cluster::of(&Host::find(context, HostAccess::ALL_FILES).ok()?, folder).ok()?;
+    for value in state.unwritten {
+        cluster.commit(value);
+    }
+    cluster.local.extend(state.local);
+    cluster.copies.extend(state.copies);
+    cluster.commits.extend(state.commits);
+    Some(cluster)
 }

@@ -19,7 +19,7 @@ use crate::format::txn_index;
 use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp, limits};
 
 #[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
-pub(super) struct Replica {
+pub(super) struct SimulatedReplica {
     pub(super) dir: PathBuf,
     pub(super) start: Offset,
     pub(super) end: Offset,
@@ -63,7 +63,7 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
     file.set_modified(from.metadata()?.modified()?)
 }
 
-impl Replica {
+impl SimulatedReplica {
     /// Creates a replica of the same partition in `dir`, without a segment.
     pub(super) fn empty_copy(&self, dir: PathBuf) -> io::Result<Self> {
         files::create_dir_all(&dir, 0o777)?;

@@ -7,13 +7,14 @@ use std::time::{Duration, Instant};
 
 use super::catch_up::CatchUpWatch;
 use super::first_pass::FirstPassWatch;
-use super::logs::boot_logs;
-use super::setup::{NoLog, PROC, WatchSetup, dirs_to_load, metrics_agents, open_server_log, start_watch};
+use super::setup::{
+    NoLog, PROC, WatchSetup, dirs_to_load, metrics_agents, open_server_log, start_watch, startup_logs, stray_filter,
+};
 use crate::host::Host;
 use crate::host::ports::{client_ports, serving_ports};
-use crate::observe::server_log::{BootEnd, BootPhase, LogSource};
+use crate::observe::server_log::{LogSource, StartupEnd, StartupPhase};
 use crate::observe::{
-    BootReport, BootWatch, CatchUp, Origin, PollInterval, ProcessIdentity, SETTLE, is_broker, is_listening,
+    CatchUp, LogOrigin, PollInterval, ProcessIdentity, SETTLE, StartupReport, StartupWatch, is_broker, is_listening,
 };
 use crate::ops::Context;
 use crate::ops::clock::now;
@@ -50,7 +51,7 @@ pub(crate) struct BackgroundWatch<'a> {
     /// Ends the watch when it is set.
     pub(crate) stop: &'a AtomicBool,
     /// Receives each report that differs from the previous one.
-    pub(crate) emit: &'a dyn Fn(&BootReport),
+    pub(crate) emit: &'a dyn Fn(&StartupReport),
 }
 
 impl BackgroundWatch<'_> {
@@ -66,7 +67,7 @@ impl BackgroundWatch<'_> {
         };
         // With a server log, the log dirs are listed only once the broker turns out to be starting.
         let mut is_listed = watch.no_log().is_some();
-        let mut last: Option<BootReport> = None;
+        let mut last: Option<StartupReport> = None;
         let mut first_pass = FirstPassWatch::start(self.context, &self.host.candidate);
         let mut interval = PollInterval::default();
         while !self.is_stopped() {
@@ -78,19 +79,19 @@ impl BackgroundWatch<'_> {
             let incarnation = incarnation.as_deref();
             // A startup that ended before the first poll is not shown, unless the broker is still catching up.
             if let (None, Some(end)) = (&last, &report.end)
-                && !(*end == BootEnd::Up && self.is_catching_up(catch_up.as_mut(), incarnation))
+                && !(*end == StartupEnd::Up && self.is_catching_up(catch_up.as_mut(), incarnation))
             {
                 return Ok(());
             }
             if !is_listed {
                 is_listed = true;
                 let dirs = dirs_to_load(self.context, self.host).ok();
-                watch.take_logs(dirs.as_deref().map(boot_logs));
+                watch.take_logs(dirs.as_deref().map(startup_logs));
                 continue;
             }
             let has_ended = report.end.is_some();
             report.first_pass = first_pass.poll();
-            if report.phase > BootPhase::Loading {
+            if report.phase > StartupPhase::Loading {
                 report.catch_up = catch_up.as_mut().and_then(|catch_up| catch_up.poll(incarnation));
             }
             if last.as_ref().is_none_or(|last| has_changed(last, &report)) {
@@ -112,7 +113,7 @@ impl BackgroundWatch<'_> {
     }
 
     /// Returns `None` if there is no startup that can be watched.
-    fn start(&self, catch_up: Option<&mut CatchUpWatch>) -> Option<BootWatch> {
+    fn start(&self, catch_up: Option<&mut CatchUpWatch>) -> Option<StartupWatch> {
         let log = self.wait_for_log()?;
         let ports = client_ports(&self.host.candidate.broker);
         let mut dirs = None;
@@ -126,14 +127,14 @@ impl BackgroundWatch<'_> {
         let setup = WatchSetup {
             process: Some(self.process),
             log,
-            origin: Origin::Own,
+            origin: LogOrigin::Own,
             dirs,
             ports,
             agents: metrics_agents(self.process),
         };
         let mut watch = start_watch(setup).ok()?;
         watch.follow_process_log();
-        watch.strays = super::strays::filter(self.host);
+        watch.strays = stray_filter(self.host);
         Some(watch)
     }
 
@@ -150,9 +151,9 @@ impl BackgroundWatch<'_> {
     }
 
     /// Keeps watching a started broker for late errors in its log, and until all its partitions are in sync.
-    fn follow_catch_up(&self, mut watch: BootWatch, mut last: BootReport, mut catch_up: Option<CatchUpWatch>) {
+    fn follow_catch_up(&self, mut watch: StartupWatch, mut last: StartupReport, mut catch_up: Option<CatchUpWatch>) {
         let begin = Instant::now();
-        while last.end == Some(BootEnd::Up)
+        while last.end == Some(StartupEnd::Up)
             && (last.catch_up.as_ref().is_some_and(CatchUp::is_behind)
                 || (watch.may_grow() && begin.elapsed() < SETTLE))
             && watch.is_running()
@@ -190,7 +191,7 @@ impl BackgroundWatch<'_> {
 }
 
 /// Checks whether a report differs from the previous one in more than its time.
-fn has_changed(before: &BootReport, now: &BootReport) -> bool {
+fn has_changed(before: &StartupReport, now: &StartupReport) -> bool {
     let mut same = before.clone();
     same.at = now.at;
     same.finished.clear();

@@ -4,8 +4,8 @@
 
 use std::path::PathBuf;
 
-use crate::cluster::MetadataImage;
 use crate::host::Host;
+use crate::metadata::MetadataImage;
 use crate::observe::CatchUp;
 use crate::ops::metadata::follower::MetadataFollower;
 use crate::terms::Timestamp;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::mpsc::{Receiver, channel};
 
 use crate::host::HostAccess;
-use crate::host::{Candidate, Host};
+use crate::host::{BrokerCandidate, Host};
 use crate::observe::FirstPass;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
 use crate::plan::retention::{WhatIf, WhatIfScope};
@@ -22,7 +22,7 @@ pub(crate) struct FirstPassWatch {
 
 impl FirstPassWatch {
     /// Starts the forecast for `candidate`. It reads file names, sizes, indexes and the metadata log.
-    pub(crate) fn start(context: &Context, candidate: &Candidate) -> Self {
+    pub(crate) fn start(context: &Context, candidate: &BrokerCandidate) -> Self {
         let (sender, found) = channel();
         let context = context.clone();
         let candidate = candidate.clone();
@@ -60,7 +60,7 @@ impl FirstPassWatch {
     }
 }
 
-fn forecast_first_pass(context: &Context, candidate: Candidate) -> Result<FirstPass, OpError> {
+fn forecast_first_pass(context: &Context, candidate: BrokerCandidate) -> Result<FirstPass, OpError> {
     let host = Host::open(context, candidate, HostAccess::FILES)?;
     let read = read_logs_with_cluster(context, &host, None)?;
     let mut retention = read.host;

@@ -1,28 +1,42 @@
 //! Finds why a stopped broker stopped, and whether the cause of a failure is still there.
+//!
+//! Kafka's log does not show the failures of the broker's systemd unit or the end of its container, so those are judged
+//! too. If Kafka ran out of space, the cause remains until the volume has been freed.
 
-use super::container_exit::{add_engine_cause, is_superseded};
-use super::still_full::{has_cleanup_since, has_room_for_logs, is_still_full};
-use super::unit_failures::UnitFailures;
-use crate::check::verdict::{Impact, is_unreadable};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::engine::{jobs_dir, list_jobs};
+use jiff::tz::TimeZone;
+
+use crate::check::verdict::{StartupImpact, is_unreadable};
+use crate::disk::VolumeSpace;
+use crate::engine::{PlanStore, jobs_dir, list_jobs};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
 use crate::host::Host;
 use crate::host::last_run::{journal_of, last_logged_run, modified_at, server_logs};
-use crate::host::launch::ContainerRun;
+use crate::host::launch::{BrokerService, ContainerRun};
 use crate::host::ports::node_noun;
 use crate::log::{FindingCode, Severity};
 use crate::observe::container_engine::{log_name, refresh_output};
-use crate::observe::server_log::{CauseKind, FailedStart, LastRun, RunEnd, is_about_failed_dir, paths_in};
+use crate::observe::server_log::{ErrorCauseKind, FailedStart, LastRun, ProcessEnd, is_about_failed_dir, paths_in};
+use crate::observe::{TimedPhase, UnitHistory, UnitState, UnitTimeout};
 use crate::ops::{Context, DataOrigin};
-use crate::plan::preflight::{LogDirFacts, Problem, SpaceNeed, StartupFacts};
-use crate::present::startup::last_stop::{CauseNow, LastStop};
-use crate::terms::Timestamp;
+use crate::plan::PlanKind;
+use crate::plan::preflight::{
+    LogDirFacts, Problem, ProblemKind, SpaceNeed, StartupEffect, StartupFacts, freed_threshold,
+};
+use crate::present::startup::last_stop::{self, CauseNow, LastStop};
+use crate::present::text::{bytes, date_time};
+use crate::terms::{Timestamp, shell};
 
 /// A write to the log dirs this many ms after the last log line belongs to a later run.
 const LATER_RUN_MS: i64 = 60_000;
+
+/// The journal's times can differ by this many ms from those of timers and files.
+const JOURNAL_SLACK_MS: u32 = 1000;
+
+/// Kafka's log and the container's engine can disagree by this many ms about the end of a run.
+const ENGINE_SLACK_MS: i64 = 2_000;
 
 /// Returns the last stop of a stopped broker, and its problems. `problems` are those of the preflight rules.
 pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem]) -> Option<(LastStop, Vec<Problem>)> {
@@ -39,14 +53,14 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
             logged_at = Path::new(&source).is_file().then_some(run.written_at);
             let written_at = written_by_kafka(context, facts, &run);
             if let Some(at) = written_at.and_then(|_| unlogged_shutdown(facts, &run)) {
-                run = LastRun { end: RunEnd::Clean, at, failed_startups: 0, failed: Vec::new(), ..run };
-            } else if run.end == RunEnd::Silent && run.failed_startups == 0 {
+                run = LastRun { end: ProcessEnd::Clean, at, failed_startups: 0, failed: Vec::new(), ..run };
+            } else if run.end == ProcessEnd::Silent && run.failed_startups == 0 {
                 // An idle broker logs nothing for hours.
                 let alive_at = written_at.or_else(|| written_before_jobs(context, facts, &run));
                 run.at = run.at.max(alive_at.unwrap_or(run.at));
             }
             let now = cause_now(&run, written_at, host, facts, problems);
-            LastStop::of(node, &run, log_name(Path::new(&source)), &now, &jiff::tz::TimeZone::system())
+            LastStop::of(node, &run, log_name(Path::new(&source)), &now, &TimeZone::system())
         }
         Ok(None) => LastStop::without_log(node),
         Err((file, error)) => LastStop::unreadable(node, file.display().to_string(), &error),
@@ -79,7 +93,7 @@ fn unlogged_shutdown(facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
     let at = facts.dirs.iter().filter(|dir| dir.has_logs).map(closed_at).min()??;
     // A startup that is killed early leaves the markers of the run before it.
     let earliest = run.began_at.map_or(run.written_at.0 - LATER_RUN_MS, |began| began.0);
-    (run.end == RunEnd::Silent && at.0 >= earliest).then_some(at)
+    (run.end == ProcessEnd::Silent && at.0 >= earliest).then_some(at)
 }
 
 /// Notices a startup that fails so soon that no poll sees its process.
@@ -104,7 +118,7 @@ impl FailureWatch {
         }
         self.logs.iter().find(|(_, at)| *at > before)?;
         let (run, source) = last_run(host, host.launch.container_run().as_ref()).ok()??;
-        let has_failed = matches!(run.end, RunEnd::Error(_)) && Some(run.written_at) > before;
+        let has_failed = matches!(run.end, ProcessEnd::Error(_)) && Some(run.written_at) > before;
         Some(PathBuf::from(source)).filter(|file| has_failed && file.is_file())
     }
 }
@@ -119,7 +133,7 @@ pub(super) fn last_run(
     if let Some((exit, output)) = of_engine.or_else(|| host.launch.pod_exit())
         && logged.as_ref().is_none_or(|(run, _)| !is_superseded(exit.at, run.at))
         && let Some(failed) = FailedStart::of_container(exit, &output)
-        && logged.as_ref().is_none_or(|(run, _)| run.end == RunEnd::Silent || run.at < failed.started_at)
+        && logged.as_ref().is_none_or(|(run, _)| run.end == ProcessEnd::Silent || run.at < failed.started_at)
     {
         let source = if output.as_os_str().is_empty() { "the container's log".into() } else { output };
         return Ok(Some((failed.run, source.display().to_string())));
@@ -132,8 +146,8 @@ pub(super) fn last_run(
             // The journal also has the lines of systemd and of scripts, so its last line need not be Kafka's.
             let last_line = match run.end {
                 _ if Path::new(source).is_file() => run.written_at,
-                RunEnd::Silent => return true,
-                RunEnd::Signal(_) | RunEnd::Error(_) | RunEnd::Clean => run.at,
+                ProcessEnd::Silent => return true,
+                ProcessEnd::Signal(_) | ProcessEnd::Error(_) | ProcessEnd::Clean => run.at,
             };
             last_line < failed.started_at
         })
@@ -169,7 +183,7 @@ fn cause_now(
     facts: &StartupFacts,
     problems: &[Problem],
 ) -> CauseNow {
-    let is_end_unlogged = matches!(run.end, RunEnd::Silent | RunEnd::Clean) && run.failed_startups == 0;
+    let is_end_unlogged = matches!(run.end, ProcessEnd::Silent | ProcessEnd::Clean) && run.failed_startups == 0;
     let later = written_at.filter(|at| at.0 - run.written_at.0 > LATER_RUN_MS);
     if !is_end_unlogged && let Some(at) = later {
         return CauseNow::Outdated(at);
@@ -177,11 +191,11 @@ fn cause_now(
     let cause = match &run.end {
         _ if let Some(cause) = run.error() => Some(cause),
         // An operator may stop a startup. Only a supervisor does so again and again.
-        RunEnd::Signal(_) if run.failed_startups > 1 => None,
-        RunEnd::Silent if run.failed_startups > 0 => None,
+        ProcessEnd::Signal(_) if run.failed_startups > 1 => None,
+        ProcessEnd::Silent if run.failed_startups > 0 => None,
         _ => return CauseNow::NoFailure,
     };
-    if problems.iter().any(|problem| Impact::of(problem) == Impact::Fatal) {
+    if problems.iter().any(|problem| StartupImpact::of(problem) == StartupImpact::Fatal) {
         return CauseNow::Blocked;
     }
     if let Some(cause) = cause {
@@ -200,18 +214,18 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
     let paths: Vec<PathBuf> = paths_in(cause).map(|path| launch.on_host(path)).collect();
     let config = facts.config.file.as_ref().map(|file| launch.on_host(file));
     let named = || paths.iter().map(PathBuf::as_path).filter(in_log_dir);
-    let kind = if CauseKind::has_full_volume(cause) { CauseKind::Volume } else { CauseKind::of(cause) };
+    let kind = if ErrorCauseKind::has_full_volume(cause) { ErrorCauseKind::Volume } else { ErrorCauseKind::of(cause) };
     let is_gone = match kind {
-        CauseKind::Heap => {
+        ErrorCauseKind::Heap => {
             let heap = facts.host.heap.as_ref();
             return heap.map_or(CauseNow::Unknown, |heap| CauseNow::Heap(heap.value, heap.source.clone()));
         }
-        CauseKind::Config => {
+        ErrorCauseKind::Config => {
             let mut files = config.iter().chain(&paths).map(PathBuf::as_path);
             return CauseNow::Config(files.find(|file| is_changed(file)).map(Path::to_owned));
         }
         // The port of JMX or of a metrics agent is in no listener.
-        CauseKind::Port => facts.config.ports.iter().any(|port| {
+        ErrorCauseKind::Port => facts.config.ports.iter().any(|port| {
             let number = port.listener.rsplit(':').next();
             let is_named = cause.split([':', ' ', '.']).any(|word| Some(word) == number);
             let is_moved = config.as_deref().is_some_and(is_changed);
@@ -219,8 +233,8 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
             let is_own = number.is_some_and(|number| launch.has_in_environment(number));
             port.refused.is_none() && !is_own && (is_named || is_moved)
         }),
-        CauseKind::Lock => true,
-        kind if kind == CauseKind::Volume || kind == CauseKind::Other && is_about_failed_dir(cause) => {
+        ErrorCauseKind::Lock => true,
+        kind if kind == ErrorCauseKind::Volume || kind == ErrorCauseKind::Other && is_about_failed_dir(cause) => {
             let is_short = |problem: &Problem| {
                 problem.finding.severity > Severity::Routine
                     && matches!(problem.finding.code, FindingCode::NoSpace | FindingCode::NoInodes)
@@ -228,14 +242,14 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
             let volumes = SpaceNeed::of(facts);
             let is_full = volumes.iter().any(|volume| is_still_full(host, volume, since));
             // Some errors of a full volume name neither the volume nor the lack of space. A cleanup since then shows both.
-            let is_unnamed = paths.is_empty() && has_room_for_logs(host);
-            let is_ours = kind == CauseKind::Volume && (named().next().is_some() || is_unnamed)
+            let is_unnamed = paths.is_empty() && has_space_for_logs(host);
+            let is_ours = kind == ErrorCauseKind::Volume && (named().next().is_some() || is_unnamed)
                 || volumes.iter().any(|volume| has_cleanup_since(host, volume, since));
             is_ours && !is_full && !problems.iter().any(is_short)
         }
         // The rules miss some causes, such as an ACL, so their silence counts only after a change.
-        CauseKind::Access => named().any(|path| path.ancestors().take_while(in_log_dir).any(is_changed)),
-        CauseKind::Files => facts.dirs.iter().any(|dir| {
+        ErrorCauseKind::Access => named().any(|path| path.ancestors().take_while(in_log_dir).any(is_changed)),
+        ErrorCauseKind::Files => facts.dirs.iter().any(|dir| {
             let mut entries = dir.entries.iter().map(|entry| dir.path.join(&entry.name));
             is_changed(&dir.path) || entries.any(|path| is_changed(&path))
         }),
@@ -248,4 +262,182 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
 fn changed_at(path: &Path) -> Option<Timestamp> {
     let meta = path.metadata().ok()?;
     Some(Timestamp(meta.ctime() * 1000 + meta.ctime_nsec() / 1_000_000))
+}
+
+/// Returns the free bytes that `volume` needs, if it is as full as when Kafka failed on it.
+pub(crate) fn need_after_failures(host: &Host, volume: &SpaceNeed) -> Option<u64> {
+    // The server log is read only for a full volume.
+    let needed = unmet_threshold(volume)?;
+    let failed_at = last_logged_run(host).ok()??.0.out_of_space_at?;
+    (!has_cleanup_since(host, volume, failed_at)).then_some(needed)
+}
+
+/// Checks whether nothing has freed `volume` since it was full at `since`.
+fn is_still_full(host: &Host, volume: &SpaceNeed, since: Timestamp) -> bool {
+    unmet_threshold(volume).is_some() && !has_cleanup_since(host, volume, since)
+}
+
+/// Checks whether the volumes of the server logs have room. Apart from its log dirs, Kafka fills only those.
+fn has_space_for_logs(host: &Host) -> bool {
+    let logs = server_logs(host);
+    let mut spaces = logs.iter().filter_map(|log| VolumeSpace::of(log).ok());
+    // The copy of a container's output is in memory, which has no size.
+    spaces.all(|space| space.total == 0 || space.free >= freed_threshold(space.total))
+}
+
+fn unmet_threshold(volume: &SpaceNeed) -> Option<u64> {
+    Some(freed_threshold(VolumeSpace::of(volume.dirs.first()?).ok()?.total)).filter(|needed| volume.free < *needed)
+}
+
+/// A cleanup may not reach the threshold. Only another startup can show whether it has freed enough.
+fn has_cleanup_since(host: &Host, volume: &SpaceNeed, since: Timestamp) -> bool {
+    let context = host.context();
+    let jobs = host.jobs(context).take_while(|job| job.spec.started_at >= since && job.spec.undoes.is_none());
+    let plans =
+        jobs.filter_map(|job| PlanStore::new(&context.settings.state_dir.as_ref()?.value).find(&job.spec.plan).ok());
+    let mut cleaned =
+        plans.filter(|stored| stored.plan.act == PlanKind::CleanUp).flat_map(|stored| stored.plan.log_dirs);
+    cleaned.any(|dir| volume.dirs.contains(&dir.path) && !dir.partitions.is_empty())
+}
+
+/// What systemd knows about the broker's unit.
+struct UnitFailures {
+    state: UnitState,
+    history: Option<UnitHistory>,
+}
+
+impl UnitFailures {
+    /// Returns `None` unless a running systemd starts the broker.
+    fn read(host: &Host) -> Option<Self> {
+        if matches!(
+            host.launch.service,
+            Some(BrokerService::Supervisord(_) | BrokerService::Container(..) | BrokerService::Pod(_))
+        ) {
+            return None;
+        }
+        // A unit's command is unclear if it comes from a missing environment file. A script is named by its path.
+        let unclear = host.launch.unclear_service.as_ref().filter(|name| !name.contains(['/', ' ']));
+        let state = UnitState::of(host.candidate.unit.as_ref().or(unclear)?)?;
+        Some(Self { history: state.history(), state })
+    }
+
+    /// Returns what is in the way of the next start, in the order in which systemd meets it.
+    fn obstacles(&self) -> Vec<Problem> {
+        let state = &self.state;
+        let history = self.history.as_ref();
+        let unit = self.state.name();
+        let broken = state.broken_dependencies().into_iter();
+        let mut problems: Vec<_> =
+            broken.map(|(other, fault)| last_stop::failed_dependency(unit, &other, fault)).collect();
+        let refused_at = history.and_then(|history| history.refused_at);
+        if state.was_refused(history) && refused_at.is_none_or(|at| state.is_in_limit_interval(at)) {
+            problems.push(last_stop::start_limit(unit));
+        }
+        for file in state.missing_files() {
+            problems.push(last_stop::missing_environment_file(unit, &file, state.possible_provider().as_deref()));
+        }
+        if history.is_none() && state.has_timed_out() {
+            problems.push(last_stop::unexplained_timeout(unit));
+        }
+        problems
+    }
+
+    /// Returns the problem of a timeout that is still as short. The timeout also becomes the last `stop`, unless that is a
+    /// failure too, or the server log was written later (`logged_at`).
+    fn timeout(&self, facts: &StartupFacts, logged_at: Option<Timestamp>, stop: &mut LastStop) -> Option<Problem> {
+        let timeout = self.history.as_ref()?.timeout.filter(|timeout| !has_closed_logs(facts, *timeout))?;
+        let limit = self.state.timeout_ms(timeout.phase);
+        let remains = limit.is_some_and(|ms| ms <= timeout.waited_ms() + u64::from(JOURNAL_SLACK_MS));
+        let problem = last_stop::timed_out(self.state.name(), timeout, &TimeZone::system());
+        if stop.problem.is_none() && logged_at.is_none_or(|at| at.0 <= timeout.at.0 + i64::from(JOURNAL_SLACK_MS)) {
+            stop.set_timeout(timeout, journal_of(self.state.name()), &problem, remains);
+        }
+        remains.then_some(problem)
+    }
+}
+
+/// Checks whether Kafka finished its shutdown in time, so that the kill did no harm.
+fn has_closed_logs(facts: &StartupFacts, timeout: UnitTimeout) -> bool {
+    let mut dirs = facts.dirs.iter().filter(|dir| dir.has_logs);
+    timeout.phase == TimedPhase::Stop
+        && dirs.all(|dir| {
+            modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER))
+                .is_some_and(|at| (timeout.began..=timeout.at).contains(&at))
+        })
+}
+
+/// Checks whether Kafka has run after the exit at `exit_at`, because its log continues until `logged_at`.
+fn is_superseded(exit_at: Timestamp, logged_at: Timestamp) -> bool {
+    logged_at.0 > exit_at.0 + ENGINE_SLACK_MS
+}
+
+/// Adds to `stop` what only the container's engine knows. `problems` are those of the preflight rules.
+fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems: &[Problem]) {
+    let is_explained = stop.problem.is_some()
+        || stop.is_cause_gone
+        || problems.iter().any(|problem| StartupImpact::of(problem) == StartupImpact::Fatal);
+    let (text, next) = if run.is_out_of_memory {
+        out_of_memory(run)
+    } else if run.is_start_pending && run.is_repeated() && !is_explained {
+        unexplained_restarts(run)
+    } else {
+        return;
+    };
+    // The container may have outlived the kill of another process, and failed for a reason of its own.
+    let has_own_error = stop.is_error && !run.exit.was_killed();
+    let text = if has_own_error { format!("{text} {}", stop.text) } else { text };
+    if run.is_out_of_memory && !has_own_error && stop.outcome != "startup_killed" {
+        stop.outcome = "killed";
+    }
+    stop.at = Some(run.exit.at.rfc3339());
+    stop.source = Some(format!("{}'s state of the container {}", run.engine.name(), run.container));
+    let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, &text).severity(Severity::Warning);
+    stop.problem = Some(Problem { kind: ProblemKind::LastStop, ..problem.next(&next) });
+    // The restart of a broker that has served for long is no loop that the operator must end.
+    stop.next = (run.was_short() || !run.is_start_pending).then_some(next);
+    stop.brief = Some(text.clone());
+    stop.text = text;
+    stop.exception = None;
+    stop.is_cause_gone = false;
+}
+
+/// Returns the description of a kill for lack of memory, and the remedy.
+pub(crate) fn out_of_memory(run: &ContainerRun) -> (String, String) {
+    let program = run.engine.program();
+    let name = shell::quote(&run.container);
+    let at = date_time(run.exit.at, &TimeZone::system());
+    let victim = if run.exit.was_killed() { "the container" } else { "a process of the container" };
+    let event = format!("The kernel killed {victim} {name} for lack of memory at {at} (OOMKilled).");
+    match run.memory_limit {
+        Some(limit) => (
+            format!("{event} Its memory limit is now {}.", bytes(limit)),
+            format!(
+                "Make sure that the limit is well above the heap in KAFKA_HEAP_OPTS. To raise it, run \
+                 `{program} update --memory SIZE --memory-swap SIZE {name}`."
+            ),
+        ),
+        None => (
+            format!("{event} It has no memory limit now."),
+            "Free memory on this host, or lower the heap in KAFKA_HEAP_OPTS.".to_owned(),
+        ),
+    }
+}
+
+/// Returns the description of a series of restarts, and how to find their cause.
+pub(crate) fn unexplained_restarts(run: &ContainerRun) -> (String, String) {
+    let engine = run.engine;
+    let name = shell::quote(&run.container);
+    let status = run.exit.status.map_or_default(|status| format!(" with status {status}"));
+    let text = format!(
+        "{} has restarted the container {name} {} times. It last exited{status} at {}.",
+        engine.name(),
+        run.restarts,
+        date_time(run.exit.at, &TimeZone::system())
+    );
+    let next = if run.exit.was_killed() {
+        "Find what kills the container. If it is the kernel's OOM killer, dmesg shows that.".to_owned()
+    } else {
+        format!("Find the cause with `{} logs {name}`.", engine.program())
+    };
+    (text, next)
 }

@@ -4,18 +4,9 @@
 //! `background` runs it for the dashboard.
 
 pub(crate) mod background;
-mod broker;
 pub(crate) mod catch_up;
-mod causes;
-pub(crate) mod container_exit;
 mod first_pass;
 pub(crate) mod follow;
 pub(crate) mod last_stop;
-pub(crate) mod lifecycle;
-pub(crate) mod log_place;
-pub(super) mod logs;
 pub(crate) mod probe;
-mod setup;
-pub(crate) mod still_full;
-mod strays;
-mod unit_failures;
+pub(crate) mod setup;

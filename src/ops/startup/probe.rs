@@ -1,24 +1,37 @@
-//! Samples the progress of a startup for about a second.
+//! Finds out what the process that holds the log dirs is doing: starting, shutting down, or running a job of krescue.
+//!
+//! The progress of a startup is sampled for about a second.
 
-use std::path::Path;
+use std::collections::HashSet;
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io::{Read as _, Seek as _, SeekFrom};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use super::logs::loaded_dirs;
-use super::setup::{PROC, WatchSetup, open_server_log, start_watch};
+use super::setup::{PROC, WatchSetup, loaded_dirs, open_server_log, start_watch, stray_filter};
+use crate::host::launch::log_of_process;
 use crate::host::ports::{client_ports, serving_ports};
-use crate::host::{Host, Presence};
-use crate::observe::{BootReport, Origin, PollInterval, ProcessIdentity, is_broker, is_listening};
-use crate::ops::clock;
+use crate::host::{Host, HostBrokerState};
+use crate::observe::server_log::{LineTime, ServerLogReader, StartupEvent};
+use crate::observe::{LogOrigin, PollInterval, ProcessIdentity, StartupReport, is_broker, is_listening};
+use crate::ops::{clock, simulation};
 use crate::plan::RecoveryPlan;
 
 /// How long the startup is sampled. Measuring a rate needs most of this time.
 const SAMPLE_TIME: Duration = Duration::from_millis(1200);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
+/// The name of the thread that runs Kafka's shutdown, as far as the kernel keeps it. The JVM starts it only then.
+const SHUTDOWN_THREAD: &str = "kafka-shutdown-";
+/// The most bytes of the server log that one poll for a shutdown reads, from its end.
+const MAX_READ: u64 = 1 << 20;
+
 /// Whether the broker is starting.
 #[derive(Debug)]
 pub(crate) enum StartupProbe {
-    Starting(Box<BootReport>),
+    Starting(Box<StartupReport>),
     /// The broker is stopped, or up.
     NotStarting,
     /// A signal has ended the startup, but the process continues its recovery.
@@ -41,7 +54,7 @@ impl StartupProbe {
 pub(crate) fn starting_process(host: &Host) -> Result<ProcessIdentity, StartupProbe> {
     let proc = Path::new(PROC);
     let pid = match &host.presence {
-        Presence::Down => return Err(StartupProbe::NotStarting),
+        HostBrokerState::Down => return Err(StartupProbe::NotStarting),
         presence => presence.pid().filter(|pid| is_broker(proc, *pid)),
     };
     let process = pid.and_then(|pid| ProcessIdentity::of(proc, pid)).ok_or(StartupProbe::Unknown)?;
@@ -68,23 +81,23 @@ pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool
     let Ok(mut watch) = start_watch(WatchSetup {
         process: Some(process),
         log: open_server_log(process),
-        origin: Origin::Own,
+        origin: LogOrigin::Own,
         dirs: Some(loaded_dirs(plan, &host.launch)),
         ports,
         agents: vec![],
     }) else {
         return StartupProbe::Unknown;
     };
-    watch.strays = super::strays::filter(host);
+    watch.strays = stray_filter(host);
     let begin = Instant::now();
-    let mut last: Option<BootReport> = None;
+    let mut last: Option<StartupReport> = None;
     let mut interval = PollInterval::default();
     while begin.elapsed() < SAMPLE_TIME {
         let timeout = interval.keep(&watch, POLL_INTERVAL);
         let Ok(mut report) = watch.poll(clock::now(), timeout) else {
             return StartupProbe::Unknown;
         };
-        if report.as_ref().is_some_and(BootReport::was_stopped_in_recovery) {
+        if report.as_ref().is_some_and(StartupReport::was_stopped_in_recovery) {
             return StartupProbe::StoppedInRecovery;
         }
         if report.as_ref().is_some_and(|report| report.end.is_some()) {
@@ -107,4 +120,104 @@ pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool
 pub(crate) fn process_age_ms(host: &Host) -> Option<i64> {
     let proc = Path::new(PROC);
     Some(clock::now().0 - ProcessIdentity::of(proc, host.presence.pid()?)?.began_ms(proc)?)
+}
+
+/// Watches a broker's process for the start of its shutdown.
+#[derive(Debug)]
+pub(crate) struct ShutdownWatch {
+    process: ProcessIdentity,
+    /// The threads of the last poll, and those among them that are old enough to have their final name.
+    threads: (HashSet<OsString>, HashSet<OsString>),
+    log: Option<PathBuf>,
+    /// The inode of the log and the position in it.
+    position: (u64, u64),
+    reader: ServerLogReader,
+    polls: u32,
+    /// The last signal in the log, unless a process has started after it.
+    signal: Option<LineTime>,
+    has_shutdown_thread: bool,
+}
+
+impl ShutdownWatch {
+    pub(crate) fn new(process: ProcessIdentity) -> Self {
+        Self {
+            process,
+            threads: Default::default(),
+            log: None,
+            position: (0, 0),
+            reader: ServerLogReader::new(),
+            polls: 0,
+            signal: None,
+            has_shutdown_thread: false,
+        }
+    }
+
+    /// Returns whether the shutdown has begun.
+    pub(crate) fn poll(&mut self) -> bool {
+        self.polls = self.polls.saturating_add(1);
+        // The process opens its log in its first seconds, and a search reads the links of all its files.
+        if self.polls.is_power_of_two() {
+            self.log = log_of_process(self.process.pid).ok().flatten();
+        }
+        self.has_shutdown_thread |= self.find_shutdown_thread();
+        self.has_shutdown_thread || self.has_logged_signal() == Some(true)
+    }
+
+    fn find_shutdown_thread(&mut self) -> bool {
+        let tasks = Path::new(PROC).join(self.process.pid.to_string()).join("task");
+        let entries = fs::read_dir(&tasks).into_iter().flatten().flatten();
+        let now: HashSet<OsString> = entries.map(|task| task.file_name()).collect();
+        let (before, named) = std::mem::take(&mut self.threads);
+        let name = |id: &OsString| fs::read_to_string(tasks.join(id).join("comm")).unwrap_or_default();
+        let found = now.difference(&named).any(|id| name(id).starts_with(SHUTDOWN_THREAD));
+        self.threads = (now, before);
+        found
+    }
+
+    fn has_logged_signal(&mut self) -> Option<bool> {
+        let mut file = File::open(self.log.as_ref()?).ok()?;
+        let meta = file.metadata().ok()?;
+        let (inode, position) = self.position;
+        let is_same = inode == meta.ino() && position <= meta.len();
+        let from = (position * u64::from(is_same)).max(meta.len().saturating_sub(MAX_READ));
+        file.seek(SeekFrom::Start(from)).ok()?;
+        let mut text = Vec::new();
+        file.take(MAX_READ).read_to_end(&mut text).ok()?;
+        self.position = (meta.ino(), from + text.len() as u64);
+        self.reader.feed(&text, |logged| match logged.event {
+            StartupEvent::Signal(_) => self.signal = Some(logged.time),
+            StartupEvent::ProcessStarted => self.signal = None,
+            _ => {}
+        });
+        // The log also has the shutdown of the previous process.
+        let zone = LineTime::zone_of(self.reader.last_time()?, meta.mtime() * 1000);
+        Some(self.signal?.0 - zone > self.process.began_ms(Path::new(PROC))?)
+    }
+}
+
+/// Returns the id of another krescue that has the lock of a log dir. The kernel does not name the holder of such a lock.
+pub(crate) fn locking_krescue(presence: &HostBrokerState) -> Option<u32> {
+    let HostBrokerState::Running { pid: None, locked, .. } = presence else {
+        return None;
+    };
+    if simulation::is_running_elsewhere() {
+        return None;
+    }
+    let locks: Vec<PathBuf> = locked.iter().filter_map(|dir| dir.join(".lock").canonicalize().ok()).collect();
+    let program = |dir: &Path| Some(fs::read_link(dir.join("exe")).ok()?.file_name()?.to_owned());
+    let own = program(&Path::new(PROC).join("self"));
+    fs::read_dir(PROC).ok()?.flatten().find_map(|entry| {
+        let pid: u32 = entry.file_name().to_str()?.parse().ok()?;
+        if pid == std::process::id() {
+            return None;
+        }
+        let name = program(&entry.path())?;
+        if name != "krescue" && Some(name) != own {
+            return None;
+        }
+        let mut open = fs::read_dir(entry.path().join("fd")).ok()?.flatten();
+        // A reader of the lock has the file open too, but only for a moment.
+        let has_lock = open.any(|fd| fs::read_link(fd.path()).is_ok_and(|target| locks.contains(&target)));
+        has_lock.then_some(pid)
+    })
 }

@@ -9,7 +9,7 @@ use crate::host::Host;
 use crate::host::disk_errors::has_disk_errors;
 use crate::ops::Context;
 use crate::plan::preflight::{ASSUMED_RATES, DirReads, LogDirFacts, StartupFacts, StartupRates, estimate_startup_time};
-use crate::present::crash_cost::{CrashCost, RecoveryCost, SavedScanCost};
+use crate::present::prescan::{CrashCost, RecoveryCost, SavedScanCost};
 use crate::terms::{KafkaVersion, Offset, Timestamp};
 
 /// Kafka loads a recovered partition without the syncs of its own recovery.

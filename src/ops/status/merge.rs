@@ -7,19 +7,18 @@ use std::path::Path;
 
 use crate::format::text::host_output;
 use crate::ops::{ErrorCode, Exit, OpError};
-use crate::plan::refill::StartSteps;
+use crate::plan::cold_start::StartSteps;
 use crate::plan::{ColdStartPlan, DownHost, plan_cold_start};
 use crate::present::status::cold_start::differing;
-use crate::present::status::fleet::{self, Host};
+use crate::present::status::fleet::{self, FleetHost};
 use crate::settings::input::read_input_text;
-use crate::terms::limits;
-use crate::terms::{CommandLine, Order};
+use crate::terms::{CommandLine, Order, limits};
 
 /// The merged status lines.
 #[derive(Debug)]
 pub(crate) struct Fleet {
     /// The hosts, worst first.
-    pub(crate) hosts: Vec<Host>,
+    pub(crate) hosts: Vec<FleetHost>,
     /// The warnings about hosts that are or may be missing.
     pub(crate) gaps: Vec<String>,
     /// The note about skipped lines that are no errors.
@@ -74,7 +73,7 @@ impl Fleet {
         gaps.extend(fleet::error_lines_text(&output.error_lines));
         let mut hosts = Vec::new();
         for json in output.objects {
-            match Host::parse(json) {
+            match FleetHost::parse(json) {
                 Ok(host) => hosts.push(host),
                 Err(error) => gaps.push(format!("Skipped a status that krescue cannot read: {error}.")),
             }
@@ -98,7 +97,7 @@ impl Fleet {
 
     pub(crate) fn exit(&self) -> Exit {
         if !self.gaps.is_empty()
-            || self.hosts.iter().any(Host::needs_attention)
+            || self.hosts.iter().any(FleetHost::needs_attention)
             || self.cold_starts.iter().any(ColdStart::needs_attention)
         {
             Exit::Findings
@@ -108,19 +107,19 @@ impl Fleet {
     }
 }
 
-fn cold_starts(hosts: &mut [Host]) -> Vec<ColdStart> {
-    let mut clusters: BTreeMap<Option<String>, Vec<&mut Host>> = BTreeMap::new();
+fn cold_starts(hosts: &mut [FleetHost]) -> Vec<ColdStart> {
+    let mut clusters: BTreeMap<Option<String>, Vec<&mut FleetHost>> = BTreeMap::new();
     for host in hosts {
         let cluster = clusters.entry(host.cluster_id.clone()).or_default();
         cluster.push(host);
     }
-    let compare = |(cluster_id, hosts): (Option<String>, Vec<&mut Host>)| {
+    let compare = |(cluster_id, hosts): (Option<String>, Vec<&mut FleetHost>)| {
         // While any broker may be running, the leaders know better than the disks.
         if !hosts.iter().all(|host| host.is_down()) {
             return None;
         }
         let release = hosts.iter().filter_map(|host| host.release()).max();
-        let stopped: Vec<DownHost> = hosts.into_iter().filter_map(Host::take_ends).collect();
+        let stopped: Vec<DownHost> = hosts.into_iter().filter_map(FleetHost::take_ends).collect();
         (stopped.len() >= 2).then(|| {
             if let Some(broker) = duplicate_id(&stopped) {
                 return ColdStart::DuplicateId { cluster_id, broker };

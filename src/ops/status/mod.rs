@@ -1,10 +1,10 @@
 //! Reports the state of a broker from names, sizes, checkpoints and locks.
 //!
 //! The status binds no port, and asks the cluster only about this broker's partitions. It reads batch headers only of a
-//! stopped broker: before a suspected gap, and on request at each log end.
+//! stopped broker: before a suspected gap, and on request at each log end. `status --merge` compares those log ends,
+//! and each node's quorum state, between stopped brokers.
 
 pub(crate) mod crash_cost;
-mod log_ends;
 pub(crate) mod merge;
 pub(crate) mod textfile;
 
@@ -13,34 +13,36 @@ use std::sync::Arc;
 
 use crate::check::health::diagnosis::{Harm, is_replaced};
 use crate::check::report::HostReport;
-use crate::engine::{JobState, JobSummary, LiveStore, list_jobs};
-use crate::host::broken_dir;
-use crate::host::ports::{is_dedicated_controller, node_noun};
-use crate::host::{Host, Presence};
+use crate::engine::{JobState, JobSummary, LiveStore, list_jobs, read_follower_logs};
+use crate::format::quorum_state::QuorumState;
+use crate::host::ports::{has_role, is_dedicated_controller, node_noun};
+use crate::host::{Host, HostBrokerState, broken_dir};
 use crate::log::Severity;
-use crate::observe::BootReport;
-use crate::observe::server_log::BootPhase;
-use crate::ops::check::{CheckObserver, Checked, Depth, OpenDecisions, check, exit_of, version_check};
+use crate::metadata::{MetadataImage, PartitionImage};
+use crate::observe::StartupReport;
+use crate::observe::server_log::StartupPhase;
+use crate::ops::admin::{apply_balance, pending_limits};
+use crate::ops::check::{CheckDepth, CheckObserver, CheckedHost, OpenDecisions, check, exit_of, version_check};
 use crate::ops::diagnosis::FROZEN;
 use crate::ops::listing::metadata_lines;
 use crate::ops::offline::killed_job_advice;
 use crate::ops::scan::host_problems;
 use crate::ops::startup::probe::StartupProbe;
-use crate::ops::verify::skipped::unchecked_bytes;
+use crate::ops::verify::unchecked_bytes;
 use crate::ops::{Context, Exit, OpError, clock};
-use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
-use crate::plan::preflight::{Problem, StartupFacts, crash_cost};
+use crate::plan::preflight::{DirListing, PartitionFacts, Problem, SmallFile, StartupFacts, crash_cost};
+use crate::plan::{HostVote, RecoveryPlan, ReplicaEnd};
+use crate::present::broker_verdict::{start_headline, unreachable_text};
 use crate::present::controller::ControllerStatus;
-use crate::present::health::unreachable_text;
-use crate::present::start_verdict::start_headline;
-use crate::present::startup::summary::status_boot;
-use crate::present::status::situation::{failure, pending_text, state_text};
+use crate::present::startup::progress::status_startup;
 use crate::present::status::{
-    KnownDamage, PreflightCounts, ShutdownState, Status, StatusLogDir, StatusMetadata, segment_bytes,
+    BrokerStatus, KnownDamage, PreflightCounts, ShutdownState, StatusLogDir, StatusMetadata, failure, pending_text,
+    segment_bytes, state_text,
 };
+use crate::present::text::plural;
 use crate::present::{account, admin, startup};
-use crate::terms::{CommandLine, FileError, Timestamp};
+use crate::terms::{CommandLine, FileError, LeaderEpoch, Timestamp};
 
 /// Whether the end of each partition is read. Only `status --merge` needs it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,7 +54,7 @@ pub(crate) enum LogEnds {
 /// A status, and what only its text and its metrics show.
 #[derive(Debug)]
 pub(crate) struct StatusReport {
-    pub(crate) status: Status,
+    pub(crate) status: BrokerStatus,
     /// Whether the broker is running, starting or stopped, as a sentence.
     pub(crate) state_text: String,
     /// The problems that are more than harmless notes, and the assumption about the Kafka version if one was made.
@@ -74,7 +76,7 @@ pub(crate) fn inspect(
     observer: &mut dyn CheckObserver,
 ) -> Result<StatusReport, OpError> {
     let facts = host.startup();
-    let mut checked = check(host, Depth::Structure, observer)?;
+    let mut checked = check(host, CheckDepth::Structure, observer)?;
     let report = &checked.report;
     let listing = checked.plan.as_deref().ok_or_else(|| OpError::failed("the log dirs were not listed"))?;
     checked.by_rules.retain(|problem| !report.is_own_lock(problem));
@@ -89,7 +91,7 @@ pub(crate) fn inspect(
 
     let is_controller = is_dedicated_controller(&host.candidate.broker);
     let (state, progress) = match (&checked.probe, host.presence.pid()) {
-        (StartupProbe::Starting(report), _) => (starting_text(report), Some(status_boot(report))),
+        (StartupProbe::Starting(report), _) => (starting_text(report), Some(status_startup(report))),
         (_, Some(pid)) if report.diagnoses.iter().any(|diagnosis| diagnosis.code == FROZEN) => {
             (format!("The {} is frozen (pid {pid}).", node_noun(&host.candidate.broker)), None)
         }
@@ -101,13 +103,13 @@ pub(crate) fn inspect(
         _ => (state_text(&host.presence.summary(), listing, &unreadable), None),
     };
     let reads_ends = log_ends == LogEnds::Read && unreadable.is_empty();
-    let ends = reads_ends.then(|| log_ends::ends(host, &facts)).flatten();
+    let ends = reads_ends.then(|| partition_ends(host, &facts)).flatten();
     let total = |sum: u64| unreadable.is_empty().then_some(sum);
     let partitions = || listing.partitions();
     let state_dir = context.settings.state_dir.as_ref().map(|dir| &dir.value);
     let jobs = state_dir.and_then(|dir| list_jobs(dir).ok()).unwrap_or_default();
     let running = jobs.iter().filter(|job| job.state == JobState::Running);
-    let status = Status {
+    let status = BrokerStatus {
         situation: alarm(host, &checked).unwrap_or_else(|| state.clone()),
         verdict: of_start.map(|report| report.assessment.verdict),
         label: report.label(),
@@ -134,35 +136,35 @@ pub(crate) fn inspect(
         killed_job: jobs.last().and_then(|job| killed_job(context, job)),
         in_force: [
             state_dir.map_or_else(Vec::new, |dir| active_changes(dir, report)),
-            crate::ops::admin::throttle::reminders(context),
-            crate::ops::admin::pending::reminders(context, host),
+            apply_balance::reminders(context),
+            pending_limits::reminders(context, host),
         ]
         .concat(),
         ends,
-        vote: reads_ends.then(|| log_ends::vote(host, &facts)).flatten(),
+        vote: reads_ends.then(|| quorum_vote(host, &facts)).flatten(),
         exit: exit.code(),
     };
     Ok(StatusReport { status, state_text: state, problems, exit, host: checked.report, facts })
 }
 
-fn starting_text(report: &BootReport) -> String {
-    if report.phase == BootPhase::Starting && report.refused == 0 {
+fn starting_text(report: &StartupReport) -> String {
+    if report.phase == StartupPhase::Starting && report.refused == 0 {
         return "The broker is starting, and has not begun to load its partitions.".to_owned();
     }
-    let progress = startup::status::sentence(report, &jiff::tz::TimeZone::system());
+    let progress = startup::progress::sentence(report, &jiff::tz::TimeZone::system());
     format!("The broker is starting: {progress}.")
 }
 
 /// Returns what matters more than the broker's state: an open decision, or a reason why startup fails.
-fn alarm(host: &Host, checked: &Checked) -> Option<String> {
+fn alarm(host: &Host, checked: &CheckedHost) -> Option<String> {
     let mut open = LossAccount::default();
     open.merge(checked.decisions.iter().flat_map(|decision| decision.loss.clone()));
     let reason = account::outlook(&open, None).into_iter().next();
     let danger = reason.map(|reason| format!("{}: {reason}", checked.report.assessment.verdict.label()));
     match (&host.presence, danger) {
-        (Presence::Running { .. }, _) | (Presence::Unknown { .. }, None) => None,
+        (HostBrokerState::Running { .. }, _) | (HostBrokerState::Unknown { .. }, None) => None,
         (_, Some(danger)) => Some(format!("{danger}. Choose a repair with {}.", CommandLine::recover())),
-        (Presence::Down, None) => {
+        (HostBrokerState::Down, None) => {
             failure(node_noun(&host.candidate.broker), &checked.by_rules, &checked.report.problems)
         }
     }
@@ -248,7 +250,7 @@ fn not_checked(host: &Host, report: &HostReport, facts: &StartupFacts, read_ends
     if !nix::unistd::geteuid().is_root() {
         lines.push("This user may not see the processes and files of other users.".to_owned());
     }
-    if let Presence::Unknown { why } = &host.presence {
+    if let HostBrokerState::Unknown { why } = &host.presence {
         lines.push(format!("It is unknown whether the broker is running: {why}."));
     }
     if host.presence.is_running() {
@@ -268,10 +270,92 @@ fn not_checked(host: &Host, report: &HostReport, facts: &StartupFacts, read_ends
         let unreadable = dir.partitions.iter().filter(|log| log.unreadable.is_some());
         let count = unreadable.count() as u64;
         if count > 0 {
-            let partitions = crate::present::text::plural(count, "partition", "partitions");
+            let partitions = plural(count, "partition", "partitions");
             let dir = dir.path.display();
             lines.push(format!("{partitions} in {dir} could not be read."));
         }
     }
     lines
+}
+
+/// Returns the end of each partition, or `None` unless the broker is stopped. It reads the batch headers after each
+/// partition's last index entry.
+fn partition_ends(host: &Host, facts: &StartupFacts) -> Option<Vec<ReplicaEnd>> {
+    if !host.presence.is_down() {
+        return None;
+    }
+    let image = facts.image.as_ref();
+    let logs = read_follower_logs(host.disk(), &host.log_dirs).into_iter();
+    let end = logs.map(|(partition, held)| ReplicaEnd {
+        isr: image.and_then(|image| image.partition(&partition)).map(|known| known.isr.to_vec()),
+        elr: image.and_then(|image| image.partition(&partition)).map_or_default(eligible),
+        topic: partition.topic,
+        partition: partition.partition,
+        topic_id: held.topic_id,
+        dir: held.log_dir.display().to_string(),
+        leader_epoch: held.log.epochs.latest().unwrap_or(LeaderEpoch(-1)),
+        log_end_offset: held.log.log_end,
+        recovered_first: held.is_recovered,
+    });
+    Some(end.collect())
+}
+
+/// Returns the brokers outside the ISR that the controller may elect once the ISR is empty.
+fn eligible(partition: &PartitionImage) -> Vec<i32> {
+    if partition.isr.is_empty() { partition.leader_candidates().to_vec() } else { partition.elr.to_vec() }
+}
+
+/// Returns the node's state in the controller quorum. Returns `None` unless the node is stopped, and its metadata
+/// log is readable or lost.
+fn quorum_vote(host: &Host, facts: &StartupFacts) -> Option<HostVote> {
+    if !host.presence.is_down() {
+        return None;
+    }
+    let inspection = host.topics().inspected.as_ref().and_then(|log| log.result.as_ref().ok());
+    let replayed = inspection.map(|log| &log.replayed);
+    let empty = is_log_lost(facts).then(MetadataImage::default);
+    // Kafka loads less of a damaged log than krescue can read.
+    let image = replayed.and_then(|replayed| replayed.image.as_ref()).or(facts.image.as_deref()).or(empty.as_ref())?;
+    let is_understood = replayed.is_none_or(|replayed| !replayed.has_unknown_records());
+    let topics = image.topics().map(|(_, topic)| (topic.topic_id, topic.partitions.numbered().len()));
+    let mut states = facts.dirs.iter().filter_map(|dir| match &dir.quorum_state {
+        SmallFile::Bytes(bytes) => QuorumState::parse(bytes).ok(),
+        _ => None,
+    });
+    let state = states.next();
+    let in_state = state.as_ref().map(|state| state.current_voters.clone());
+    let in_file = || {
+        let text = host.candidate.broker.properties.get("controller.quorum.voters")?;
+        let id = |voter: &str| voter.split_once('@')?.0.trim().parse().ok();
+        text.split(',').map(id).collect::<Option<Vec<i32>>>()
+    };
+    let known = |voters: Option<Vec<i32>>, source: &'static str| {
+        let voters = voters.filter(|voters| !voters.is_empty())?;
+        Some((voters, source))
+    };
+    // With a dynamic quorum, the voters are in the metadata log and no longer in `quorum-state`.
+    let (mut voters, source) = known(Some(image.voters.clone()), "the metadata log")
+        .or_else(|| known(in_state, "quorum-state"))
+        .or_else(|| known(in_file(), "controller.quorum.voters"))
+        .unwrap_or_default();
+    voters.sort_unstable();
+    Some(HostVote {
+        voters,
+        voters_source: source.to_owned(),
+        quorum_epoch: state.map_or(LeaderEpoch(-1), |state| state.leader_epoch),
+        log_epoch: image.epoch,
+        log_end_offset: image.next_offset,
+        is_controller: has_role(&host.candidate.broker, "controller"),
+        topics: is_understood.then(|| topics.collect()),
+        deleted_topics: replayed.iter().flat_map(|replayed| replayed.deleted_topics.keys().copied()).collect(),
+    })
+}
+
+fn is_log_lost(facts: &StartupFacts) -> bool {
+    let Some(home) = facts.dirs.iter().find(|dir| Some(&dir.path) == facts.config.metadata_dir.as_ref()) else {
+        return false;
+    };
+    facts.config.is_kraft()
+        && home.state == DirListing::Listed
+        && !home.partitions.iter().any(PartitionFacts::is_metadata_log)
 }

@@ -9,7 +9,7 @@ use crate::host::Host;
 use crate::ops::volumes::pressure::pressures;
 use crate::ops::{Context, ErrorCode, OpError};
 
-use crate::present::status::prometheus::{Subject, metrics};
+use crate::present::status::prometheus::{MetricsSubject, metrics};
 
 /// Replaces the file atomically, so that the collector never reads a part of it.
 ///
@@ -23,7 +23,7 @@ pub(crate) fn write_metrics(context: &Context, host: &Host, report: &StatusRepor
         let message = format!("--prometheus {} is inside a log dir", path.display());
         return Err(OpError::usage(message).code(ErrorCode::InsideLogDir).hint(hint));
     }
-    let subject = Subject {
+    let subject = MetricsSubject {
         node_id: host.node_id(),
         cluster_id: host.identity.cluster_id.as_deref(),
         presence: host.presence.summary(),

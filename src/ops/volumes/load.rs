@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::disk::{DiskError, EntryKind, FileStat, Listed, RealStorage, Storage, Volume, VolumeSpace, pool_of};
+use crate::disk::{
+    DiskEntryKind, DiskError, FileStat, ListedEntry, RealStorage, Storage, Volume, VolumeSpace, pool_of,
+};
 use crate::format::file_name::{DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
 
 use crate::host::Host;
 use crate::log::UsageKind;
 use crate::plan::volumes::{
-    Cause, MIN_PREALLOCATED, MIN_WRITING_MS, Quota, ReplicaLoad, SegmentTimes, SpaceFacts, VolumeLoad,
+    MIN_PREALLOCATED, MIN_WRITING_MS, Quota, ReplicaLoad, SegmentTimes, SpaceFacts, UsageCause, VolumeLoad,
 };
 use crate::terms::{Order, Timestamp, TopicPartition};
 
@@ -73,8 +75,8 @@ impl ListedVolume {
 
     fn add_dir(&mut self, disk: &dyn Storage, dir: &Path) -> Result<(), DiskError> {
         let device = disk.stat(dir)?.device;
-        let is_here = |listed: &Listed| {
-            listed.stat.kind == EntryKind::Dir
+        let is_here = |listed: &ListedEntry| {
+            listed.stat.kind == DiskEntryKind::Dir
                 && (listed.stat.device == device || pool_of(&dir.join(&listed.name)) == pool_of(dir))
         };
         let entries = disk.list(dir)?;
@@ -86,9 +88,9 @@ impl ListedVolume {
             let kind = UsageKind::of_dir(&name);
             let (cause, partition) = match name {
                 DirName::Invalid => continue,
-                DirName::Normal(partition) => (Cause::Topic(partition.topic.clone()), Some(partition)),
-                DirName::Future(partition) => (Cause::Move, Some(partition)),
-                _ => (Cause::StaleFiles, None),
+                DirName::Normal(partition) => (UsageCause::Topic(partition.topic.clone()), Some(partition)),
+                DirName::Future(partition) => (UsageCause::Move, Some(partition)),
+                _ => (UsageCause::StaleFiles, None),
             };
             let files = match disk.list(&path) {
                 Err(error) if error.is_not_found() => continue,
@@ -127,7 +129,7 @@ impl ListedVolume {
 
 impl ReplicaDir {
     /// Sets the sizes and the times of `replica` from its `files`.
-    fn count(&mut self, replica: &mut ReplicaLoad, files: &[Listed], now: Timestamp) {
+    fn count(&mut self, replica: &mut ReplicaLoad, files: &[ListedEntry], now: Timestamp) {
         (replica.bytes, replica.stale_bytes, replica.returning) = (0, 0, 0);
         let is_recent = |stat: &FileStat| now.0.saturating_sub(stat.changed_ns / 1_000_000) < FORGOTTEN_MS;
         let mut logs = Vec::new();

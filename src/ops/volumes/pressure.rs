@@ -1,33 +1,67 @@
 //! Gathers the facts from which each volume is projected. A volume whose writes are tiny costs only the listings.
+//!
+//! - For replicas that lag or are not served, the leaders report how large their logs are and how fast they grow.
+//! - For busy compacted replicas, the facts include how far the log cleaner has come, and what it has kept.
+//! - A running broker keeps the space of deleted files in use until it closes them.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
 
-use super::cleaned::{add_cleaner_progress, add_key_samples};
-use super::held::held_files;
-use super::indexes::{add_earlier_samples, date_by_records, date_fetched_ends, date_the_rest};
-use super::leaders::{add_catch_ups, add_outage, add_replication};
 use super::load::ListedVolume;
-pub(crate) use super::watch::Examine;
-use super::watch::{WRITING_MS, has_history, watch};
-use crate::cluster::ConfigSource;
-use crate::engine::{ActiveChange, LiveStore};
+use super::usage::cordoned;
+use super::watch::{
+    WRITING_MS, add_earlier_samples, date_by_records, date_fetched_ends, date_the_rest, has_history, watch,
+};
+use crate::client::{Client, ConfigResource, OffsetSpec, Recipient};
+use crate::context::clock;
+use crate::disk::{DeletedSegment, Storage, Volume, deleted_files_of, map_while_waiting};
+use crate::engine::{ActiveChange, LiveStore, read_cleaner_checkpoint, read_kept_share};
+use crate::host::cluster::log_sizes;
 use crate::host::{Host, TopicSettings};
+use crate::log::catch_up::{FollowerEnd, FollowerPart, LeaderOnDisk, bytes_to_fetch};
+use crate::metadata::{ConfigSource, MetadataImage};
 use crate::observe::ProcessIdentity;
 use crate::ops::cleanup::cleaned_up_topics;
+use crate::ops::cluster::connection::{live_client_with, runtime};
 use crate::ops::retention::EffectiveConfig;
+use crate::ops::retention::compaction::{MAX_KEY_SAMPLES, sample_keys};
 use crate::ops::retention::host_logs::cleaner_log;
 use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, DataOrigin};
 use crate::plan::LiveAction;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
 use crate::plan::volumes::{
-    Cause, CleanerSettings, NEARLY_FULL, Past, Pressure, Projection, Quota, SegmentTimes, SizeLimits, VolumeLoad,
-    is_proved_by,
+    CleanerProgress, CleanerSettings, HeldFiles, NEARLY_FULL, Past, Pressure, Projection, Quota, ReplicaLoad,
+    ReplicationState, SegmentTimes, SizeLimits, Trace, UsageCause, VolumeLoad, is_proved_by,
 };
-use crate::terms::{Order, Timestamp};
+use crate::terms::{Offset, Order, Timestamp, TopicPartition};
+
+pub(crate) use super::watch::Examine;
 
 const NEW_LIMIT_MS: i64 = 86_400_000;
+
+const LEADER_TIMEOUT: Duration = Duration::from_secs(4);
+/// The seconds over which the leaders are asked for the growth. A catch-up has no history to compare with, so only a flood
+/// counts.
+const CATCH_UP_WINDOWS: [i64; 3] = [120, 60, 15];
+const OUTAGE_WINDOWS: [i64; 4] = [3_600, 300, 60, 15];
+/// A search by time reads from the leader's disk, so only this many replicas of a volume are asked about.
+const MAX_REPLICAS: usize = 200;
+const LIMIT_KEYS: [&str; 4] = ["retention.ms", "retention.bytes", "segment.bytes", "segment.ms"];
+
+/// The cleaner's progress is sampled in this many replicas of a topic, the busiest first. The others are taken to be like
+/// the last of them.
+const MAX_SAMPLED: usize = 4;
+/// The keys of a topic are worth a sample if it takes one part in this many of its volume.
+const NOTABLE_TOPIC_DIVISOR: u64 = 100;
+
+/// Deleted files that take less than one part in this many of a volume are not worth a restart.
+const NOTABLE_HELD_DIVISOR: u64 = 20;
+/// A healthy broker closes a deleted file within this many ms.
+const CLOSING_MS: u64 = 3_000;
 
 /// Returns the state of each volume, worst first. It is read once for a host.
 pub(crate) fn pressures(context: &Context, host: &Host) -> Vec<Pressure> {
@@ -45,7 +79,7 @@ pub(crate) fn pressure_on(context: &Context, host: &Host, dir: &Path) -> Option<
 }
 
 /// Works like [`pressures`]. The first call for a host decides what is examined.
-pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -> Vec<Pressure> {
+fn read_pressures(context: &Context, host: &Host, examine: Examine) -> Vec<Pressure> {
     host.remembered_pressures(|| worst_first(&read_volumes(context, host, examine, false)))
 }
 
@@ -75,7 +109,7 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine, has_started: b
     for volume in &mut volumes {
         volume.load.started = if volume.load.is_served { started } else { None };
         volume.load.limited = limited_topics(&changes, context.now);
-        volume.load.cordoned = super::usage::cordoned(host, host.topics().image.as_deref(), &volume.load.dirs);
+        volume.load.cordoned = cordoned(host, host.topics().image.as_deref(), &volume.load.dirs);
     }
     add_moves(&mut volumes);
     let is_short = |load: &VolumeLoad| load.quota.is_some() || load.space.used_percent() >= NEARLY_FULL;
@@ -192,7 +226,7 @@ fn is_live(context: &Context) -> bool {
 /// A move ends when the copy is as large as its source.
 fn add_moves(volumes: &mut [ListedVolume]) {
     let all = volumes.iter_mut().flat_map(ListedVolume::replicas);
-    let (copies, sources): (Vec<_>, Vec<_>) = all.partition(|(_, replica)| replica.cause == Cause::Move);
+    let (copies, sources): (Vec<_>, Vec<_>) = all.partition(|(_, replica)| replica.cause == UsageCause::Move);
     let sources: BTreeMap<_, _> = sources.into_iter().collect();
     for (partition, copy) in copies {
         let whole = sources.get(partition).map_or(0, |source| source.log_bytes());
@@ -234,7 +268,7 @@ fn add_limits(volumes: &mut [ListedVolume], host: &Host, topics: &TopicSettings)
         // The cleaner's log is read only for a volume whose writes matter.
         let space = volume.load.space;
         let is_at_risk = space.used_percent() >= NEARLY_FULL || !volume.load.busiest().is_empty();
-        for (partition, replica) in volume.replicas().filter(|(_, replica)| replica.cause != Cause::Move) {
+        for (partition, replica) in volume.replicas().filter(|(_, replica)| replica.cause != UsageCause::Move) {
             let topic = partition.topic.as_str();
             replica.limits = *by_topic.entry(topic).or_insert_with(|| limits_of(topic));
             let is_given_up =
@@ -243,9 +277,259 @@ fn add_limits(volumes: &mut [ListedVolume], host: &Host, topics: &TopicSettings)
                 && replica.limits.is_some_and(|limits| limits.is_compacted)
                 && (!broker.cleaner_enabled || is_given_up())
             {
-                replica.cause = Cause::DeadCleaner(topic.to_owned());
+                replica.cause = UsageCause::DeadCleaner(topic.to_owned());
                 replica.limits = Some(SizeLimits::NONE);
             }
         }
     }
+}
+
+/// What a leader has answered about one log.
+struct LeaderAnswer {
+    /// The size at each window's start and now, without what the leader has deleted.
+    sizes: Vec<(Timestamp, u64)>,
+    log: LeaderOnDisk,
+}
+
+type LeaderSizes = BTreeMap<TopicPartition, LeaderAnswer>;
+type ByLeader = BTreeMap<i32, Vec<TopicPartition>>;
+
+/// Marks the replicas that are in sync, and those that are catching up.
+fn add_replication(volume: &mut ListedVolume, image: &MetadataImage, broker: i32) {
+    let is_served = volume.load.is_served;
+    for (partition, replica) in volume.replicas().filter(|(_, replica)| replica.cause != UsageCause::Move) {
+        replica.replication = match image.partition(partition) {
+            Some(known) if known.isr.contains(&broker) => ReplicationState::InSync,
+            Some(known) if is_served && known.leader.is_some() => ReplicationState::CatchingUp,
+            _ => ReplicationState::Unknown,
+        };
+    }
+}
+
+/// A catch-up ends at the size of the leader's log. The leaders are asked only while one is writing.
+fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: &Host, image: &Arc<MetadataImage>) {
+    let since = Some(Timestamp(volume.load.now.0.saturating_sub(60_000)));
+    if !volume
+        .load
+        .busiest()
+        .iter()
+        .any(|replica| replica.replication == ReplicationState::CatchingUp && replica.written_at() > since)
+    {
+        return;
+    }
+    let mut wanted = ByLeader::new();
+    for (partition, _) in volume.replicas().filter(|(_, replica)| replica.replication == ReplicationState::CatchingUp) {
+        if let Some(leader) = image.partition(partition).and_then(|state| state.leader) {
+            wanted.entry(leader).or_default().push(partition.clone());
+        }
+    }
+    let candidate = host.candidate.clone();
+    let mut sizes = LeaderSizes::new();
+    let ask = || {
+        let client = live_client_with(context, Ok(candidate), Some(Arc::clone(image))).ok()?.client;
+        let requests = async {
+            client.metadata(Some(&[])).await.ok()?;
+            read_sizes(&client, &wanted, &CATCH_UP_WINDOWS, &mut sizes).await;
+            Some(())
+        };
+        runtime().ok()?.block_on(async { tokio::time::timeout(LEADER_TIMEOUT, requests).await.ok()? })
+    };
+    // The caller may be a task of another runtime. Without an answer, nothing shows that the catch-up will not fit.
+    let _ = std::thread::scope(|scope| scope.spawn(ask).join());
+    for (partition, replica) in
+        volume.replicas().filter(|(_, replica)| replica.replication == ReplicationState::CatchingUp)
+    {
+        if let Some(answer) = sizes.get(partition) {
+            let segments = replica.segments.iter();
+            let segments: Vec<_> = segments
+                .map(|segment| FollowerPart { start: Offset(segment.base_offset), bytes: segment.bytes })
+                .collect();
+            let end = FollowerEnd::AtLeast(segments.last().map_or(Offset(0), |active| active.start));
+            replica.incoming = bytes_to_fetch(&segments, end, answer.log).bytes;
+            replica.leader = Some(Trace::of_sizes(&answer.sizes));
+        }
+    }
+}
+
+/// Gives the busiest replicas of a volume that is not served the rates and the limits that the cluster has now.
+fn add_outage(volume: &mut ListedVolume, host: &Host) {
+    let busiest: BTreeSet<_> =
+        volume.load.busiest().iter().take(MAX_REPLICAS).map(|replica| replica.path.clone()).collect();
+    let Some(cluster) = busiest.first().and_then(|_| host.cluster()) else { return };
+    let topics: BTreeSet<_> =
+        volume.replicas().map(|(partition, _)| ConfigResource::Topic(partition.topic.clone())).collect();
+    let mut wanted = ByLeader::new();
+    for (partition, _) in volume.replicas().filter(|(_, replica)| busiest.contains(&replica.path)) {
+        if let Some(copy) = cluster.leaders.get(partition) {
+            wanted.entry(copy.leader).or_default().push(partition.clone());
+        }
+    }
+    let answer = cluster.ask_again(|client| async move {
+        let mut sizes = LeaderSizes::new();
+        let mut settings = BTreeMap::new();
+        let requests = async {
+            settings = client.configs(Recipient::Any, &Vec::from_iter(topics), &LIMIT_KEYS).await.unwrap_or_default();
+            read_sizes(&client, &wanted, &OUTAGE_WINDOWS, &mut sizes).await;
+        };
+        // Without an answer, the last writes and the metadata on this host count.
+        let _ = tokio::time::timeout(LEADER_TIMEOUT, requests).await;
+        (sizes, settings)
+    });
+    let (sizes, settings) = answer.unwrap_or_default();
+    let stop = volume.load.measured_at();
+    for (partition, replica) in volume.replicas() {
+        // A leader that has had no write since the stop, or in the shortest window, may only be waiting for this replica.
+        let has_grown = |sizes: &&Vec<(Timestamp, u64)>| {
+            let since = sizes
+                .iter()
+                .position(|sample| sample.0 > stop)
+                .unwrap_or(usize::MAX)
+                .min(sizes.len().saturating_sub(2));
+            sizes.get(since).map(|sample| sample.1) < sizes.last().map(|sample| sample.1)
+        };
+        replica.leader =
+            sizes.get(partition).map(|answer| &answer.sizes).filter(has_grown).map(|sizes| Trace::of_sizes(sizes));
+        let values =
+            settings.get(&ConfigResource::Topic(partition.topic.clone())).and_then(|answer| answer.as_ref().ok());
+        // A negative value is no limit.
+        let [ms, bytes, segment_bytes, segment_ms] =
+            LIMIT_KEYS.map(|key| values?.get(key)?.value.as_deref()?.parse::<i64>().ok().map(u64::try_from));
+        replica.new_limits = replica.limits.filter(|limits| limits.deletes && !limits.is_tiered);
+        if let Some(limits) = &mut replica.new_limits {
+            (limits.ms, limits.bytes) = (ms.map_or(limits.ms, Result::ok), bytes.map_or(limits.bytes, Result::ok));
+            limits.segment_bytes = segment_bytes.and_then(Result::ok).unwrap_or(limits.segment_bytes);
+            limits.segment_ms = segment_ms.and_then(Result::ok).unwrap_or(limits.segment_ms);
+        }
+    }
+}
+
+/// Adds the answer of each leader to `sizes`. Its records are taken to be equally large.
+async fn read_sizes(client: &Client, wanted: &ByLeader, windows: &[i64], sizes: &mut LeaderSizes) {
+    for (&leader, partitions) in wanted {
+        let now = clock::now();
+        let logs = log_sizes(client, leader, partitions).await.unwrap_or_default();
+        let mut logs: Vec<_> = logs.into_iter().filter(|log| partitions.contains(&log.0)).collect();
+        logs.sort_unstable_by_key(|log| Reverse(log.1));
+        let all: Vec<_> = logs.iter().map(|log| log.0.clone()).collect();
+        let starts = client.offsets(leader, OffsetSpec::LocalLogStart, &all).await.unwrap_or_default();
+        let ends = client.offsets(leader, OffsetSpec::LogEnd, &all).await.unwrap_or_default();
+        let times: Vec<Timestamp> = windows.iter().map(|seconds| Timestamp(now.0 - seconds * 1000)).collect();
+        let largest = all.get(..MAX_REPLICAS).unwrap_or(&all);
+        let mut answers = Vec::new();
+        for at in &times {
+            answers.push(client.first_since(leader, *at, largest).await.unwrap_or_default());
+        }
+        for (partition, bytes) in logs {
+            let (Some(&Ok(Some(start))), Some(&Ok(Some(end)))) = (starts.get(&partition), ends.get(&partition)) else {
+                continue;
+            };
+            let since: Option<Vec<_>> = answers.iter().map(|answer| answer.get(&partition)?.latest(end)).collect();
+            let count = |to: i64| u128::from(to.min(end.0).max(start.0).abs_diff(start.0));
+            let size = |to: i64| u64::try_from(u128::from(bytes) * count(to) / count(end.0).max(1)).unwrap_or(0);
+            let earlier = times.iter().zip(since.unwrap_or_default());
+            let earlier = earlier.map(|(at, offset)| (*at, size(offset.0)));
+            let mut all: Vec<_> = earlier.chain([(now, bytes)]).collect();
+            // A window that is longer than the log says nothing about the time before it.
+            let outside = all.iter().take_while(|sample| sample.1 == 0).count();
+            all.drain(..outside.min(all.len().saturating_sub(2)));
+            sizes.insert(partition, LeaderAnswer { sizes: all, log: LeaderOnDisk { start, end, bytes } });
+        }
+    }
+}
+
+fn add_cleaner_progress(volume: &mut ListedVolume, disk: &dyn Storage) {
+    let is_compacted = |replica: &&mut ReplicaLoad| replica.limits.is_some_and(|limits| limits.is_compacted);
+    let mut replicas = volume.load.busiest();
+    replicas.retain(is_compacted);
+    let log_dirs: BTreeSet<&Path> = replicas.iter().filter_map(|replica| replica.path.parent()).collect();
+    let first_dirty: HashMap<PathBuf, Offset> =
+        log_dirs.into_iter().flat_map(|dir| cleaner_checkpoint(disk, dir)).collect();
+
+    let mut topics: BTreeMap<UsageCause, Vec<(&mut ReplicaLoad, Offset)>> = BTreeMap::new();
+    for replica in replicas {
+        if let Some(&offset) = first_dirty.get(&replica.path) {
+            topics.entry(replica.cause.clone()).or_default().push((replica, offset));
+        }
+    }
+    let topics: Vec<_> = topics.into_values().collect();
+    let sampled = map_while_waiting(&topics, |replicas| {
+        let read = |(replica, first_dirty): &(&mut ReplicaLoad, Offset)| {
+            read_kept_share(disk, &replica.path, &segment_sizes(replica), *first_dirty)
+        };
+        replicas.iter().take(MAX_SAMPLED).map(read).collect::<Vec<_>>()
+    });
+    for (replicas, shares) in topics.into_iter().zip(sampled) {
+        let last = shares.iter().flatten().next_back().copied();
+        for (index, (replica, first_dirty)) in replicas.into_iter().enumerate() {
+            let kept = shares.get(index).copied().unwrap_or(last);
+            replica.cleaned = kept.map(|kept| CleanerProgress { first_dirty, kept });
+        }
+    }
+}
+
+/// Corrects the cleaner's history by a sample of the keys, if the largest compacted topics may fill the volume.
+fn add_key_samples(volume: &mut ListedVolume, host: &Host) {
+    let load = &mut volume.load;
+    let least = load.space.total / NOTABLE_TOPIC_DIVISOR;
+    let mut sizes: BTreeMap<UsageCause, u64> = BTreeMap::new();
+    for replica in load.busiest().into_iter().filter(|replica| replica.limits.is_some_and(|limits| limits.is_compacted))
+    {
+        *sizes.entry(replica.cause.clone()).or_default() += replica.log_bytes();
+    }
+    let mut topics: Vec<_> = sizes.into_iter().filter(|(_, bytes)| *bytes >= least).collect();
+    if topics.is_empty() || !Projection::of(load).depends_on_cleaner() {
+        return;
+    }
+    topics.order_by_key(|(_, bytes)| Reverse(*bytes));
+    for (topic, _) in topics.into_iter().take(MAX_KEY_SAMPLES) {
+        let replicas: Vec<_> = load.replicas_mut().filter(|replica| replica.cause == topic).collect();
+        let largest = replicas.iter().max_by_key(|replica| replica.log_bytes());
+        let first_dirty = |replica: &ReplicaLoad| replica.cleaned.map(|cleaned| cleaned.first_dirty);
+        let sample =
+            largest.and_then(|replica| sample_keys(host, &replica.path, &segment_sizes(replica), first_dirty(replica)));
+        let Some(sample) = sample else { continue };
+        for replica in replicas {
+            let first_dirty = first_dirty(replica).unwrap_or(Offset(0));
+            let kept = sample.correct(replica.cleaned.map(|cleaned| cleaned.kept));
+            replica.cleaned = kept.map(|kept| CleanerProgress { first_dirty, kept });
+        }
+    }
+}
+
+fn segment_sizes(replica: &ReplicaLoad) -> Vec<(Offset, u64)> {
+    replica.segments.iter().map(|segment| (Offset(segment.base_offset), segment.bytes)).collect()
+}
+
+/// Returns the first dirty offset of each partition dir.
+fn cleaner_checkpoint(disk: &dyn Storage, log_dir: &Path) -> Vec<(PathBuf, Offset)> {
+    let entries = read_cleaner_checkpoint(disk, log_dir).into_entries();
+    entries.map(|(partition, offset)| (log_dir.join(partition.to_string()), offset)).collect()
+}
+
+/// Returns the files that the broker holds on a volume, if they take much of it. It waits for those that were just deleted.
+fn held_files(load: &VolumeLoad, host: &Host) -> Option<HeldFiles> {
+    let least = load.space.total / NOTABLE_HELD_DIVISOR;
+    if load.other_bytes() < least {
+        return None;
+    }
+    let pid = host.presence.pid()?;
+    let device = Volume::of(load.dirs.first()?).ok()?.device;
+    let held_for = |ms: u64| -> u64 {
+        let files = deleted_files_of(pid, &[device]);
+        let deadline = clock::now().0.saturating_sub_unsigned(ms);
+        files.iter().filter(|file| file.changed_at.0 <= deadline).map(|file| file.allocated).sum()
+    };
+    if held_for(0) < least {
+        return None;
+    }
+    let mut bytes = held_for(CLOSING_MS);
+    if bytes < least {
+        std::thread::sleep(Duration::from_millis(CLOSING_MS));
+        bytes = held_for(CLOSING_MS);
+    }
+    if bytes < least {
+        return None;
+    }
+    let has_served_segment = DeletedSegment::open_in(pid, &host.log_dirs).iter().any(DeletedSegment::is_served);
+    Some(HeldFiles { bytes, has_served_segment })
 }

@@ -1,22 +1,29 @@
 //! Reads the state of each log dir's volume from the file system, the kernel log and the broker's `server.log`.
+//!
+//! Counting the files of the log dirs takes one `stat` for each file. A file system that is smaller than its device can
+//! be grown.
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::cluster::MetadataImage;
-use crate::engine::{keep_volume_samples, volume_facts, volume_samples};
-use crate::host::Host;
+use crate::disk::{Storage, ext_bytes};
+use crate::engine::{SurveyEvent, keep_volume_samples, survey, volume_facts, volume_samples};
 use crate::host::disk_errors::DiskErrors;
-use crate::observe::server_log::{Boots, DirFailure, LineTime, LogReader, Tail, dir_failures};
+use crate::host::{Host, broken_dir};
+use crate::metadata::MetadataImage;
+use crate::observe::server_log::{DirFailure, FileTail, LineTime, LoggedStartups, ServerLogReader, dir_failures};
 use crate::observe::{DeviceErrors, log_file_of};
-use crate::plan::volumes::{DirProblem, UsedSample, VolumeFacts};
+use crate::ops::startup::probe::process_age_ms;
+use crate::ops::{Context, clock};
+use crate::plan::volumes::{DirProblem, UsedSample, VolumeFacts, VolumeReport, VolumeRow};
 use crate::plan::{CORDONED_LOG_DIRS, is_cordoned};
 use crate::settings::is_writable;
 use crate::terms::{Order, Timestamp};
 
-use crate::host::broken_dir;
-use crate::ops::startup::probe::process_age_ms;
-use crate::ops::{Context, clock};
+/// `resize2fs` leaves out a last block group that is too small for its own tables, so less than this gains nothing.
+const MIN_GROWTH_BYTES: u64 = 16 << 20;
 
 /// Inspects the volumes of all log dirs, including those that cannot be listed. The files in them are not counted yet.
 /// `log` is the `server.log` that the operator named.
@@ -31,7 +38,7 @@ pub(crate) fn inspect_volumes_and_log(host: &Host, log: Option<&Path>) -> (Vec<V
     known.finish();
     let problem = log.and_then(|path| {
         let cause = match &known.open {
-            None => Tail::open(path).err()?.to_string(),
+            None => FileTail::open(path).err()?.to_string(),
             Some(open) if open.reader.is_foreign() => "no line has a timestamp and a log level".to_owned(),
             Some(open) => open.reader.problem()?,
         };
@@ -108,7 +115,7 @@ pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -
 }
 
 /// Returns the log dirs that can be listed.
-pub(crate) fn listable(facts: &[VolumeFacts]) -> Vec<PathBuf> {
+fn listable(facts: &[VolumeFacts]) -> Vec<PathBuf> {
     let is_there =
         |facts: &&VolumeFacts| !facts.problems.iter().any(|problem| matches!(problem, DirProblem::Missing { .. }));
     facts.iter().filter(is_there).map(|facts| facts.dir.clone()).collect()
@@ -156,9 +163,9 @@ pub(crate) struct FailureLog {
 #[derive(Debug)]
 struct OpenLog {
     path: PathBuf,
-    tail: Tail,
-    reader: LogReader,
-    boots: Boots,
+    tail: FileTail,
+    reader: ServerLogReader,
+    startups: LoggedStartups,
 }
 
 impl FailureLog {
@@ -171,25 +178,25 @@ impl FailureLog {
             return;
         };
         if self.open.as_ref().is_none_or(|open| open.path != path) {
-            self.open = Tail::open(&path).ok().map(|tail| OpenLog {
+            self.open = FileTail::open(&path).ok().map(|tail| OpenLog {
                 path,
                 tail,
-                reader: LogReader::new(),
-                boots: Boots::default(),
+                reader: ServerLogReader::new(),
+                startups: LoggedStartups::default(),
             });
         }
         let Some(open) = &mut self.open else { return };
         let mut buffer = Vec::new();
         while open.tail.read(&mut buffer).is_ok() && !buffer.is_empty() {
-            let boots = &mut open.boots;
-            open.reader.feed(&buffer, |event| boots.take(event));
+            let startups = &mut open.startups;
+            open.reader.feed(&buffer, |event| startups.take(event));
         }
     }
 
     /// Parses a last line that has no newline. Nothing can be read afterwards.
     fn finish(&mut self) {
-        if let Some(OpenLog { reader, boots, .. }) = &mut self.open {
-            reader.finish(|event| boots.take(event));
+        if let Some(OpenLog { reader, startups, .. }) = &mut self.open {
+            reader.finish(|event| startups.take(event));
         }
     }
 
@@ -200,12 +207,85 @@ impl FailureLog {
         };
         let last = open.reader.last_time();
         let zone = last.zip(open.tail.written_at().ok()).map_or(0, |(last, written)| LineTime::zone_of(last, written));
-        dir_failures(&open.boots)
+        dir_failures(&open.startups)
             .into_iter()
             .map(|failure| {
                 let at = Timestamp(failure.at.0.saturating_sub(zone));
                 (failure, at)
             })
             .collect()
+    }
+}
+
+/// The usage that a walk has counted so far.
+pub(crate) struct Walk {
+    pub(crate) facts: Vec<VolumeFacts>,
+    /// The usage that earlier runs stored, for the growth rate.
+    pub(crate) samples: Vec<UsedSample>,
+    at: Timestamp,
+    /// The number of partition dirs that are counted.
+    pub(crate) done: u64,
+    /// The number of partition dirs that were found.
+    pub(crate) total: u64,
+}
+
+impl Walk {
+    /// Prepares a walk over the log dirs of `facts`, and stores a sample of their current usage.
+    pub(crate) fn new(context: &Context, facts: Vec<VolumeFacts>) -> Self {
+        Self { samples: samples(context, &facts, context.now), facts, at: context.now, done: 0, total: 0 }
+    }
+
+    /// Counts all files. `progress` is called after each dir, and can stop the walk.
+    pub(crate) fn run(&mut self, disk: &dyn Storage, mut progress: impl FnMut(&Self) -> ControlFlow<()> + Send) {
+        let dirs = listable(&self.facts);
+        let stop = AtomicBool::new(false);
+        survey(disk, &dirs, self.at, &stop, |event| {
+            self.add(&dirs, event);
+            if progress(self).is_break() {
+                stop.store(true, Ordering::Relaxed);
+            }
+        });
+        for facts in &mut self.facts {
+            let is_missing = |problem: &DirProblem| matches!(problem, DirProblem::Missing { .. });
+            facts.usage.logs.order_by(|a, b| a.name.cmp(&b.name));
+            facts.usage.is_whole |= !facts.problems.iter().any(is_missing);
+        }
+    }
+
+    fn add(&mut self, dirs: &[PathBuf], event: SurveyEvent) {
+        let (SurveyEvent::Begun { dir, .. } | SurveyEvent::Failed { dir, .. } | SurveyEvent::Log { dir, .. }) = &event;
+        let dir = dirs.get(*dir);
+        let Some(facts) = self.facts.iter_mut().find(|facts| Some(&facts.dir) == dir) else {
+            return;
+        };
+        match event {
+            SurveyEvent::Begun { usage, logs, .. } => {
+                self.total += logs as u64;
+                facts.usage = usage;
+            }
+            SurveyEvent::Failed { cause, .. } => facts.problems.push(DirProblem::Missing { cause }),
+            SurveyEvent::Log { usage, .. } => {
+                self.done += 1;
+                facts.usage.logs.push(*usage);
+            }
+        }
+    }
+
+    /// Returns the report so far. A volume counts as full from `full_at` percent on.
+    pub(crate) fn report(&self, full_at: u64) -> VolumeReport {
+        VolumeReport::of(self.facts.clone(), &self.samples, self.at, full_at)
+    }
+}
+
+/// Returns the bytes by which the file system of `row` can grow, if it is certain that it can.
+pub(crate) fn growable(row: &VolumeRow) -> Option<u64> {
+    let facts = &row.facts;
+    let source = facts.source.as_ref();
+    match source.and_then(|source| ext_bytes(source.as_ref(), &facts.dir)) {
+        Some(bytes) => {
+            let beyond = facts.device_bytes?.checked_sub(bytes)?;
+            (beyond >= MIN_GROWTH_BYTES).then_some(beyond)
+        }
+        None => VolumeReport::growable(row),
     }
 }

@@ -1,15 +1,16 @@
-//! The requests and plans for leaders, reassignments and consumer groups.
+//! The requests and plans for leaders, reassignments and the offset commits of inactive consumer groups.
 //!
 //! Their stored format differs from that of a [`LivePlan`].
 
 use serde::{Deserialize, Serialize};
 
-use super::{GroupPosition, LivePlan};
-use crate::plan::election::RankedReplica;
+use super::LivePlan;
+use crate::format::quantity::counted;
+use crate::plan::follower::RankedReplica;
 use crate::plan::{Class, sha256};
 use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::{Groups, Quota, Replicas};
-use crate::terms::{CommandLine, TopicPartition, shell};
+use crate::terms::{CommandLine, LeaderEpoch, Offset, TopicPartition, shell};
 
 /// A requested change. An empty list selects everything that needs the change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,7 +43,8 @@ impl ClusterRequest {
         }
     }
 
-    /// Returns the reset for the values of `--group` and the plain arguments. Without `--group`, each argument is a group.
+    /// Returns the reset for the values of `--group` and the plain arguments. Without `--group`, each argument is a
+    /// group.
     pub(crate) fn reset(groups: Vec<String>, only: Vec<String>) -> Self {
         if groups.is_empty() {
             Self::ResetGroups(only)
@@ -106,6 +108,7 @@ impl ClusterRequest {
     }
 }
 
+/// The plan that answers a [`ClusterRequest`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ClusterPlan {
     pub(crate) cluster_id: Option<String>,
@@ -114,6 +117,22 @@ pub(crate) struct ClusterPlan {
     pub(crate) class: Class,
     /// What else the operator should know, in full sentences.
     pub(crate) notes: Vec<String>,
+}
+
+impl ClusterPlan {
+    pub(crate) fn hash(&self) -> String {
+        // The plan holds only strings and numbers, so serialization cannot fail.
+        sha256(&serde_json::to_vec(self).unwrap_or_default())
+    }
+
+    pub(crate) fn changes_nothing(&self) -> bool {
+        match &self.action {
+            ClusterAction::Elect { elections, orders } => elections.is_empty() && orders.is_empty(),
+            ClusterAction::ResetGroups { changes } => changes.is_empty(),
+            ClusterAction::CancelReassignments { reassignments } => reassignments.is_empty(),
+            ClusterAction::Keep { plans, .. } => plans.is_empty(),
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -178,18 +197,72 @@ pub(crate) struct Reassignment {
     pub(crate) down: Vec<i32>,
 }
 
-impl ClusterPlan {
-    pub(crate) fn hash(&self) -> String {
-        // The plan holds only strings and numbers, so serialization cannot fail.
-        sha256(&serde_json::to_vec(self).unwrap_or_default())
+/// Offsets that are committed together, so that the groups of a failed cluster can resume on its mirror.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupPositions {
+    /// The flow of MirrorMaker 2 that copied what the groups read, such as `primary->secondary`.
+    pub flow: String,
+    /// The address of the target cluster: `ALIAS=HOST:PORT`.
+    pub target: String,
+    /// One entry for each group and partition.
+    pub changes: Vec<GroupPosition>,
+}
+
+impl GroupPositions {
+    /// Returns the distinct group ids, sorted.
+    pub fn groups(&self) -> Vec<&str> {
+        let mut groups: Vec<&str> = self.changes.iter().map(|change| change.group.as_str()).collect();
+        groups.sort_unstable();
+        groups.dedup();
+        groups
     }
 
-    pub(crate) fn changes_nothing(&self) -> bool {
-        match &self.action {
-            ClusterAction::Elect { elections, orders } => elections.is_empty() && orders.is_empty(),
-            ClusterAction::ResetGroups { changes } => changes.is_empty(),
-            ClusterAction::CancelReassignments { reassignments } => reassignments.is_empty(),
-            ClusterAction::Keep { plans, .. } => plans.is_empty(),
-        }
+    /// Returns whether any existing commit is overwritten.
+    pub(crate) fn overwrites(&self) -> bool {
+        self.changes.iter().any(|change| change.before.is_some())
     }
+
+    /// Returns the changes that restore the previous commits. Commits that replaced nothing are kept.
+    #[must_use]
+    pub(crate) fn inverse(&self) -> Self {
+        let invert = |change: &GroupPosition| {
+            Some(GroupPosition { to: change.before.clone()?, before: Some(change.to.clone()), ..change.clone() })
+        };
+        Self { changes: self.changes.iter().filter_map(invert).collect(), ..self.clone() }
+    }
+
+    /// Returns a one-line description of the change.
+    pub(crate) fn description(&self) -> String {
+        let before = self.changes.iter().filter(|change| change.before.is_some());
+        format!(
+            "{}: set {} for {} on the target (existing offsets replaced: {})",
+            self.flow,
+            counted(self.changes.len(), "offset"),
+            counted(self.groups().len(), "group"),
+            before.count()
+        )
+    }
+}
+
+/// The offset at which one group resumes in one partition.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct GroupPosition {
+    pub group: String,
+    /// The partition on the target cluster.
+    pub partition: TopicPartition,
+    /// The commit to write.
+    pub to: SavedCommit,
+    /// The previous commit, if there was one.
+    pub before: Option<SavedCommit>,
+}
+
+/// An offset commit with all fields that are needed to restore it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct SavedCommit {
+    /// The next offset that the group reads.
+    pub offset: Offset,
+    /// The leader's epoch of the last record read.
+    pub leader_epoch: Option<LeaderEpoch>,
+    /// The metadata string that the client attached.
+    pub metadata: String,
 }

@@ -2,23 +2,38 @@
 //!
 //! krescue changes no file for such a plan; it sends requests to a broker. The plan is shown, hashed, confirmed and
 //! audited like an offline plan.
+//!
+//! A plan also tells whether the operator must restore its change, or whether the change may stay.
 
 use std::path::Path;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::groups::GroupPositions;
-use super::mirrors::LiveMirrors;
-use super::moves::ReplicaMoves;
-use super::request::RecordsTo;
-use super::transaction::{TransactionAbort, kafka_abort_command};
+use super::ClusterRequest;
+use super::cluster::GroupPositions;
+use super::request::{AdminRequest, RecordsTo};
+use crate::format::quantity::{counted, size_text};
 use crate::plan::{Class, sha256};
-use crate::terms::{CommandLine, Offset, TopicPartition, shell};
+use crate::terms::{CommandLine, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition, shell};
 
 /// A topic retention time below this many ms is treated as a likely mistake.
 const MIN_RETENTION_MS: i64 = 60_000;
 /// A retention size below this many bytes per partition is treated as a likely mistake.
 const MIN_RETENTION_BYTES: i64 = 1 << 20;
+
+/// The risk class of stored plans depends on these exact words.
+const DELETES_LATER: &str = "No record is past the new limit yet, but Kafka will delete sooner.";
+
+/// The broker's setting that cordons log dirs (KIP-1066).
+pub(crate) const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
+
+/// A size limit up to this is meant to empty a topic, not to stay.
+const MAX_PURGE_BYTES: u64 = 1 << 20;
+
+/// The broker's setting that limits moves between its log dirs, in bytes per second.
+pub(crate) const MOVE_THROTTLE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
+/// The number of partitions that move at the same time, unless the operator gives another.
+const DEFAULT_AT_ONCE: u16 = 2;
 
 /// An action on a running cluster, with its expected effects.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,126 +67,6 @@ pub struct LivePlan {
     /// Whether the plan lowers a limit that no record has passed yet. It is stored as the note [`DELETES_LATER`].
     #[serde(skip)]
     pub deletes_later: bool,
-}
-
-/// The risk class of stored plans depends on these exact words.
-const DELETES_LATER: &str = "No record is past the new limit yet, but Kafka will delete sooner.";
-
-impl Serialize for LivePlan {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Self::serialize(self, serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for LivePlan {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let plan = Self::deserialize(deserializer)?;
-        Ok(Self { deletes_later: plan.notes.iter().any(|note| note == DELETES_LATER), ..plan })
-    }
-}
-
-/// A change to a running cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(tag = "act", rename_all = "snake_case")]
-pub enum LiveAction {
-    /// Sets or removes config overrides of a topic.
-    TopicConfigs {
-        /// The topic whose overrides change.
-        topic: String,
-        changes: Vec<KeyChange>,
-    },
-    /// Deletes the records below an offset.
-    DeleteRecords {
-        partition: TopicPartition,
-        /// The first offset that is kept.
-        before: Offset,
-        /// The log start offset at planning time.
-        log_start: Offset,
-        /// The request from which `before` was computed. `None` if the operator gave the offset.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        found_by: Option<RecordsTo>,
-    },
-    /// Moves a replica to another log dir of its broker.
-    MoveReplica {
-        partition: TopicPartition,
-        broker: i32,
-        /// The current log dir.
-        from: String,
-        /// The destination log dir. If it equals `from`, a running move is canceled.
-        to: String,
-    },
-    /// Sets or removes a producer quota.
-    ProducerQuota {
-        /// A client id; `None` for all clients that have no quota of their own.
-        client_id: Option<String>,
-        /// The limit in bytes per second on each broker. `None` removes the quota.
-        bytes_per_s: Option<u64>,
-        /// The previous limit, in bytes per second.
-        before: Option<u64>,
-    },
-    /// Cordons a log dir so that it gets no new replicas, or uncordons it.
-    Cordon {
-        /// The id of the broker that has the log dir.
-        broker: i32,
-        /// The path of the log dir on the broker.
-        dir: String,
-        /// `true` to cordon, `false` to uncordon.
-        on: bool,
-        /// The new value of `cordoned.log.dirs`. `None` removes the setting.
-        value: Option<String>,
-        /// The previous value of `cordoned.log.dirs`.
-        before: Option<String>,
-    },
-    /// Commits offsets for groups that have no members.
-    GroupPositions(GroupPositions),
-    /// Writes the abort marker of a hanging transaction.
-    AbortTransaction(TransactionAbort),
-    /// Moves several replicas between the log dirs of one broker.
-    Balance(ReplicaMoves),
-}
-
-/// The broker's setting that cordons log dirs (KIP-1066).
-pub(crate) const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
-
-/// Checks whether `setting`, a value of [`CORDONED_LOG_DIRS`], covers the log dir `dir`.
-pub(crate) fn is_cordoned(setting: &str, dir: &Path) -> bool {
-    setting.split(',').map(str::trim).any(|name| name == "*" || Path::new(name) == dir)
-}
-
-/// A change to one topic config key.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeyChange {
-    pub key: String,
-    /// The new value. `None` removes the topic's override.
-    pub value: Option<String>,
-    /// The previous override, if the topic had one.
-    pub before: Option<String>,
-    /// The previous effective value and its source.
-    pub in_force: Option<(String, String)>,
-}
-
-impl KeyChange {
-    /// Checks whether the topic has a value of its own, and inherits one afterward.
-    pub(crate) fn removes_own_value(&self) -> bool {
-        self.value.is_none() && self.before.is_some()
-    }
-}
-
-/// Upper bounds on the data that an action deletes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct LiveLoss {
-    /// The maximum bytes on each replica, if known. Kafka deletes only whole segments, so it may free less.
-    pub bytes: Option<u64>,
-    /// The maximum number of records, if known.
-    pub records: Option<u64>,
-}
-
-/// A consumer group that has not read all records that will be deleted.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct GroupBelow {
-    pub group: String,
-    pub partition: TopicPartition,
-    pub committed: Offset,
 }
 
 impl LivePlan {
@@ -391,6 +286,167 @@ impl LivePlan {
             ),
         }
     }
+
+    /// Checks whether the plan only makes Kafka keep records longer. Restoring the old values would delete them.
+    pub(crate) fn only_keeps_more(&self) -> bool {
+        matches!(&self.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().all(raises_limit))
+    }
+
+    /// Checks whether the verdict reminds of this change, unless it was applied as a lasting one.
+    pub(crate) fn is_temporary(&self) -> bool {
+        self.can_be_restored() && self.keep_request().is_some() && !self.only_keeps_more()
+    }
+
+    /// Checks whether the plan limits a topic by size and by no time. That is a lasting fix for a full volume.
+    pub(crate) fn limits_size(&self) -> bool {
+        let is_limit = |change: &KeyChange| {
+            matches!(change.key.as_str(), "retention.bytes" | "local.retention.bytes")
+                && change.value.iter().any(|text| text.parse::<u64>().is_ok_and(|bytes| bytes > MAX_PURGE_BYTES))
+        };
+        matches!(&self.act, LiveAction::TopicConfigs { changes, .. }
+            if changes.iter().any(is_limit) && changes.iter().all(|change| is_limit(change) || change.key == "segment.bytes"))
+    }
+
+    /// Checks whether the plan sets a limit so low that it is meant to empty the topic.
+    pub(crate) fn purges(&self) -> bool {
+        const HOUR_MS: u64 = 3_600_000;
+        let is_purge = |change: &KeyChange| {
+            let limit = change.value.as_ref().and_then(|text| text.parse::<u64>().ok());
+            matches!(
+                (change.key.as_str(), limit),
+                ("retention.ms", Some(..HOUR_MS)) | ("retention.bytes", Some(..=MAX_PURGE_BYTES))
+            )
+        };
+        matches!(&self.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().any(is_purge))
+    }
+
+    /// Returns the request that makes this change permanent.
+    pub(crate) fn keep_request(&self) -> Option<ClusterRequest> {
+        match &self.act {
+            LiveAction::TopicConfigs { topic, .. } => Some(ClusterRequest::KeepConfigs(topic.clone())),
+            LiveAction::ProducerQuota { client_id, .. } => Some(ClusterRequest::KeepQuota(client_id.clone())),
+            _ => None,
+        }
+    }
+
+    /// Checks whether the plan is known to be for another cluster than `cluster_id`.
+    pub(crate) fn is_for_another(&self, cluster_id: Option<&str>) -> bool {
+        (self.cluster_id.as_deref().zip(cluster_id)).is_some_and(|(own, other)| own != other)
+    }
+}
+
+impl Serialize for LivePlan {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for LivePlan {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let plan = Self::deserialize(deserializer)?;
+        Ok(Self { deletes_later: plan.notes.iter().any(|note| note == DELETES_LATER), ..plan })
+    }
+}
+
+/// A change to a running cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "act", rename_all = "snake_case")]
+pub enum LiveAction {
+    /// Sets or removes config overrides of a topic.
+    TopicConfigs {
+        /// The topic whose overrides change.
+        topic: String,
+        changes: Vec<KeyChange>,
+    },
+    /// Deletes the records below an offset.
+    DeleteRecords {
+        partition: TopicPartition,
+        /// The first offset that is kept.
+        before: Offset,
+        /// The log start offset at planning time.
+        log_start: Offset,
+        /// The request from which `before` was computed. `None` if the operator gave the offset.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        found_by: Option<RecordsTo>,
+    },
+    /// Moves a replica to another log dir of its broker.
+    MoveReplica {
+        partition: TopicPartition,
+        broker: i32,
+        /// The current log dir.
+        from: String,
+        /// The destination log dir. If it equals `from`, a running move is canceled.
+        to: String,
+    },
+    /// Sets or removes a producer quota.
+    ProducerQuota {
+        /// A client id; `None` for all clients that have no quota of their own.
+        client_id: Option<String>,
+        /// The limit in bytes per second on each broker. `None` removes the quota.
+        bytes_per_s: Option<u64>,
+        /// The previous limit, in bytes per second.
+        before: Option<u64>,
+    },
+    /// Cordons a log dir so that it gets no new replicas, or uncordons it.
+    Cordon {
+        /// The id of the broker that has the log dir.
+        broker: i32,
+        /// The path of the log dir on the broker.
+        dir: String,
+        /// `true` to cordon, `false` to uncordon.
+        on: bool,
+        /// The new value of `cordoned.log.dirs`. `None` removes the setting.
+        value: Option<String>,
+        /// The previous value of `cordoned.log.dirs`.
+        before: Option<String>,
+    },
+    /// Commits offsets for groups that have no members.
+    GroupPositions(GroupPositions),
+    /// Writes the abort marker of a hanging transaction.
+    AbortTransaction(TransactionAbort),
+    /// Moves several replicas between the log dirs of one broker.
+    Balance(ReplicaMoves),
+}
+
+/// Checks whether `setting`, a value of [`CORDONED_LOG_DIRS`], covers the log dir `dir`.
+pub(crate) fn is_cordoned(setting: &str, dir: &Path) -> bool {
+    setting.split(',').map(str::trim).any(|name| name == "*" || Path::new(name) == dir)
+}
+
+/// A change to one topic config key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyChange {
+    pub key: String,
+    /// The new value. `None` removes the topic's override.
+    pub value: Option<String>,
+    /// The previous override, if the topic had one.
+    pub before: Option<String>,
+    /// The previous effective value and its source.
+    pub in_force: Option<(String, String)>,
+}
+
+impl KeyChange {
+    /// Checks whether the topic has a value of its own, and inherits one afterward.
+    pub(crate) fn removes_own_value(&self) -> bool {
+        self.value.is_none() && self.before.is_some()
+    }
+}
+
+/// Upper bounds on the data that an action deletes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct LiveLoss {
+    /// The maximum bytes on each replica, if known. Kafka deletes only whole segments, so it may free less.
+    pub bytes: Option<u64>,
+    /// The maximum number of records, if known.
+    pub records: Option<u64>,
+}
+
+/// A consumer group that has not read all records that will be deleted.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct GroupBelow {
+    pub group: String,
+    pub partition: TopicPartition,
+    pub committed: Offset,
 }
 
 /// Returns the command with which Kafka's own tools delete the records before each offset.
@@ -457,6 +513,154 @@ fn is_suspiciously_small(change: &KeyChange) -> bool {
     };
     let value = change.value.as_ref().and_then(|value| value.trim().parse::<i64>().ok());
     value.is_some_and(|value| (0..minimum).contains(&value))
+}
+
+fn raises_limit(change: &KeyChange) -> bool {
+    // A negative limit means none.
+    let limit = |text: Option<&String>| {
+        let number: i64 = text?.trim().parse().ok()?;
+        Some(u64::try_from(number).unwrap_or(u64::MAX))
+    };
+    let old = change.before.as_ref().or(change.in_force.as_ref().map(|active| &active.0));
+    matches!(change.key.as_str(), "retention.ms" | "retention.bytes")
+        && limit(old).zip(limit(change.value.as_ref())).is_some_and(|(old, new)| new > old)
+}
+
+/// The mirroring state of the records that will be deleted.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct LiveMirrors {
+    /// The mirrors that are not known to have copied all of these records.
+    pub below: Vec<MirrorBelow>,
+    /// One message for each reason why the state of other mirrors is unknown.
+    pub unread: Vec<String>,
+}
+
+impl LiveMirrors {
+    /// Returns whether there is nothing to report.
+    pub fn is_empty(&self) -> bool {
+        self.below.is_empty() && self.unread.is_empty()
+    }
+}
+
+/// A mirror that is not known to have copied all records that will be deleted.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct MirrorBelow {
+    /// The alias of the target cluster, taken from the name of its offset-syncs topic.
+    pub mirror: String,
+    pub partition: TopicPartition,
+    /// The last offset that is known to be copied, if any.
+    pub copied: Option<Offset>,
+    /// The maximum number of offsets after `copied` that will be deleted.
+    pub uncopied: u64,
+    /// The timestamp of the mirror's newest offset sync.
+    pub last_sync: Option<Timestamp>,
+}
+
+/// How fast a running broker is balanced.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct MoveLimits {
+    pub(crate) at_once: Option<u16>,
+    pub(crate) throttle: Option<u64>,
+}
+
+/// The moves that even out the log dirs of a broker.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ReplicaMoves {
+    pub broker: i32,
+    pub moves: Vec<ReplicaMove>,
+    /// How many partitions move at the same time, if the operator chose that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) at_once: Option<u16>,
+    /// The value of [`MOVE_THROTTLE`] during the moves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) throttle: Option<u64>,
+}
+
+/// The move of one replica to another log dir.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ReplicaMove {
+    pub partition: TopicPartition,
+    /// The current log dir.
+    pub from: String,
+    pub to: String,
+    /// The size of the replica at planning time.
+    pub bytes: u64,
+    /// The brokers that hold the partition, which Kafka's own tool needs.
+    pub replicas: Vec<i32>,
+}
+
+impl ReplicaMoves {
+    pub(crate) fn at_once(&self) -> usize {
+        self.at_once.unwrap_or(DEFAULT_AT_ONCE).max(1).into()
+    }
+
+    fn description(&self) -> String {
+        format!(
+            "broker {}: move {} ({}) to even out its log dirs",
+            self.broker,
+            counted(self.moves.len(), "partition"),
+            size_text(self.moves.iter().map(|planned| planned.bytes).sum())
+        )
+    }
+
+    fn kafka_command(&self, options: &str) -> String {
+        let entry = |planned: &ReplicaMove| {
+            let dir = |id: &i32| {
+                if *id == self.broker { planned.to.as_str() } else { "any" }
+            };
+            serde_json::json!({
+                "topic": planned.partition.topic,
+                "partition": planned.partition.partition,
+                "replicas": planned.replicas,
+                "log_dirs": planned.replicas.iter().map(dir).collect::<Vec<_>>(),
+            })
+        };
+        let entries: Vec<_> = self.moves.iter().map(entry).collect();
+        let file = serde_json::json!({ "version": 1, "partitions": entries });
+        let throttle =
+            self.throttle.map_or_else(String::new, |rate| format!(" --replica-alter-log-dirs-throttle {rate}"));
+        format!(
+            "printf %s {} > balance.json; kafka-reassign-partitions.sh {options} --execute --reassignment-json-file balance.json{throttle}",
+            shell::quote(file.to_string())
+        )
+    }
+}
+
+/// An abort marker to write for a transaction that its coordinator will never end.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct TransactionAbort {
+    pub partition: TopicPartition,
+    /// The first offset of the transaction.
+    pub start_offset: Offset,
+    pub producer_id: ProducerId,
+    /// The producer's epoch in this partition.
+    pub producer_epoch: ProducerEpoch,
+}
+
+impl TransactionAbort {
+    fn description(&self) -> String {
+        format!(
+            "{}: abort the transaction of producer {} that is open since offset {}",
+            self.partition, self.producer_id, self.start_offset
+        )
+    }
+}
+
+/// Returns the command that plans the abort of a transaction.
+pub(crate) fn abort_command(partition: &TopicPartition, start_offset: Offset) -> CommandLine {
+    AdminRequest::AbortTransaction { partition: partition.clone(), start_offset }.command_line()
+}
+
+/// Returns the command with which Kafka's own tools abort it. `options` are the connection options.
+pub(crate) fn kafka_abort_command(options: &str, partition: &TopicPartition, start_offset: Offset) -> String {
+    format!(
+        "kafka-transactions.sh {options} abort {} --partition {} --start-offset {start_offset}",
+        shell::quote_option("--topic", &partition.topic),
+        partition.partition
+    )
 }
 
 #[cfg(test)]
@@ -564,5 +768,25 @@ mod tests {
         );
         let plan = configs("retention.ms", None, Some("5"), 0);
         assert!(plan.kafka_command("").ends_with("--delete-config retention.ms"));
+    }
+
+    #[test]
+    fn only_a_known_higher_retention_limit_is_a_raise() {
+        for (key, old, new, is_raise) in [
+            ("retention.ms", Some("5"), Some("6"), true),
+            ("retention.bytes", Some("5"), Some("-1"), true),
+            ("retention.ms", Some("-1"), Some("6"), false),
+            ("retention.ms", Some("5"), None, false),
+            ("retention.ms", None, Some("6"), false),
+            ("segment.ms", Some("5"), Some("6"), false),
+        ] {
+            let change = KeyChange {
+                key: key.to_owned(),
+                value: new.map(str::to_owned),
+                before: None,
+                in_force: old.map(|limit: &str| (limit.to_owned(), "default".to_owned())),
+            };
+            assert_eq!(raises_limit(&change), is_raise, "{change:?}");
+        }
     }
 }

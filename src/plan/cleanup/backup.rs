@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 
 /// The quarantine's volume, as seen from the log dirs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct BackupPlace {
+pub(crate) struct BackupVolume {
     /// The free bytes; 0 without a quarantine.
     pub(crate) free: u64,
     /// The log dirs on that volume.
     pub(crate) log_dirs: Vec<PathBuf>,
 }
 
-impl BackupPlace {
+impl BackupVolume {
     /// Checks whether a backup would use up what deletions in the `freed` log dirs gain.
     pub(crate) fn shares_volume_with(&self, freed: impl IntoIterator<Item: AsRef<Path>>) -> bool {
         freed.into_iter().any(|dir| self.log_dirs.iter().any(|log_dir| log_dir == dir.as_ref()))
@@ -25,13 +25,13 @@ impl BackupPlace {
 
 /// What a backup would hold, and the room for it.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct BackupRoom {
+pub(crate) struct BackupSize {
     pub(crate) bytes: u64,
     /// The free bytes of a quarantine on another volume; `None` until they are known.
     pub(crate) space: Option<u64>,
 }
 
-impl BackupRoom {
+impl BackupSize {
     pub(crate) fn fits(self) -> bool {
         self.space.is_none_or(|space| space > self.bytes)
     }

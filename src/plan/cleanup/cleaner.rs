@@ -1,4 +1,6 @@
-//! Estimates what Kafka's log cleaner would free of a partition if it ran now, and the space that it needs for that.
+//! Estimates what Kafka's log cleaner would free of a partition, and the space that it needs for that.
+//!
+//! The estimate is for a run now, or for the runs that the cleaner makes soon after a stopped broker starts.
 
 use std::path::PathBuf;
 
@@ -9,12 +11,15 @@ use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::retention::kept_share::KeptShare;
 use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog, RetentionReason, StaleSegmentKind, is_internal};
 use crate::plan::volumes::{CLEANER_BACKOFF_MS, CleanerSettings, float, is_proved_by, whole};
-use crate::terms::Timestamp;
+use crate::terms::{Offset, Timestamp};
 
 /// The copy is an estimate, and the producers keep writing. So the cleaner needs this many times its size.
 const COPY_MARGIN: f64 = 1.25;
 /// A sample misses rare keys, so a key set may be this many times as large as its estimate.
 const KEY_SET_MARGIN: u64 = 2;
+
+/// An active segment with this share of `segment.bytes` rolls at one of the next writes.
+const FULL_SHARE: f64 = 0.99;
 
 /// An estimate of the tombstones in some segments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -123,27 +128,29 @@ pub(super) struct CleanerRun {
 }
 
 impl CleanerRun {
-    /// Returns the run that a short `max.compaction.lag.ms` causes. It frees nothing unless a history or the keys show that.
+    /// Returns the run that a short `max.compaction.lag.ms` causes. It frees nothing unless a history or the keys show
+    /// that.
     pub(super) fn of(log: &RetainedLog, tombstones: Tombstones, now: Timestamp) -> Self {
         let Some(dirty) = (CompactionFacts { log: &log.facts, limits: &log.limits, now }).dirty_part() else {
             return Self::default();
         };
         let active = log.facts.segments.last().map_or(0, |active| active.bytes);
         let reaches_active = dirty.limited_by == RetentionReason::Active && log.limits.min_compaction_lag_ms <= ROLL_MS;
-        let closed = Part { bytes: dirty.dirty_bytes, tombstones: tombstones.dirty };
+        let closed = UncompactedPart { bytes: dirty.dirty_bytes, tombstones: tombstones.dirty };
         let all = if reaches_active { closed.with(active, tombstones.active) } else { closed };
         if all.bytes == 0 {
             return Self::default();
         }
-        let freed_of_cleaned = |part: Part| {
+        let freed_of_cleaned = |part: UncompactedPart| {
             let deleted = whole(float(part.tombstones.count) * cleaned_record_bytes(log, &dirty).unwrap_or(0.0));
             deleted.saturating_add(tombstones.expired.bytes).min(dirty.clean_bytes)
         };
-        let freed = |part: Part| freed_of_cleaned(part) + overwritten_of(log, part.value_bytes()).unwrap_or(0);
+        let freed =
+            |part: UncompactedPart| freed_of_cleaned(part) + overwritten_of(log, part.value_bytes()).unwrap_or(0);
         let can_run = is_cleaner_running(log) && !dirty.is_passed_over;
         let share = most_kept(log, dirty.clean_bytes, all.bytes);
         let key_set = log.limits.evidence.kept.map_or(0, |kept| kept.key_set_bytes.saturating_mul(KEY_SET_MARGIN));
-        let kept = |part: Part| {
+        let kept = |part: UncompactedPart| {
             let values = whole(share * float(part.value_bytes())).saturating_add(key_set).min(part.value_bytes());
             dirty.clean_bytes + (part.bytes - part.value_bytes()) + values
         };
@@ -159,12 +166,12 @@ impl CleanerRun {
 
 /// Segments that the cleaner has not compacted yet.
 #[derive(Debug, Clone, Copy)]
-struct Part {
+struct UncompactedPart {
     bytes: u64,
     tombstones: TombstoneAmount,
 }
 
-impl Part {
+impl UncompactedPart {
     fn with(self, bytes: u64, more: TombstoneAmount) -> Self {
         let TombstoneAmount { count, bytes: tombstone_bytes } = self.tombstones;
         let tombstones = TombstoneAmount { count: count + more.count, bytes: tombstone_bytes + more.bytes };
@@ -183,7 +190,8 @@ fn overwritten_of(log: &RetainedLog, new_bytes: u64) -> Option<u64> {
     Some(whole((1.0 - kept.lasting) * float(new_bytes)).saturating_sub(kept.key_set_bytes))
 }
 
-/// Returns the bytes that the next run is expected to keep. An alarm needs these, and an all-clear the most it may keep.
+/// Returns the bytes that the next run is expected to keep. An alarm needs these, and an all-clear the most it may
+/// keep.
 pub(crate) fn expected_kept(log: &RetainedLog, part: &DirtyPart) -> Option<u64> {
     Some(part.clean_bytes + part.dirty_bytes.saturating_sub(overwritten_of(log, part.dirty_bytes)?))
 }
@@ -229,7 +237,8 @@ pub(super) fn short_lag_ms(log: &RetainedLog) -> i64 {
     log.limits.min_compaction_lag_ms.max(ROLL_MS)
 }
 
-/// Returns the longest time until the cleaner begins with the closed segments of a log with this `max.compaction.lag.ms`.
+/// Returns the longest time until the cleaner begins with the closed segments of a log with this
+/// `max.compaction.lag.ms`.
 pub(crate) fn cleaner_wait_ms(lag_ms: u64) -> u64 {
     lag_ms.saturating_add(CLEANER_BACKOFF_MS)
 }
@@ -238,7 +247,7 @@ pub(super) fn has_short_lag(log: &RetainedLog) -> bool {
     log.limits.max_compaction_lag_ms <= short_lag_ms(log)
 }
 
-pub(super) fn segment_bytes(log: &RetainedLog) -> u64 {
+fn segment_bytes(log: &RetainedLog) -> u64 {
     u64::try_from(log.config.segment_bytes.value).unwrap_or(0)
 }
 
@@ -277,4 +286,68 @@ pub(crate) fn missing_for_begun_runs(logs: &[&RetainedLog], free: u64, now: Time
         CleanerRun { copies: CleanerCopies { before_roll: 0, ..run.copies }, ..run }
     };
     missing_for_copy(&begun, &one_run, DeleteDelay::AsSet, free)
+}
+
+/// The runs that the cleaner of a stopped broker makes on one log: at the start, and after the first write.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FirstRuns<'a> {
+    pub(crate) log: &'a RetainedLog,
+    at_start: Option<DirtyPart>,
+    /// It includes the active segment, which that write rolls.
+    after_write: Option<DirtyPart>,
+    /// Whether the active segment is older than `max.compaction.lag.ms`.
+    is_overdue: bool,
+}
+
+impl<'a> FirstRuns<'a> {
+    /// Returns `None` if the cleaner leaves `log` alone.
+    pub(crate) fn of(log: &'a RetainedLog, now: Timestamp) -> Option<Self> {
+        let limits = &log.limits;
+        if !limits.cleaner_enabled || !limits.policy.compacts() {
+            return None;
+        }
+        let part = CompactionFacts { log: &log.facts, limits, now }.dirty_part()?;
+        let active = log.facts.segments.last()?;
+        let age = |since: Timestamp| now.0.saturating_sub(since.0);
+        let first_age = age(log.facts.active_since.unwrap_or(active.largest_timestamp));
+        let is_full = float(active.bytes) >= FULL_SHARE * float(segment_bytes(log));
+        let rolls = active.bytes > 0 && (is_full || first_age > limits.segment_ms - limits.max_jitter_ms());
+        let is_cleanable = part.limited_by == RetentionReason::Active
+            && log.facts.open_transaction.is_none()
+            && age(active.largest_timestamp).max(0) >= limits.min_compaction_lag_ms;
+        let rolled =
+            DirtyPart { dirty_bytes: part.dirty_bytes + active.bytes, first_uncleanable: Offset(i64::MAX), ..part };
+        let runs = Self {
+            log,
+            at_start: part.is_due.then_some(part),
+            after_write: (rolls && is_cleanable).then_some(rolled),
+            is_overdue: first_age > limits.max_compaction_lag_ms,
+        };
+        (part.is_due || runs.due_after_write(0).is_some()).then_some(runs)
+    }
+
+    /// Returns the run after the first write, if the run at the start has `kept` these bytes.
+    fn due_after_write(&self, kept: u64) -> Option<DirtyPart> {
+        let part = self.after_write?;
+        let (clean, dirty) = match self.at_start {
+            Some(first) => (kept, part.dirty_bytes - first.dirty_bytes),
+            None => (part.clean_bytes, part.dirty_bytes),
+        };
+        let is_dirty = float(dirty) > self.log.limits.min_cleanable_dirty_ratio * float(clean + dirty);
+        (self.is_overdue || is_dirty).then_some(part)
+    }
+
+    /// Returns the most that the runs may copy.
+    pub(crate) fn most_copied(&self) -> u64 {
+        self.at_start.iter().chain(&self.after_write).map(|part| part.clean_bytes + part.dirty_bytes).sum()
+    }
+
+    /// Returns the copies. `kept` returns the bytes that stay of a part.
+    pub(crate) fn copies(&self, mut kept: impl FnMut(&DirtyPart) -> u64) -> CleanerCopies {
+        let first = self.at_start.as_ref().map_or(0, &mut kept);
+        match self.due_after_write(first) {
+            Some(part) => CleanerCopies { before_roll: first, last: kept(&part) },
+            None => CleanerCopies { before_roll: 0, last: first },
+        }
+    }
 }

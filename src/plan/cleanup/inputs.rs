@@ -1,10 +1,19 @@
-//! The inputs of a cleanup: the request, the stale files and the deletable segments.
+//! The inputs of a cleanup: the goal, the stale files, and the segments of each log that it may delete.
+//!
+//! The segments follow from the log's retention verdicts. They include those that the leader has deleted from its copy,
+//! and those that are in tiered storage. Deleting a segment that is in tiered storage loses nothing, and the log start
+//! offset stays.
 
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
 use crate::log::UsageKind;
+use crate::log::catch_up::LeaderOnDisk;
+use crate::plan::retention::{
+    HighWatermark, LogFacts, LogRetention, LogRole, RetainedLog, RetentionLimits, RetentionVerdict, SegmentFacts,
+    is_internal,
+};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The goal of a cleanup.
@@ -116,4 +125,182 @@ impl FreeableLog {
         self.unknown_mirrors = unknown;
         self
     }
+}
+
+/// Returns the segments that a cleanup may delete, oldest first.
+///
+/// Compacted, tiered, internal and future logs have none. The active segment and segments that extend past the high
+/// watermark are excluded.
+pub(crate) fn freeable(facts: &LogFacts, limits: &RetentionLimits, judged: &LogRetention) -> Option<FreeableLog> {
+    if is_protected(facts, limits) {
+        return None;
+    }
+    let high_watermark = facts.high_watermark.offset()?;
+    let last = facts.segments.len().checked_sub(1)?;
+    let mut segments = Vec::new();
+    for (index, (segment, judged)) in facts.segments.iter().zip(&judged.segments).enumerate() {
+        let Some(next_offset) = facts.next_offset(index) else {
+            break;
+        };
+        if index == last || next_offset > high_watermark {
+            break;
+        }
+        let past_retention = judged.verdict == RetentionVerdict::Delete;
+        segments.push(freeable_segment(segment, next_offset, past_retention));
+    }
+    log_of(facts, segments)
+}
+
+/// Returns the segments that the next retention pass deletes. The active segment is excluded: the broker deletes it
+/// after rolling it.
+///
+/// If the verdicts are not `certain` (what-if limits, or a clock that may be wrong), deleting the segments counts as
+/// data loss.
+pub(crate) fn past_retention(facts: &LogFacts, judged: &LogRetention, certain: bool) -> Option<FreeableLog> {
+    let last = facts.segments.len().checked_sub(1)?;
+    let expired = facts
+        .segments
+        .iter()
+        .zip(&judged.segments)
+        .take_while(|(_, judged)| judged.verdict == RetentionVerdict::Delete);
+    let segments: Vec<FreeableSegment> = expired
+        .take(last)
+        .enumerate()
+        .filter_map(|(index, (segment, _))| Some(freeable_segment(segment, facts.next_offset(index)?, certain)))
+        .collect();
+    log_of(facts, segments)
+}
+
+/// Returns `closed` with the active segment of `log` added, or `None` if that must stay.
+pub(crate) fn with_active_segment(
+    log: &RetainedLog,
+    closed: Option<&FreeableLog>,
+    is_expired: bool,
+) -> Option<FreeableLog> {
+    let facts = &log.facts;
+    let (active, older) = facts.segments.split_last()?;
+    let end = facts.log_end_offset?;
+    let is_settled = match facts.high_watermark {
+        HighWatermark::SoleInSync(offset) | HighWatermark::Told(offset) => offset >= end,
+        // The checkpoint of a broker that died under load is always behind. An empty log cannot diverge from a leader.
+        HighWatermark::Checkpoint(_) => true,
+        HighWatermark::Unknown => false,
+    };
+    let is_next = closed.map_or(0, |log| log.segments.len()) == older.len();
+    let has_records = end > active.base_offset && end >= facts.log_start_offset;
+    if is_protected(facts, &log.limits) || !(is_settled && is_next && has_records) {
+        return None;
+    }
+    let segment = freeable_segment(active, end, is_expired);
+    let Some(mut all) = closed.cloned() else {
+        return log_of(facts, vec![segment]);
+    };
+    all.segments.push(segment);
+    Some(all)
+}
+
+/// Checks whether no valid record of a log is given up for space.
+pub(super) fn is_protected(facts: &LogFacts, limits: &RetentionLimits) -> bool {
+    let topic = &facts.topic_partition.topic;
+    facts.role != LogRole::Current
+        || is_internal(topic)
+        || topic.starts_with("__")
+        || limits.policy.compacts()
+        || limits.may_be_tiered()
+}
+
+fn freeable_segment(segment: &SegmentFacts, next_offset: Offset, past_retention: bool) -> FreeableSegment {
+    FreeableSegment {
+        base_offset: segment.base_offset,
+        next_offset,
+        bytes: segment.bytes,
+        freed: segment.freed,
+        largest_timestamp: segment.largest_timestamp,
+        past_retention,
+    }
+}
+
+/// Wraps `segments` in a [`FreeableLog`], or returns `None` if there are none.
+fn log_of(facts: &LogFacts, segments: Vec<FreeableSegment>) -> Option<FreeableLog> {
+    (!segments.is_empty()).then(|| FreeableLog {
+        log_dir: facts.log_dir.clone(),
+        dir_name: facts.dir_name.clone(),
+        topic_partition: facts.topic_partition.clone(),
+        log_start_offset: facts.log_start_offset,
+        log_end_offset: facts.log_end_offset,
+        segments,
+        mirrors: Vec::new(),
+        unknown_mirrors: Vec::new(),
+        presumed_past: 0,
+    })
+}
+
+/// What the leader of a partition reports about its log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct LeaderCopy {
+    pub(crate) leader: i32,
+    /// The log start offset. Every follower adopts it.
+    pub(crate) log_start: Offset,
+    /// The first offset on the leader's own disk, from which an empty follower fetches.
+    pub(crate) local_start: Offset,
+    pub(crate) log_end: Offset,
+    pub(crate) bytes: u64,
+    /// Whether `bytes` includes segments below the start, so that the catch-up is only an upper bound. The number of
+    /// records gives no better estimate, because the remaining ones can be far larger than the deleted ones.
+    pub(crate) counts_deleted: bool,
+}
+
+impl LeaderCopy {
+    /// Returns the log on the leader's own disk.
+    pub(crate) fn log(&self) -> LeaderOnDisk {
+        LeaderOnDisk { start: self.local_start, end: self.log_end, bytes: self.bytes }
+    }
+
+    /// Returns `known` with the segments that the leader has deleted marked as given up, or `None` if that adds none.
+    pub(crate) fn deleted_segments(
+        &self,
+        (facts, limits): (&LogFacts, &RetentionLimits),
+        known: Option<&FreeableLog>,
+    ) -> Option<FreeableLog> {
+        let topic = &facts.topic_partition.topic;
+        let is_kept = is_internal(topic) || topic.starts_with("__");
+        if is_kept || limits.policy.compacts() || limits.may_be_tiered() {
+            return None;
+        }
+        let closed = facts.segments.iter().zip(facts.segments.iter().skip(1));
+        let deleted = closed.take_while(|(_, next)| next.base_offset <= self.log_start);
+        let mut segments: Vec<_> =
+            deleted.map(|(segment, next)| freeable_segment(segment, next.base_offset, true)).collect();
+        let before = known.map_or(&[][..], |log| &log.segments);
+        let active = before.get(segments.len()).filter(|segment| segment.next_offset <= self.log_start);
+        segments.extend(active.map(|segment| FreeableSegment { past_retention: true, ..*segment }));
+        if segments.len() <= before.iter().take_while(|segment| segment.past_retention).count() {
+            return None;
+        }
+        let count = segments.len();
+        segments.extend(before.iter().skip(count));
+        match known {
+            // No mirror can still copy what the leader has deleted.
+            Some(known) => Some(FreeableLog { segments, ..known.clone() }),
+            None => log_of(facts, segments),
+        }
+    }
+}
+
+/// Returns the oldest segments that are in tiered storage, at most `max_segments` of them.
+///
+/// They count as past retention, because that is what lets a cleanup take them before any valid record.
+pub(crate) fn uploaded_segments(
+    facts: &LogFacts,
+    limits: &RetentionLimits,
+    max_segments: usize,
+) -> Option<FreeableLog> {
+    let until = limits.evidence.uploaded_until?;
+    let until = until.min(facts.high_watermark.offset()?);
+    let closed = facts.segments.iter().zip(facts.segments.iter().skip(1));
+    let segments = closed
+        .take_while(|(_, next)| next.base_offset <= until)
+        .take(max_segments)
+        .map(|(segment, next)| freeable_segment(segment, next.base_offset, true));
+    log_of(facts, segments.collect())
 }

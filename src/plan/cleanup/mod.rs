@@ -1,6 +1,6 @@
 //! Decides what to delete to free disk space, least risky first.
 //!
-//! Everything that frees space on a volume is one list, and `least_loss` selects from it until enough space is free:
+//! Everything that frees space on a volume is one list, and `selection` selects from it until enough space is free:
 //!
 //! 1. Stale files, and krescue's own backups.
 //! 2. Files that are not Kafka's. Only the operator selects them.
@@ -13,56 +13,37 @@
 //!
 //! It never deletes single segments of compacted or internal logs, or closed segments past the high watermark.
 
-mod active;
-mod alternatives;
 mod backup;
-mod choose;
 mod cleaner;
-mod compaction;
 mod deletion;
-mod first_runs;
-mod freeable;
 mod groups;
 mod inputs;
-mod leader;
-mod least_loss;
-mod obstacle;
-mod outside;
 mod remedy;
-mod remedy_list;
-mod row_name;
+mod selection;
 mod served;
-mod uploaded;
-mod volume_list;
 
-pub(crate) use active::with_active_segment;
-pub(crate) use alternatives::{
-    Alternative, AlternativeAction, MAX_SUGGESTIONS, MoveDestination, PartitionBytes, can_shorten, move_alternatives,
-    retention_alternatives,
-};
-pub(crate) use backup::{BackupObstacle, BackupPlace, BackupRoom, CleanupBackup};
-pub(crate) use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
+pub(crate) use backup::{BackupObstacle, BackupSize, BackupVolume, CleanupBackup};
 pub(crate) use cleaner::{
-    CleanerCopies, CleanerNeed, CleanerObstacle, DeleteDelay, TombstoneAmount, Tombstones, cleaned_record_bytes,
-    cleaner_wait_ms, expected_kept, missing_for_begun_runs, most_missing_for_copy,
+    CleanerCopies, CleanerNeed, CleanerObstacle, DeleteDelay, FirstRuns, TombstoneAmount, Tombstones,
+    cleaned_record_bytes, cleaner_wait_ms, expected_kept, missing_for_begun_runs, most_missing_for_copy,
 };
-pub(crate) use compaction::{
-    Compaction, CompactionNeed, SegmentRewrite, finishing_step, guard_name, guarded_segment, unfinished_compaction,
+pub(crate) use deletion::{
+    Compaction, CompactionNeed, DeletionCost, DeletionTotals, SegmentRewrite, finishing_step, guard_name,
+    guarded_segment, is_outside_dir, outside_name, unfinished_compaction,
 };
-pub(crate) use deletion::{Deletion, DeletionCost};
-pub(crate) use first_runs::FirstRuns;
-pub(crate) use freeable::{freeable, past_retention};
-pub use groups::GroupCommits;
 pub(crate) use groups::groups_text;
+pub(crate) use inputs::{
+    LeaderCopy, MirrorCopy, StaleFiles, freeable, past_retention, uploaded_segments, with_active_segment,
+};
+pub(crate) use remedy::{
+    Also, Alternative, AlternativeAction, FileInUse, MAX_SUGGESTIONS, MoveDestination, PartitionBytes, Remedy,
+    RemedyAction, RollEffect, RowName, VolumeRemedies, can_shorten, move_alternatives, retention_alternatives,
+};
+pub(crate) use selection::{
+    Candidates, Choices, CleanupChoice, CleanupPlan, Marks, RecordRisk, Selection, SelectionObstacle, VolumeGoal,
+    VolumeList, VolumePart, plan_cleanup,
+};
+pub(crate) use served::{RemedyList, ServedVolume};
+
+pub use groups::GroupCommits;
 pub use inputs::{CleanupGoal, FreeableLog, FreeableSegment, StaleProof};
-pub(crate) use inputs::{MirrorCopy, StaleFiles};
-pub(crate) use leader::LeaderCopy;
-pub(crate) use least_loss::{Candidates, Choices, Marks, RecordRisk, Selection};
-pub(crate) use obstacle::Obstacle;
-pub(crate) use outside::{is_outside_dir, outside_name};
-pub(crate) use remedy::{Also, FileInUse, Remedy, RemedyAction, RollEffect, VolumeRemedies};
-pub(crate) use remedy_list::RemedyList;
-pub(crate) use row_name::RowName;
-pub(crate) use served::ServedVolume;
-pub(crate) use uploaded::uploaded_segments;
-pub(crate) use volume_list::{VolumeGoal, VolumeList, VolumePart};

@@ -1,21 +1,33 @@
 //! The ways to free space on a volume, apart from Kafka's stale files and the oldest segments of a stopped broker.
+//!
+//! The command line selects a row of the list by a [`RowName`], such as `move:orders-1`. An [`Alternative`] replaces a
+//! cleanup: a shorter retention for a topic, or the move of a partition to another volume.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::path::{Path, PathBuf};
+use std::str::FromStr;
 use std::sync::Arc;
 
-use super::DeleteDelay;
-use super::{Compaction, MoveDestination};
+use super::{Compaction, DeleteDelay, past_retention};
 use crate::format::other_file::OtherFileKind;
 use crate::plan::balance::{DEFAULT_TOLERANCE, PlannedMove};
 use crate::plan::budget::VolumeBudget;
-use crate::plan::retention::is_internal;
-use crate::plan::volumes::{Change, CleanerChange, Fit, SizeLimit};
-use crate::plan::{AdminRequest, ChangeRequest};
-use crate::terms::{Offset, Timestamp, TopicPartition};
+use crate::plan::retention::{LogRole, RetainedLog, WhatIf, is_internal, plan_retention};
+use crate::plan::volumes::{CleanerChange, Fit, SizeLimit, VolumeChange};
+use crate::plan::{AdminRequest, ChangeRequest, Class};
+use crate::terms::{Offset, Order, Timestamp, TopicPartition};
 
 /// The `segment.ms` that makes Kafka roll the active segments of a topic.
 pub(super) const ROLL_MS: i64 = 300_000;
+
+/// The digits of a plan's hash in the name of its backup.
+const HASH_DIGITS: usize = 8;
+
+/// The maximum number of suggestions of each kind.
+pub(crate) const MAX_SUGGESTIONS: usize = 3;
+const MINUTE_MS: i64 = 60_000;
+const HOUR_MS: i64 = 60 * MINUTE_MS;
 
 /// The kinds of ways that a cleanup takes by itself if it is allowed to. Files that are not Kafka's are not among them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,7 +65,8 @@ pub(crate) struct Remedy {
     pub(crate) brokers: Vec<i32>,
 }
 
-/// What a remedy does. Compacting and dropping a replica need a stopped broker, and the variants after them a running one.
+/// What a remedy does. Compacting and dropping a replica need a stopped broker, and the variants after them a running
+/// one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RemedyAction {
     /// Deletes the backup of an applied plan.
@@ -158,7 +171,8 @@ impl Remedy {
         }
     }
 
-    /// Returns the log dir and the partition that it takes whole. Nothing else of that partition can be selected with it.
+    /// Returns the log dir and the partition that it takes whole. Nothing else of that partition can be selected with
+    /// it.
     pub(crate) fn partition(&self) -> Option<(&Path, &TopicPartition)> {
         match &self.action {
             RemedyAction::Move { partition, from, .. } => Some((from, partition)),
@@ -283,7 +297,7 @@ impl Remedy {
     }
 
     /// Adds its effect on the volume to `change`.
-    pub(crate) fn added_to(&self, mut change: Change) -> Change {
+    pub(crate) fn added_to(&self, mut change: VolumeChange) -> VolumeChange {
         match &self.action {
             RemedyAction::Fit(fit) => change = fit.change(),
             RemedyAction::Retention(SizeLimit { topic, bytes, .. }) | RemedyAction::LocalRetention { topic, bytes } => {
@@ -363,6 +377,21 @@ impl Remedy {
             _ => !self.loses_records() && !self.may_be_needed(),
         }
     }
+
+    /// Returns the name that selects it in a cleanup. A change to the running cluster has a command of its own.
+    pub(crate) fn name(&self) -> Option<RowName> {
+        Some(match &self.action {
+            RemedyAction::Backup { plan, .. } => RowName::Backup(plan.chars().take(HASH_DIGITS).collect()),
+            RemedyAction::Files { dir, names, kind, .. } => match (kind, names.first()) {
+                (OtherFileKind::OldLogs, _) | (_, None) => RowName::Logs(dir.display().to_string()),
+                (_, Some(name)) => RowName::File(dir.join(name).display().to_string()),
+            },
+            RemedyAction::Compact { partition, .. } => RowName::Compact(partition.to_string()),
+            RemedyAction::Move { partition, .. } => RowName::Move(partition.to_string()),
+            RemedyAction::Replica { partition, .. } => RowName::Replica(partition.to_string()),
+            _ => return None,
+        })
+    }
 }
 
 impl Fit {
@@ -394,7 +423,7 @@ pub(crate) struct FileInUse {
 pub(crate) struct VolumeRemedies {
     /// The ways, the largest of each kind first.
     pub(crate) ways: Vec<Remedy>,
-    /// The largest such file on the volume.
+    /// The largest file in use on the volume.
     pub(crate) file_in_use: Option<FileInUse>,
     /// What the log dirs on other volumes can take, one log dir for each volume.
     pub(crate) rooms: Vec<MoveDestination>,
@@ -407,4 +436,254 @@ pub(crate) struct VolumeRemedies {
     pub(crate) deleted_by_leader: BTreeSet<TopicPartition>,
     /// The size of the compacted partitions that could have rows, if a check had read their keys.
     pub(crate) unread_compacted_bytes: u64,
+}
+
+/// The name of a row.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum RowName {
+    /// The stale files of a partition dir.
+    Stale(String),
+    /// The backup of the plan whose hash starts with these digits.
+    Backup(String),
+    File(String),
+    /// The rotated logs in this directory.
+    Logs(String),
+    /// This many of the oldest segments of a partition.
+    Segments(String, usize),
+    Compact(String),
+    Move(String),
+    Replica(String),
+}
+
+impl fmt::Display for RowName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Stale(name) => write!(f, "stale:{name}"),
+            Self::Backup(plan) => write!(f, "backup:{plan}"),
+            Self::File(path) => write!(f, "file:{path}"),
+            Self::Logs(dir) => write!(f, "logs:{dir}"),
+            Self::Segments(name, count) => write!(f, "segments:{name}:{count}"),
+            Self::Compact(name) => write!(f, "compact:{name}"),
+            Self::Move(name) => write!(f, "move:{name}"),
+            Self::Replica(name) => write!(f, "replica:{name}"),
+        }
+    }
+}
+
+impl FromStr for RowName {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let parts = text.split_once(':').filter(|(_, name)| !name.is_empty());
+        let parsed = parts.and_then(|(kind, name)| {
+            let owned = name.to_owned();
+            Some(match kind {
+                "stale" => Self::Stale(owned),
+                "backup" => Self::Backup(name.chars().take(HASH_DIGITS).collect()),
+                "file" => Self::File(owned),
+                "logs" => Self::Logs(owned),
+                "compact" => Self::Compact(owned),
+                "move" => Self::Move(owned),
+                "replica" => Self::Replica(owned),
+                "segments" => {
+                    let (name, count) = name.rsplit_once(':')?;
+                    Self::Segments(name.to_owned(), count.parse().ok().filter(|count| *count > 0)?)
+                }
+                _ => return None,
+            })
+        });
+        parsed.ok_or_else(|| {
+            "expected a name from the ROW column of cleanup --free, such as move:orders-1, segments:orders-1:3 or \
+             file:/data1/java_pid7.hprof"
+                .to_owned()
+        })
+    }
+}
+
+/// An alternative way to free space.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Alternative {
+    pub class: Class,
+    pub freed: u64,
+    pub act: AlternativeAction,
+}
+
+/// An action that frees space without a cleanup.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum AlternativeAction {
+    /// Apply shorter retention limits to a topic.
+    Shorten {
+        /// The topic whose retention would be shortened.
+        topic: String,
+        /// The suggested limits.
+        limits: WhatIf,
+    },
+    /// Move a partition to another log dir.
+    Move { partition: TopicPartition, to: PathBuf },
+}
+
+/// Returns the topics whose retention could be shortened, those that free the most first.
+///
+/// For each topic, `retention.ms` is halved until it frees `target` bytes in the log dirs `on`. If no value does, the
+/// one that frees the most is suggested.
+pub(crate) fn retention_alternatives(
+    logs: &[RetainedLog],
+    on: &[PathBuf],
+    now: Timestamp,
+    target: u64,
+) -> Vec<Alternative> {
+    let mut logs: Vec<&RetainedLog> = logs.iter().filter(|log| can_shorten(log, on)).collect();
+    let topic = |log: &RetainedLog| log.facts.topic_partition.topic.clone();
+    logs.order_by_key(|log| topic(log));
+    let by_topic = logs.chunk_by(|a, b| topic(a) == topic(b));
+    let mut ways: Vec<Alternative> = by_topic.filter_map(|logs| shorter_retention(logs, now, target)).collect();
+    ways.order_by_key(|way| std::cmp::Reverse(way.freed.min(target)));
+    ways.truncate(MAX_SUGGESTIONS);
+    ways
+}
+
+/// Checks whether a shorter retention of `log` may be suggested to free the log dirs `on`.
+pub(crate) fn can_shorten(log: &RetainedLog, on: &[PathBuf]) -> bool {
+    let topic = &log.facts.topic_partition.topic;
+    on.contains(&log.facts.log_dir)
+        && log.facts.role == LogRole::Current
+        && !is_internal(topic)
+        && !topic.starts_with("__")
+        && log.limits.policy.deletes()
+        && !log.limits.policy.compacts()
+        && !log.limits.may_be_tiered()
+}
+
+fn shorter_retention(logs: &[&RetainedLog], now: Timestamp, target: u64) -> Option<Alternative> {
+    let freed = |overrides: WhatIf| -> u64 {
+        let of_log = |log: &&RetainedLog| {
+            let limits = log.limits.what_if(overrides);
+            let judged = plan_retention(&log.facts, &limits, now);
+            let expired = past_retention(&log.facts, &judged, true);
+            expired.map_or(0, |expired| expired.segments.iter().map(|of| of.freed).sum())
+        };
+        logs.iter().map(of_log).sum()
+    };
+    let age = |log: &&RetainedLog| {
+        let oldest = log.facts.segments.iter().map(|of| of.largest_timestamp.0);
+        oldest.min().map(|oldest| now.0.saturating_sub(oldest))
+    };
+    let oldest = logs.iter().filter_map(age).max()?;
+    let current_ms = logs.iter().map(|log| log.config.retention_ms.value);
+    let current_ms = current_ms.filter(|ms| *ms > 0).min().unwrap_or(i64::MAX);
+    let already = freed(WhatIf::default());
+    let mut ms = current_ms.min(oldest);
+    let mut best = None;
+    while ms > MINUTE_MS {
+        ms /= 2;
+        let unit = if ms >= 2 * HOUR_MS { HOUR_MS } else { MINUTE_MS };
+        let limits = WhatIf { retention_ms: Some((ms / unit).max(1) * unit), retention_bytes: None };
+        let more = freed(limits).saturating_sub(already);
+        if best.is_none_or(|(known, _)| more > known) {
+            best = Some((more, limits));
+        }
+        if more >= target {
+            break;
+        }
+    }
+    let (freed, limits) = best.filter(|(freed, _)| *freed > 0)?;
+    let topic = logs.first()?.facts.topic_partition.topic.clone();
+    Some(Alternative { class: Class::C, freed, act: AlternativeAction::Shorten { topic, limits } })
+}
+
+/// A partition and its disk usage.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PartitionBytes {
+    pub partition: TopicPartition,
+    /// The disk space that all of its files occupy, in bytes.
+    pub allocated: u64,
+}
+
+/// A log dir on another volume.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct MoveDestination {
+    pub dir: PathBuf,
+    /// The number of bytes that may be moved to it.
+    pub bytes: u64,
+}
+
+/// Returns partitions that could move to the destination with the most free space.
+///
+/// Those that free `target` bytes alone come first, smallest first. The others that fit follow, largest first. `class`
+/// returns the risk class of a move, or `None` if the partition's other replicas are unknown; such a partition is
+/// skipped.
+pub(crate) fn move_alternatives(
+    partitions: &[PartitionBytes],
+    destinations: &[MoveDestination],
+    target: u64,
+    class: impl Fn(&TopicPartition) -> Option<Class>,
+) -> Vec<Alternative> {
+    let Some(destination) = destinations.iter().max_by_key(|destination| destination.bytes) else {
+        return Vec::new();
+    };
+    let fits = |of: &&PartitionBytes| of.allocated > 0 && of.allocated <= destination.bytes;
+    let mut fitting: Vec<&PartitionBytes> = partitions.iter().filter(fits).collect();
+    fitting.order_by_key(|of| {
+        let enough = of.allocated >= target;
+        let rank = if enough { of.allocated } else { u64::MAX - of.allocated };
+        (!enough, rank, of.partition.clone())
+    });
+    let to: &Path = &destination.dir;
+    fitting
+        .into_iter()
+        .filter_map(|of| {
+            Some(Alternative {
+                class: class(&of.partition)?,
+                freed: of.allocated,
+                act: AlternativeAction::Move { partition: of.partition.clone(), to: to.to_owned() },
+            })
+        })
+        .take(MAX_SUGGESTIONS)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_printed_name_can_be_typed() {
+        for text in [
+            "stale:a-0",
+            "backup:0123abcd",
+            "file:/a b/c:d,e.hprof",
+            "logs:/var/log/kafka",
+            "segments:a.b-0:12",
+            "compact:a-0",
+            "move:a-0",
+            "replica:a-0",
+        ] {
+            assert_eq!(text.parse::<RowName>().unwrap().to_string(), text);
+        }
+        for text in ["a-0", "move:", "segments:a-0", "segments:a-0:0", "x:a-0"] {
+            assert!(text.parse::<RowName>().is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn the_smallest_sufficient_partition_that_fits_comes_first() {
+        let of = |name: &str, allocated| PartitionBytes { partition: TopicPartition::new(name, 0), allocated };
+        let partitions = [of("a", 10), of("b", 90), of("c", 60), of("d", 30), of("e", 500)];
+        let destination = |dir: &str, bytes| MoveDestination { dir: dir.into(), bytes };
+        let destinations = [destination("/d2", 20), destination("/d3", 100)];
+        let names = |ways: Vec<Alternative>| -> Vec<String> {
+            let name = |way: Alternative| match way.act {
+                AlternativeAction::Move { partition, to } => {
+                    format!("{partition} {}", to.display())
+                }
+                AlternativeAction::Shorten { .. } => panic!("{way:?}"),
+            };
+            ways.into_iter().map(name).collect()
+        };
+        let ways = |target| names(move_alternatives(&partitions, &destinations, target, |_| Some(Class::B)));
+        assert_eq!(ways(50), ["c-0 /d3", "b-0 /d3", "d-0 /d3"]);
+        assert_eq!(ways(95), ["b-0 /d3", "c-0 /d3", "d-0 /d3"]);
+        assert!(move_alternatives(&partitions, &[], 1, |_| Some(Class::B)).is_empty());
+        assert!(move_alternatives(&partitions, &destinations, 1, |_| None).is_empty());
+    }
 }

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use crate::log::{Finding, Severity};
-use crate::plan::{RecoveryPlan, Repair};
+use crate::plan::{DirRepair, RecoveryPlan};
 use crate::terms::Offset;
 
 /// The name of the file in a log dir.
@@ -143,7 +143,7 @@ impl RecoveryPlan {
     pub(crate) fn accepts_losses(&self) -> bool {
         let mut repairs = self.log_dirs.iter().flat_map(|dir| &dir.mends);
         self.undoes.is_none()
-            && repairs.any(|repair| matches!(repair, Repair::Write { file, .. } if file == ACCEPTED_LOSSES))
+            && repairs.any(|repair| matches!(repair, DirRepair::Write { file, .. } if file == ACCEPTED_LOSSES))
     }
 }
 

@@ -5,30 +5,22 @@
 
 mod accepted;
 mod claim;
-mod holders;
-mod lost_writes;
-mod lower_limit;
 mod of_admin;
-mod of_finding;
 mod of_plan;
-mod of_replica;
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, edited_at};
-pub(crate) use self::claim::{LossClaim, LossEvidence};
-pub(crate) use self::holders::Holders;
-pub(crate) use self::lost_writes::signs_of_lost_writes;
-pub(crate) use self::lower_limit::{DeletionStart, GroupLag, LowerLimit};
-pub(crate) use self::of_admin::DeletedHead;
-pub(crate) use self::of_finding::has_lost_tail;
-pub(crate) use self::of_plan::Outlook;
 use super::PartitionPlan;
 use super::cleanup::GroupCommits;
 use crate::format::file_name::DirName;
 use crate::terms::{Offset, Order, ProducerId};
+
+pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, edited_at};
+pub(crate) use self::claim::{LossClaim, LossEvidence};
+pub(crate) use self::of_admin::DeletedHead;
+pub(crate) use self::of_plan::{Holders, LossOutlook, has_lost_tail, signs_of_lost_writes};
 
 /// The records that are gone or will go, and what could not be checked.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -53,13 +45,13 @@ pub(crate) struct LossEntry {
     /// A transaction marker counts as a record.
     #[serde(flatten)]
     pub(crate) count: Count,
-    pub(crate) cause: Cause,
+    pub(crate) cause: LossCause,
     pub(crate) state: RecordState,
     /// How many of the records are intact on disk, if they were counted.
     pub(crate) valid_records: Option<u64>,
     /// The size of the range on one broker; 0 if it is unknown or not on disk.
     pub(crate) bytes: u64,
-    pub(crate) other_copies: Copies,
+    pub(crate) other_copies: OtherCopies,
     pub(crate) groups: Vec<AffectedGroup>,
     /// Whether the commits of all consumer groups are known, so that `groups` names every affected one.
     pub(crate) groups_complete: bool,
@@ -189,7 +181,7 @@ impl Count {
 /// Why records are lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Cause {
+pub(crate) enum LossCause {
     /// The plan deletes them.
     Plan,
     /// Kafka deletes them while it loads the partition at its next startup.
@@ -227,7 +219,7 @@ pub(crate) enum RecordState {
 /// Whether another broker keeps the records. A replica that will delete them too is not a copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Copies {
+pub(crate) enum OtherCopies {
     Proved,
     None,
     Unknown,
@@ -284,7 +276,7 @@ impl LossEntry {
     pub(crate) fn new(
         partition: &str,
         (first, end): (Option<Offset>, Option<Offset>),
-        cause: Cause,
+        cause: LossCause,
         state: RecordState,
     ) -> Self {
         let offsets = first.zip(end).map(|(first, end)| span(first, end));
@@ -298,7 +290,7 @@ impl LossEntry {
             state,
             valid_records: None,
             bytes: 0,
-            other_copies: Copies::Unknown,
+            other_copies: OtherCopies::Unknown,
             groups: Vec::new(),
             groups_complete: false,
             accepted: false,
@@ -312,10 +304,13 @@ impl LossEntry {
 
     /// Checks whether the cluster may lose records that Kafka was meant to keep.
     pub(crate) fn is_data_loss(&self) -> bool {
-        self.state != RecordState::Expired && self.other_copies != Copies::Proved && self.cause != Cause::OtherBrokers
+        self.state != RecordState::Expired
+            && self.other_copies != OtherCopies::Proved
+            && self.cause != LossCause::OtherBrokers
     }
 
-    /// Names the groups of `commits` that notice this loss. `new_end` is the log end offset after the loss, if it is lower.
+    /// Names the groups of `commits` that notice this loss. `new_end` is the log end offset after the loss, if it is
+    /// lower.
     fn name_groups(&mut self, commits: &GroupCommits, new_end: Option<Offset>) {
         let partition = DirName::parse(&self.partition).partition().cloned();
         let committed = partition.and_then(|partition| commits.committed.get(&partition));
@@ -332,9 +327,10 @@ impl LossEntry {
 }
 
 impl LossAccount {
-    /// Returns the partitions that are damaged or that Kafka's recovery truncates, and that lose no record all the same.
+    /// Returns the partitions that are damaged or that Kafka's recovery truncates, and that lose no record all the
+    /// same.
     pub(crate) fn refetched_partitions(&self) -> BTreeSet<String> {
-        let cut = self.of_cause(Cause::StartupRecovery).chain(self.of_cause(Cause::AlreadyLost));
+        let cut = self.of_cause(LossCause::StartupRecovery).chain(self.of_cause(LossCause::AlreadyLost));
         let mut names: BTreeSet<_> = cut.map(|entry| entry.partition.clone()).collect();
         for lost in self.entries.iter().filter(|entry| entry.is_data_loss()) {
             names.remove(&lost.partition);
@@ -354,13 +350,13 @@ impl LossAccount {
         !has_other_loss && !self.lower_limits.is_empty() && self.lower_limits.iter().all(is_compaction)
     }
 
-    pub(crate) fn of_cause(&self, cause: Cause) -> impl Iterator<Item = &LossEntry> + Clone {
+    pub(crate) fn of_cause(&self, cause: LossCause) -> impl Iterator<Item = &LossEntry> + Clone {
         self.entries.iter().filter(move |entry| entry.cause == cause)
     }
 
     /// Returns the entries by which the plan itself loses data.
     pub(crate) fn deleted_by_plan(&self) -> impl Iterator<Item = &LossEntry> + Clone {
-        self.of_cause(Cause::Plan).filter(|entry| entry.is_data_loss())
+        self.of_cause(LossCause::Plan).filter(|entry| entry.is_data_loss())
     }
 
     /// Adds the entries that do not begin inside a range that is listed already, and sorts the account.
@@ -372,7 +368,7 @@ impl LossAccount {
             same.take_while(|listed| listed.partition == new.partition).any(|listed| {
                 // Records that are past retention are no data loss, so their entry must not hide one.
                 (listed.state != RecordState::Expired || new.state == RecordState::Expired)
-                    && (new.cause != Cause::OtherBrokers || listed.cause == new.cause)
+                    && (new.cause != LossCause::OtherBrokers || listed.cause == new.cause)
                     && listed.first_offset.is_some()
                     && listed.first_offset <= new.first_offset
                     && listed.last_offset.is_none_or(|last| new.last_offset.is_some_and(|new_last| new_last <= last))
@@ -392,17 +388,17 @@ impl LossAccount {
         end_of: impl Fn(&str) -> Option<Offset>,
     ) {
         for entry in &mut self.entries {
-            entry.groups_complete = is_complete || entry.other_copies == Copies::Proved;
-            if entry.other_copies == Copies::Proved {
+            entry.groups_complete = is_complete || entry.other_copies == OtherCopies::Proved;
+            if entry.other_copies == OtherCopies::Proved {
                 continue;
             }
             let is_tail = entry.last_offset.is_none()
                 || end_of(&entry.partition).is_some_and(|end| Some(end) <= entry.first_offset);
             let new_end = match entry.cause {
                 // Consumers read from the leader, which has later records.
-                Cause::StartupTruncation => end_of(&entry.partition),
+                LossCause::StartupTruncation => end_of(&entry.partition),
                 // A salvage keeps the log end offset.
-                Cause::Plan if is_tail => entry.first_offset.max(end_of(&entry.partition)),
+                LossCause::Plan if is_tail => entry.first_offset.max(end_of(&entry.partition)),
                 _ if is_tail => entry.first_offset,
                 _ => None,
             };
@@ -421,6 +417,16 @@ impl LossAccount {
             entry.name_groups(commits, leader_end(&entry.partition));
         }
     }
+
+    /// Adds `compared`, in place of what the files alone say about the same offsets.
+    pub(crate) fn merge_compared(&mut self, compared: Vec<LossEntry>) {
+        let key = |entry: &LossEntry| (entry.cause, entry.state, entry.last_offset);
+        self.entries.retain(|old| {
+            old.last_offset.is_none()
+                || !compared.iter().any(|new| key(new) == key(old) && new.partition == old.partition)
+        });
+        self.merge(compared);
+    }
 }
 
 /// Checks whether every offset of a log holds a record, as far as the settings and the scanned segments show.
@@ -436,16 +442,40 @@ fn span(first: Offset, end: Offset) -> u64 {
     u64::try_from(end.0.saturating_sub(first.0)).unwrap_or(0)
 }
 
-impl LossAccount {
-    /// Adds `compared`, in place of what the files alone say about the same offsets.
-    pub(crate) fn merge_compared(&mut self, compared: Vec<LossEntry>) {
-        let key = |entry: &LossEntry| (entry.cause, entry.state, entry.last_offset);
-        self.entries.retain(|old| {
-            old.last_offset.is_none()
-                || !compared.iter().any(|new| key(new) == key(old) && new.partition == old.partition)
-        });
-        self.merge(compared);
-    }
+/// When Kafka begins to delete from a topic whose limit is lowered, and who has not read it to its end.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LowerLimit {
+    pub(crate) topic: String,
+    #[serde(flatten)]
+    pub(crate) start: DeletionStart,
+    /// The longest time between two retention checks of a broker, if all report it.
+    pub(crate) check_interval_ms: Option<u64>,
+    /// The group with the most unread records comes first.
+    pub(crate) groups_behind: Vec<GroupLag>,
+    /// Whether all commits and all log end offsets are known.
+    pub(crate) groups_complete: bool,
+}
+
+/// The earliest moment at which Kafka deletes by the new limits, soonest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(tag = "begins", rename_all = "snake_case")]
+pub(crate) enum DeletionStart {
+    /// Some records are past a limit already.
+    NextCheck,
+    /// The topic becomes compacted, or is compacted sooner. The log cleaner has no schedule.
+    NextCompaction,
+    /// A leader did not report the age or the size of a partition, or a broker did not report a limit.
+    Unknown,
+    /// The oldest record expires after this time, or the largest partition reaches its limit after this growth.
+    Later { after_ms: Option<u64>, after_bytes: Option<u64> },
+}
+
+/// A consumer group that has not read a topic to its end.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct GroupLag {
+    pub(crate) group: String,
+    /// The unread offsets in all partitions.
+    pub(crate) lag: u64,
 }
 
 #[cfg(test)]
@@ -457,7 +487,7 @@ mod tests {
 
     fn entry(first: i64, end: Option<i64>, count: Count) -> LossEntry {
         let range = (Some(Offset(first)), end.map(Offset));
-        LossEntry { count, ..LossEntry::new("orders-0", range, Cause::Plan, RecordState::Valid) }
+        LossEntry { count, ..LossEntry::new("orders-0", range, LossCause::Plan, RecordState::Valid) }
     }
 
     #[test]

@@ -1,6 +1,8 @@
 //! Derives the loss account of a plan for the running cluster.
 
-use super::{AffectedGroup, Cause, Copies, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
+use super::{
+    AffectedGroup, Count, GroupEffect, LossAccount, LossCause, LossEntry, OtherCopies, RecordState, Unchecked,
+};
 use crate::plan::{LiveAction, LivePlan};
 use crate::terms::{Offset, TopicPartition};
 
@@ -70,9 +72,9 @@ impl LossAccount {
 
 fn everywhere(partition: &str, range: (Option<Offset>, Option<Offset>), state: RecordState) -> LossEntry {
     LossEntry {
-        other_copies: Copies::None,
+        other_copies: OtherCopies::None,
         on_all_replicas: true,
-        ..LossEntry::new(partition, range, Cause::Plan, state)
+        ..LossEntry::new(partition, range, LossCause::Plan, state)
     }
 }
 

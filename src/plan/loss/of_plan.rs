@@ -1,19 +1,23 @@
-//! Derives the entries of a loss account from the partitions of an offline plan.
+//! Derives the entries of a loss account from the partitions of an offline plan and their findings.
+//!
+//! That includes the loss of a whole replica, whether other brokers keep the lost records, and the signs of a power
+//! cut: bytes that Kafka wrote are not on disk.
 
-use super::of_replica::set_aside;
-use super::{
-    Cause, Copies, Count, Holders, LossAccount, LossEntry, RecordState, Unchecked, has_lost_tail, signs_of_lost_writes,
-    span,
-};
-use crate::format::file_name::{DirName, PartitionFile};
+use super::{Count, LossAccount, LossCause, LossEntry, OtherCopies, RecordState, Unchecked, is_dense, span};
+use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::cleanup::{Deletion, DeletionCost};
-use crate::plan::{LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, Truncation, Verdict};
+use crate::plan::cleanup::{DeletionCost, DeletionTotals};
+use crate::plan::copy_proof::CopyProof;
+use crate::plan::salvage::Salvage;
+use crate::plan::{
+    EvidenceSource, LogDirPlan, LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, ReplicaEvidence,
+    StopState, Truncation, Verdict,
+};
 use crate::terms::{Offset, TopicPartition};
 
 /// The future that an account describes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Outlook {
+pub(crate) enum LossOutlook {
     /// The plan is only a scan, and Kafka starts on the files as they are.
     StartNow,
     /// The plan is applied, and then Kafka starts.
@@ -22,7 +26,11 @@ pub(crate) enum Outlook {
 
 impl LossAccount {
     /// Returns what the partitions of `plan` show. It names no consumer groups, and knows nothing about retention.
-    pub(crate) fn of_plan(plan: &RecoveryPlan, outlook: Outlook, holders: &dyn Fn(&TopicPartition) -> Holders) -> Self {
+    pub(crate) fn of_plan(
+        plan: &RecoveryPlan,
+        outlook: LossOutlook,
+        holders: &dyn Fn(&TopicPartition) -> Holders,
+    ) -> Self {
         let mut account = Self::default();
         if !plan.act.always_needs_kafka_version() || plan.undoes.is_some() {
             account.unchecked.insert(Unchecked::Batches);
@@ -46,7 +54,7 @@ impl LossAccount {
 
     /// Returns what one partition loses.
     pub(crate) fn of_log(log: &PartitionPlan, holders: &dyn Fn(&TopicPartition) -> Holders) -> Self {
-        let losses = LogLosses::of(log, Outlook::AfterPlan, holders);
+        let losses = LogLosses::of(log, LossOutlook::AfterPlan, holders);
         Self { entries: losses.iter().flat_map(LogLosses::entries).collect(), ..Self::default() }
     }
 }
@@ -62,13 +70,13 @@ pub(super) fn is_unread(log: &PartitionPlan) -> bool {
 /// One partition that may lose records.
 struct LogLosses<'a> {
     log: &'a PartitionPlan,
-    outlook: Outlook,
+    outlook: LossOutlook,
     holders: Holders,
 }
 
 impl<'a> LogLosses<'a> {
     /// Returns `None` for a partition that cannot have an entry, so that its replicas need not be looked up.
-    fn of(log: &'a PartitionPlan, outlook: Outlook, holders: &dyn Fn(&TopicPartition) -> Holders) -> Option<Self> {
+    fn of(log: &'a PartitionPlan, outlook: LossOutlook, holders: &dyn Fn(&TopicPartition) -> Holders) -> Option<Self> {
         let is_ordinary = match log.verdict {
             Verdict::Delete(_) => false,
             _ if !matches!(DirName::parse(&log.dir_name), DirName::Normal(_)) => return None,
@@ -96,17 +104,17 @@ impl<'a> LogLosses<'a> {
                 OnLoss::SetAside => {
                     // Without a checkpoint, any record may have been acknowledged.
                     let end = (self.log.high_watermark).or_else(|| self.end_on_disk(Offset::ZERO, None));
-                    return set_aside(self.log, &self.holders, ask.lost_bytes, end);
+                    return set_aside_entries(self.log, &self.holders, ask.lost_bytes, end);
                 }
                 OnLoss::Leave => return self.damaged(|_| true).collect(),
-                OnLoss::CutHere => self.segment_cuts(Cause::Plan),
+                OnLoss::CutHere => self.segment_cuts(LossCause::Plan),
                 OnLoss::Ask | OnLoss::LikeKafka | OnLoss::Salvage => self.recovery(Some(ask)),
             },
             Verdict::Truncate(cut) => self.truncation(cut).into_iter().collect(),
             Verdict::Delete(deletion) => self.deletion(deletion).into_iter().collect(),
             Verdict::Salvage(salvage) => {
                 let dropped = salvage.lost_offsets().into_iter().map(|[first, last]| {
-                    let entry = self.range(first, last.plus(1), Cause::Plan, RecordState::Damaged);
+                    let entry = self.range(first, last.plus(1), LossCause::Plan, RecordState::Damaged);
                     let ranges = salvage.ranges.iter();
                     let mut ranges = ranges.filter(|range| range.offsets.is_some_and(|[at, _]| at == first));
                     let entry = LossEntry {
@@ -117,7 +125,7 @@ impl<'a> LogLosses<'a> {
                 });
                 let hidden = salvage.markers().filter_map(|marker| {
                     let records = marker.hidden_records?.get();
-                    let entry = self.range(marker.first_offset, marker.offset, Cause::Plan, RecordState::Valid);
+                    let entry = self.range(marker.first_offset, marker.offset, LossCause::Plan, RecordState::Valid);
                     Some(LossEntry { count: Count::Exact(records), valid_records: Some(records), ..entry })
                 });
                 hidden.chain(dropped).chain(self.tail(None)).collect()
@@ -155,7 +163,7 @@ impl<'a> LogLosses<'a> {
         LossEntry { last_offset: None, count: Count::at_least(records), ..entry }
     }
 
-    fn range(&self, first: Offset, end: Offset, cause: Cause, state: RecordState) -> LossEntry {
+    fn range(&self, first: Offset, end: Offset, cause: LossCause, state: RecordState) -> LossEntry {
         let range = (Some(first), Some(end));
         LossEntry {
             other_copies: self.holders.copies_of_range(),
@@ -164,14 +172,15 @@ impl<'a> LogLosses<'a> {
     }
 
     fn is_dense(&self) -> bool {
-        super::is_dense(self.log)
+        is_dense(self.log)
     }
 
     fn cuts(&self) -> impl Iterator<Item = &Finding> + Clone {
         self.log.findings.iter().filter(|finding| finding.is_cut())
     }
 
-    /// Returns what Kafka's recovery removes. When it rebuilds the index of an old segment, it truncates only that segment.
+    /// Returns what Kafka's recovery removes. When it rebuilds the index of an old segment, it truncates only that
+    /// segment.
     fn recovery(&self, ask: Option<&LossDecision>) -> Vec<LossEntry> {
         let deletes_all = self.cuts().any(|cut| cut.code == FindingCode::LogStartBeyondEnd);
         if !deletes_all
@@ -183,11 +192,11 @@ impl<'a> LogLosses<'a> {
         self.tail(ask).into_iter().collect()
     }
 
-    fn cause_of_cut(&self) -> Cause {
-        if self.outlook == Outlook::AfterPlan && self.log.verdict.is_applied() {
-            Cause::Plan
+    fn cause_of_cut(&self) -> LossCause {
+        if self.outlook == LossOutlook::AfterPlan && self.log.verdict.is_applied() {
+            LossCause::Plan
         } else {
-            Cause::StartupRecovery
+            LossCause::StartupRecovery
         }
     }
 
@@ -221,7 +230,8 @@ impl<'a> LogLosses<'a> {
     /// Returns what startup cuts at damage that an earlier scan recorded. Only a new scan can count that.
     fn recorded_cut(&self) -> Option<LossEntry> {
         let first = self.cuts().filter_map(|cut| cut.offset).min()?;
-        let entry = LossEntry::new(&self.log.dir_name, (Some(first), None), Cause::StartupRecovery, RecordState::Valid);
+        let entry =
+            LossEntry::new(&self.log.dir_name, (Some(first), None), LossCause::StartupRecovery, RecordState::Valid);
         Some(LossEntry { other_copies: self.holders.copies_of_range(), ..entry })
     }
 
@@ -240,7 +250,7 @@ impl<'a> LogLosses<'a> {
             Some(0) => RecordState::Missing,
         };
         let cause = match state {
-            RecordState::Incomplete | RecordState::Missing => Cause::AlreadyLost,
+            RecordState::Incomplete | RecordState::Missing => LossCause::AlreadyLost,
             _ => self.cause_of_cut(),
         };
         let entry = LossEntry {
@@ -304,7 +314,7 @@ impl<'a> LogLosses<'a> {
     }
 
     /// Returns the ends of the segments that are truncated in the middle of the log, and then the end of the log.
-    fn segment_cuts(&self, cause: Cause) -> Vec<LossEntry> {
+    fn segment_cuts(&self, cause: LossCause) -> Vec<LossEntry> {
         let log = self.log;
         let inner = self.cuts().filter_map(|cut| {
             // Junk after a segment's last batch holds no offsets.
@@ -336,7 +346,7 @@ impl<'a> LogLosses<'a> {
             valid_records: cut.lost_records,
             bytes: cut.lost_bytes,
             other_copies: (self.holders).copies_of_tail(first, cut.end_before.max(acknowledged)),
-            ..self.range(first, cut.end_before, Cause::Plan, RecordState::Valid)
+            ..self.range(first, cut.end_before, LossCause::Plan, RecordState::Valid)
         };
         // Records after a corrupt batch, or in a lost tail, are beyond `end_before`.
         let entry = if self.cuts().next().is_some() || acknowledged > cut.end_before {
@@ -350,7 +360,7 @@ impl<'a> LogLosses<'a> {
         Some(entry).filter(|entry| entry.bytes > 0 || entry.last_offset.is_none())
     }
 
-    fn deletion(&self, deletion: &Deletion) -> Option<LossEntry> {
+    fn deletion(&self, deletion: &DeletionTotals) -> Option<LossEntry> {
         let state = match deletion.cost {
             DeletionCost::Leftover(_) | DeletionCost::Uploaded => return None,
             // Each key keeps its newest record.
@@ -367,26 +377,26 @@ impl<'a> LogLosses<'a> {
                 let copies = self.holders.copies_of_tail(Offset::ZERO, acknowledged);
                 (deletion.lost_bytes, copies)
             }
-            RecordState::Replica => (deletion.lost_bytes, Copies::Unknown),
-            RecordState::Expired => (deletion.freed, Copies::None),
+            RecordState::Replica => (deletion.lost_bytes, OtherCopies::Unknown),
+            RecordState::Expired => (deletion.freed, OtherCopies::None),
             // The other replicas adopt the new log start offset.
-            _ => (deletion.lost_bytes, Copies::None),
+            _ => (deletion.lost_bytes, OtherCopies::None),
         };
-        Some(LossEntry { bytes, other_copies, ..LossEntry::new(&self.log.dir_name, range, Cause::Plan, state) })
+        Some(LossEntry { bytes, other_copies, ..LossEntry::new(&self.log.dir_name, range, LossCause::Plan, state) })
     }
 
     /// Returns the entry for the other replicas, if they follow the plan's change once this broker leads.
     fn spread(&self, entry: &LossEntry) -> Option<LossEntry> {
         // No other replica deletes a tail that only this one has.
-        let shares_tail = entry.other_copies != Copies::None
+        let shares_tail = entry.other_copies != OtherCopies::None
             && self.log.log_end_offset.is_some()
             && entry.first_offset >= self.log.log_end_offset;
         let moves_an_end = shares_tail || matches!(self.log.verdict, Verdict::Delete(_));
-        let spreads = entry.cause == Cause::Plan
+        let spreads = entry.cause == LossCause::Plan
             && matches!(entry.state, RecordState::Valid | RecordState::Damaged)
-            && entry.other_copies != Copies::Proved
+            && entry.other_copies != OtherCopies::Proved
             && !self.holders.is_sole_replica();
-        (moves_an_end && spreads).then(|| LossEntry { cause: Cause::OtherBrokers, ..entry.clone() })
+        (moves_an_end && spreads).then(|| LossEntry { cause: LossCause::OtherBrokers, ..entry.clone() })
     }
 
     /// Returns the corrupt ranges that stay in the log. Consumers cannot read them, unless a salvage repairs them.
@@ -401,7 +411,7 @@ impl<'a> LogLosses<'a> {
             Some(LossEntry {
                 bytes: if has_valid { 0 } else { finding.lost_bytes },
                 other_copies: self.holders.copies_of_range(),
-                ..LossEntry::new(&self.log.dir_name, range, Cause::AlreadyLost, RecordState::Damaged)
+                ..LossEntry::new(&self.log.dir_name, range, LossCause::AlreadyLost, RecordState::Damaged)
             })
         })
     }
@@ -414,7 +424,7 @@ impl<'a> LogLosses<'a> {
             let first = gap.offset?;
             let mut bases = self.log.segments.iter().map(|segment| segment.base_offset);
             let end = bases.find(|base| *base > first)?;
-            Some(self.range(first, end, Cause::AlreadyLost, RecordState::Missing))
+            Some(self.range(first, end, LossCause::AlreadyLost, RecordState::Missing))
         })
     }
 }
@@ -423,5 +433,154 @@ fn exact_if(is_exact: bool, entry: LossEntry) -> LossEntry {
     match entry.count {
         Count::AtMost(records) if is_exact => LossEntry { count: Count::Exact(records), ..entry },
         _ => entry,
+    }
+}
+
+/// Returns the entry of a replica that is set aside, and a second one for the records that its leader lacks.
+///
+/// `end` is the offset after its acknowledged records, if that is known.
+fn set_aside_entries(log: &PartitionPlan, holders: &Holders, bytes: u64, end: Option<Offset>) -> Vec<LossEntry> {
+    let first = log.segments.first().map(|segment| segment.base_offset);
+    let entry = LossEntry::new(&log.dir_name, (first, None), LossCause::Plan, RecordState::Replica);
+    let first = first.unwrap_or_default();
+    let mut entry = LossEntry {
+        bytes,
+        other_copies: match end {
+            Some(end) => holders.copies_of_tail(first, end),
+            None => holders.copies_of_range(),
+        },
+        ..entry
+    };
+    let same_until = holders.proof.map(CopyProof::same_until);
+    let Some(cut) = same_until.filter(|offset| first < *offset && Some(*offset) < end) else {
+        return vec![entry];
+    };
+    (entry.last_offset, entry.other_copies) = (Some(cut.plus(-1)), OtherCopies::Proved);
+    let offsets = if is_dense(log) { end.map_or(0, |end| span(cut, end)) } else { 0 };
+    let only_here = LossEntry {
+        count: Count::at_least(offsets),
+        other_copies: OtherCopies::None,
+        ..LossEntry::new(&log.dir_name, (Some(cut), None), LossCause::Plan, RecordState::Valid)
+    };
+    vec![entry, only_here]
+}
+
+/// What is known about the other replicas of a partition.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Holders {
+    /// The other brokers that the partition is assigned to; `None` if they are unknown.
+    pub(crate) others: Option<Vec<i32>>,
+    pub(crate) evidence: Option<ReplicaEvidence>,
+    pub(crate) proof: Option<CopyProof>,
+}
+
+impl Holders {
+    pub(crate) fn is_sole_replica(&self) -> bool {
+        self.others.as_ref().is_some_and(Vec::is_empty)
+    }
+
+    /// Returns whether other brokers keep the offsets `first..end` at the end of this replica.
+    fn copies_of_tail(&self, first: Offset, end: Offset) -> OtherCopies {
+        match self.proof {
+            Some(proof) if proof.covers(end) => return OtherCopies::Proved,
+            // Any other replica that has these records truncates them to follow the leader.
+            Some(proof) if proof.same_until() <= first => return OtherCopies::None,
+            _ => {}
+        }
+        let evidence = self.evidence.as_ref();
+        let answered = evidence.filter(|evidence| evidence.source == EvidenceSource::Cluster);
+        let ends = answered.map_or(&[][..], |evidence| &evidence.ends);
+        let lacks = |id: &i32| ends.iter().any(|(of, end)| of == id && *end <= first);
+        match &self.others {
+            Some(others) if others.iter().all(lacks) => OtherCopies::None,
+            _ => OtherCopies::Unknown,
+        }
+    }
+
+    /// Returns the same for a tail of which no byte is left.
+    pub(crate) fn copies_of_lost_tail(&self, first: Offset, end: Offset) -> OtherCopies {
+        if self.proof.is_some_and(|proof| proof.refills(first, end)) {
+            return OtherCopies::Proved;
+        }
+        self.copies_of_tail(first, end)
+    }
+
+    /// Returns whether other brokers keep a range that no log end offset can prove.
+    pub(crate) fn copies_of_range(&self) -> OtherCopies {
+        if self.is_sole_replica() { OtherCopies::None } else { OtherCopies::Unknown }
+    }
+}
+
+/// Checks whether a finding says that the log ends below its high watermark, and no leader is proved to have the rest.
+pub(crate) fn has_lost_tail(finding: &Finding) -> bool {
+    finding.code == FindingCode::EndBelowHighWatermark && finding.lost_records.is_none()
+}
+
+impl Finding {
+    /// Checks whether this finding cannot be about any record.
+    pub(crate) fn is_quiet(&self) -> bool {
+        self.severity == Severity::Routine && self.offset.is_none()
+    }
+
+    /// Checks whether Kafka's recovery removes the bytes of this finding.
+    pub(crate) fn is_cut(&self) -> bool {
+        use FindingCode as Code;
+        let removes = matches!(
+            self.code,
+            Code::TornTail
+                | Code::ZeroTail
+                | Code::CrcMismatch
+                | Code::LengthTooSmall
+                | Code::LengthPastEnd
+                | Code::ControlRecordInvalid
+                | Code::OffsetsGoBack
+                | Code::OffsetOverflow
+                | Code::SegmentDropped
+                | Code::LogStartBeyondEnd
+                | Code::SwapIncomplete
+        );
+        removes && self.lost_bytes > 0 && !self.survives_startup()
+    }
+}
+
+/// Returns the partitions that look as they do after a power cut.
+pub(crate) fn signs_of_lost_writes(plan: &RecoveryPlan) -> impl Iterator<Item = &PartitionPlan> {
+    let dirs = plan.log_dirs.iter();
+    let unclean = dirs.filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
+    let logs = unclean.flat_map(|dir| &dir.partitions);
+    logs.filter(|log| has_sign_of_lost_writes(log) && matches!(DirName::parse(&log.dir_name), DirName::Normal(_)))
+}
+
+fn has_sign_of_lost_writes(log: &PartitionPlan) -> bool {
+    let cuts = || log.findings.iter().filter(|finding| finding.is_cut());
+    let is_short = (log.findings.iter()).any(|finding| finding.code == FindingCode::EndBelowHighWatermark)
+        && cuts().all(|cut| cut.severity < Severity::Loss)
+        && !matches!(log.verdict, Verdict::Truncate(_));
+    // A salvage fills a lost end up to the checkpoint, which is older than the last write.
+    let lost = log.verdict.salvage().map(Salvage::lost_offsets);
+    let end = lost.and_then(|ranges| Some(ranges.last()?[1].plus(1)));
+    is_short
+        || end.is_some() && end == log.log_end_offset
+        || cuts().any(|cut| cut.code == FindingCode::ZeroTail)
+        // Kafka rolls a segment in order to append to it, and then syncs the older one.
+        || matches!(log.segments.as_slice(), [_, .., active] if active.bytes == 0)
+}
+
+impl LogDirPlan {
+    /// Checks whether this applied plan caused the sign in `now`: it cut the log there, or it removed the marker of the
+    /// clean shutdown that left the log so.
+    pub(crate) fn explains_sign(&self, now: &PartitionPlan) -> bool {
+        let last_base = now.segments.last().map(|segment| segment.base_offset);
+        let end = now.log_end_offset.or(last_base);
+        let marker = (self.stamps.iter()).find(|stamp| stamp.name == CLEAN_SHUTDOWN_MARKER);
+        let logs = (now.stamps.iter()).filter(|stamp| PartitionFile::parse(&stamp.name).is_log());
+        let written = logs.map(|stamp| stamp.mtime_ns).max();
+        let was_closed = self.stop == StopState::Clean && written <= marker.map(|stamp| stamp.mtime_ns);
+        self.partitions.iter().any(|then| {
+            then.dir_name == now.dir_name
+                && (was_closed || then.verdict.is_applied() && then.log_end_offset == end)
+                && (now.high_watermark <= end || now.high_watermark == then.high_watermark)
+                && !now.findings.iter().any(Finding::is_cut)
+        })
     }
 }

@@ -12,12 +12,12 @@ use serde::{Deserialize, Serialize};
 
 use super::node::LocalNode;
 use super::partitions::EPOCH_MARGIN;
-use super::refusal::{Refusal, RefusalKind};
-use super::repair::Advice;
-use crate::cluster::inspection::{LogEnd, ReadableRecords};
-use crate::cluster::release_support::METADATA_VERSION;
+use super::refusal::{MetadataRefusal, RefusalKind};
+use super::repair::RecommendedRepair;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::record_batch::UncheckedBatch;
+use crate::metadata::inspection::{LogEnd, ReadableRecords};
+use crate::metadata::release_support::METADATA_VERSION;
 use crate::plan::sha256;
 use crate::terms::{CommandLine, Offset, Timestamp};
 
@@ -182,7 +182,7 @@ impl Backup {
 
     /// Refuses metadata that does not continue the backup `newest`, in the file `name`. Otherwise a timer would replace
     /// the good backups with those of a cluster that has lost its log.
-    pub(crate) fn check_continues(&self, newest: &Self, name: &str) -> Result<(), Refusal> {
+    pub(crate) fn check_continues(&self, newest: &Self, name: &str) -> Result<(), MetadataRefusal> {
         let end = self.records.end;
         let before = newest.records.end;
         let cause = if end < before {
@@ -237,15 +237,15 @@ impl Backup {
     }
 
     /// Checks whether restoring the backup loses less than `advice`, which uses only the node's own records.
-    pub(crate) fn improves_on(&self, node: &LocalNode, advice: Advice) -> bool {
+    pub(crate) fn improves_on(&self, node: &LocalNode, advice: RecommendedRepair) -> bool {
         let own = node.records.fullest();
         let end = self.records.end;
         let drops_nothing = own.last_change <= end;
         match advice {
-            Advice::Rebuild => {
+            RecommendedRepair::Rebuild => {
                 drops_nothing || own.image.feature(METADATA_VERSION).is_none() || self.is_forgotten_by(own)
             }
-            Advice::Merge => {
+            RecommendedRepair::Merge => {
                 let has_lost_end = node.diagnosis.lacks_end && own.end < end;
                 drops_nothing && (has_lost_end || own.losses.iter().any(|offset| *offset < end.offset))
             }

@@ -10,38 +10,27 @@
 //! In a rebuild, leader epochs rise by 1,000 and producer ids by a billion, so that none is used twice. They rise
 //! further if the backup is old.
 
-mod access;
-mod assignment;
 mod backup;
-mod copy;
-mod draft;
-mod facts;
-mod features;
-mod merge;
-mod method;
 mod node;
 mod notes;
 mod partitions;
 mod protection;
-mod quorum;
 mod rebuild;
-mod reconcile;
 mod refusal;
 mod repair;
-mod suspension;
+mod rewrite;
 
-pub(crate) use assignment::Assignment;
 pub(crate) use backup::{Backup, BackupOrigin, BackupSource, LogFiles};
-pub(crate) use copy::{LogCopy, plan_copy};
-pub(crate) use draft::Draft;
-pub(crate) use facts::{FACTS_KIND, FACTS_SCHEMA, NodeFacts, ReplicaEnd, check_facts};
-pub(crate) use merge::{MergeInputs, plan_merge};
-pub(crate) use method::GUARD_FILE;
-pub use method::MetadataMethod;
-pub(crate) use node::LocalNode;
-pub(crate) use quorum::{configured_endpoints, newest_first, plan_single_voter};
-pub(crate) use refusal::{Refusal, RefusalKind};
+pub(crate) use node::{ExportedEnd, FACTS_KIND, FACTS_SCHEMA, LocalNode, NodeFacts, check_facts};
+pub(crate) use partitions::KnownPartitions;
+pub(crate) use protection::{may_be_repaired, retention_reminder};
+pub(crate) use refusal::{MetadataRefusal, RefusalKind};
 pub(crate) use repair::{
-    Advice, LeaderMetadata, advise, check_knows_others, check_leader, plan_in_place, plan_refetch,
+    GUARD_FILE, LeaderMetadata, MetadataDraft, RecommendedRepair, advise, check_knows_others, check_leader,
+    plan_in_place, plan_refetch,
 };
-pub(crate) use suspension::{may_be_repaired, retention_reminder};
+pub(crate) use rewrite::{
+    LogCopy, MergeInputs, configured_endpoints, newest_first, plan_copy, plan_merge, plan_single_voter,
+};
+
+pub use repair::MetadataMethod;

@@ -1,28 +1,213 @@
-//! This host's node, as a repair sees it.
+//! What a stopped node holds, as a repair sees it.
+//!
+//! [`LocalNode`] is this host's node. [`NodeFacts`] is the form that `metadata export` writes for the other hosts, and
+//! has no secrets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::facts::{
-    EXPORTED_SETTINGS, FACTS_KIND, FACTS_SCHEMA, LogFacts, NodeFacts, NodeSetup, ReplicaEnd, ReplicaFacts,
-};
-use super::refusal::{Refusal, RefusalKind, listed};
-use crate::cluster::features;
-use crate::cluster::inspection::{LogEnd, LogInspection, ReadableRecords};
-use crate::cluster::release_support::is_newer_than_known;
+use serde::{Deserialize, Serialize};
+
+use super::refusal::{MetadataRefusal, RefusalKind, listed};
 use crate::format::file_name::{DirName, PartitionFile, REMOTE_LOG_INDEX_CACHE, leading_offset};
 use crate::format::leader_epoch_checkpoint;
 use crate::format::meta_properties::MetaProperties;
 use crate::format::metadata_record::Voter;
 use crate::format::quorum_state::QuorumState;
+use crate::metadata::features;
+use crate::metadata::inspection::{LogEnd, LogInspection, ReadableRecords};
+use crate::metadata::release_support::is_newer_than_known;
 use crate::plan::preflight::{
-    Diagnosis, DirState, LogContents, LogDirFacts, MetadataLogFacts, PartitionFacts, StartupFacts, diagnose,
+    DirListing, LogContents, LogDirFacts, MetadataDiagnosis, MetadataLogFacts, PartitionFacts, StartupFacts, diagnose,
 };
 use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Timestamp, Uuid};
+
+/// The value of [`NodeFacts::kind`].
+pub(crate) const FACTS_KIND: &str = "metadata_facts";
+/// The version of the format.
+pub(crate) const FACTS_SCHEMA: u32 = 1;
+/// Kafka shortens the topic in the name of a `-stray` dir until the name has this many bytes.
+const MAX_DIR_NAME: usize = 255;
+/// The length of `.ID-stray`, with 32 hex digits.
+const STRAY_SUFFIX_LEN: usize = 39;
+
+/// The settings that a repair needs from each node. None of them is a secret.
+const EXPORTED_SETTINGS: [&str; 15] = [
+    "allow.everyone.if.no.acl.found",
+    "authorizer.class.name",
+    "confluent.tier.feature",
+    "log.cleaner.max.compaction.lag.ms",
+    "log.cleanup.policy",
+    "log.retention.bytes",
+    "log.retention.hours",
+    "log.retention.minutes",
+    "log.retention.ms",
+    "offsets.topic.num.partitions",
+    "offsets.topic.replication.factor",
+    "remote.log.storage.system.enable",
+    "share.coordinator.state.topic.num.partitions",
+    "super.users",
+    "transaction.state.log.num.partitions",
+];
 
 /// A voter that has lost its vote skips this many epochs. Elections without a winner leave no trace in the log, and
 /// Kafka 3 holds about one a second while the quorum has no majority.
 const LOST_VOTE_MARGIN: i32 = 1_000_000;
+
+/// The facts of one node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct NodeFacts {
+    pub(crate) kind: String,
+    pub(crate) schema: u32,
+    pub(crate) cluster_id: String,
+    pub(crate) node_id: i32,
+    pub(crate) host: String,
+    /// The entries of `process.roles`.
+    pub(crate) roles: Vec<String>,
+    pub(crate) log: MetadataLogCopy,
+    pub(crate) replicas: Vec<ReplicaFacts>,
+    /// Older versions of krescue did not export this.
+    #[serde(default)]
+    pub(crate) setup: Option<NodeSetup>,
+}
+
+/// How a node is installed and configured.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct NodeSetup {
+    /// The release, unless it is a guess or another distribution.
+    pub(crate) kafka_version: Option<KafkaVersion>,
+    /// Those of [`EXPORTED_SETTINGS`] that `server.properties` has.
+    pub(crate) properties: BTreeMap<String, String>,
+    /// The number of entries in `log.dirs`.
+    pub(crate) log_dirs: usize,
+    pub(crate) uses_scram: bool,
+    pub(crate) has_remote_index_cache: bool,
+    /// When a segment of a partition was last written.
+    pub(crate) last_write: Option<Timestamp>,
+    /// The principals with which the node connects to other nodes, or `None` for an unknown one. Older versions of
+    /// krescue did not export them.
+    #[serde(default)]
+    pub(crate) principals: Option<BTreeSet<Option<String>>>,
+}
+
+/// A node's copy of the metadata log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct MetadataLogCopy {
+    /// Whether the log has records, and has lost none.
+    pub(crate) is_intact: bool,
+    /// The end of the readable records.
+    pub(crate) end: LogEnd,
+    /// The end of the last change that outlives a restart of all nodes.
+    pub(crate) last_change: LogEnd,
+    /// The highest epoch and the highest offset that any of the log's files mentions.
+    pub(crate) highest: LogEnd,
+    pub(crate) features: BTreeMap<String, i16>,
+    pub(crate) topic_ids: BTreeSet<Uuid>,
+    /// The brokers that are registered or have a replica.
+    pub(crate) brokers: BTreeSet<i32>,
+    pub(crate) next_producer_id: i64,
+}
+
+/// One partition dir.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ReplicaFacts {
+    pub(crate) topic: String,
+    pub(crate) partition: i32,
+    pub(crate) topic_id: Uuid,
+    /// The `directory.id` of its log dir.
+    pub(crate) directory_id: Option<Uuid>,
+    pub(crate) is_stray: bool,
+    pub(crate) bytes: u64,
+    #[serde(flatten)]
+    pub(crate) end: ExportedEnd,
+}
+
+/// The end of a replica's log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ExportedEnd {
+    /// The leader epoch of the last record, or -1 without one.
+    pub(crate) last_epoch: i32,
+    /// The log end offset after Kafka's recovery.
+    pub(crate) end_offset: Offset,
+    /// The highest epoch in the batches and in `leader-epoch-checkpoint`.
+    pub(crate) highest_epoch: i32,
+    /// The highest id in the last batches and the newest producer snapshot, or -1.
+    pub(crate) highest_producer_id: i64,
+}
+
+impl NodeFacts {
+    pub(crate) fn has_role(&self, role: &str) -> bool {
+        self.roles.iter().any(|own_role| own_role == role)
+    }
+
+    /// Returns one of [`EXPORTED_SETTINGS`].
+    pub(super) fn property(&self, key: &str) -> Option<&str> {
+        self.setup.as_ref()?.properties.get(key).map(String::as_str)
+    }
+}
+
+impl ReplicaFacts {
+    /// Returns `topic-partition`.
+    pub(super) fn name(&self) -> String {
+        format!("{}-{}", self.topic, self.partition)
+    }
+
+    /// Returns whether the replica never had a record.
+    pub(super) fn is_empty(&self) -> bool {
+        self.bytes == 0 && self.end.end_offset == Offset::ZERO
+    }
+
+    /// Returns whether the directory's name may lack the end of the topic's name.
+    pub(super) fn may_have_short_name(&self) -> bool {
+        self.is_stray && self.name().len() + STRAY_SUFFIX_LEN >= MAX_DIR_NAME
+    }
+}
+
+/// Chooses among one node's directories for one partition. A stray replaces only a replica that never had a record.
+pub(super) fn choose_dir<T: Copy>(
+    node_id: i32,
+    dirs: &[T],
+    facts: impl Fn(&T) -> &ReplicaFacts,
+) -> Result<Option<T>, MetadataRefusal> {
+    let (strays, live): (Vec<&T>, Vec<&T>) = dirs.iter().partition(|dir| facts(dir).is_stray);
+    let has_records = |dir: &&T| !facts(dir).is_empty();
+    let filled: Vec<&T> = strays.iter().copied().filter(has_records).collect();
+    match (live.as_slice(), filled.as_slice()) {
+        ([only], _) if has_records(only) => Ok(Some(**only)),
+        ([] | [_], [only]) => Ok(Some(**only)),
+        ([] | [_], []) => Ok(live.first().or(strays.first()).map(|dir| **dir)),
+        ([one, ..], _) | (_, [one, ..]) => {
+            let name = facts(one).name();
+            Err(RefusalKind::Conflict.because(format!("node {node_id} has two directories for {name}")).hint(format!(
+                "Keep the directory of {name} with the newest records, and move the other out of the log dirs."
+            )))
+        }
+    }
+}
+
+/// Checks that `others` are distinct nodes of the cluster of `own`.
+pub(crate) fn check_facts(own: &NodeFacts, others: &[NodeFacts]) -> Result<(), MetadataRefusal> {
+    let mut seen = BTreeSet::from([own.node_id]);
+    for other in others {
+        let id = other.node_id;
+        let host = &other.host;
+        if other.cluster_id != own.cluster_id {
+            return Err(RefusalKind::OtherCluster
+                .because(format!(
+                    "node {id} on {host} belongs to cluster {}, but this node belongs to {}",
+                    other.cluster_id, own.cluster_id
+                ))
+                .hint("Pass only the facts of this cluster's nodes."));
+        }
+        if !seen.insert(id) {
+            return Err(RefusalKind::Conflict
+                .because(format!("two sets of facts are of node {id}"))
+                .hint("Pass one file for each node: the one that was exported last."));
+        }
+    }
+    Ok(())
+}
 
 /// A partition dir on this host.
 #[derive(Debug, Clone)]
@@ -39,7 +224,7 @@ pub(crate) struct LocalNode {
     pub(crate) log: MetadataLogFacts,
     /// The entries of `server.properties`.
     pub(crate) properties: BTreeMap<String, String>,
-    pub(crate) diagnosis: Diagnosis,
+    pub(crate) diagnosis: MetadataDiagnosis,
     pub(crate) records: ReadableRecords,
     /// The partition dirs that have a topic id, strays included.
     pub(crate) replicas: Vec<LocalReplica>,
@@ -58,7 +243,7 @@ impl LocalNode {
     ) -> Self {
         let replicas = startup.dirs.iter().flat_map(|dir| {
             let directory_id = meta(dir).and_then(|meta| meta.directory_id);
-            dir.logs().filter_map(move |log| replica(&dir.path, directory_id, log))
+            dir.logs().filter_map(move |log| local_replica(&dir.path, directory_id, log))
         });
         Self {
             diagnosis: diagnose(&startup, &log),
@@ -151,7 +336,8 @@ impl LocalNode {
         Some(QuorumState::encode_without_vote(LeaderEpoch(epoch?), None))
     }
 
-    /// Returns the topics with records in stray dirs, if the log has the cluster's whole history and never created them.
+    /// Returns the topics with records in stray dirs, if the log has the cluster's whole history and never created
+    /// them.
     pub(crate) fn topics_before_log(&self) -> BTreeSet<&str> {
         let records = &self.records;
         if !records.has_whole_history || !records.is_whole() {
@@ -191,7 +377,7 @@ impl LocalNode {
     }
 
     /// Refuses a node whose identity or files rule out every repair.
-    pub(crate) fn check_repairable(&self) -> Result<(), Refusal> {
+    pub(crate) fn check_repairable(&self) -> Result<(), MetadataRefusal> {
         if self.diagnosis.is_of_vendor {
             return Err(RefusalKind::VersionUnsupported
                 .because(
@@ -232,15 +418,15 @@ impl LocalNode {
     }
 
     /// Refuses to write or to describe records if krescue does not know the node's release or one of its records.
-    pub(crate) fn check_understood(&self) -> Result<(), Refusal> {
+    pub(crate) fn check_understood(&self) -> Result<(), MetadataRefusal> {
         check_release(self.id(), self.startup.version)?;
         check_known(&self.records, "the metadata log")
     }
 
     /// Refuses unless every partition on this host is among [`Self::replicas`].
-    pub(crate) fn check_partitions_known(&self) -> Result<(), Refusal> {
+    pub(crate) fn check_partitions_known(&self) -> Result<(), MetadataRefusal> {
         let is_broker = self.log.quorum.as_ref().is_some_and(|config| config.is_broker);
-        let is_absent = |dir: &&LogDirFacts| dir.state != DirState::Listed || meta(dir).is_none();
+        let is_absent = |dir: &&LogDirFacts| dir.state != DirListing::Listed || meta(dir).is_none();
         if is_broker && let Some(dir) = self.startup.dirs.iter().find(is_absent) {
             return Err(RefusalKind::Incomplete
                 .because(format!(
@@ -320,7 +506,7 @@ impl LocalNode {
 }
 
 /// Refuses a release that krescue does not know, on the node `id`.
-pub(super) fn check_release(id: i32, version: KafkaVersion) -> Result<(), Refusal> {
+pub(super) fn check_release(id: i32, version: KafkaVersion) -> Result<(), MetadataRefusal> {
     if !is_newer_than_known(version) {
         return Ok(());
     }
@@ -333,7 +519,7 @@ pub(super) fn check_release(id: i32, version: KafkaVersion) -> Result<(), Refusa
 }
 
 /// Refuses records that krescue cannot copy. `place` names their log.
-pub(super) fn check_known(records: &ReadableRecords, place: &str) -> Result<(), Refusal> {
+pub(super) fn check_known(records: &ReadableRecords, place: &str) -> Result<(), MetadataRefusal> {
     records.unknown_record.as_ref().map_or(Ok(()), |what| {
         Err(RefusalKind::Conflict.because(format!("in {place}, {what}")).hint(
             "A newer Kafka release or another distribution wrote this log. Use a version of krescue that supports it.",
@@ -341,8 +527,8 @@ pub(super) fn check_known(records: &ReadableRecords, place: &str) -> Result<(), 
     })
 }
 
-fn log_facts(records: &ReadableRecords, is_intact: bool) -> LogFacts {
-    LogFacts {
+fn log_facts(records: &ReadableRecords, is_intact: bool) -> MetadataLogCopy {
+    MetadataLogCopy {
         is_intact,
         end: records.end,
         last_change: records.last_change,
@@ -365,7 +551,7 @@ fn meta(dir: &LogDirFacts) -> Option<MetaProperties> {
     MetaProperties::parse(dir.meta.bytes()?).ok()
 }
 
-fn replica(log_dir: &Path, directory_id: Option<Uuid>, log: &PartitionFacts) -> Option<LocalReplica> {
+fn local_replica(log_dir: &Path, directory_id: Option<Uuid>, log: &PartitionFacts) -> Option<LocalReplica> {
     let (DirName::Normal(partition) | DirName::Stray(partition)) = &log.parsed else {
         return None;
     };
@@ -383,7 +569,7 @@ fn replica(log_dir: &Path, directory_id: Option<Uuid>, log: &PartitionFacts) -> 
             directory_id,
             is_stray: matches!(log.parsed, DirName::Stray(_)),
             bytes: log.bytes(),
-            end: ReplicaEnd {
+            end: ExportedEnd {
                 last_epoch: if end_offset > Offset::ZERO { highest_epoch } else { -1 },
                 end_offset,
                 highest_epoch,

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::access;
-use super::merge::MergeInputs;
 use super::node::LocalNode;
-use super::quorum::configured_endpoints;
+use super::rebuild;
 use super::refusal::{listed, nodes_text};
-use crate::cluster::inspection::{AccessKind, LogEnd, ReadableRecords};
+use super::rewrite::{MergeInputs, configured_endpoints};
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::preflight::{METADATA_LOG_DIR, Role};
+use crate::metadata::inspection::{AccessKind, LogEnd, ReadableRecords};
+use crate::plan::preflight::{METADATA_LOG_DIR, QuorumRole};
 use crate::terms::{CommandLine, Placeholder, Timestamp};
 
 pub(super) fn prefer_copy() -> String {
@@ -58,7 +57,7 @@ pub(super) fn losses(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec
     };
     let lost = Finding::new(FindingCode::MetadataLost, Severity::Loss, text)
         .next("After the startup, apply them again from your own records.");
-    vec![lost, access::describe(inputs, acls)]
+    vec![lost, rebuild::describe_access(inputs, acls)]
 }
 
 /// Names each topic that the log creates twice, and says what becomes of the first one's directories.
@@ -189,7 +188,7 @@ fn distribute(node: &LocalNode) -> Finding {
 /// Returns the steps for the other nodes after a rebuild.
 pub(super) fn other_nodes(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynamic: bool) -> Vec<Finding> {
     let mut findings = Vec::new();
-    let has_voters = node.diagnosis.role == Role::Voter || node.voters().len() > 1;
+    let has_voters = node.diagnosis.role == QuorumRole::Voter || node.voters().len() > 1;
     if !inputs.others.is_empty() || has_voters {
         findings.push(distribute(node));
     }

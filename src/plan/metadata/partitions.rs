@@ -1,14 +1,20 @@
-//! Merges the partition dirs of all hosts with the readable records into topics, and chooses each partition's leader.
+//! Matches the partition dirs with the metadata.
+//!
+//! For a rebuild, [`topics`] merges the dirs of all hosts with the readable records, and chooses each partition's
+//! leader. [`KnownPartitions`] compares this host's dirs with the metadata that the node will run on.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
-use super::assignment::two_ids;
-use super::facts::{NodeFacts, ReplicaFacts, choose_dir};
-use super::refusal::{Refusal, RefusalKind};
-use crate::cluster::inspection::ReadableRecords;
-use crate::cluster::{PartitionImage, TopicImage};
+use super::node::{LocalNode, LocalReplica, NodeFacts, ReplicaFacts, choose_dir};
+use super::refusal::{MetadataRefusal, RefusalKind, listed};
+use crate::format::file_name::delete_dir_name;
 use crate::format::metadata_record::{BrokerIds, PartitionRecord};
-use crate::terms::{LeaderEpoch, Uuid};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::metadata::inspection::ReadableRecords;
+use crate::metadata::{MetadataImage, PartitionImage, TopicImage};
+use crate::plan::{DirRepair, hex};
+use crate::terms::{LeaderEpoch, TopicPartition, Uuid};
 
 /// Epochs grow by this much. Elections without a write leave no trace on disk, and clients remember their epochs.
 pub(super) const EPOCH_MARGIN: i32 = 1000;
@@ -20,7 +26,7 @@ pub(super) type Holder<'a> = (i32, &'a ReplicaFacts);
 
 /// A topic as the disks and the readable records show it.
 #[derive(Debug)]
-pub(super) struct Topic<'a> {
+pub(super) struct MergedTopic<'a> {
     pub(super) id: Uuid,
     pub(super) recorded: Option<&'a TopicImage>,
     /// The replicas of each partition, at most one for each node.
@@ -29,110 +35,7 @@ pub(super) struct Topic<'a> {
     pub(super) last_checkpointed: i32,
 }
 
-/// Whether the partition dirs or the readable records are right where they differ.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Authority {
-    /// Records are lost, so an unknown stray may be a wanted partition.
-    Dirs,
-    /// The records are complete up to their end.
-    Records,
-}
-
-/// Returns all topics by name.
-pub(super) fn topics<'a>(
-    records: &'a ReadableRecords,
-    nodes: &[&'a NodeFacts],
-    authority: Authority,
-) -> Result<BTreeMap<&'a str, Topic<'a>>, Refusal> {
-    let image = &records.image;
-    let recorded_partition = |replica: &ReplicaFacts| {
-        let topic = image.topic(image.topic_name(replica.topic_id)?)?;
-        topic.partitions.get(replica.partition)
-    };
-    let is_assigned = |(node, replica): &Holder<'_>| {
-        !replica.is_stray || recorded_partition(replica).is_some_and(|partition| partition.replicas.contains(node))
-    };
-    let all = nodes.iter().flat_map(|&node| node.replicas.iter().map(move |replica| (node.node_id, replica)));
-    let key = |replica: &ReplicaFacts| (replica.topic_id, replica.partition);
-    let assigned: BTreeSet<_> = all.clone().filter(is_assigned).map(|(_, replica)| key(replica)).collect();
-    // A lost record may have moved a partition to the node that now holds it as a stray.
-    let may_have_moved = |replica: &ReplicaFacts| {
-        authority == Authority::Dirs
-            && recorded_partition(replica).is_none_or(|partition| {
-                replica.end.highest_epoch > partition.leader_epoch.0 || !assigned.contains(&key(replica))
-            })
-    };
-    let is_wanted = |holder: &Holder<'_>| {
-        !records.deleted_topics.contains(&holder.1.topic_id) && (is_assigned(holder) || may_have_moved(holder.1))
-    };
-    let all: Vec<Holder<'a>> = all.filter(is_wanted).collect();
-    let names = names(records, &all)?;
-    let mut first: BTreeMap<&str, Holder<'a>> = BTreeMap::new();
-    let mut dirs: BTreeMap<(&'a str, i32, i32), Vec<&'a ReplicaFacts>> = BTreeMap::new();
-    for &(node, replica) in &all {
-        let Some(&name) = names.get(&replica.topic_id) else {
-            return Err(RefusalKind::Incomplete
-                .because(format!(
-                    "Kafka shortened the topic name in the stray dir of {} on node {node}",
-                    replica.name()
-                ))
-                .hint("Rename that directory to TOPIC-PARTITION with the topic's full name."));
-        };
-        let other = *first.entry(name).or_insert((node, replica));
-        if other.1.topic_id != replica.topic_id {
-            return Err(two_ids(name, other, (node, replica)));
-        }
-        dirs.entry((name, replica.partition, node)).or_default().push(replica);
-    }
-    let recorded = |topic: &'a TopicImage| Topic {
-        id: topic.topic_id,
-        recorded: Some(topic),
-        holders: BTreeMap::new(),
-        last_checkpointed: -1,
-    };
-    let mut topics: BTreeMap<&str, Topic<'a>> = image.topics().map(|(name, topic)| (name, recorded(topic))).collect();
-    for ((name, number, node), dirs) in dirs {
-        let Some(replica) = choose_dir(node, &dirs, |dir| *dir)? else {
-            continue;
-        };
-        let unrecorded =
-            || Topic { id: replica.topic_id, recorded: None, holders: BTreeMap::new(), last_checkpointed: -1 };
-        let topic = topics.entry(name).or_insert_with(unrecorded);
-        if topic.id != replica.topic_id {
-            if authority == Authority::Records {
-                return Err(RefusalKind::Conflict
-                    .because(format!(
-                        "topic {name} has two ids: {} in the metadata log, and {} in {} on node {node}",
-                        topic.id,
-                        replica.topic_id,
-                        replica.name()
-                    ))
-                    .hint(
-                        "If the topic was created again, move the directories with the old id out of the log dirs.",
-                    ));
-            }
-            *topic = unrecorded();
-        }
-        topic.holders.entry(number).or_default().push((node, replica));
-    }
-    Ok(topics)
-}
-
-/// Returns the name of each topic id. It has none if only shortened names are known.
-fn names<'a>(records: &'a ReadableRecords, all: &[Holder<'a>]) -> Result<BTreeMap<Uuid, &'a str>, Refusal> {
-    let mut names: BTreeMap<Uuid, &str> = records.image.topics().map(|(name, topic)| (topic.topic_id, name)).collect();
-    for &(node, replica) in all.iter().filter(|(_, replica)| !replica.may_have_short_name()) {
-        let name = *names.entry(replica.topic_id).or_insert(&replica.topic);
-        if name != replica.topic {
-            return Err(RefusalKind::Conflict
-                .because(format!("{} on node {node} has the id {} of topic {name}", replica.name(), replica.topic_id))
-                .hint("Correct its partition.metadata, or move the directory out of the log dirs."));
-        }
-    }
-    Ok(names)
-}
-
-impl Topic<'_> {
+impl MergedTopic<'_> {
     pub(super) fn recorded_partition(&self, number: i32) -> Option<&PartitionImage> {
         self.recorded?.partitions.get(number)
     }
@@ -207,4 +110,250 @@ impl Topic<'_> {
             last_known_elr: BrokerIds::new(),
         }
     }
+}
+
+/// Whether the partition dirs or the readable records are right where they differ.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Authority {
+    /// Records are lost, so an unknown stray may be a wanted partition.
+    Dirs,
+    /// The records are complete up to their end.
+    Records,
+}
+
+/// Returns all topics by name.
+pub(super) fn topics<'a>(
+    records: &'a ReadableRecords,
+    nodes: &[&'a NodeFacts],
+    authority: Authority,
+) -> Result<BTreeMap<&'a str, MergedTopic<'a>>, MetadataRefusal> {
+    let image = &records.image;
+    let recorded_partition = |replica: &ReplicaFacts| {
+        let topic = image.topic(image.topic_name(replica.topic_id)?)?;
+        topic.partitions.get(replica.partition)
+    };
+    let is_assigned = |(node, replica): &Holder<'_>| {
+        !replica.is_stray || recorded_partition(replica).is_some_and(|partition| partition.replicas.contains(node))
+    };
+    let all = nodes.iter().flat_map(|&node| node.replicas.iter().map(move |replica| (node.node_id, replica)));
+    let key = |replica: &ReplicaFacts| (replica.topic_id, replica.partition);
+    let assigned: BTreeSet<_> = all.clone().filter(is_assigned).map(|(_, replica)| key(replica)).collect();
+    // A lost record may have moved a partition to the node that now holds it as a stray.
+    let may_have_moved = |replica: &ReplicaFacts| {
+        authority == Authority::Dirs
+            && recorded_partition(replica).is_none_or(|partition| {
+                replica.end.highest_epoch > partition.leader_epoch.0 || !assigned.contains(&key(replica))
+            })
+    };
+    let is_wanted = |holder: &Holder<'_>| {
+        !records.deleted_topics.contains(&holder.1.topic_id) && (is_assigned(holder) || may_have_moved(holder.1))
+    };
+    let all: Vec<Holder<'a>> = all.filter(is_wanted).collect();
+    let names = topic_names(records, &all)?;
+    let mut first: BTreeMap<&str, Holder<'a>> = BTreeMap::new();
+    let mut dirs: BTreeMap<(&'a str, i32, i32), Vec<&'a ReplicaFacts>> = BTreeMap::new();
+    for &(node, replica) in &all {
+        let Some(&name) = names.get(&replica.topic_id) else {
+            return Err(RefusalKind::Incomplete
+                .because(format!(
+                    "Kafka shortened the topic name in the stray dir of {} on node {node}",
+                    replica.name()
+                ))
+                .hint("Rename that directory to TOPIC-PARTITION with the topic's full name."));
+        };
+        let other = *first.entry(name).or_insert((node, replica));
+        if other.1.topic_id != replica.topic_id {
+            return Err(two_ids(name, other, (node, replica)));
+        }
+        dirs.entry((name, replica.partition, node)).or_default().push(replica);
+    }
+    let recorded = |topic: &'a TopicImage| MergedTopic {
+        id: topic.topic_id,
+        recorded: Some(topic),
+        holders: BTreeMap::new(),
+        last_checkpointed: -1,
+    };
+    let mut topics: BTreeMap<&str, MergedTopic<'a>> =
+        image.topics().map(|(name, topic)| (name, recorded(topic))).collect();
+    for ((name, number, node), dirs) in dirs {
+        let Some(replica) = choose_dir(node, &dirs, |dir| *dir)? else {
+            continue;
+        };
+        let unrecorded =
+            || MergedTopic { id: replica.topic_id, recorded: None, holders: BTreeMap::new(), last_checkpointed: -1 };
+        let topic = topics.entry(name).or_insert_with(unrecorded);
+        if topic.id != replica.topic_id {
+            if authority == Authority::Records {
+                return Err(RefusalKind::Conflict
+                    .because(format!(
+                        "topic {name} has two ids: {} in the metadata log, and {} in {} on node {node}",
+                        topic.id,
+                        replica.topic_id,
+                        replica.name()
+                    ))
+                    .hint(
+                        "If the topic was created again, move the directories with the old id out of the log dirs.",
+                    ));
+            }
+            *topic = unrecorded();
+        }
+        topic.holders.entry(number).or_default().push((node, replica));
+    }
+    Ok(topics)
+}
+
+/// Returns the name of each topic id. It has none if only shortened names are known.
+fn topic_names<'a>(
+    records: &'a ReadableRecords,
+    all: &[Holder<'a>],
+) -> Result<BTreeMap<Uuid, &'a str>, MetadataRefusal> {
+    let mut names: BTreeMap<Uuid, &str> = records.image.topics().map(|(name, topic)| (topic.topic_id, name)).collect();
+    for &(node, replica) in all.iter().filter(|(_, replica)| !replica.may_have_short_name()) {
+        let name = *names.entry(replica.topic_id).or_insert(&replica.topic);
+        if name != replica.topic {
+            return Err(RefusalKind::Conflict
+                .because(format!("{} on node {node} has the id {} of topic {name}", replica.name(), replica.topic_id))
+                .hint("Correct its partition.metadata, or move the directory out of the log dirs."));
+        }
+    }
+    Ok(names)
+}
+
+/// The partitions that some metadata knows.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct KnownPartitions {
+    pub(crate) topics: BTreeMap<Uuid, String>,
+    /// The replicas of each partition, by topic id and number.
+    pub(crate) replicas: BTreeMap<(Uuid, i32), Vec<i32>>,
+    pub(crate) deleted: BTreeSet<Uuid>,
+}
+
+/// What becomes of the `-stray` dirs.
+#[derive(Debug, Default)]
+pub(super) struct Strays {
+    /// The renames with their log dirs, in order.
+    pub(super) renames: Vec<(PathBuf, DirRepair)>,
+    pub(super) findings: Vec<Finding>,
+}
+
+impl KnownPartitions {
+    pub(crate) fn of(image: &MetadataImage, deleted: BTreeSet<Uuid>) -> Self {
+        let mut this = Self { deleted, ..Self::default() };
+        for (name, topic) in image.topics() {
+            this.topics.insert(topic.topic_id, name.to_owned());
+            for (number, partition) in topic.partitions.numbered() {
+                this.replicas.insert((topic.topic_id, *number), partition.replicas.to_vec());
+            }
+        }
+        this
+    }
+
+    /// Returns what the readable records of this node know.
+    pub(super) fn local(node: &LocalNode) -> Self {
+        Self::of(&node.records.image, node.records.deleted_topics.clone())
+    }
+
+    /// Returns whether the partition is neither known nor known to be deleted.
+    pub(super) fn lacks(&self, replica: &ReplicaFacts) -> bool {
+        !self.replicas.contains_key(&(replica.topic_id, replica.partition)) && !self.deleted.contains(&replica.topic_id)
+    }
+
+    /// Returns the names of the node's partitions that this metadata lacks, without the strays.
+    pub(super) fn lacking<'a>(&self, node: &'a LocalNode) -> Vec<&'a str> {
+        let lacking = node.replicas.iter().filter(|replica| !replica.facts.is_stray && self.lacks(&replica.facts));
+        lacking.map(|replica| replica.dir_name.as_str()).collect()
+    }
+
+    /// Returns the names of the partitions of other nodes that this metadata lacks, without the strays.
+    pub(super) fn lacking_on(&self, nodes: &[NodeFacts]) -> BTreeSet<String> {
+        let replicas = nodes.iter().flat_map(|node| &node.replicas);
+        let lacking = replicas.filter(|replica| !replica.is_stray && self.lacks(replica));
+        lacking.map(ReplicaFacts::name).collect()
+    }
+
+    /// Plans to rename back each stray that is assigned to the node.
+    pub(super) fn restore_strays(&self, node: &LocalNode) -> Result<Strays, MetadataRefusal> {
+        self.restore_among(node, node.replicas.iter())
+    }
+
+    /// Does the same for some of the node's dirs.
+    pub(super) fn restore_among<'a>(
+        &self,
+        node: &LocalNode,
+        replicas: impl Iterator<Item = &'a LocalReplica>,
+    ) -> Result<Strays, MetadataRefusal> {
+        let mut by_partition: BTreeMap<(&str, i32), Vec<&LocalReplica>> = BTreeMap::new();
+        let mut left: BTreeSet<&str> = BTreeSet::new();
+        for replica in replicas {
+            let facts = &replica.facts;
+            let assigned = self.replicas.get(&(facts.topic_id, facts.partition));
+            let topic = match self.topics.get(&facts.topic_id) {
+                _ if !facts.is_stray => &facts.topic,
+                Some(topic) if assigned.is_some_and(|ids| ids.contains(&node.id())) => topic,
+                _ => {
+                    left.insert(&replica.dir_name);
+                    continue;
+                }
+            };
+            by_partition.entry((topic.as_str(), facts.partition)).or_default().push(replica);
+        }
+        let mut strays = Strays::default();
+        for ((topic, number), dirs) in by_partition {
+            let Some(stray) = dirs.iter().find(|dir| dir.facts.is_stray) else {
+                continue;
+            };
+            if let Some(other) = dirs.iter().find(|dir| dir.facts.topic_id != stray.facts.topic_id) {
+                return Err(two_ids(topic, (node.id(), &stray.facts), (node.id(), &other.facts)));
+            }
+            let chosen = choose_dir(node.id(), &dirs, |dir| &dir.facts)?.filter(|dir| dir.facts.is_stray);
+            let others = dirs.iter().filter(|dir| chosen.is_none_or(|chosen| !std::ptr::eq(chosen, **dir)));
+            let (unused, live): (Vec<&LocalReplica>, Vec<&LocalReplica>) =
+                others.copied().partition(|dir| dir.facts.is_stray);
+            left.extend(unused.iter().map(|dir| dir.dir_name.as_str()));
+            let Some(chosen) = chosen else { continue };
+            let partition = TopicPartition::new(topic, number);
+            for empty in live {
+                let to = delete_dir_name(&partition, &hex(&empty.facts.topic_id.0));
+                strays.rename(empty, to, "Kafka created this empty directory in place of the stray one");
+            }
+            strays.rename(chosen, partition.to_string(), "the repaired metadata assigns this partition to the node");
+        }
+        if !left.is_empty() {
+            let text = format!(
+                "These directories stay stray, because the metadata does not assign them to this node or a newer replica exists: {}.",
+                listed(left)
+            );
+            strays.findings.push(Finding::new(FindingCode::StrayPartition, Severity::Warning, text));
+        }
+        Ok(strays)
+    }
+}
+
+impl Strays {
+    fn rename(&mut self, replica: &LocalReplica, to: String, reason: &str) {
+        let repair = DirRepair::RenameDir { name: replica.dir_name.clone(), to, reason: reason.to_owned() };
+        self.renames.push((replica.log_dir.clone(), repair));
+    }
+}
+
+/// Refuses two directories, each with its node's id, that give one topic two ids.
+fn two_ids(topic: &str, one: (i32, &ReplicaFacts), other: (i32, &ReplicaFacts)) -> MetadataRefusal {
+    let place = |(node, replica): (i32, &ReplicaFacts)| {
+        let kind = if replica.is_stray { "the stray dir of " } else { "" };
+        let empty = if replica.is_empty() { " (it has no record)" } else { "" };
+        format!("{} in {kind}{} on node {node}{empty}", replica.topic_id, replica.name())
+    };
+    let unwanted = match [one.1, other.1].map(|replica| (replica.is_empty(), replica.topic_id)) {
+        [(true, id), (false, _)] | [(false, _), (true, id)] => {
+            format!("the id {id}, unless the other one is of a topic that was deleted,")
+        }
+        _ => "the unwanted id".to_owned(),
+    };
+    RefusalKind::Conflict
+        .because(format!("topic {topic} has two ids: {}, and {}", place(one), place(other)))
+        .hint("The topic was created twice. If a node started on damaged metadata, the stray dirs hold its records.")
+        .hint(format!(
+            "Move all directories of {topic} with {unwanted} out of the log dirs, and run this command again. Each has \
+             its id in partition.metadata."
+        ))
 }

@@ -3,19 +3,31 @@
 //! A lost record may have set any override of an older topic, and any dynamic default of the brokers. Only an override
 //! that was written after the last loss is known. A topic's cleanup policy is never changed: its retention and its
 //! compaction are turned off instead.
+//!
+//! The cluster's own metadata records which topics a repair has protected, so that krescue can remind the operator:
+//!
+//! ```text
+//! krescue.retention.off      TOPIC_ID:mb,TOPIC_ID:c     a dynamic default of all brokers, which Kafka ignores
+//! krescue.retention.off.2    ...                        one more key for every 1,000 topics
+//! ```
+//!
+//! Each letter stands for an override that the repair set. Every node sees the list, and a topic leaves the reminder as
+//! soon as those overrides are changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::merge::MergeInputs;
-use super::partitions::Topic;
-use super::refusal::{Refusal, RefusalKind, listed};
-use super::suspension::{FOREVER, Suspensions, UNLIMITED};
-use crate::cluster::inspection::ReadableRecords;
-use crate::cluster::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig};
+use super::partitions::{EPOCH_MARGIN, MergedTopic};
+use super::refusal::{MetadataRefusal, RefusalKind, listed};
+use super::rewrite::MergeInputs;
+use crate::format::file_name::PartitionFile;
+use crate::format::metadata_record::encode;
 use crate::format::quantity::counted;
 use crate::format::remote_log_metadata::REMOTE_METADATA_TOPIC;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::terms::shell;
+use crate::metadata::inspection::ReadableRecords;
+use crate::metadata::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig, MetadataImage};
+use crate::plan::preflight::{PartitionFacts, Problem, ProblemKind, StartupEffect};
+use crate::terms::{Uuid, shell};
 
 const POLICY: &str = ConfigKey::CLEANUP_POLICY.topic;
 const RETENTION_MS: &str = ConfigKey::RETENTION_MS.topic;
@@ -35,9 +47,22 @@ const KAFKA_TOPICS: [(&str, &str); 4] = [
     (REMOTE_METADATA_TOPIC, "delete"),
 ];
 
+/// The key of the dynamic default that lists the protected topics.
+const MARKER: &str = "krescue.retention.off";
+/// Kafka limits a value to 32,767 bytes.
+const TOPICS_PER_KEY: usize = 1000;
+const UNLIMITED: &str = "-1";
+const FOREVER: &str = "9223372036854775807";
+/// The letter, the key and the protective value of each override.
+const OVERRIDES: [(char, &str, &str); 3] = [
+    ('m', ConfigKey::RETENTION_MS.topic, UNLIMITED),
+    ('b', ConfigKey::RETENTION_BYTES.topic, UNLIMITED),
+    ('c', ConfigKey::MIN_COMPACTION_LAG_MS.topic, FOREVER),
+];
+
 /// Which of the recorded settings are still right.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Known {
+pub(super) enum KnownSettings {
     /// The operator says that nothing changed after the records end.
     All,
     /// The log is complete from its last lost record to its end.
@@ -65,10 +90,10 @@ fn is_true(value: &str) -> bool {
 }
 
 /// Protects the topics of one new snapshot, and collects what the plan says about them.
-pub(super) struct Protection<'a> {
+pub(super) struct TopicProtector<'a> {
     records: &'a ReadableRecords,
     inputs: &'a MergeInputs<'a>,
-    known: Known,
+    known: KnownSettings,
     /// The defaults that each broker will have, or `None` if those of one are unknown.
     defaults: Option<Vec<LogConfig>>,
     /// The topic key that turns tiering on, and the sign that the cluster uses it.
@@ -82,8 +107,8 @@ pub(super) struct Protection<'a> {
     pub(super) suspensions: Suspensions,
 }
 
-impl<'a> Protection<'a> {
-    pub(super) fn new(records: &'a ReadableRecords, inputs: &'a MergeInputs<'a>, known: Known) -> Self {
+impl<'a> TopicProtector<'a> {
+    pub(super) fn new(records: &'a ReadableRecords, inputs: &'a MergeInputs<'a>, known: KnownSettings) -> Self {
         let defaults = inputs.brokers().map(|broker| {
             let levels = ConfigLevels {
                 told: None,
@@ -115,7 +140,7 @@ impl<'a> Protection<'a> {
     }
 
     /// Returns the overrides that the new snapshot gives a topic.
-    pub(super) fn configs(&mut self, name: &'a str, topic: &Topic<'_>) -> Configs<'a> {
+    pub(super) fn configs(&mut self, name: &'a str, topic: &MergedTopic<'_>) -> Configs<'a> {
         let records = self.records;
         // The configs of a topic can outlive its own record. Those of an older topic with the same name do not apply.
         let is_replaced = topic.recorded.is_none() && records.image.topic(name).is_some();
@@ -127,9 +152,9 @@ impl<'a> Protection<'a> {
             self.known
         } else {
             self.unrecorded.insert(name);
-            Known::Nothing
+            KnownSettings::Nothing
         };
-        if known == Known::All {
+        if known == KnownSettings::All {
             return configs;
         }
         if let Some((_, policy)) = KAFKA_TOPICS.iter().find(|(internal, _)| *internal == name) {
@@ -141,8 +166,8 @@ impl<'a> Protection<'a> {
             return configs;
         }
         let is_given = |key: &str| given.is_some_and(|configs| configs.contains_key(key));
-        let is_recent = |key: &str| known == Known::AfterLastLoss && records.is_set_after_loss(name, key);
-        let has_all_overrides = known == Known::AfterLastLoss && records.complete_topics.contains(&topic.id);
+        let is_recent = |key: &str| known == KnownSettings::AfterLastLoss && records.is_set_after_loss(name, key);
+        let has_all_overrides = known == KnownSettings::AfterLastLoss && records.complete_topics.contains(&topic.id);
         let known_keys: BTreeSet<&str> =
             configs.keys().copied().filter(|key| is_given(key) || is_recent(key)).collect();
 
@@ -223,7 +248,7 @@ impl<'a> Protection<'a> {
 
     /// Refuses if a topic may be tiered. Kafka raises the log start offset of a topic that is not tiered to its first
     /// local segment, and later deletes the remote segments below it.
-    pub(super) fn check_tiering(&self) -> Result<(), Refusal> {
+    pub(super) fn check_tiering(&self) -> Result<(), MetadataRefusal> {
         if self.may_be_tiered.is_empty() {
             return Ok(());
         }
@@ -239,7 +264,7 @@ impl<'a> Protection<'a> {
             .hint(format!(
                 "For each topic, write the line \"TOPIC {key}=true\" or \"TOPIC {key}=false\" into a file, and add --topic-config FILE. If in doubt, write true."
             ));
-        if self.known == Known::Nothing && self.records.is_whole() {
+        if self.known == KnownSettings::Nothing && self.records.is_whole() {
             refusal = refusal.hint(
                 "If no setting changed after the records end, --trust-settings settles the topics that they have.",
             );
@@ -283,7 +308,7 @@ impl<'a> Protection<'a> {
             };
             findings.push(Finding::new(code, Severity::Routine, text).next(next));
         }
-        if self.known == Known::All {
+        if self.known == KnownSettings::All {
             let text = "The recorded topics keep their recorded settings. If a retention was raised after the records end, \
                         Kafka deletes by the old value.";
             findings.push(
@@ -331,4 +356,83 @@ fn tiering_sign(records: &ReadableRecords, inputs: &MergeInputs<'_>) -> Option<(
         let name = topics.find(|name| image.topic_config(name, TIERED).is_some_and(is_true))?;
         Some((TIERED, format!("topic {name} is tiered")))
     })
+}
+
+/// The keys that keep Kafka from deleting or compacting, by topic id.
+#[derive(Debug, Default)]
+pub(super) struct Suspensions(BTreeMap<Uuid, BTreeSet<&'static str>>);
+
+impl Suspensions {
+    /// Returns the overrides of earlier repairs that are still in effect.
+    pub(super) fn of(image: &MetadataImage) -> Self {
+        let mut this = Self::default();
+        let lists = image.broker_configs(None).filter(|(key, _)| is_marker(key));
+        for entry in lists.flat_map(|(_, list)| list.split(',')) {
+            let (id, letters) = entry.split_once(':').unwrap_or_default();
+            let Some((id, name)) = Uuid::parse(id).and_then(|id| Some((id, image.topic_name(id)?))) else {
+                continue;
+            };
+            for (letter, key, value) in OVERRIDES {
+                if letters.contains(letter) && image.topic_config(name, key) == Some(value) {
+                    this.add(id, key);
+                }
+            }
+        }
+        this
+    }
+
+    pub(super) fn add(&mut self, topic: Uuid, key: &'static str) {
+        self.0.entry(topic).or_default().insert(key);
+    }
+
+    /// Returns the records that store the list.
+    pub(super) fn values(&self) -> Vec<Vec<u8>> {
+        let entries = self.0.iter().map(|(id, keys)| {
+            let set = OVERRIDES.iter().filter(|(_, key, _)| keys.contains(key));
+            format!("{id}:{}", set.map(|(letter, ..)| letter).collect::<String>())
+        });
+        let entries: Vec<String> = entries.collect();
+        let chunks = entries.chunks(TOPICS_PER_KEY).zip(1..);
+        let values = chunks.map(|(chunk, number)| match number {
+            1 => encode::broker_default(MARKER, &chunk.join(",")),
+            _ => encode::broker_default(&format!("{MARKER}.{number}"), &chunk.join(",")),
+        });
+        values.collect()
+    }
+}
+
+pub(super) fn is_marker(key: &str) -> bool {
+    key.starts_with(MARKER)
+}
+
+/// Returns whether the metadata log `dir` may come from a repair. Without that, it need not be read for a reminder.
+pub(crate) fn may_be_repaired(dir: &PartitionFacts) -> bool {
+    dir.entries.iter().any(|entry| {
+        matches!(PartitionFile::parse(&entry.name), PartitionFile::MetadataSnapshot { epoch, .. } if epoch.0 >= EPOCH_MARGIN)
+    })
+}
+
+/// Returns the reminder that topics still have the overrides of a repair.
+pub(crate) fn retention_reminder(image: &MetadataImage) -> Option<Problem> {
+    let Suspensions(topics) = Suspensions::of(image);
+    let names: BTreeSet<&str> = topics.keys().filter_map(|id| image.topic_name(*id)).collect();
+    names.first()?;
+    let keys: BTreeSet<&str> = topics.values().flatten().copied().collect();
+    let markers = image.broker_configs(None).map(|(key, _)| key);
+    let markers: Vec<&str> = markers.filter(|key| is_marker(key)).collect();
+    let text = format!(
+        "Retention or compaction has been off for {} since a repair of the metadata log: {}. The disks fill until it is on again.",
+        counted(names.len(), "topic"),
+        listed(&names)
+    );
+    let next = format!(
+        "Find out each topic's real settings first, because Kafka deletes records by the new values at once, and the \
+         brokers' defaults may be lost too. A topic whose policy was unknown has cleanup.policy=delete: if it was \
+         compacted, set that first. Then set these overrides with kafka-configs.sh: {}. To keep them for good, delete \
+         the brokers' dynamic default {} instead.",
+        listed(keys),
+        markers.join(",")
+    );
+    let problem = Problem::new(FindingCode::RetentionSuspended, StartupEffect::Nothing, text);
+    Some(Problem { kind: ProblemKind::Other("retention_off"), ..problem.severity(Severity::Warning).next(next) })
 }

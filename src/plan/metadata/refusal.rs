@@ -28,7 +28,7 @@ pub(crate) enum RefusalKind {
 
 /// A refused repair.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Refusal {
+pub(crate) struct MetadataRefusal {
     pub(crate) kind: RefusalKind,
     /// The reason, in lower case and without a final period.
     pub(crate) message: String,
@@ -37,12 +37,12 @@ pub(crate) struct Refusal {
 }
 
 impl RefusalKind {
-    pub(crate) fn because(self, message: impl Into<String>) -> Refusal {
-        Refusal { kind: self, message: message.into(), hints: Vec::new() }
+    pub(crate) fn because(self, message: impl Into<String>) -> MetadataRefusal {
+        MetadataRefusal { kind: self, message: message.into(), hints: Vec::new() }
     }
 }
 
-impl Refusal {
+impl MetadataRefusal {
     #[must_use]
     pub(crate) fn hint(mut self, hint: impl Into<String>) -> Self {
         self.hints.push(hint.into());

@@ -1,26 +1,83 @@
-//! Chooses the repair by the node's role, and plans those that write no record.
+//! Chooses how to repair a metadata log by the node's role, and turns a choice of files into a plan of the engine.
+//!
+//! The repairs that write no record are planned here, and the others in `rewrite`.
 
 use std::collections::BTreeSet;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::MetadataMethod;
-use super::assignment::Assignment;
-use super::draft::{Draft, FileChange};
-use super::facts::NodeFacts;
-use super::node::LocalNode;
-use super::refusal::{Refusal, RefusalKind, listed};
-use crate::cluster::inspection::LogEnd;
-use crate::format::file_name::QUORUM_STATE;
+use super::node::{LocalNode, NodeFacts};
+use super::notes::prefer_copy;
+use super::partitions::{KnownPartitions, Strays};
+use super::refusal::{MetadataRefusal, RefusalKind, listed};
+use crate::format::file_name::{
+    DELETED_SUFFIX, FileKind, LEADER_EPOCH_CHECKPOINT, METADATA_TOPIC, QUORUM_STATE, segment_file_name,
+};
 use crate::format::quorum_state::QuorumState;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::preflight::{LogRemedy, Role};
-use crate::terms::{CommandLine, LeaderEpoch, Placeholder};
+use crate::metadata::inspection::{BatchLocation, LogEnd};
+use crate::plan::preflight::{
+    DirListing, EntryFacts, FixInputs, LogRemedy, METADATA_LOG_DIR, QuorumRole, dir_plan, stamp,
+};
+use crate::plan::{
+    Class, EntryKind, HandOver, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Step, StepAction, StepContent,
+    Verdict,
+};
+use crate::terms::command_line::Subcommand;
+use crate::terms::{CommandLine, LeaderEpoch, Order, Placeholder, TopicPartition};
+
+/// The file that keeps Kafka from starting while `__cluster_metadata-0` is being changed.
+///
+/// Kafka reads an offset from the name of every `.cleaned` file before it loads or recovers a segment, and exits if
+/// there is none. Its error message quotes the name.
+pub(crate) const GUARD_FILE: &str = "krescue-is-repairing.cleaned";
+
+/// How a plan repairs the metadata log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum MetadataMethod {
+    /// Removes damaged files. The remaining files hold all metadata.
+    RemoveFiles,
+    /// Replaces the log with the quorum leader's, or else empties it so that the node fetches it.
+    Refetch,
+    /// Replaces the log with the copy of another node.
+    Copy,
+    /// Writes all records into one new snapshot.
+    Merge,
+    /// Writes the valid records into one new snapshot, and replaces the lost ones from the partition dirs.
+    MergeWithLoss,
+    /// Writes a new snapshot from the partition dirs.
+    Rebuild,
+    /// Makes this node the only voter.
+    SingleVoter,
+    /// Leaves the log as it is, and only renames `-stray` dirs back.
+    RestoreStrays,
+}
+
+impl MetadataMethod {
+    /// Returns the risk class: C if committed metadata may be lost.
+    pub(crate) fn class(self) -> Class {
+        match self {
+            Self::MergeWithLoss | Self::Rebuild | Self::SingleVoter => Class::C,
+            _ => Class::B,
+        }
+    }
+
+    /// Returns the subcommand that makes and applies such a plan.
+    pub(crate) fn subcommand(self) -> Subcommand {
+        match self {
+            Self::Rebuild => Subcommand::MetadataRebuild,
+            Self::SingleVoter => Subcommand::MetadataQuorum,
+            _ => Subcommand::MetadataRepair,
+        }
+    }
+}
 
 /// The recommended repair. The JSON names are stable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Advice {
+pub(crate) enum RecommendedRepair {
     None,
     RemoveFiles,
     RestoreStrays,
@@ -31,24 +88,24 @@ pub(crate) enum Advice {
 }
 
 /// Returns the repair that fits the damage and the node's role.
-pub(crate) fn advise(node: &LocalNode) -> Advice {
+pub(crate) fn advise(node: &LocalNode) -> RecommendedRepair {
     let diagnosis = &node.diagnosis;
-    let known = Assignment::local(node);
+    let known = KnownPartitions::local(node);
     // A record that krescue cannot read may hold any partition.
     let is_understood = node.records.unknown_record.is_none();
     let wanted = || node.replicas.iter().filter(|replica| !node.obsolete_strays.contains(&replica.dir_name));
     let lacks_strays = is_understood && wanted().any(|replica| replica.facts.is_stray && known.lacks(&replica.facts));
     let small = if !diagnosis.bad_files.is_empty() {
-        Advice::RemoveFiles
+        RecommendedRepair::RemoveFiles
     } else if known.restore_among(node, wanted()).is_ok_and(|strays| strays.renames.is_empty()) {
-        Advice::None
+        RecommendedRepair::None
     } else {
-        Advice::RestoreStrays
+        RecommendedRepair::RestoreStrays
     };
-    if matches!(diagnosis.role, Role::Voter | Role::Observer) {
+    if matches!(diagnosis.role, QuorumRole::Voter | QuorumRole::Observer) {
         // Only the leader can tell whether a stray still belongs here.
-        let needs_leader = diagnosis.remedy != LogRemedy::None || lacks_strays && small == Advice::None;
-        return if needs_leader { Advice::Refetch } else { small };
+        let needs_leader = diagnosis.remedy != LogRemedy::None || lacks_strays && small == RecommendedRepair::None;
+        return if needs_leader { RecommendedRepair::Refetch } else { small };
     }
     let lacks_partitions = is_understood && !known.lacking(node).is_empty();
     let is_broker = node.log.quorum.as_ref().is_none_or(|config| config.is_broker);
@@ -56,26 +113,28 @@ pub(crate) fn advise(node: &LocalNode) -> Advice {
     let is_lossless = node.records.losses.is_empty() && node.records.applied > 0 && !node.may_lack_end();
     match diagnosis.remedy {
         // A startup has truncated the log, and Kafka has not deleted the segments yet.
-        _ if node.records.with_truncated.is_some() && !has_other_copies => Advice::Merge,
-        LogRemedy::Remove { .. } if !lacks_partitions => Advice::RemoveFiles,
-        LogRemedy::None if !lacks_partitions && small == Advice::None && lacks_strays => Advice::Rebuild,
+        _ if node.records.with_truncated.is_some() && !has_other_copies => RecommendedRepair::Merge,
+        LogRemedy::Remove { .. } if !lacks_partitions => RecommendedRepair::RemoveFiles,
+        LogRemedy::None if !lacks_partitions && small == RecommendedRepair::None && lacks_strays => {
+            RecommendedRepair::Rebuild
+        }
         LogRemedy::None if !lacks_partitions => small,
-        _ if is_lossless && !lacks_partitions => Advice::Merge,
-        _ if has_other_copies => Advice::Copy,
-        LogRemedy::Merge | LogRemedy::Remove { .. } => Advice::Merge,
-        LogRemedy::None | LogRemedy::Replace => Advice::Rebuild,
+        _ if is_lossless && !lacks_partitions => RecommendedRepair::Merge,
+        _ if has_other_copies => RecommendedRepair::Copy,
+        LogRemedy::Merge | LogRemedy::Remove { .. } => RecommendedRepair::Merge,
+        LogRemedy::None | LogRemedy::Replace => RecommendedRepair::Rebuild,
     }
 }
 
 /// Plans to remove the damaged files that the log does not need, and to restore the strays that it knows.
-pub(crate) fn plan_in_place(node: &LocalNode) -> Result<Draft, Refusal> {
+pub(crate) fn plan_in_place(node: &LocalNode) -> Result<MetadataDraft, MetadataRefusal> {
     let mut files: BTreeSet<String> = node.diagnosis.bad_files.iter().cloned().collect();
     let mut keep_from = None;
     if let LogRemedy::Remove { files: damaged, keep_from: place } = &node.diagnosis.remedy {
         files.extend(damaged.iter().cloned());
         keep_from.clone_from(place);
     }
-    let strays = Assignment::local(node).restore_strays(node)?;
+    let strays = KnownPartitions::local(node).restore_strays(node)?;
     if let Some(problem) = &node.diagnosis.other_problem
         && files.is_empty()
         && strays.renames.is_empty()
@@ -83,7 +142,7 @@ pub(crate) fn plan_in_place(node: &LocalNode) -> Result<Draft, Refusal> {
         let text = format!("no repair of the metadata log helps. {}", problem.finding.text.trim_end_matches('.'));
         return Err(RefusalKind::NotApplicable.because(text).hint(&problem.finding.next));
     }
-    Ok(Draft {
+    Ok(MetadataDraft {
         method: if files.is_empty() { MetadataMethod::RestoreStrays } else { MetadataMethod::RemoveFiles },
         change: FileChange::Remove { files, keep_from },
         strays,
@@ -92,9 +151,9 @@ pub(crate) fn plan_in_place(node: &LocalNode) -> Result<Draft, Refusal> {
 }
 
 /// Refuses to keep the only voter's log if it lacks partitions of the `others`, as after a startup without it.
-pub(crate) fn check_knows_others(node: &LocalNode, others: &[NodeFacts]) -> Result<(), Refusal> {
-    let lacking = Assignment::local(node).lacking_on(others);
-    if node.diagnosis.role != Role::OnlyVoter || lacking.is_empty() {
+pub(crate) fn check_knows_others(node: &LocalNode, others: &[NodeFacts]) -> Result<(), MetadataRefusal> {
+    let lacking = KnownPartitions::local(node).lacking_on(others);
+    if node.diagnosis.role != QuorumRole::OnlyVoter || lacking.is_empty() {
         return Ok(());
     }
     Err(RefusalKind::Incomplete
@@ -102,13 +161,17 @@ pub(crate) fn check_knows_others(node: &LocalNode, others: &[NodeFacts]) -> Resu
             "the metadata log does not know these partitions, so the brokers would rename them to -stray: {}",
             listed(lacking)
         ))
-        .hint(super::notes::prefer_copy())
+        .hint(prefer_copy())
         .hint(format!("Otherwise run {} with the same --facts.", CommandLine::metadata_rebuild())))
 }
 
 /// Refuses a quorum leader that has lost records, because this node's copy may then be the last one. `committed` is
 /// the leader's epoch and high watermark, and `known` is what its metadata holds.
-pub(crate) fn check_leader(node: &LocalNode, committed: LogEnd, known: &Assignment) -> Result<(), Refusal> {
+pub(crate) fn check_leader(
+    node: &LocalNode,
+    committed: LogEnd,
+    known: &KnownPartitions,
+) -> Result<(), MetadataRefusal> {
     let restore = format!(
         "If the controllers lost their log, stop them and keep this copy. Then run on a controller: {}",
         CommandLine::metadata_check()
@@ -138,7 +201,7 @@ pub(crate) fn check_leader(node: &LocalNode, committed: LogEnd, known: &Assignme
 
 /// What the quorum leader has.
 pub(crate) struct LeaderMetadata {
-    pub(crate) known: Assignment,
+    pub(crate) known: KnownPartitions,
     /// The leader's id and epoch.
     pub(crate) elected: (i32, LeaderEpoch),
     /// Its newest snapshot and the log after it; `None` if only a broker could be asked.
@@ -148,9 +211,13 @@ pub(crate) struct LeaderMetadata {
 /// Plans to replace the log with the leader's. Unless `is_forced`, an undamaged log stays if the leader knows none of
 /// the strays.
 ///
-/// Only a node without records of its own may start on an empty log. Kafka can take the first part that it fetches for the whole log, and then renames
-/// the partitions of newer topics to `-stray`.
-pub(crate) fn plan_refetch(node: &LocalNode, leader: LeaderMetadata, is_forced: bool) -> Result<Draft, Refusal> {
+/// Only a node without records of its own may start on an empty log. Kafka can take the first part that it fetches for
+/// the whole log, and then renames the partitions of newer topics to `-stray`.
+pub(crate) fn plan_refetch(
+    node: &LocalNode,
+    leader: LeaderMetadata,
+    is_forced: bool,
+) -> Result<MetadataDraft, MetadataRefusal> {
     let strays = leader.known.restore_strays(node)?;
     let diagnosis = &node.diagnosis;
     let is_damaged = diagnosis.remedy != LogRemedy::None || !diagnosis.bad_files.is_empty();
@@ -165,14 +232,14 @@ pub(crate) fn plan_refetch(node: &LocalNode, leader: LeaderMetadata, is_forced: 
             .hint(format!("Or take the log of a stopped node: {}", CommandLine::metadata_repair().from(Placeholder::Dir))));
     }
     let mut findings = Vec::new();
-    if has_work && diagnosis.role == Role::Voter {
+    if has_work && diagnosis.role == QuorumRole::Voter {
         let text = "Keep all other voters up until this node has started and caught up.";
         findings.push(Finding::new(FindingCode::ManualStep, Severity::Warning, text));
     }
     let change = if has_work {
         let mut files = leader.files.unwrap_or_default();
         // A voter that knows the leader of an epoch gives no vote in it.
-        if diagnosis.role == Role::Voter && !files.is_empty() {
+        if diagnosis.role == QuorumRole::Voter && !files.is_empty() {
             let (id, epoch) = leader.elected;
             files.push((QUORUM_STATE.to_owned(), QuorumState::encode_without_vote(epoch, Some(id))));
         }
@@ -180,5 +247,166 @@ pub(crate) fn plan_refetch(node: &LocalNode, leader: LeaderMetadata, is_forced: 
     } else {
         FileChange::Remove { files: BTreeSet::new(), keep_from: None }
     };
-    Ok(Draft { method: MetadataMethod::Refetch, change, strays, findings })
+    Ok(MetadataDraft { method: MetadataMethod::Refetch, change, strays, findings })
+}
+
+/// What happens to the files of `__cluster_metadata-0`.
+#[derive(Debug)]
+pub(super) enum FileChange {
+    /// These files are removed. The batches from `keep_from` on become a new segment first.
+    Remove { files: BTreeSet<String>, keep_from: Option<BatchLocation> },
+    /// These files replace all others.
+    Replace(Vec<(String, Vec<u8>)>),
+}
+
+/// A repair that is decided.
+#[derive(Debug)]
+pub(crate) struct MetadataDraft {
+    pub(crate) method: MetadataMethod,
+    pub(super) change: FileChange,
+    pub(super) strays: Strays,
+    /// What the operator must know.
+    pub(super) findings: Vec<Finding>,
+}
+
+impl MetadataDraft {
+    /// Returns whether the repair deletes `file`.
+    pub(crate) fn removes(&self, file: &str) -> bool {
+        match &self.change {
+            FileChange::Remove { files, .. } => files.contains(file),
+            FileChange::Replace(_) => true,
+        }
+    }
+
+    /// Adds something that the operator must know.
+    pub(crate) fn note(&mut self, findings: impl IntoIterator<Item = Finding>) {
+        self.findings.extend(findings);
+    }
+
+    /// Records that the operator has declared the `silent` controllers stopped. The apply relies on this finding.
+    pub(crate) fn assume_stopped(&mut self, silent: &[String]) {
+        let text = format!(
+            "These controllers did not answer, and count as stopped: {}. If one of them is running, the quorum can lose \
+             committed metadata.",
+            silent.join(", ")
+        );
+        let finding = Finding::new(FindingCode::ControllerAway, Severity::Warning, text);
+        self.note((!silent.is_empty()).then_some(finding));
+    }
+
+    /// Returns the plan. Its steps need no order, because the engine keeps Kafka from starting until all are durable.
+    pub(crate) fn into_plan(mut self, node: &LocalNode, inputs: FixInputs) -> Result<RecoveryPlan, MetadataRefusal> {
+        let entries = node.dir().map_or(&[][..], |dir| dir.entries.as_slice());
+        if let Some(entry) = entries.iter().find(|entry| entry.kind != EntryKind::File) {
+            return Err(RefusalKind::NotApplicable
+                .because(format!("{METADATA_LOG_DIR}/{} is not a regular file, so it cannot be backed up", entry.name))
+                .hint("Move it out of the log dirs."));
+        }
+        let is_idle = self.strays.renames.is_empty()
+            && matches!(&self.change, FileChange::Remove { files, .. } if files.is_empty());
+        let steps = if is_idle { Vec::new() } else { self.steps(entries, node) };
+        let verdict = if steps.is_empty() { Verdict::Nothing } else { Verdict::Mend };
+        self.findings.append(&mut self.strays.findings);
+        let mut log = Some(PartitionPlan {
+            steps,
+            findings: self.findings,
+            stamps: entries.iter().map(stamp).collect(),
+            ..PartitionPlan::of(METADATA_LOG_DIR.to_owned(), Some(TopicPartition::new(METADATA_TOPIC, 0)), verdict)
+        });
+        let mut log_dirs = Vec::new();
+        for dir in node.startup.dirs.iter().filter(|dir| dir.state == DirListing::Listed) {
+            let mut plan = dir_plan(dir, &[]);
+            let renames = self.strays.renames.iter().filter(|(path, _)| *path == dir.path);
+            plan.mends = renames.map(|(_, repair)| repair.clone()).collect();
+            if node.startup.config.metadata_dir.as_ref() == Some(&dir.path) {
+                plan.partitions.retain(|log| log.dir_name != METADATA_LOG_DIR);
+                plan.partitions.extend(log.take());
+                plan.partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
+            }
+            log_dirs.push(plan);
+        }
+        Ok(RecoveryPlan {
+            schema: 1,
+            act: PlanKind::Metadata(self.method),
+            kafka_version: node.startup.version,
+            version_source: inputs.version_source,
+            is_version_guessed: inputs.is_version_guessed,
+            now: node.startup.now,
+            hand_over: HandOver::None,
+            quarantine: inputs.quarantine,
+            undoes: None,
+            beside_broker: false,
+            log_dirs,
+        })
+    }
+
+    /// A start that the guard file stops still creates an empty `leader-epoch-checkpoint` and deletes the `.deleted`
+    /// files. The steps do the same, so that such a start leaves a state from which the plan can be resumed or undone.
+    fn steps(&mut self, entries: &[EntryFacts], node: &LocalNode) -> Vec<Step> {
+        let len = |name: &str| entries.iter().find(|entry| entry.name == name).map(|entry| entry.len);
+        let mut reason = step_reason(self.method).to_owned();
+        // The hash does not cover findings, and a plan that was made without this assumption must not stand in.
+        if self.findings.iter().any(|finding| finding.code == FindingCode::ControllerAway) {
+            reason.push_str(", and silent controllers count as stopped");
+        }
+        let step = |file: &str, action| Step {
+            file: file.to_owned(),
+            action,
+            quarantine: Quarantine::Keep,
+            after_sync: false,
+            reason: reason.clone(),
+        };
+        let write = |file: &str, bytes| {
+            let content = StepContent::new(bytes);
+            let replaces = len(file);
+            step(file, StepAction::Write { content, replaces })
+        };
+        let mut steps = Vec::new();
+        if len(LEADER_EPOCH_CHECKPOINT).is_none_or(|len| len > 0 && self.removes(LEADER_EPOCH_CHECKPOINT)) {
+            steps.push(write(LEADER_EPOCH_CHECKPOINT, Vec::new()));
+        }
+        if self.method == MetadataMethod::RemoveFiles && self.removes(QUORUM_STATE) {
+            let vote = node.next_vote(&node.records, node.records.end.epoch);
+            steps.extend(vote.map(|bytes| write(QUORUM_STATE, bytes)));
+        }
+        match &mut self.change {
+            FileChange::Replace(files) => {
+                steps.extend(files.drain(..).map(|(name, bytes)| write(&name, bytes)));
+            }
+            FileChange::Remove { keep_from: Some(place), .. } => {
+                let name = segment_file_name(place.offset, FileKind::Log);
+                let action = StepAction::CopyPart {
+                    source: place.file.clone(),
+                    start: place.position,
+                    len: len(&place.file).unwrap_or(0).saturating_sub(place.position),
+                    replaces: len(&name),
+                };
+                steps.push(step(&name, action));
+            }
+            FileChange::Remove { .. } => {}
+        }
+        let written: BTreeSet<String> = steps.iter().map(|step| step.file.clone()).collect();
+        let removed = entries.iter().filter(|entry| {
+            let name = entry.name.as_str();
+            name != LEADER_EPOCH_CHECKPOINT
+                && !written.contains(name)
+                && (self.removes(name) || name.ends_with(DELETED_SUFFIX))
+        });
+        steps.extend(removed.map(|entry| step(&entry.name, StepAction::Remove { len: entry.len })));
+        steps
+    }
+}
+
+/// Returns the reason of the steps. It differs between methods, so that the plans' hashes do.
+fn step_reason(method: MetadataMethod) -> &'static str {
+    match method {
+        MetadataMethod::RemoveFiles => "the remaining files hold all metadata",
+        MetadataMethod::Refetch => "the quorum leader's log replaces this one",
+        MetadataMethod::Copy => "another node's copy replaces the log",
+        MetadataMethod::Merge => "one snapshot holds all records",
+        MetadataMethod::MergeWithLoss => "one snapshot holds the valid records",
+        MetadataMethod::Rebuild => "one snapshot describes the partition dirs",
+        MetadataMethod::SingleVoter => "one snapshot starts a quorum of this node",
+        MetadataMethod::RestoreStrays => "Kafka does this at startup too",
+    }
 }

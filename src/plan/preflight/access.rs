@@ -3,12 +3,12 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use super::facts::{Access, DirState, LogDirFacts, PartitionFacts, StartupFacts, StartupUser};
+use super::facts::{DirListing, LogDirFacts, OwnerAndMode, PartitionFacts, StartupFacts, StartupUser};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::{FileKind, META_PROPERTIES, PartitionFile};
 use crate::format::quantity::counted;
 use crate::log::FindingCode;
-use crate::plan::{EntryKind, FileOwner, Quarantine, Repair, Step, StepAction};
+use crate::plan::{DirRepair, EntryKind, FileOwner, Quarantine, Step, StepAction};
 use crate::terms::{CommandLine, shell};
 
 const READ: u32 = 4;
@@ -19,7 +19,7 @@ const SEARCH: u32 = 1;
 struct Denied<'a> {
     /// `.` for the dir itself.
     name: &'a str,
-    access: Access,
+    access: OwnerAndMode,
     /// The required permission bits. A fix adds them to the owner's mode.
     wanted: u32,
 }
@@ -43,7 +43,7 @@ fn wanted_of(name: &str) -> u32 {
 }
 
 /// Checks whether `user` lacks a permission that startup needs on a file of a partition, or on `.` for its directory.
-pub(crate) fn is_denied_in_partition(user: &StartupUser, name: &str, access: Access) -> bool {
+pub(crate) fn is_denied_in_partition(user: &StartupUser, name: &str, access: OwnerAndMode) -> bool {
     // Most files can be read and written, so their names need not be parsed.
     (name == "." || !user.may(access, READ | WRITE)) && !user.may(access, wanted_of(name))
 }
@@ -74,7 +74,7 @@ fn denied_at_top_level<'a>(user: &StartupUser, dir: &'a LogDirFacts) -> Vec<Deni
     refused
 }
 
-fn owner_of(access: Access) -> FileOwner {
+fn owner_of(access: OwnerAndMode) -> FileOwner {
     FileOwner { uid: access.uid, gid: access.gid, mode: access.mode, attributes: Vec::new() }
 }
 
@@ -91,7 +91,7 @@ fn repaired_owner(user: &StartupUser, refused: &Denied<'_>) -> FileOwner {
 const REASON: &str = "the broker's user needs write access";
 
 fn dir_fix(user: &StartupUser, refused: &Denied<'_>) -> Fix {
-    Fix::Dir(Repair::SetOwner {
+    Fix::Dir(DirRepair::SetOwner {
         file: refused.name.to_owned(),
         from: owner_of(refused.access),
         to: repaired_owner(user, refused),
@@ -119,12 +119,12 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
     };
     let mut problems = Vec::new();
     // Another rule reports a log dir that is missing or not a directory.
-    let is_dir = |dir: &&LogDirFacts| !matches!(dir.state, DirState::Missing | DirState::NotADir);
+    let is_dir = |dir: &&LogDirFacts| !matches!(dir.state, DirListing::Missing | DirListing::NotADir);
     // A dir that could not even be examined has no known owner or mode.
-    let is_known = |dir: &&LogDirFacts| dir.state == DirState::Listed || dir.access != Access::default();
+    let is_known = |dir: &&LogDirFacts| dir.state == DirListing::Listed || dir.access != OwnerAndMode::default();
     for dir in facts.dirs.iter().filter(is_dir).filter(is_known) {
         // The broker's user may be able to edit log.dirs, and must not be given any directory that it names.
-        let is_log_dir = dir.state != DirState::Listed || dir.entry(META_PROPERTIES).is_some();
+        let is_log_dir = dir.state != DirListing::Listed || dir.entry(META_PROPERTIES).is_some();
         let top_level = denied_at_top_level(user, dir);
         if let Some(first) = top_level.first() {
             let at_boot = offline(facts, &dir.path);

@@ -1,19 +1,32 @@
-//! Checks the offset checkpoint files of each log dir.
+//! Checks the checkpoint files, and rebuilds those that are malformed.
+//!
+//! An offset checkpoint of a log dir keeps its usable entries. Each partition has a `leader-epoch-checkpoint` of its
+//! own.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::facts::{CheckpointFacts, LogDirFacts, SmallFile, StartupFacts};
+use super::facts::{CheckpointFacts, LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline, unreadable};
-use super::salvage::salvage;
 use crate::format::checkpoint::{CheckpointError, CheckpointFailure};
 use crate::format::file_name::{
-    CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT, RECOVERY_POINT_CHECKPOINT,
+    CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, LOG_START_CHECKPOINT,
+    RECOVERY_POINT_CHECKPOINT,
 };
+use crate::format::java;
+use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
-use crate::format::quantity::size_text;
+use crate::format::quantity::{counted, size_text};
 use crate::log::{FindingCode, Severity};
-use crate::plan::Repair;
-use crate::terms::{CommandLine, TopicPartition};
+use crate::plan::{DirRepair, Quarantine, Step, StepAction, StepContent};
+use crate::terms::{CommandLine, IoFailure, Offset, TopicPartition};
+
+/// The names of the offset checkpoints in a log dir.
+pub(super) const CHECKPOINTS: [&str; 4] =
+    [RECOVERY_POINT_CHECKPOINT, LOG_START_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, CLEANER_CHECKPOINT];
+
+/// A warning against the common workaround.
+const NOT_EMPTIED: &str = "Do not just empty the file: the broker would start, but without its epochs the replica may \
+     diverge from its leader.";
 
 /// Reports each checkpoint that Kafka cannot read.
 pub(super) fn checkpoints(facts: &StartupFacts) -> Vec<Problem> {
@@ -27,7 +40,7 @@ pub(super) fn checkpoints(facts: &StartupFacts) -> Vec<Problem> {
                 }
                 SmallFile::Bytes(bytes) => {
                     if let Err(error) = OffsetCheckpoint::parse(bytes) {
-                        problems.push(malformed(facts, dir, checkpoint, bytes, &error));
+                        problems.push(malformed_offsets(facts, dir, checkpoint, bytes, &error));
                     }
                 }
             }
@@ -37,7 +50,7 @@ pub(super) fn checkpoints(facts: &StartupFacts) -> Vec<Problem> {
 }
 
 /// Returns the 1-based line number of an error.
-pub(super) fn line_of(error: &CheckpointError) -> Option<usize> {
+fn line_of(error: &CheckpointError) -> Option<usize> {
     match error {
         CheckpointError::MalformedLine { number, .. }
         | CheckpointError::NotANumber { number, .. }
@@ -49,7 +62,7 @@ pub(super) fn line_of(error: &CheckpointError) -> Option<usize> {
 }
 
 /// Returns what startup does with the malformed checkpoint `name`, its description, and what a missing entry means.
-fn outcome(
+fn malformed_effect(
     facts: &StartupFacts,
     dir: &LogDirFacts,
     name: &str,
@@ -57,7 +70,7 @@ fn outcome(
 ) -> (StartupEffect, String, &'static str) {
     let is_io = error.failure() == CheckpointFailure::Io;
     let off = offline(facts, &dir.path);
-    let all: u64 = dir.logs().map(super::PartitionFacts::bytes).sum();
+    let all: u64 = dir.logs().map(PartitionFacts::bytes).sum();
     match name {
         RECOVERY_POINT_CHECKPOINT => {
             let scan = format!("Kafka will scan every partition in the log dir from its start ({})", size_text(all));
@@ -112,7 +125,7 @@ pub(crate) fn rewrite_unreadable_checkpoint(dir: &LogDirFacts, bytes: &[u8], pro
         return;
     };
     let here = partitions_in(dir);
-    let salvaged = salvage(bytes, checkpoint.tmp.bytes(), |partition| here.contains(partition));
+    let salvaged = salvage_offsets(bytes, checkpoint.tmp.bytes(), |partition| here.contains(partition));
     let effect = match checkpoint.name {
         LOG_START_CHECKPOINT => {
             " A partition without an entry starts at its first segment, so deleted records can come back."
@@ -125,7 +138,7 @@ pub(crate) fn rewrite_unreadable_checkpoint(dir: &LogDirFacts, bytes: &[u8], pro
         salvaged.entries.len(),
         here.len()
     );
-    problem.fixes.push(Fix::Dir(Repair::Write {
+    problem.fixes.push(Fix::Dir(DirRepair::Write {
         file: checkpoint.name.to_owned(),
         text: salvaged.text(),
         replaces: Some(bytes.len() as u64),
@@ -133,7 +146,7 @@ pub(crate) fn rewrite_unreadable_checkpoint(dir: &LogDirFacts, bytes: &[u8], pro
     }));
 }
 
-fn malformed(
+fn malformed_offsets(
     facts: &StartupFacts,
     dir: &LogDirFacts,
     checkpoint: &CheckpointFacts,
@@ -141,8 +154,8 @@ fn malformed(
     error: &CheckpointError,
 ) -> Problem {
     let here = partitions_in(dir);
-    let salvaged = salvage(bytes, checkpoint.tmp.bytes(), |partition| here.contains(partition));
-    let (at_boot, effect, absent) = outcome(facts, dir, checkpoint.name, error);
+    let salvaged = salvage_offsets(bytes, checkpoint.tmp.bytes(), |partition| here.contains(partition));
+    let (at_boot, effect, absent) = malformed_effect(facts, dir, checkpoint.name, error);
     let path = dir.path.join(checkpoint.name).display().to_string();
     let from = if salvaged.from_tmp { "its intact .tmp copy" } else { "its valid lines" };
     let next = format!(
@@ -152,7 +165,7 @@ fn malformed(
         salvaged.entries.len(),
         here.len()
     );
-    let fix = Fix::Dir(Repair::Write {
+    let fix = Fix::Dir(DirRepair::Write {
         file: checkpoint.name.to_owned(),
         text: salvaged.text(),
         replaces: Some(bytes.len() as u64),
@@ -176,6 +189,242 @@ fn problem_severity(at_boot: StartupEffect) -> Severity {
     at_boot.severity().max(Severity::Loss)
 }
 
-/// The names of the offset checkpoints in a log dir.
-pub(super) const CHECKPOINTS: [&str; 4] =
-    [RECOVERY_POINT_CHECKPOINT, LOG_START_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, CLEANER_CHECKPOINT];
+/// The entries of a repaired checkpoint.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct SalvagedOffsets {
+    /// The entries, limited to partitions that are in the log dir.
+    entries: BTreeMap<TopicPartition, Offset>,
+    /// Whether the entries come from the `.tmp` file.
+    from_tmp: bool,
+}
+
+impl SalvagedOffsets {
+    /// Returns the file as Kafka writes it.
+    fn text(&self) -> String {
+        let checkpoint = OffsetCheckpoint::new(self.entries.clone().into_iter().collect());
+        String::from_utf8_lossy(&checkpoint.encode()).into_owned()
+    }
+}
+
+/// Uses the `.tmp` file if it is complete, because it is newer than the checkpoint. Otherwise keeps each complete line
+/// with three fields whose partition `is_here`. A dropped line has the same effect as a missing entry.
+fn salvage_offsets(bytes: &[u8], tmp: Option<&[u8]>, is_here: impl Fn(&TopicPartition) -> bool) -> SalvagedOffsets {
+    let whole = tmp.filter(|tmp| !tmp.is_empty());
+    if let Some(Ok(checkpoint)) = whole.map(OffsetCheckpoint::parse)
+        && !checkpoint.entries().is_empty()
+    {
+        let entries = checkpoint.into_entries();
+        return SalvagedOffsets {
+            entries: entries.filter(|(partition, _)| is_here(partition)).collect(),
+            from_tmp: true,
+        };
+    }
+    let mut entries = BTreeMap::new();
+    for line in bytes.split_inclusive(|byte| *byte == b'\n') {
+        let Some(line) = line.strip_suffix(b"\n") else {
+            continue;
+        };
+        if let Some((partition, offset)) = offset_entry(line).filter(|(partition, _)| is_here(partition)) {
+            entries.insert(partition, offset);
+        }
+    }
+    SalvagedOffsets { entries, from_tmp: false }
+}
+
+fn offset_entry(line: &[u8]) -> Option<(TopicPartition, Offset)> {
+    let text = std::str::from_utf8(line).ok()?;
+    let fields: Vec<&str> = text.split_whitespace().collect();
+    let [topic, partition, offset] = fields.as_slice() else {
+        return None;
+    };
+    let partition = java::parse_i32(partition).filter(|partition| *partition >= 0)?;
+    let offset = java::parse_i64(offset).filter(|offset| *offset >= 0)?;
+    Some((TopicPartition::new(*topic, partition), Offset(offset)))
+}
+
+/// Returns whether the checkpoint is malformed or has a bad sector, so that its repair needs the epochs from the
+/// batches.
+pub(crate) fn needs_log_epochs(epochs: &SmallFile) -> bool {
+    match epochs {
+        SmallFile::Missing => false,
+        SmallFile::Bytes(bytes) => leader_epoch_checkpoint::parse(bytes).is_err(),
+        SmallFile::Unreadable(cause) => cause.failure == Some(IoFailure::BAD_SECTOR),
+    }
+}
+
+/// Reports each leader epoch checkpoint that Kafka cannot read.
+pub(super) fn leader_epochs(facts: &StartupFacts) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for dir in &facts.dirs {
+        for log in dir.logs() {
+            match &log.epochs {
+                SmallFile::Missing => {}
+                SmallFile::Unreadable(cause) => {
+                    let problem =
+                        unreadable(facts, &dir.path, cause).partition(&log.dir_name).file(LEADER_EPOCH_CHECKPOINT);
+                    let file = log.entries.iter().find(|file| file.name == LEADER_EPOCH_CHECKPOINT);
+                    if cause.failure == Some(IoFailure::BAD_SECTOR)
+                        && let Some(file) = file
+                    {
+                        problems.push(with_rebuild(problem, log, (&[], file.len), "has a bad sector"));
+                    } else {
+                        problems.push(problem);
+                    }
+                }
+                SmallFile::Bytes(bytes) => {
+                    if let Err(error) = leader_epoch_checkpoint::parse(bytes) {
+                        problems.push(malformed_epochs(facts, dir, log, bytes, &error));
+                    }
+                }
+            }
+        }
+    }
+    problems
+}
+
+fn malformed_epochs(
+    facts: &StartupFacts,
+    dir: &LogDirFacts,
+    log: &PartitionFacts,
+    bytes: &[u8],
+    error: &CheckpointError,
+) -> Problem {
+    let at_boot = match error.failure() {
+        CheckpointFailure::Io => offline(facts, &dir.path),
+        CheckpointFailure::IllegalArgument => StartupEffect::Exits,
+    };
+    let unnamed = match error.failure() {
+        CheckpointFailure::Io => "",
+        CheckpointFailure::IllegalArgument => ", and its error message names neither the file nor the partition",
+    };
+    let path = dir.path.join(&log.dir_name).join(LEADER_EPOCH_CHECKPOINT);
+    let problem = Problem::new(
+        FindingCode::CheckpointMalformed,
+        at_boot,
+        format!(
+            "{}. {}{unnamed}.",
+            error.kafka_text(&path.display().to_string()).trim_end_matches('.'),
+            effect_text(at_boot)
+        ),
+    )
+    .dir(&dir.path)
+    .partition(&log.dir_name)
+    .file(LEADER_EPOCH_CHECKPOINT)
+    .line(line_of(error));
+    with_rebuild(problem, log, (bytes, bytes.len() as u64), "malformed")
+}
+
+/// Adds the fix that rebuilds a checkpoint of `len` bytes, of which `bytes` could be read.
+fn with_rebuild(problem: Problem, log: &PartitionFacts, (bytes, len): (&[u8], u64), why: &str) -> Problem {
+    match &log.epochs_in_log {
+        None => problem.next(format!(
+            "{} rebuilds the file if it can read the partition's batches. \
+             {NOT_EMPTIED}",
+            CommandLine::preflight().fix()
+        )),
+        Some(in_log) => {
+            let entries = merge_epochs(&salvage_epochs(bytes), in_log);
+            let next = format!(
+                "Run {} to rebuild the file from the batches ({}). \
+                 {NOT_EMPTIED}",
+                CommandLine::preflight().fix(),
+                counted(entries.len(), "epoch")
+            );
+            problem.next(next).fix([Fix::Log(Step {
+                file: LEADER_EPOCH_CHECKPOINT.to_owned(),
+                action: StepAction::Write {
+                    content: StepContent::new(leader_epoch_checkpoint::encode(&entries)),
+                    replaces: Some(len),
+                },
+                quarantine: Quarantine::Keep,
+                after_sync: true,
+                reason: format!("{why}; rewritten from the batches"),
+            })])
+        }
+    }
+}
+
+/// Returns the entries of the complete, valid lines.
+fn salvage_epochs(bytes: &[u8]) -> Vec<EpochEntry> {
+    let lines = bytes.split_inclusive(|byte| *byte == b'\n');
+    let whole = lines.filter_map(|line| line.strip_suffix(b"\n"));
+    whole
+        .filter_map(|line| {
+            let one = [b"0\n1\n".as_slice(), line, b"\n"].concat();
+            leader_epoch_checkpoint::parse(&one).ok()?.pop()
+        })
+        .collect()
+}
+
+/// Merges the epochs from the batches with those that only the file has, because compaction can remove all batches of
+/// an epoch. An entry is added only if epochs and offsets both keep increasing.
+fn merge_epochs(file: &[EpochEntry], in_log: &[EpochEntry]) -> Vec<EpochEntry> {
+    let mut all = in_log.to_vec();
+    for entry in file {
+        let at = all.partition_point(|known| known.epoch < entry.epoch);
+        let fits_before = at
+            .checked_sub(1)
+            .and_then(|before| all.get(before))
+            .is_none_or(|before| before.start_offset < entry.start_offset);
+        // Entries below the first batch refer to deleted records and are dropped.
+        let after = all.get(at);
+        let fits_after =
+            after.is_some_and(|after| after.epoch > entry.epoch && after.start_offset > entry.start_offset);
+        let is_inside = in_log.first().is_some_and(|first| entry.start_offset >= first.start_offset);
+        if fits_before && fits_after && is_inside {
+            all.insert(at, *entry);
+        }
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::terms::LeaderEpoch;
+
+    #[test]
+    fn whole_lines_of_partitions_that_are_here_stay() {
+        let bytes = b"0\n9\nt 0 12\nt 1 five\ngone 0 3\nt 2 77\nt 3 4";
+        let salvaged = salvage_offsets(bytes, None, |partition| partition.topic == "t");
+        assert_eq!(salvaged.text(), "0\n2\nt 0 12\nt 2 77\n");
+    }
+
+    #[test]
+    fn only_a_complete_tmp_file_is_preferred() {
+        let here = |_: &TopicPartition| true;
+        let salvaged = salvage_offsets(b"\0\0\0", Some(b"0\n1\nt 0 12\n"), here);
+        assert_eq!((salvaged.text().as_str(), salvaged.from_tmp), ("0\n1\nt 0 12\n", true));
+        let salvaged = salvage_offsets(b"7\n1\nt 0 3\n", Some(b"0\n2\nt 0 12\n"), here);
+        assert_eq!((salvaged.text().as_str(), salvaged.from_tmp), ("0\n1\nt 0 3\n", false));
+    }
+
+    proptest! {
+        #[test]
+        fn what_is_salvaged_parses(bytes: Vec<u8>, tmp: Option<Vec<u8>>) {
+            let salvaged = salvage_offsets(&bytes, tmp.as_deref(), |_| true);
+            prop_assert!(OffsetCheckpoint::parse(salvaged.text().as_bytes()).is_ok());
+        }
+    }
+
+    fn epochs(pairs: &[(i32, i64)]) -> Vec<EpochEntry> {
+        let entry =
+            |(epoch, offset): &(i32, i64)| EpochEntry { epoch: LeaderEpoch(*epoch), start_offset: Offset(*offset) };
+        pairs.iter().map(entry).collect()
+    }
+
+    #[test]
+    fn an_epoch_without_batches_stays_where_it_fits() {
+        let in_log = epochs(&[(1, 0), (4, 100)]);
+        let merged = merge_epochs(&epochs(&[(1, 0), (2, 50), (3, 100), (9, 20)]), &in_log);
+        assert_eq!(merged, epochs(&[(1, 0), (2, 50), (4, 100)]));
+        assert_eq!(merge_epochs(&epochs(&[(0, 0)]), &epochs(&[(3, 70)])), epochs(&[(3, 70)]));
+    }
+
+    #[test]
+    fn whole_lines_are_salvaged() {
+        assert_eq!(salvage_epochs(b"0\n9\n1 0\nx 5\n3 70\n4 8"), epochs(&[(1, 0), (3, 70)]));
+    }
+}

@@ -4,12 +4,12 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::cluster::MetadataImage;
 use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
-use crate::format::partition_metadata::PartitionMetadata;
+use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::log::GapSearch;
+use crate::metadata::MetadataImage;
 use crate::plan::EntryKind;
 use crate::terms::{FileError, KafkaVersion, Offset, Order, Timestamp, Uuid};
 
@@ -102,7 +102,7 @@ pub(crate) struct StartupUser {
 
 /// Owner and mode of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct Access {
+pub(crate) struct OwnerAndMode {
     /// The numeric user id of the file's owner.
     pub uid: u32,
     /// The numeric id of the file's group.
@@ -113,7 +113,7 @@ pub(crate) struct Access {
 
 impl StartupUser {
     /// Returns whether the user has all permission bits in `wanted` (4 read, 2 write, 1 search). ACLs are ignored.
-    pub(crate) fn may(&self, file: Access, wanted: u32) -> bool {
+    pub(crate) fn may(&self, file: OwnerAndMode, wanted: u32) -> bool {
         let shift = if file.uid == self.uid {
             6
         } else if self.gids.contains(&file.gid) {
@@ -157,7 +157,7 @@ pub(crate) struct EntryFacts {
     pub name: String,
     pub kind: EntryKind,
     /// Owner and mode.
-    pub access: Access,
+    pub access: OwnerAndMode,
     pub len: u64,
     /// Modification time in ns since 1970.
     pub mtime_ns: i64,
@@ -168,7 +168,7 @@ pub(crate) struct EntryFacts {
 
 /// The result of listing a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum DirState {
+pub(crate) enum DirListing {
     Listed,
     /// It does not exist.
     Missing,
@@ -178,7 +178,7 @@ pub(crate) enum DirState {
     Unreadable(FileError),
 }
 
-impl DirState {
+impl DirListing {
     pub(crate) fn error(&self) -> Option<&FileError> {
         if let Self::Unreadable(error) = self { Some(error) } else { None }
     }
@@ -210,7 +210,7 @@ pub(crate) enum VolumeBacking {
 
 /// The volume under a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct VolumeFacts {
+pub(crate) struct LogDirVolume {
     pub device: u64,
     pub mount_point: PathBuf,
     pub fs_type: String,
@@ -238,10 +238,10 @@ pub(crate) struct LogDirFacts {
     /// Whether the dir is in `log.dirs`. If not, it holds only the metadata log.
     pub has_logs: bool,
     /// Whether it can be listed.
-    pub state: DirState,
-    pub access: Access,
+    pub state: DirListing,
+    pub access: OwnerAndMode,
     /// The volume that holds the dir, if known.
-    pub volume: Option<VolumeFacts>,
+    pub volume: Option<LogDirVolume>,
     /// The entries whose names are valid UTF-8, sorted by name.
     pub entries: Vec<EntryFacts>,
     /// The log dir's `meta.properties` file.
@@ -271,7 +271,7 @@ pub(crate) struct CheckpointFacts {
 pub(crate) struct PartitionFacts {
     pub dir_name: String,
     pub parsed: DirName,
-    pub access: Access,
+    pub access: OwnerAndMode,
     /// The error, if the directory cannot be listed.
     pub unreadable: Option<FileError>,
     /// The entries, sorted by name.
@@ -292,7 +292,7 @@ pub(crate) struct PartitionFacts {
 
 /// A segment, as far as its directory entries describe it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct SegmentFacts {
+pub(crate) struct ListedSegment {
     pub base_offset: Offset,
     /// Bytes of its `.log`.
     pub bytes: u64,
@@ -305,7 +305,7 @@ pub(crate) struct SegmentFacts {
 impl PartitionFacts {
     /// Returns the topic id, if `partition.metadata` is valid.
     pub(crate) fn topic_id(&self) -> Option<Uuid> {
-        let metadata = PartitionMetadata::parse(self.metadata.bytes()?).ok()?;
+        let metadata = PartitionMetadataFile::parse(self.metadata.bytes()?).ok()?;
         Some(metadata.topic_id)
     }
 
@@ -315,15 +315,15 @@ impl PartitionFacts {
     /// recovery trims it.
     pub(crate) fn emptied_segments(&self) -> Vec<(Offset, Offset)> {
         let segments = self.segments();
-        let had_records = |segment: &SegmentFacts| self.is_gapless || segment.index.is_some_and(|len| len > 0);
+        let had_records = |segment: &ListedSegment| self.is_gapless || segment.index.is_some_and(|len| len > 0);
         let pairs = segments.iter().zip(segments.iter().skip(1));
         let emptied = pairs.filter(|(segment, _)| segment.bytes == 0 && had_records(segment));
         emptied.map(|(segment, next)| (segment.base_offset, next.base_offset)).collect()
     }
 
     /// Returns its segments in order.
-    pub(crate) fn segments(&self) -> Vec<SegmentFacts> {
-        let mut segments: Vec<SegmentFacts> = Vec::new();
+    pub(crate) fn segments(&self) -> Vec<ListedSegment> {
+        let mut segments: Vec<ListedSegment> = Vec::new();
         // Many rules ask for the segments, and a suffix is much cheaper to compare than a name is to parse.
         let files = |suffix: &'static str| {
             let entries = self.entries.iter();
@@ -331,7 +331,7 @@ impl PartitionFacts {
         };
         for entry in files(".log") {
             if let PartitionFile::Segment { offset, kind: FileKind::Log } = PartitionFile::parse(&entry.name) {
-                segments.push(SegmentFacts {
+                segments.push(ListedSegment {
                     base_offset: offset,
                     bytes: entry.len,
                     index: None,
@@ -358,7 +358,7 @@ impl PartitionFacts {
 
     /// Returns the segments that Kafka scans after an unclean shutdown: the one with the recovery point and all later
     /// ones.
-    pub(crate) fn scanned(&self) -> Vec<SegmentFacts> {
+    pub(crate) fn scanned(&self) -> Vec<ListedSegment> {
         if matches!(self.parsed, DirName::Delete(_)) {
             return Vec::new();
         }
@@ -399,7 +399,7 @@ impl LogDirFacts {
 
 /// A resource limit with its origin.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Limit {
+pub(crate) struct ResourceLimit {
     /// The limit, in the unit of the resource.
     pub value: u64,
     /// Where the limit is set, such as `LimitNOFILE= of /etc/systemd/system/kafka.service line 9`.
@@ -423,11 +423,11 @@ pub(crate) struct ExpectedMount {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct HostFacts {
     /// The broker's limit on open files.
-    pub open_files: Option<Limit>,
+    pub open_files: Option<ResourceLimit>,
     /// The kernel's `vm.max_map_count`.
     pub map_count: Option<u64>,
     /// The broker's heap, in bytes (`-Xmx`).
-    pub heap: Option<Limit>,
+    pub heap: Option<ResourceLimit>,
     /// The mounts that the host is configured to have.
     pub mounts: Vec<ExpectedMount>,
     /// The host's clock. `None` if the operator overrode the time.

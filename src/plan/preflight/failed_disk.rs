@@ -1,18 +1,25 @@
-//! Advice for a log dir whose disk failed: which partitions it held, which have no other copy, and what to do before
+//! Advises on a log dir whose disk failed: which partitions it held, which have no other copy, and what to do before
 //! and after startup.
+//!
+//! An evacuation of the disk is not finished while partitions are not copied or salvaged, or the source is still in
+//! `log.dirs`. A change of `log.dirs` is given in the broker's own paths, which in a container differ from those of the
+//! host.
 
 use std::collections::{BTreeSet, HashMap};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use super::BrokerView;
 use super::access::chown_owner;
-use super::facts::{LogDirFacts, MetadataStore, StartupFacts};
+use super::facts::{LogDirFacts, MetadataStore, PartitionFacts, StartupFacts};
+use super::fixes::stamp;
 use super::identity::format_command;
-use super::kind::ProblemKind;
-use super::problem::{Problem, StartupEffect, effect_text, offline};
+use super::problem::{Problem, ProblemKind, StartupEffect, effect_text, offline};
+use super::stop::metadata_age;
+use crate::format::file_name::DirName;
 use crate::format::meta_properties::MetaProperties;
 use crate::format::quantity::{counted, size_text};
 use crate::log::{FindingCode, Severity};
+use crate::plan::FileStamp;
+use crate::plan::evacuation::{MAP_SUFFIX, evacuation_command, is_copy, marker_name, unsalvaged};
 use crate::terms::{CommandLine, KafkaVersion, Placeholder, TopicPartition, Uuid, shell};
 
 /// The assumed rate at which replicas are refetched, in bytes per second.
@@ -22,7 +29,7 @@ const FETCH_RATE: u64 = 100_000_000;
 const RECREATES_BELOW: KafkaVersion = KafkaVersion::new(4, 1, 0);
 
 /// A partition that was on the failed dir.
-struct Lost {
+struct LostPartition {
     partition: TopicPartition,
     /// The other brokers in the ISR.
     in_sync: Vec<i32>,
@@ -108,7 +115,7 @@ pub(crate) fn failed_verdict(facts: &StartupFacts, path: &Path, is_copied: impl 
     "NO DATA AT RISK: every partition on the disk has another in-sync replica.".to_owned()
 }
 
-fn on_dir(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<Lost>> {
+fn on_dir(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<LostPartition>> {
     let image = facts.image.as_ref()?;
     let id = failed_id(facts, failed, node)?;
     let others = facts.dirs.iter().filter(|dir| dir.path != failed.path);
@@ -133,8 +140,8 @@ fn on_dir(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<L
             if !was_here {
                 continue;
             }
-            all.push(Lost {
-                bytes: here.map(super::PartitionFacts::bytes),
+            all.push(LostPartition {
+                bytes: here.map(PartitionFacts::bytes),
                 in_sync: partition.isr.iter().copied().filter(|id| *id != node).collect(),
                 partition: partition_of,
             });
@@ -143,7 +150,7 @@ fn on_dir(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<L
     Some(all)
 }
 
-fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[Lost]>) -> Vec<Problem> {
+fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[LostPartition]>) -> Vec<Problem> {
     let Some(lost) = lost else {
         let text = "It is unknown which partitions were on this disk: this host has no readable metadata \
              log.";
@@ -158,7 +165,8 @@ fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[Lost]>
         ];
     };
     let mut problems = Vec::new();
-    let (alone, shared): (Vec<&Lost>, Vec<&Lost>) = lost.iter().partition(|lost| lost.in_sync.is_empty());
+    let (alone, shared): (Vec<&LostPartition>, Vec<&LostPartition>) =
+        lost.iter().partition(|lost| lost.in_sync.is_empty());
     for lost in &alone {
         let bytes = lost.bytes.map_or_else(|| "size unknown".to_owned(), size_text);
         problems.push(
@@ -195,8 +203,7 @@ fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[Lost]>
             sizes_command(&shared)
         ),
     };
-    let age =
-        facts.image.as_ref().map_or_else(String::new, |image| super::stop::metadata_age(image.timestamp, facts.now));
+    let age = facts.image.as_ref().map_or_else(String::new, |image| metadata_age(image.timestamp, facts.now));
     problems.push(
         Problem::new(
             FindingCode::FailedDisk,
@@ -215,7 +222,7 @@ fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[Lost]>
 }
 
 /// Returns the command that queries the in-sync brokers for the sizes of their replicas.
-fn sizes_command(shared: &[&Lost]) -> String {
+fn sizes_command(shared: &[&LostPartition]) -> String {
     let peers: BTreeSet<i32> = shared.iter().flat_map(|lost| &lost.in_sync).copied().collect();
     let peers: Vec<String> = peers.iter().map(ToString::to_string).collect();
     format!("kafka-log-dirs.sh --bootstrap-server HOST:PORT --describe --broker-list {}", peers.join(","))
@@ -292,7 +299,7 @@ fn replacement(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) ->
 }
 
 /// Warns that the broker recreates partitions elsewhere, which conflicts with the old disk if it returns.
-fn recreated_partitions(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[Lost]>) -> Option<Problem> {
+fn recreated_partitions(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[LostPartition]>) -> Option<Problem> {
     let creates = if facts.version < RECREATES_BELOW { "creates" } else { "may create" };
     let alone = lost?.iter().filter(|lost| lost.in_sync.is_empty()).count();
     let text = format!(
@@ -312,12 +319,204 @@ fn recreated_partitions(facts: &StartupFacts, failed: &LogDirFacts, lost: Option
     )
 }
 
+/// A log dir that is still in use although some of its partitions were evacuated.
+pub(crate) struct Evacuated<'a> {
+    pub(crate) source: &'a LogDirFacts,
+    pub(crate) targets: Vec<&'a Path>,
+    pub(crate) copied: BTreeSet<&'a str>,
+    /// The partitions without a copy.
+    pub(crate) left: Vec<&'a str>,
+    metadata_dir: Option<&'a Path>,
+}
+
+fn stamps(log: &PartitionFacts) -> Vec<FileStamp> {
+    log.entries.iter().map(stamp).collect()
+}
+
+/// Returns the log dirs whose evacuation has begun.
+pub(crate) fn evacuated(facts: &StartupFacts) -> Vec<Evacuated<'_>> {
+    let sources = facts.dirs.iter();
+    sources.filter_map(|source| evacuation_progress(facts, source)).collect()
+}
+
+fn evacuation_progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<Evacuated<'a>> {
+    let marked = |of: &LogDirFacts, on: &LogDirFacts| on.entry(&marker_name(&of.path)).map(|marker| marker.mtime_ns);
+    // A replaced disk can have become the target of a later evacuation.
+    let targets = facts.dirs.iter();
+    let targets: Vec<_> = targets.filter(|target| marked(source, target) > marked(target, source)).collect();
+    targets.first()?;
+    let copies = targets.iter().flat_map(|dir| {
+        let logs = dir.partitions.iter();
+        logs.map(|log| (log.dir_name.as_str(), (dir.path.as_path(), log)))
+    });
+    let copies: HashMap<_, _> = copies.collect();
+    let mut found = Evacuated {
+        source,
+        targets: targets.iter().map(|target| target.path.as_path()).collect(),
+        copied: BTreeSet::new(),
+        left: Vec::new(),
+        metadata_dir: None,
+    };
+    for log in &source.partitions {
+        let name = log.dir_name.as_str();
+        let is_same = |copy| log.unreadable.is_none() && is_copy(&stamps(log), &stamps(copy));
+        match copies.get(name).filter(|(_, copy)| is_same(copy)) {
+            Some((dir, _)) => {
+                found.copied.insert(name);
+                found.metadata_dir = found.metadata_dir.or(log.is_metadata_log().then_some(*dir));
+            }
+            None if matches!(log.parsed, DirName::Normal(_)) => found.left.push(name),
+            None => {}
+        }
+    }
+    (!found.copied.is_empty()).then_some(found)
+}
+
+/// Gives the step for each evacuated log dir in the broker's own paths, which a rule does not know.
+pub(crate) fn advise_evacuated_in(facts: &StartupFacts, view: &BrokerView, problems: &mut [Problem]) {
+    for problem in
+        problems.iter_mut().filter(|problem| problem.kind == ProblemKind::Evacuation && problem.partition.is_none())
+    {
+        let sources = evacuated(facts);
+        if let Some(found) = sources.iter().find(|evacuated| Some(&evacuated.source.path) == problem.dir.as_ref()) {
+            problem.finding = still_in_use(facts, found, view).finding;
+        }
+    }
+}
+
+/// Reports each evacuated log dir that is still in use, and each copy that waits for its salvage.
+pub(super) fn evacuation(facts: &StartupFacts) -> Vec<Problem> {
+    let sources = evacuated(facts);
+    let mut problems: Vec<_> =
+        sources.iter().map(|source| still_in_use(facts, source, &BrokerView::default())).collect();
+    for dir in &facts.dirs {
+        let has_map = |log: &&PartitionFacts| log.entries.iter().any(|file| file.name.ends_with(MAP_SUFFIX));
+        let logs = dir.logs().filter(|log| matches!(log.parsed, DirName::Normal(_)));
+        for log in logs.filter(has_map) {
+            let next = format!("Run {}.", CommandLine::salvage().partition(&log.dir_name));
+            problems.extend(unsalvaged(&stamps(log)).map(|file| {
+                let text = "This copy has zeros where the old disk could not be read. Kafka would truncate the \
+                            partition there, or consumers would stop there.";
+                Problem::new(FindingCode::Unreadable, StartupEffect::FailsLater, text)
+                    .severity(Severity::Fatal)
+                    .dir(&dir.path)
+                    .partition(&log.dir_name)
+                    .file(&file.name)
+                    .next(&next)
+            }));
+        }
+    }
+    problems
+}
+
+fn still_in_use(facts: &StartupFacts, found: &Evacuated<'_>, view: &BrokerView) -> Problem {
+    let source = &found.source.path;
+    let config = &facts.config;
+    let others = facts.dirs.iter().filter(|dir| dir.has_logs && dir.path != *source);
+    let change = view.config_change(
+        (config.file.as_deref(), config.log_dirs_line),
+        others.map(|dir| dir.path.as_path()),
+        found.metadata_dir,
+    );
+    let copied = counted(found.copied.len(), "partition");
+    let (text, next) = match found.left.first() {
+        None => {
+            (format!("This log dir was evacuated ({copied}), but the broker is still configured to use it."), change)
+        }
+        Some(first) => (
+            format!(
+                "The evacuation of this log dir is not finished. It has copied {copied}, and not {} (first: {first}).",
+                counted(found.left.len(), "other")
+            ),
+            format!(
+                "Run {} to copy the rest, or to see why that fails. To give the rest up: {change}",
+                evacuation_command(source, found.targets.iter().copied())
+            ),
+        ),
+    };
+    let effect = match &found.source.volume {
+        Some(volume) if volume.read_only => offline(facts, source),
+        _ => StartupEffect::Exits,
+    };
+    let problem = Problem::new(FindingCode::DuplicatePartition, effect, text);
+    problem.dir(source).next(next)
+}
+
+/// How the broker sees this host. The default is that of a broker without a container.
+#[derive(Debug, Default)]
+pub(crate) struct BrokerView {
+    /// Each directory of the container, with its place on the host.
+    pub(crate) mounts: Vec<(PathBuf, PathBuf)>,
+    /// The prefix of the variables from which the container writes its configuration at each start.
+    pub(crate) settings_prefix: Option<&'static str>,
+}
+
+impl BrokerView {
+    /// Returns the innermost mount point that has a path of this host, and the rest of the path.
+    fn split<'p>(&self, path: &'p Path) -> Option<(&PathBuf, &'p Path)> {
+        let below = self.mounts.iter().filter_map(|(point, host)| Some((point, path.strip_prefix(host).ok()?)));
+        below.min_by_key(|(_, rest)| rest.components().count())
+    }
+
+    fn inside(&self, path: &Path) -> Option<PathBuf> {
+        let (point, rest) = self.split(path)?;
+        Some(point.join(rest).components().collect())
+    }
+
+    /// Returns the path by which the broker knows a path of this host.
+    pub(crate) fn path(&self, path: &Path) -> PathBuf {
+        self.inside(path).unwrap_or_else(|| path.to_owned())
+    }
+
+    /// Returns a warning, after a space, if one of `log_dirs` is in the container's own layer.
+    pub(crate) fn recreation_warning(&self, log_dirs: &[impl AsRef<Path>]) -> &'static str {
+        if log_dirs.iter().filter_map(|dir| self.split(dir.as_ref())).any(|(point, _)| point.parent().is_none()) {
+            " First copy the log dirs to a volume: removing the container deletes those that are on none."
+        } else {
+            ""
+        }
+    }
+
+    /// Returns the instruction that makes the broker use `log_dirs`, and the metadata log in `metadata_dir` if that
+    /// moved.
+    /// `file` is the broker's path of its configuration.
+    pub(crate) fn config_change<'a>(
+        &self,
+        (file, line): (Option<&Path>, Option<usize>),
+        log_dirs: impl IntoIterator<Item = &'a Path>,
+        metadata_dir: Option<&Path>,
+    ) -> String {
+        let log_dirs: Vec<&Path> = log_dirs.into_iter().collect();
+        let setting = |key: &str, dirs: &[&Path]| {
+            let dirs: Vec<_> = dirs.iter().map(|dir| self.path(dir).display().to_string()).collect();
+            let variable = |prefix: &str| format!("{prefix}{}", key.to_uppercase().replace('.', "_"));
+            format!("{}={}", self.settings_prefix.map_or_else(|| key.to_owned(), variable), dirs.join(","))
+        };
+        let metadata = metadata_dir.map_or_else(String::new, |dir| setting("metadata.log.dir", &[dir]) + " and ");
+        let change = metadata + &setting("log.dirs", &log_dirs);
+        let file = file.map_or_else(|| "server.properties".to_owned(), shell::quote);
+        let line = line.map_or_else(String::new, |line| format!(" (line {line})"));
+        let step = match self.settings_prefix {
+            Some(_) => format!(
+                "Recreate the container with {change} and keep its volumes.{}",
+                self.recreation_warning(&log_dirs)
+            ),
+            None if self.mounts.is_empty() => {
+                return format!("In {file}{line}, set {change} before you start the broker.");
+            }
+            None => format!("In the broker's own {file}{line}, set {change} before you start the broker."),
+        };
+        let unseen = log_dirs.iter().filter(|dir| self.inside(dir).is_none());
+        unseen.fold(step, |step, dir| format!("{step} Mount {} in the container at the same path.", shell::quote(dir)))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::cluster::image_of;
+    use crate::metadata::image_of;
     use crate::plan::preflight::facts::SmallFile;
     use crate::plan::preflight::testing::{facts, log, log_dir};
 

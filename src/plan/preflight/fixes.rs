@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use super::facts::{DirState, EntryFacts, LogDirFacts, PartitionFacts, StartupFacts};
+use super::facts::{DirListing, EntryFacts, LogDirFacts, PartitionFacts, StartupFacts};
 use super::problem::{Fix, Problem};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, META_PROPERTIES};
 use crate::plan::loss::ACCEPTED_LOSSES;
 use crate::plan::preflight::checkpoints::CHECKPOINTS;
 use crate::plan::{
-    FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Repair, SegmentSummary, Step, StopState,
+    DirRepair, FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, SegmentSummary, Step, StopState,
     Verdict,
 };
 use crate::terms::Order;
@@ -26,7 +26,7 @@ pub(crate) struct FixInputs {
 
 /// Plans all fixes of `problems`. Log dirs and partitions without a fix stay unchanged.
 pub(crate) fn plan_fixes(facts: &StartupFacts, problems: &[Problem], inputs: FixInputs) -> RecoveryPlan {
-    let dirs = facts.dirs.iter().filter(|dir| dir.has_logs && dir.state == DirState::Listed);
+    let dirs = facts.dirs.iter().filter(|dir| dir.has_logs && dir.state == DirListing::Listed);
     RecoveryPlan {
         schema: 1,
         act: PlanKind::Mend,
@@ -44,7 +44,7 @@ pub(crate) fn plan_fixes(facts: &StartupFacts, problems: &[Problem], inputs: Fix
 
 /// Plans the fixes of `problems` that are in `dir`.
 pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
-    let mut repairs: Vec<Repair> = Vec::new();
+    let mut repairs: Vec<DirRepair> = Vec::new();
     let mut steps: BTreeMap<&str, Vec<Step>> = BTreeMap::new();
     let here = problems.iter().filter(|problem| problem.dir.as_deref() == Some(&dir.path));
     for problem in here {
@@ -60,9 +60,9 @@ pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
     }
     // Write contents first, then set owners on the files that exist by then, and change names last.
     repairs.order_by_key(|repair| match repair {
-        Repair::Write { .. } => 0,
-        Repair::SetOwner { .. } => 1,
-        Repair::RemoveDir { .. } | Repair::CreateDir { .. } | Repair::RenameDir { .. } => 2,
+        DirRepair::Write { .. } => 0,
+        DirRepair::SetOwner { .. } => 1,
+        DirRepair::RemoveDir { .. } | DirRepair::CreateDir { .. } | DirRepair::RenameDir { .. } => 2,
     });
     let partitions =
         dir.partitions.iter().filter(|log| !matches!(log.parsed, DirName::Invalid | DirName::RemoteLogIndexCache));

@@ -4,10 +4,10 @@ use super::facts::{LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline, unreadable};
 use crate::format::file_name::{DirName, FileKind, PARTITION_METADATA, PartitionFile, SWAP_SUFFIX, segment_file_name};
 use crate::format::leader_epoch_checkpoint;
-use crate::format::partition_metadata::{PartitionMetadata, PartitionMetadataError};
+use crate::format::partition_metadata::{PartitionMetadataError, PartitionMetadataFile};
 use crate::format::quantity::{counted, size_text};
 use crate::log::FindingCode;
-use crate::plan::{Content, Quarantine, Step, StepAction};
+use crate::plan::{Quarantine, Step, StepAction, StepContent};
 use crate::terms::{CommandLine, Uuid};
 
 /// The largest `.log` that Kafka opens.
@@ -23,13 +23,13 @@ pub(super) fn partition_metadata(facts: &StartupFacts) -> Vec<Problem> {
             let (at_boot, text) = match &log.metadata {
                 SmallFile::Missing => continue,
                 SmallFile::Unreadable(cause) => (offline(facts, &dir.path), cause.to_string()),
-                SmallFile::Bytes(bytes) => match PartitionMetadata::parse(bytes) {
+                SmallFile::Bytes(bytes) => match PartitionMetadataFile::parse(bytes) {
                     Ok(_) => continue,
                     Err(error) if error.is_fatal() => (StartupEffect::Exits, error.to_string()),
                     Err(error) => (offline(facts, &dir.path), error.to_string()),
                 },
             };
-            let line = log.metadata.bytes().and_then(|bytes| match PartitionMetadata::parse(bytes) {
+            let line = log.metadata.bytes().and_then(|bytes| match PartitionMetadataFile::parse(bytes) {
                 Err(
                     PartitionMetadataError::MissingLine { number }
                     | PartitionMetadataError::MalformedLine { number, .. },
@@ -87,11 +87,11 @@ pub(super) fn expected_topic_id(facts: &StartupFacts, log: &PartitionFacts) -> O
 /// Returns the step that writes `partition.metadata` from the cluster's metadata.
 pub(super) fn write_metadata(facts: &StartupFacts, log: &PartitionFacts) -> Option<Fix> {
     let topic_id = expected_topic_id(facts, log)?;
-    let content = PartitionMetadata { version: 0, topic_id }.encode();
+    let content = PartitionMetadataFile { version: 0, topic_id }.encode();
     let replaces = log.metadata.bytes().map(|bytes| bytes.len() as u64);
     Some(Fix::Log(Step {
         file: PARTITION_METADATA.to_owned(),
-        action: StepAction::Write { content: Content::new(content), replaces },
+        action: StepAction::Write { content: StepContent::new(content), replaces },
         quarantine: Quarantine::Keep,
         after_sync: true,
         reason: "topic id from the cluster metadata on this host".to_owned(),

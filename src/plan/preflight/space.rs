@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::facts::{LogDirFacts, PartitionFacts, StartupFacts, VolumeFacts};
+use super::facts::{LogDirFacts, LogDirVolume, PartitionFacts, StartupFacts};
 use super::problem::{Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::quantity::size_text;
@@ -36,7 +36,7 @@ const NOTABLE_HEADROOM: u64 = 1 << 20;
 
 /// The log dirs that share one volume's free space.
 struct OnVolume<'a> {
-    volume: &'a VolumeFacts,
+    volume: &'a LogDirVolume,
     dirs: Vec<&'a LogDirFacts>,
 }
 

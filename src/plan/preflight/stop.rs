@@ -3,13 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::facts::{LogDirFacts, StartupFacts};
-use super::kind::ProblemKind;
-use super::problem::{Problem, StartupEffect};
+use super::problem::{Problem, ProblemKind, StartupEffect};
 use super::startup_time::{ASSUMED_RATES, dir_reads, estimate_startup_time};
-use crate::cluster::MetadataImage;
 use crate::format::file_name::DirName;
 use crate::format::quantity::{counted, short_list, size_text};
 use crate::log::{FindingCode, Severity};
+use crate::metadata::MetadataImage;
 use crate::plan::duration_text;
 use crate::terms::{KafkaVersion, Order, Timestamp};
 
@@ -342,7 +341,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::cluster::image_of;
+    use crate::metadata::image_of;
     use crate::plan::preflight::stop_verdict::STOP_SOURCES;
     use crate::plan::preflight::testing::{facts, log, log_dir};
     use crate::plan::preflight::{CheckSource, CheckSources, SourceState, StopEvidence, judge_stop};

@@ -1,17 +1,23 @@
 //! Finds partition directories that the cluster metadata does not assign to this broker.
+//!
+//! The checkpoints and the `-delete` dirs show the past of a broker's partitions: see [`PartitionHistory`].
 
 use std::cell::LazyCell;
+use std::collections::BTreeSet;
 
-use super::facts::{LockFacts, PartitionFacts, SmallFile, StartupFacts};
-use super::history::History;
+use super::facts::{LockFacts, LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
 use super::partitions::{expected_topic_id, write_metadata};
 use super::problem::{Problem, StartupEffect};
-use crate::cluster::MetadataImage;
-use crate::format::file_name::{DirName, PARTITION_METADATA};
+use crate::format::file_name::{
+    DirName, HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, PARTITION_METADATA, RECOVERY_POINT_CHECKPOINT,
+};
 use crate::format::leader_epoch_checkpoint;
-use crate::format::partition_metadata::PartitionMetadata;
+use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::format::quantity::size_text;
 use crate::log::FindingCode;
+use crate::metadata::MetadataImage;
+use crate::plan::recreated::{CurrentDir, PartitionPast, has_times_of_copy};
 use crate::terms::{CommandLine, KafkaVersion, TopicPartition, Uuid};
 
 /// From this release, a log without a topic id is marked as stray and no longer fails the startup.
@@ -45,7 +51,7 @@ pub(super) fn stray_except(
         Some(image) => format!("metadata up to offset {}, {}", image.next_offset, image.timestamp.utc_text()),
         None => "no metadata log was found on this host".to_owned(),
     };
-    let history = LazyCell::new(|| History::of(facts));
+    let history = LazyCell::new(|| PartitionHistory::of(facts));
     let mut problems = Vec::new();
     for dir in &facts.dirs {
         let is_running = matches!(dir.lock, LockFacts::Held(_));
@@ -53,7 +59,7 @@ pub(super) fn stray_except(
             let DirName::Normal(partition) = &log.parsed else {
                 continue;
             };
-            let Some(why) = why(facts, image, log, partition) else {
+            let Some(why) = stray_reason(facts, image, log, partition) else {
                 continue;
             };
             if skip(log) {
@@ -118,7 +124,8 @@ pub(super) fn stray_except(
     problems
 }
 
-/// Checks whether `image` is newer than a replica that it does not assign here. Removing a replica raises the leader epoch.
+/// Checks whether `image` is newer than a replica that it does not assign here. Removing a replica raises the leader
+/// epoch.
 fn is_reassigned(image: &MetadataImage, log: &PartitionFacts, partition: &TopicPartition) -> bool {
     let Some(Ok(epochs)) = log.epochs.bytes().map(leader_epoch_checkpoint::parse) else {
         return false;
@@ -135,7 +142,7 @@ fn is_created_since(facts: &StartupFacts, log: &PartitionFacts) -> bool {
     file.zip(facts.host.clock).is_some_and(|(file, began)| file.mtime_ns / 1_000_000 > began.0)
 }
 
-fn why(
+fn stray_reason(
     facts: &StartupFacts,
     image: Option<&MetadataImage>,
     log: &PartitionFacts,
@@ -143,7 +150,7 @@ fn why(
 ) -> Option<String> {
     let topic_id = match &log.metadata {
         SmallFile::Missing => return Some("partition.metadata is missing".to_owned()),
-        SmallFile::Bytes(bytes) => PartitionMetadata::parse(bytes).ok()?.topic_id,
+        SmallFile::Bytes(bytes) => PartitionMetadataFile::parse(bytes).ok()?.topic_id,
         SmallFile::Unreadable(_) => return None,
     };
     let image = image?;
@@ -159,4 +166,83 @@ fn why(
     let node = facts.config.node_id?;
     (!of_partition.replicas.contains(&node))
         .then(|| format!("{partition} is assigned to brokers {:?}, not to {node}", of_partition.replicas))
+}
+
+/// What the checkpoints and the `-delete` dirs show about the past of a broker's partitions.
+#[derive(Default)]
+pub(crate) struct PartitionHistory {
+    listed: BTreeSet<TopicPartition>,
+    written: BTreeSet<TopicPartition>,
+    /// The partitions in the high watermarks. The other checkpoints can keep the entry of a deleted partition.
+    pub(crate) served: BTreeSet<TopicPartition>,
+    /// Whether every log dir has its high watermarks, which list all of its partitions.
+    is_complete: bool,
+}
+
+impl PartitionHistory {
+    pub(crate) fn of(facts: &StartupFacts) -> Self {
+        let mut history = Self { is_complete: true, ..Self::default() };
+        for dir in facts.dirs.iter().filter(|dir| dir.has_logs) {
+            let deleted = deleted_dirs(facts, dir);
+            let points = recovery_points(dir);
+            let written = |name: &str| dir.entry(name).map(|file| file.mtime_ns);
+            let checkpointed_at = written(HIGH_WATERMARK_CHECKPOINT);
+            let flushed_at = written(RECOVERY_POINT_CHECKPOINT);
+            let is_copy =
+                LazyCell::new(|| has_times_of_copy(dir.meta.bytes()?, written(META_PROPERTIES)?, checkpointed_at?));
+            let mut has_watermarks = false;
+            for file in &dir.checkpoints {
+                let Some(Ok(checkpoint)) = file.file.bytes().map(OffsetCheckpoint::parse) else {
+                    continue;
+                };
+                has_watermarks |= file.name == HIGH_WATERMARK_CHECKPOINT;
+                for (partition, offset) in checkpoint.into_entries() {
+                    let is_dropped = file.name == HIGH_WATERMARK_CHECKPOINT
+                        && points.as_ref().is_some_and(|points| points.get(&partition).is_none());
+                    let past = PartitionPast {
+                        checkpointed_at,
+                        dropped_at: if is_dropped { flushed_at } else { None },
+                        has_deleted_dir: deleted.contains(&partition),
+                        is_moving_in: false,
+                        recreated_at: None,
+                    };
+                    // The rules ask only about partitions without records on disk.
+                    if !past.is_of_deleted_dir(|| Some(CurrentDir::Absent), || *is_copy == Some(true)) {
+                        history.written.extend((offset.0 > 0).then(|| partition.clone()));
+                        history.served.extend((file.name == HIGH_WATERMARK_CHECKPOINT).then(|| partition.clone()));
+                        history.listed.insert(partition);
+                    }
+                }
+            }
+            history.is_complete &= has_watermarks;
+        }
+        history
+    }
+
+    /// Checks whether a checkpoint has an offset above 0.
+    pub(crate) fn had_records(&self, partition: &TopicPartition) -> bool {
+        self.written.contains(partition)
+    }
+
+    /// Checks whether the broker did not have the partition at its last checkpoint.
+    pub(crate) fn is_new(&self, partition: &TopicPartition) -> bool {
+        self.is_complete && !self.listed.contains(partition)
+    }
+}
+
+/// Returns the partitions with a `-delete` dir, unless that has the id of the current topic, as after a reassignment.
+fn deleted_dirs<'a>(facts: &StartupFacts, dir: &'a LogDirFacts) -> BTreeSet<&'a TopicPartition> {
+    let deleted = dir.logs().filter_map(|log| {
+        let DirName::Delete(partition) = &log.parsed else {
+            return None;
+        };
+        let topic = facts.image.as_ref().and_then(|image| image.topic(&partition.topic));
+        topic.is_none_or(|topic| Some(topic.topic_id) != log.topic_id()).then_some(partition)
+    });
+    deleted.collect()
+}
+
+fn recovery_points(dir: &LogDirFacts) -> Option<OffsetCheckpoint> {
+    let points = dir.checkpoints.iter().find(|checkpoint| checkpoint.name == RECOVERY_POINT_CHECKPOINT)?;
+    OffsetCheckpoint::parse(points.file.bytes().filter(|bytes| !bytes.is_empty())?).ok()
 }

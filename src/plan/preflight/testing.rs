@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::facts::{
-    Access, ConfigFacts, DirState, EntryFacts, HostFacts, LockFacts, LogDirFacts, PartitionFacts, SmallFile,
+    ConfigFacts, DirListing, EntryFacts, HostFacts, LockFacts, LogDirFacts, OwnerAndMode, PartitionFacts, SmallFile,
     StartupFacts,
 };
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName};
@@ -28,7 +28,7 @@ fn entry(name: &str, len: u64) -> EntryFacts {
     EntryFacts {
         name: name.to_owned(),
         kind: EntryKind::File,
-        access: Access::default(),
+        access: OwnerAndMode::default(),
         len,
         mtime_ns: 0,
         inode: 0,
@@ -42,8 +42,8 @@ pub(super) fn log_dir(path: &str, is_clean: bool, partitions: Vec<PartitionFacts
     LogDirFacts {
         path: PathBuf::from(path),
         has_logs: true,
-        state: DirState::Listed,
-        access: Access::default(),
+        state: DirListing::Listed,
+        access: OwnerAndMode::default(),
         volume: None,
         entries: marker.into_iter().collect(),
         meta: SmallFile::Missing,
@@ -60,7 +60,7 @@ pub(super) fn log(name: &str, recovery_point: i64, segments: &[u64]) -> Partitio
     PartitionFacts {
         dir_name: name.to_owned(),
         parsed: DirName::parse(name),
-        access: Access::default(),
+        access: OwnerAndMode::default(),
         unreadable: None,
         entries: entries.map(|(bytes, number)| entry(&format!("{:020}.log", number * 1000), *bytes)).collect(),
         metadata: SmallFile::Missing,

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::facts::{DirState, ExpectedMount, LockFacts, LogDirFacts, StartupFacts, VolumeBacking};
+use super::facts::{DirListing, ExpectedMount, LockFacts, LogDirFacts, StartupFacts, VolumeBacking};
 use super::identity::format_command;
 use super::problem::{Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::LOCK;
@@ -62,8 +62,8 @@ pub(super) fn mounts(facts: &StartupFacts) -> Vec<Problem> {
             continue;
         };
         let seen = match &dir.state {
-            DirState::Listed if dir.entries.is_empty() => "The mount point is empty",
-            DirState::Listed => "The files there are on the underlying volume",
+            DirListing::Listed if dir.entries.is_empty() => "The mount point is empty",
+            DirListing::Listed => "The files there are on the underlying volume",
             _ => "The log dir does not exist",
         };
         let cause = mount.error.as_ref().map_or_else(String::new, |error| format!(" ({error})"));
@@ -89,7 +89,7 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
     for dir in &facts.dirs {
         let off = offline(facts, &dir.path);
         let (at_boot, text, next) = match &dir.state {
-            DirState::Listed if dir.entries.is_empty() && !facts.config.is_kraft() => (
+            DirListing::Listed if dir.entries.is_empty() && !facts.config.is_kraft() => (
                 match facts.config.file {
                     Some(_) => StartupEffect::FailsLater,
                     None => StartupEffect::Exits,
@@ -97,11 +97,11 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
                 "The log dir is empty. Only a broker in ZooKeeper mode starts on it.".to_owned(),
                 "Check that its volume is mounted.".to_owned(),
             ),
-            DirState::Listed => {
+            DirListing::Listed => {
                 problems.extend(temporary(dir));
                 continue;
             }
-            DirState::Missing if facts.config.is_kraft() => (
+            DirListing::Missing if facts.config.is_kraft() => (
                 StartupEffect::Exits,
                 "The log dir does not exist. Kafka will exit with \"No `meta.properties` found\".".to_owned(),
                 format!(
@@ -110,17 +110,17 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
                     format_command(facts)
                 ),
             ),
-            DirState::Missing => (
+            DirListing::Missing => (
                 StartupEffect::FailsLater,
                 "The log dir does not exist. Kafka will create it at startup.".to_owned(),
                 "Check that its volume is mounted.".to_owned(),
             ),
-            DirState::NotADir => (
+            DirListing::NotADir => (
                 off,
                 format!("The log dir is not a directory. {}.", effect_text(off)),
                 "Check what is at this path.".to_owned(),
             ),
-            DirState::Unreadable(cause) => (
+            DirListing::Unreadable(cause) => (
                 off,
                 format!("{cause}. {}.", effect_text(off)),
                 format!(
@@ -235,7 +235,7 @@ pub(super) fn advice(facts: &StartupFacts) -> Vec<Problem> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::preflight::facts::VolumeFacts;
+    use crate::plan::preflight::facts::LogDirVolume;
     use crate::plan::preflight::testing::{facts, log_dir};
 
     #[test]
@@ -247,7 +247,7 @@ mod tests {
             ("rw", VolumeBacking::Elsewhere, vec!["locks and renames"]),
         ] {
             let mut dir = log_dir("/a", true, Vec::new());
-            dir.volume = Some(VolumeFacts {
+            dir.volume = Some(LogDirVolume {
                 device: 1,
                 mount_point: "/a".into(),
                 fs_type: String::new(),

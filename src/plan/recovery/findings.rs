@@ -2,8 +2,8 @@
 
 use crate::format::file_name::FileKind;
 use crate::format::quantity::{counted, size_text};
-use crate::log::{Finding, FindingCode, Piece, ScanStop, Searched, SegmentScan, Severity, TailReport};
-use crate::plan::LogConfig;
+use crate::log::{Finding, FindingCode, ScanStop, Searched, SegmentScan, Severity, SplitPiece, TailReport};
+use crate::plan::RecoveryConfig;
 use crate::terms::{CommandLine, Offset, Position};
 
 use super::state::name_of;
@@ -34,7 +34,7 @@ pub(super) fn zeros_under_marker(scan: &SegmentScan, file: &str) -> Option<Findi
 }
 
 /// Returns the finding for a segment that is truncated after its last valid batch.
-pub(super) fn cut(scan: &SegmentScan, file: &str, config: &LogConfig) -> Finding {
+pub(super) fn cut(scan: &SegmentScan, file: &str, config: &RecoveryConfig) -> Finding {
     let bytes = scan.file_len.saturating_sub(scan.valid_up_to.0);
     let tail = scan.tail.clone().unwrap_or_default();
     let has_valid_after = tail.good_batches > 0;
@@ -217,7 +217,7 @@ pub(super) fn offsets_go_back(scan: &SegmentScan, file: &str) -> (Finding, u64, 
 }
 
 /// Returns the finding for a segment that is split.
-pub(super) fn split(file: &str, pieces: &[Piece]) -> Finding {
+pub(super) fn split(file: &str, pieces: &[SplitPiece]) -> Finding {
     let bases: Vec<String> = pieces.iter().map(|piece| piece.base_offset.to_string()).collect();
     Finding::new(
         FindingCode::OffsetOverflow,

@@ -3,29 +3,27 @@
 
 use std::sync::Arc;
 
-use super::Recovery;
-use super::facts::{Interrupt, refused};
-use super::findings;
-use super::need::{Need, WalkRequest};
-use super::order::Order;
+use super::need::{Interrupt, Need, WalkRequest, refused};
 use super::producers::Producers;
-use super::state::{Phase, Segment, State, name_of};
+use super::state::{LoadedSegment, RecoveryPhase, RecoveryState, name_of};
+use super::steps::StepOrder;
 use super::truncate::Ends;
+use super::{Recovery, findings};
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT};
 use crate::format::{offset_index, time_index};
-use crate::log::{Finding, FindingCode, Lookup, OffsetSearch, ScanStop, Severity, WalkUntil};
+use crate::log::{Finding, FindingCode, OffsetLookup, OffsetSearch, ScanStop, Severity, WalkUntil};
 use crate::plan::virtual_dir::VirtualFile;
-use crate::plan::{Content, LossReason, OnLoss};
+use crate::plan::{LossReason, OnLoss, StepContent};
 use crate::terms::{Offset, Position};
 
 impl Recovery {
     /// Finds the log's end and rebuilds what depends on it.
-    pub(super) fn finish(&self, state: &mut State) -> Result<(), Interrupt> {
+    pub(super) fn finish(&self, state: &mut RecoveryState) -> Result<(), Interrupt> {
         let checkpointed_start = self.inputs.log_start_or_zero();
         let log_end = if self.is_delete {
             if state.segments.is_empty() {
-                state.dir.write(&name_of(Offset(0), FileKind::Log), Content::new(Vec::new()))?;
-                state.segments.insert(Offset(0), Segment { len: 0, next_offset: Some(Offset(0)) });
+                state.dir.write(&name_of(Offset(0), FileKind::Log), StepContent::new(Vec::new()))?;
+                state.segments.insert(Offset(0), LoadedSegment { len: 0, next_offset: Some(Offset(0)) });
             }
             Offset(0)
         } else {
@@ -53,13 +51,13 @@ impl Recovery {
         if is_cut && let Some(open) = producers.state.first_undecided_offset() {
             state.findings.push(findings::open_at_cut(open));
         }
-        state.phase = Phase::Compare;
+        state.phase = RecoveryPhase::Compare;
         Ok(())
     }
 
     /// Looks up the batch at the first unstable offset. Kafka does this even below the recovery point
     /// (`UnifiedLog.maybeIncrementFirstUnstableOffset`).
-    fn find_first_unstable(&self, state: &State, first: Offset, log_end: Offset) -> Result<(), Interrupt> {
+    fn find_first_unstable(&self, state: &RecoveryState, first: Offset, log_end: Offset) -> Result<(), Interrupt> {
         if self.inputs.checkpoint_io_error {
             return Err(refused(
                 "startup fails because a checkpoint of the log dir is malformed and this \
@@ -97,15 +95,15 @@ impl Recovery {
     }
 
     /// Writes the epoch file, if Kafka would have.
-    pub(super) fn write_epochs(state: &mut State) -> Result<(), Interrupt> {
+    pub(super) fn write_epochs(state: &mut RecoveryState) -> Result<(), Interrupt> {
         if state.epochs.is_written() {
-            state.dir.write(LEADER_EPOCH_CHECKPOINT, Content::new(state.epochs.to_checkpoint()))?;
+            state.dir.write(LEADER_EPOCH_CHECKPOINT, StepContent::new(state.epochs.to_checkpoint()))?;
         }
         Ok(())
     }
 
     /// Returns the log end offset. Like Kafka, deletes all segments if it is below the log start offset.
-    fn log_end(&self, state: &mut State, checkpointed_start: Offset) -> Result<Offset, Interrupt> {
+    fn log_end(&self, state: &mut RecoveryState, checkpointed_start: Offset) -> Result<Offset, Interrupt> {
         if let Some((base, segment)) = state.segments.iter().next_back().map(|(base, s)| (*base, s.clone())) {
             let end = match segment.next_offset {
                 Some(end) => end,
@@ -126,7 +124,7 @@ impl Recovery {
     }
 
     /// Deletes every segment, epoch and snapshot of a log that ends below its `start`.
-    pub(super) fn remove_segments(state: &mut State, producers: &mut Producers<'_>, start: Offset) {
+    pub(super) fn remove_segments(state: &mut RecoveryState, producers: &mut Producers<'_>, start: Offset) {
         let bases: Vec<Offset> = state.segments.keys().copied().collect();
         state.deleted_last = bases.last().copied();
         for base in bases {
@@ -136,22 +134,27 @@ impl Recovery {
         producers.truncate_fully(&state.listed_snapshots, &mut state.dir, start);
     }
 
-    pub(super) fn add_first_segment(&self, state: &mut State, start: Offset) -> Result<(), Interrupt> {
+    pub(super) fn add_first_segment(&self, state: &mut RecoveryState, start: Offset) -> Result<(), Interrupt> {
         for kind in [FileKind::Log, FileKind::Index, FileKind::TimeIndex] {
             let name = name_of(start, kind);
             if kind == FileKind::Log && self.inputs.config.preallocate {
                 let len = u64::try_from(self.inputs.config.segment_bytes).unwrap_or(0);
                 state.dir.allocate(&name, len)?;
             } else {
-                state.dir.write(&name, Content::new(Vec::new()))?;
+                state.dir.write(&name, StepContent::new(Vec::new()))?;
             }
         }
-        state.segments.insert(start, Segment { len: 0, next_offset: Some(start) });
+        state.segments.insert(start, LoadedSegment { len: 0, next_offset: Some(start) });
         Ok(())
     }
 
     /// Follows the last segment's headers from its last index entry on, as a clean load does.
-    fn walk_to_end(&self, state: &mut State, base: Offset, segment: &Segment) -> Result<Offset, Interrupt> {
+    fn walk_to_end(
+        &self,
+        state: &mut RecoveryState,
+        base: Offset,
+        segment: &LoadedSegment,
+    ) -> Result<Offset, Interrupt> {
         let index = name_of(base, FileKind::Index);
         let mut from = Position(0);
         let mut target = base;
@@ -162,7 +165,7 @@ impl Recovery {
         let file = name_of(base, FileKind::Log);
         let request = WalkRequest {
             log: state.log_part(base),
-            lookup: Lookup { offset: target, position: from },
+            lookup: OffsetLookup { offset: target, position: from },
             search: OffsetSearch::of(self.inputs.version),
             until: WalkUntil::End,
         };
@@ -204,7 +207,7 @@ impl Recovery {
     }
 
     /// Returns the name of the last segment's time index, if the log has lost its end and that index has not.
-    fn time_index_beyond(&self, state: &State, base: Offset, end: Offset) -> Result<Option<String>, Interrupt> {
+    fn time_index_beyond(&self, state: &RecoveryState, base: Offset, end: Offset) -> Result<Option<String>, Interrupt> {
         if self.inputs.recovery_point <= Some(end) {
             return Ok(None);
         }
@@ -221,7 +224,7 @@ impl Recovery {
     }
 
     /// Returns the end of a cleanly closed segment that lacks nothing.
-    fn end_of_intact_segment(&self, state: &mut State, base: Offset) -> Result<Option<Offset>, Interrupt> {
+    fn end_of_intact_segment(&self, state: &mut RecoveryState, base: Offset) -> Result<Option<Offset>, Interrupt> {
         if !self.checks_indexes() {
             return Ok(None);
         }
@@ -232,7 +235,7 @@ impl Recovery {
         Ok((is_intact && Some(scan.next_offset) == self.inputs.recovery_point).then_some(scan.next_offset))
     }
 
-    fn check_high_watermark(&self, state: &mut State, log_end: Offset) {
+    fn check_high_watermark(&self, state: &mut RecoveryState, log_end: Offset) {
         if let Some(high_watermark) = self.inputs.high_watermark
             && log_end < high_watermark
             && !self.is_delete
@@ -263,7 +266,7 @@ impl Recovery {
 
     /// Drops a planned write if the file already has the same bytes. Handles one file per call, so that each is freed
     /// before the next is read.
-    pub(super) fn compare(&self, state: &mut State) -> Result<(), Interrupt> {
+    pub(super) fn compare(&self, state: &mut RecoveryState) -> Result<(), Interrupt> {
         let next = state.dir.iter_after(state.compared.as_deref()).find_map(|(name, file)| match file {
             VirtualFile::New(content) if self.disk_len(name) == Some(content.len) => {
                 Some((name.to_owned(), content.clone()))
@@ -271,14 +274,14 @@ impl Recovery {
             _ => None,
         });
         let Some((name, content)) = next else {
-            state.phase = Phase::Done;
+            state.phase = RecoveryPhase::Done;
             return Ok(());
         };
         let same = match content.bytes.as_deref() {
             Some(bytes) => content.len == 0 || self.facts.file(&name)?.is_some_and(|disk| disk == bytes),
             None => false,
         };
-        if same && !Order::new(state, self.inputs.on_loss).is_removed_early(&name) {
+        if same && !StepOrder::new(state, self.inputs.on_loss).is_removed_early(&name) {
             state.dir.restore(&name, content.len);
         }
         state.compared = Some(name);

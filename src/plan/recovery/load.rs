@@ -1,18 +1,27 @@
-//! The first phases of a recovery: read the small files and open each segment (`LogLoader.load`, pass 4).
+//! The first phases of a recovery: read the small files and open each segment (`LogLoader.load`).
+//!
+//! Passes 1 to 3 handle temporary files, and compactions and splits that a crash interrupted. Pass 4 opens the
+//! segments.
 
 use std::sync::Arc;
 
-use super::facts::{Interrupt, refused};
+use super::finish::last_entry;
+use super::need::{Interrupt, Need, ScanRequest, SegmentLocation, WalkRequest, refused};
 use super::recover::Recovered;
-use super::state::{Phase, Segment, State, name_of};
+use super::state::{LoadedSegment, RecoveryPhase, RecoveryState, name_of};
 use super::{Recovery, producers};
 use crate::format::checkpoint::CheckpointFailure;
-use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile};
-use crate::format::partition_metadata::PartitionMetadata;
-use crate::format::{leader_epoch_checkpoint, time_index, txn_index};
-use crate::log::{Finding, FindingCode, LeaderEpochs, Severity};
-use crate::plan::{Content, SegmentSummary};
-use crate::terms::{KafkaVersion, Offset};
+use crate::format::file_name::{
+    FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile, SWAP_SUFFIX, leading_offset,
+    segment_file_name,
+};
+use crate::format::partition_metadata::PartitionMetadataFile;
+use crate::format::quantity::size_text;
+use crate::format::{leader_epoch_checkpoint, offset_index, time_index, txn_index};
+use crate::log::{Finding, FindingCode, LeaderEpochs, OffsetLookup, OffsetSearch, ScanStop, Severity, WalkUntil};
+use crate::plan::virtual_dir::VirtualFile;
+use crate::plan::{LossReason, SegmentSummary, StepContent};
+use crate::terms::{CommandLine, KafkaVersion, Offset, Position};
 
 /// Whether a segment has to be recovered as soon as it is opened.
 enum Broken {
@@ -23,7 +32,7 @@ enum Broken {
 
 impl Recovery {
     /// Reads the small files, removes temporary files and lists the segments.
-    pub(super) fn begin(&self, state: &mut State) -> Result<(), Interrupt> {
+    pub(super) fn begin(&self, state: &mut RecoveryState) -> Result<(), Interrupt> {
         self.check_partition_metadata(state)?;
         self.leave_swaps(state)?;
         self.load_epochs(state)?;
@@ -31,11 +40,11 @@ impl Recovery {
         self.remove_temporary(state)?;
         state.list_logs();
         drop_orphaned_indexes(state);
-        state.phase = Phase::Load(0);
+        state.phase = RecoveryPhase::Load(0);
         Ok(())
     }
 
-    fn check_partition_metadata(&self, state: &mut State) -> Result<(), Interrupt> {
+    fn check_partition_metadata(&self, state: &mut RecoveryState) -> Result<(), Interrupt> {
         if !state.dir.contains(PARTITION_METADATA) {
             let fate = if self.inputs.version >= KafkaVersion::new(3, 7, 1) {
                 "Kafka will treat the partition as a stray and rename its directory to -stray"
@@ -54,13 +63,13 @@ impl Recovery {
             return Ok(());
         }
         let bytes = self.facts.file(PARTITION_METADATA)?.unwrap_or_default();
-        PartitionMetadata::parse(bytes).map(drop).map_err(|error| {
+        PartitionMetadataFile::parse(bytes).map(drop).map_err(|error| {
             let fate = if error.is_fatal() { "startup fails" } else { "Kafka takes the log dir offline" };
             refused(format!("partition.metadata: {error}; {fate}"))
         })
     }
 
-    fn load_epochs(&self, state: &mut State) -> Result<(), Interrupt> {
+    fn load_epochs(&self, state: &mut RecoveryState) -> Result<(), Interrupt> {
         if !state.dir.contains(LEADER_EPOCH_CHECKPOINT) {
             // A partition without segments, such as one that was moved to the quarantine, has no epochs to lose.
             let mut names = self.listing.iter().map(|entry| &entry.stamp.name);
@@ -75,7 +84,7 @@ impl Recovery {
                 )
                 .file(LEADER_EPOCH_CHECKPOINT),
             );
-            state.dir.write(LEADER_EPOCH_CHECKPOINT, Content::new(Vec::new()))?;
+            state.dir.write(LEADER_EPOCH_CHECKPOINT, StepContent::new(Vec::new()))?;
             return Ok(());
         }
         let bytes = self.facts.file(LEADER_EPOCH_CHECKPOINT)?.unwrap_or_default();
@@ -93,19 +102,19 @@ impl Recovery {
 
     /// Opens the segment at index `place`. Scans it in full if its offset index is missing or its transaction index is
     /// corrupt.
-    pub(super) fn load_segment(&self, state: &mut State, place: usize) -> Result<(), Interrupt> {
+    pub(super) fn load_segment(&self, state: &mut RecoveryState, place: usize) -> Result<(), Interrupt> {
         let Some((base, name)) = state.log_files.get(place).cloned() else {
             state.phase = self.after_load(state);
             return Ok(());
         };
-        let len = state.dir.get(&name).map_or(0, crate::plan::virtual_dir::VirtualFile::len);
+        let len = state.dir.get(&name).map_or(0, VirtualFile::len);
         if name != name_of(base, FileKind::Log) {
             return Err(refused(format!("{name} is not Kafka's file name for base offset {base}")));
         }
         if len > i32::MAX as u64 {
             return Err(refused(format!("{name} has {len} bytes, above the segment limit of 2147483647")));
         }
-        let segment = Segment { len, next_offset: None };
+        let segment = LoadedSegment { len, next_offset: None };
         if !state.summaries.contains_key(&base) {
             state.summaries.insert(base, SegmentSummary::unread(base, len));
         }
@@ -141,7 +150,7 @@ impl Recovery {
         } else {
             state.segments.insert(base, segment);
         }
-        state.phase = Phase::Load(place + 1);
+        state.phase = RecoveryPhase::Load(place + 1);
         Ok(())
     }
 
@@ -156,11 +165,18 @@ impl Recovery {
         })
     }
 
-    /// Trims the preallocated time index of an unflushed segment if the damage is left in place, because no scan rebuilds
-    /// it then. Kafka would take the padding for the segment's newest timestamp, and retention would delete the segment.
+    /// Trims the preallocated time index of an unflushed segment if the damage is left in place, because no scan
+    /// rebuilds
+    /// it then. Kafka would take the padding for the segment's newest timestamp, and retention would delete the
+    /// segment.
     ///
     /// The offset index keeps its padding: its last entry may point past the damage, and Kafka would trust that entry.
-    fn trim_unscanned_time_index(&self, state: &mut State, base: Offset, place: usize) -> Result<(), Interrupt> {
+    fn trim_unscanned_time_index(
+        &self,
+        state: &mut RecoveryState,
+        base: Offset,
+        place: usize,
+    ) -> Result<(), Interrupt> {
         let Some(outcome) = &self.kafka_outcome else { return Ok(()) };
         if state.log_files.get(place + 1).is_some_and(|(next, _)| Some(*next) <= outcome.recovery_point) {
             return Ok(());
@@ -173,10 +189,10 @@ impl Recovery {
 
     /// Checks the time and transaction indexes of a segment that has an offset index. Returns whether it needs
     /// recovery.
-    fn load_side_indexes(&self, state: &mut State, base: Offset) -> Result<Broken, Interrupt> {
+    fn load_side_indexes(&self, state: &mut RecoveryState, base: Offset) -> Result<Broken, Interrupt> {
         let time = name_of(base, FileKind::TimeIndex);
         if !state.dir.contains(&time) {
-            state.dir.write(&time, Content::new(Vec::new()))?;
+            state.dir.write(&time, StepContent::new(Vec::new()))?;
             if base < self.inputs.recovery_point_or_zero() || self.inputs.is_clean() {
                 let text = "The time index is missing. Kafka will create an empty one and not rebuild it.";
                 state.findings.push(Finding::new(FindingCode::TimeIndexMissing, Severity::Warning, text).file(time));
@@ -221,18 +237,153 @@ impl Recovery {
     }
 
     /// Returns the phase that follows once all segments are open.
-    pub(super) fn after_load(&self, state: &mut State) -> Phase {
+    pub(super) fn after_load(&self, state: &mut RecoveryState) -> RecoveryPhase {
         if self.inputs.is_clean() || self.is_delete {
-            return Phase::Finish;
+            return RecoveryPhase::Finish;
         }
         let first = state.segments_from(self.inputs.recovery_point_or_zero()).next();
         state.first_read = first;
-        state.first_read.map_or(Phase::Finish, Phase::Recover)
+        state.first_read.map_or(RecoveryPhase::Finish, RecoveryPhase::Recover)
+    }
+
+    /// Removes temporary files and completes interrupted swaps.
+    fn remove_temporary(&self, state: &mut RecoveryState) -> Result<(), Interrupt> {
+        let names: Vec<String> = state.dir.names().map(str::to_owned).collect();
+        let mut cleaned = Vec::new();
+        let mut swaps = Vec::new();
+        for name in names {
+            match PartitionFile::parse(&name) {
+                PartitionFile::Deleted => {
+                    leftover(state, &name, "It is scheduled for deletion. Kafka will delete it at startup.");
+                }
+                PartitionFile::Cleaned { offset, .. } => cleaned.push((offset, name)),
+                PartitionFile::Swap { offset, kind } => swaps.push((offset, kind, name)),
+                PartitionFile::BadNumber => {
+                    return Err(refused(format!("the file name {name} has no offset where Kafka expects one")));
+                }
+                _ => {}
+            }
+        }
+        // Swaps are renamed from the last one down: a `.cleaned` below one says that the set is incomplete.
+        let incomplete_from = cleaned.iter().map(|(offset, _)| *offset).min().unwrap_or(Offset(i64::MAX));
+        for (_, _, name) in swaps.iter().filter(|(offset, _, _)| *offset >= incomplete_from) {
+            leftover(state, name, "It is part of an unfinished compaction or split. Kafka will delete it at startup.");
+            state.invalid_swaps.insert(name.clone());
+        }
+        for (_, name) in &cleaned {
+            leftover(state, name, "It is from an unfinished compaction or split. Kafka will delete it at startup.");
+        }
+        swaps.retain(|(offset, _, _)| *offset < incomplete_from);
+        if swaps.is_empty() {
+            return Ok(());
+        }
+        let mut range = (Offset(i64::MAX), Offset(i64::MIN));
+        for (base, _, name) in swaps.iter().filter(|(_, kind, _)| *kind == Some(FileKind::Log)) {
+            let end = self.swap_end(state, *base, name)?;
+            range = (range.0.min(*base), range.1.max(end));
+        }
+        state.swap_range = Some(range);
+        self.check_swaps(state, range)?;
+        replace_originals(state, range);
+        Ok(())
+    }
+
+    /// Returns the offset after the last batch of a `.log.swap` (`LogSegment.readNextOffset`).
+    fn swap_end(&self, state: &mut RecoveryState, base: Offset, name: &str) -> Result<Offset, Interrupt> {
+        let index = segment_file_name(base, FileKind::Index) + SWAP_SUFFIX;
+        let mut from = Position(0);
+        let mut target = base;
+        if state.dir.contains(&index) {
+            let bytes = self.bytes(state, &index)?;
+            (from, target) = last_entry(&bytes, base);
+        } else {
+            // Kafka creates the index at full size when it looks for the end, and then trusts its zeros.
+            let size = u64::try_from(self.inputs.config.segment_index_bytes).unwrap_or(0);
+            let entry_len = offset_index::ENTRY_LEN as u64;
+            state.dir.allocate(&index, size / entry_len * entry_len)?;
+        }
+        let len = state.dir.get(name).map_or(0, VirtualFile::len);
+        let request = WalkRequest {
+            log: SegmentLocation { file: name.to_owned(), start: 0, len },
+            lookup: OffsetLookup { offset: target, position: from },
+            search: OffsetSearch::of(self.inputs.version),
+            until: WalkUntil::End,
+        };
+        let walked = self.facts.walk(request)?;
+        match &walked.fatal {
+            Some(cause) => Err(refused(format!("{name}: {cause}"))),
+            None => Ok(walked.next_offset.unwrap_or(base)),
+        }
+    }
+
+    /// Reports data loss if a damaged swap would replace its originals. Kafka does not check this.
+    fn check_swaps(&self, state: &mut RecoveryState, range: (Offset, Offset)) -> Result<(), Interrupt> {
+        let logs: Vec<(Offset, String, u64)> = state
+            .dir
+            .iter()
+            .filter_map(|(name, file)| match PartitionFile::parse(name) {
+                PartitionFile::Swap { offset, kind: Some(FileKind::Log) } => {
+                    Some((offset, name.to_owned(), file.len()))
+                }
+                _ => None,
+            })
+            .collect();
+        let side = |base, kind| {
+            let name = segment_file_name(base, kind) + SWAP_SUFFIX;
+            state.dir.source(&name).map(str::to_owned)
+        };
+        let missing: Vec<ScanRequest> = logs
+            .iter()
+            .filter(|(base, _, _)| self.facts.scan(*base).is_none())
+            .map(|(base, name, len)| ScanRequest {
+                base_offset: *base,
+                log: SegmentLocation { file: name.clone(), start: 0, len: *len },
+                offset_index_file: side(*base, FileKind::Index),
+                time_index_file: side(*base, FileKind::TimeIndex),
+                limits: self.inputs.config.limits(),
+            })
+            .collect();
+        if !missing.is_empty() {
+            return Err(Interrupt::Need(Need::Scan(missing)));
+        }
+        let originals: u64 = state
+            .dir
+            .iter()
+            .filter(|(name, _)| is_original(name, range) && PartitionFile::parse(name).is_log())
+            .map(|(_, file)| file.len())
+            .sum();
+        for (base, name, _) in logs {
+            let Some(scan) = self.facts.scan(base) else {
+                continue;
+            };
+            if scan.stop != ScanStop::EndOfFile && originals > 0 {
+                state.findings.push(
+                    Finding::new(
+                        FindingCode::SwapIncomplete,
+                        Severity::Loss,
+                        format!(
+                            "Kafka would replace {} of original segments with this file, but its \
+                             valid batches end at byte {} of {}.",
+                            size_text(originals),
+                            scan.valid_up_to,
+                            scan.file_len
+                        ),
+                    )
+                    .file(name)
+                    .at(scan.valid_up_to)
+                    .offset(scan.next_offset)
+                    .loses(originals, None)
+                    .next(format!("Run {} to list the repairs, each with its command.", CommandLine::recover())),
+                );
+                state.loss.add(LossReason::SwapIncomplete, originals, None);
+            }
+        }
+        Ok(())
     }
 }
 
 /// Removes indexes without a `.log`.
-fn drop_orphaned_indexes(state: &mut State) {
+fn drop_orphaned_indexes(state: &mut RecoveryState) {
     let orphans: Vec<String> = state
         .dir
         .names()
@@ -250,4 +401,34 @@ fn drop_orphaned_indexes(state: &mut State) {
         state.findings.push(Finding::new(FindingCode::IndexOrphaned, Severity::Warning, text).file(name.clone()));
         state.dir.remove(&name);
     }
+}
+
+fn leftover(state: &mut RecoveryState, name: &str, what: &str) {
+    state.findings.push(
+        Finding::new(FindingCode::Leftover, Severity::Routine, format!("Stale file. {what}")).file(name.to_owned()),
+    );
+    state.dir.remove(name);
+}
+
+/// Returns whether completing a swap over this offset range removes the file.
+fn is_original(name: &str, range: (Offset, Offset)) -> bool {
+    !name.ends_with(SWAP_SUFFIX) && leading_offset(name).is_some_and(|offset| range.0 <= offset && offset < range.1)
+}
+
+/// Removes the original segments and renames the swaps to their final names.
+fn replace_originals(state: &mut RecoveryState, range: (Offset, Offset)) {
+    let names: Vec<String> = state.dir.names().map(str::to_owned).collect();
+    for name in names.iter().filter(|name| is_original(name, range)) {
+        state.dir.remove(name);
+    }
+    for name in &names {
+        if let Some(to) = name.strip_suffix(SWAP_SUFFIX) {
+            state.dir.rename(name, to);
+        }
+    }
+    let text = "A compaction or split was interrupted in its last step. Kafka will complete it at \
+         startup and delete the original segments in its offset range.";
+    let finding = Finding::new(FindingCode::Leftover, Severity::Routine, text);
+    let finding = if range.0 < range.1 { finding.offset(range.0) } else { finding };
+    state.findings.push(finding);
 }

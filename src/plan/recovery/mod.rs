@@ -4,40 +4,44 @@
 //! and calls `next` again, until the result is [`Need::Done`].
 //!
 //! The work is divided into phases. A phase that lacks data is rolled back, and runs again once the data is supplied.
+//!
+//! The recovery of Kafka 2.8 (`Log.scala`) differs from that of 3.0 and later (`LogLoader`):
+//!
+//! | Step | 2.8 | Later |
+//! |---|---|---|
+//! | A segment is scanned because of its index | Adds no leader epochs | Adds them |
+//! | Leader epochs are trimmed from the start | To the first segment, if later | To the checkpointed log start offset |
+//! | A truncation deletes a segment | Its snapshot stays for `file.delete.delay.ms` | Its snapshot is deleted |
+//! | A `.swap` file exists | Scans it and rebuilds its indexes. krescue leaves this to the broker | Renames it |
 
-mod decide;
-mod facts;
+pub(crate) mod decide;
 mod findings;
 mod finish;
-mod kafka_2;
 mod load;
 mod need;
-mod order;
 mod producers;
 mod recover;
-pub(crate) mod refetch;
-mod split;
 mod state;
 mod steps;
-mod swap;
 mod truncate;
-
-pub(crate) use need::{CutRequest, LookupRequest, ReplayRequest, ScanRequest, SplitRequest, WalkRequest};
-pub use need::{LogPart, Need};
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
 
 use decide::KafkaOutcome;
-use facts::{Facts, Interrupt};
-use state::{Phase, State};
+use state::{RecoveryPhase, RecoveryState};
 
+use self::need::{Interrupt, SuppliedFacts};
 use super::virtual_dir::{DirEntry, VirtualDir, VirtualFile};
 use super::{OnLoss, PartitionPlan, RecoveryInputs, Verdict};
-use crate::format::file_name::DirName;
-use crate::log::{CutFound, Finding, FindingCode, Replayed, SegmentScan, Severity, Split, Walked};
+use crate::format::file_name::{DirName, SWAP_SUFFIX};
+use crate::log::{CutFound, Finding, FindingCode, ReplayedEvents, SegmentScan, SegmentSplit, Severity, WalkedEnd};
 use crate::plan::copy_proof::CopyProof;
 use crate::terms::{Order, Position};
+
+pub(crate) use need::{CutRequest, LookupRequest, ReplayRequest, ScanRequest, SplitRequest, WalkRequest};
+
+pub use need::{Need, SegmentLocation};
 
 /// The recovery of one log, from a listing of its dir to its plan.
 #[derive(Debug)]
@@ -55,10 +59,10 @@ pub struct Recovery {
     /// Sorted by name.
     listing: Vec<DirEntry>,
     inputs: RecoveryInputs,
-    facts: Facts,
+    facts: SuppliedFacts,
     /// The data that the interrupted phase needs before it runs again.
     pending: VecDeque<Need>,
-    state: State,
+    state: RecoveryState,
     stopped: Option<Verdict>,
     /// The result of Kafka's own recovery. Set only when planning restarts to leave the damage in place.
     kafka_outcome: Option<KafkaOutcome>,
@@ -76,24 +80,26 @@ impl Recovery {
             lost_tails: Vec::new(),
             proof: None,
             scans_ahead: recover::SCANS_AHEAD,
-            state: State::new(VirtualDir::new(&listing)),
+            state: RecoveryState::new(VirtualDir::new(&listing)),
             dir_name,
             listing,
             inputs,
-            facts: Facts::default(),
+            facts: SuppliedFacts::default(),
             pending: VecDeque::new(),
             stopped: None,
             kafka_outcome: None,
         }
     }
 
-    /// Sets whether the topic uses tiered storage. Its log then starts at the checkpoint, before the first local segment.
+    /// Sets whether the topic uses tiered storage. Its log then starts at the checkpoint, before the first local
+    /// segment.
     #[must_use]
     pub(crate) fn tiered(self, is_tiered: bool) -> Self {
         Self { is_tiered, ..self }
     }
 
-    /// Sets whether cutting a corrupt or torn batch below the high watermark needs a decision, like cutting valid records.
+    /// Sets whether cutting a corrupt or torn batch below the high watermark needs a decision, like cutting valid
+    /// records.
     #[must_use]
     pub(crate) fn protecting_acknowledged(self, protects_acknowledged: bool) -> Self {
         Self { protects_acknowledged, ..self }
@@ -119,24 +125,24 @@ impl Recovery {
     )]
     pub fn next(&mut self) -> Need {
         // A phase borrows `self` while it mutates the state, so the state is swapped out for each phase.
-        let mut state = State::new(VirtualDir::default());
-        while self.stopped.is_none() && self.state.phase != Phase::Done {
+        let mut state = RecoveryState::new(VirtualDir::default());
+        while self.stopped.is_none() && self.state.phase != RecoveryPhase::Done {
             if let Some(need) = self.next_pending() {
                 return need;
             }
-            if self.state.phase == Phase::Compare && self.must_replan_to_leave() {
+            if self.state.phase == RecoveryPhase::Compare && self.must_replan_to_leave() {
                 self.replan_to_leave();
             }
             std::mem::swap(&mut self.state, &mut state);
             let mark = state.mark();
             let phase = state.phase;
             let result = match phase {
-                Phase::Begin => self.begin(&mut state),
-                Phase::Load(place) => self.load_segment(&mut state, place),
-                Phase::Recover(base) => self.recover_next(&mut state, base),
-                Phase::Finish => self.finish(&mut state),
-                Phase::Compare => self.compare(&mut state),
-                Phase::Done => Ok(()),
+                RecoveryPhase::Begin => self.begin(&mut state),
+                RecoveryPhase::Load(place) => self.load_segment(&mut state, place),
+                RecoveryPhase::Recover(base) => self.recover_next(&mut state, base),
+                RecoveryPhase::Finish => self.finish(&mut state),
+                RecoveryPhase::Compare => self.compare(&mut state),
+                RecoveryPhase::Done => Ok(()),
             };
             if matches!(result, Err(Interrupt::Need(_) | Interrupt::Needs(_))) {
                 state.roll_back(mark);
@@ -156,14 +162,14 @@ impl Recovery {
                 Err(Interrupt::Stop(verdict)) => self.stopped = Some(verdict),
             }
             match phase {
-                Phase::Recover(base) => self.facts.forget_scan(base),
-                Phase::Load(place) => {
+                RecoveryPhase::Recover(base) => self.facts.forget_scan(base),
+                RecoveryPhase::Load(place) => {
                     if let Some((base, _)) = self.state.log_files.get(place) {
                         self.facts.put_aside(*base);
                     }
                     self.facts.forget_files();
                 }
-                Phase::Compare => self.facts.forget_files(),
+                RecoveryPhase::Compare => self.facts.forget_files(),
                 _ => {}
             }
         }
@@ -186,7 +192,7 @@ impl Recovery {
     }
 
     /// Returns the contents of a file in the virtual dir, or no bytes if it does not exist.
-    fn bytes(&self, state: &State, name: &str) -> Result<Cow<'_, [u8]>, Interrupt> {
+    fn bytes(&self, state: &RecoveryState, name: &str) -> Result<Cow<'_, [u8]>, Interrupt> {
         match state.dir.get(name) {
             Some(VirtualFile::New(content)) => Ok(Cow::Owned(content.bytes.as_deref().unwrap_or_default().to_vec())),
             Some(VirtualFile::Zeros(len)) => Ok(Cow::Owned(vec![0; usize::try_from(*len).unwrap_or(0)])),
@@ -220,7 +226,7 @@ impl Recovery {
     }
 
     /// Answers [`Need::Replay`].
-    pub fn supply_replay(&mut self, request: &ReplayRequest, replayed: Replayed) {
+    pub fn supply_replay(&mut self, request: &ReplayRequest, replayed: ReplayedEvents) {
         if replayed.fatal.is_some() {
             // Kafka stops here, so the later segments are not needed.
             self.pending.clear();
@@ -229,7 +235,7 @@ impl Recovery {
     }
 
     /// Answers [`Need::Walk`].
-    pub fn supply_walk(&mut self, request: &WalkRequest, walked: Walked) {
+    pub fn supply_walk(&mut self, request: &WalkRequest, walked: WalkedEnd) {
         self.facts.add_walk(request, walked);
     }
 
@@ -244,7 +250,7 @@ impl Recovery {
     }
 
     /// Answers [`Need::Split`].
-    pub fn supply_split(&mut self, request: &SplitRequest, split: Split) {
+    pub fn supply_split(&mut self, request: &SplitRequest, split: SegmentSplit) {
         self.facts.add_split(request, split);
     }
 
@@ -309,6 +315,35 @@ impl Recovery {
             scan_bytes: self.state.scan_bytes,
             stamps: self.listing.into_iter().map(|entry| entry.stamp).collect(),
         }
+    }
+
+    fn is_kafka_2(&self) -> bool {
+        self.inputs.version.major < 3
+    }
+
+    /// Returns a `.swap` file because of which the partition is left to the broker.
+    fn swap_left_to_broker(&self) -> Option<&str> {
+        let mut names = self.listing.iter().map(|entry| entry.stamp.name.as_str());
+        names.find(|name| self.is_kafka_2() && name.ends_with(SWAP_SUFFIX))
+    }
+
+    /// Stops the recovery of a partition that is left to the broker.
+    fn leave_swaps(&self, state: &mut RecoveryState) -> Result<(), Interrupt> {
+        let Some(name) = self.swap_left_to_broker() else {
+            return Ok(());
+        };
+        let version = self.inputs.version;
+        let why = format!("Kafka {version} must complete an interrupted compaction or split itself");
+        if self.inputs.truncation.is_some() {
+            let cause = format!("{why} first ({name})");
+            return Err(Interrupt::Stop(Verdict::Refused { cause }));
+        }
+        let text =
+            format!("{why}. krescue leaves the partition unchanged, and did not check what startup will truncate.");
+        let finding = Finding::new(FindingCode::NotLookedAt, Severity::Warning, text);
+        let next = "To keep a backup, copy the partition directory before you start the broker.";
+        state.findings.push(finding.file(name).next(next));
+        Err(Interrupt::Stop(Verdict::Skipped { why }))
     }
 }
 

@@ -1,11 +1,19 @@
-//! The read requests that the recovery state machine sends to its caller.
+//! The read requests that the recovery state machine sends to its caller, and the answers that the caller has supplied.
 
-use crate::log::{Lookup, OffsetSearch, SegmentLimits, SplitIndexing, WalkUntil};
+use foldhash::HashMap;
+
+use crate::format::file_name::LEADER_EPOCH_CHECKPOINT;
+use crate::log::{
+    CutFound, OffsetLookup, OffsetSearch, ReplayedEvents, SegmentLimits, SegmentScan, SegmentSplit, SplitIndexing,
+    WalkUntil, WalkedEnd,
+};
+use crate::plan::Verdict;
+use crate::plan::virtual_dir::NotAFile;
 use crate::terms::{Offset, Position};
 
 /// The location of a segment's bytes: a whole `.log`, or the range that a split turns into a segment.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub struct LogPart {
+pub struct SegmentLocation {
     pub file: String,
     /// The start position in the file, in bytes.
     pub start: u64,
@@ -17,7 +25,7 @@ pub struct LogPart {
 pub struct ScanRequest {
     pub base_offset: Offset,
     /// The bytes to scan.
-    pub log: LogPart,
+    pub log: SegmentLocation,
     /// The file on disk that the rebuilt offset index may equal.
     pub offset_index_file: Option<String>,
     /// The file on disk that the rebuilt time index may equal.
@@ -30,11 +38,11 @@ pub struct ScanRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct ReplayRequest {
     /// The bytes to replay.
-    pub log: LogPart,
+    pub log: SegmentLocation,
     /// The first offset. The batch that contains it is replayed in full.
-    pub from: Lookup,
+    pub from: OffsetLookup,
     /// The end offset (exclusive). The batch that contains it is not replayed.
-    pub to: Option<Lookup>,
+    pub to: Option<OffsetLookup>,
     pub search: OffsetSearch,
 }
 
@@ -42,9 +50,9 @@ pub struct ReplayRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct WalkRequest {
     /// The bytes to read.
-    pub log: LogPart,
+    pub log: SegmentLocation,
     /// The offset to look for first.
-    pub lookup: Lookup,
+    pub lookup: OffsetLookup,
     pub search: OffsetSearch,
     /// The condition that ends the walk.
     pub until: WalkUntil,
@@ -54,7 +62,7 @@ pub struct WalkRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct CutRequest {
     /// The bytes to search.
-    pub log: LogPart,
+    pub log: SegmentLocation,
     /// The position of the batch at which the search starts.
     pub from: Position,
     /// The position of the first batch whose timestamp is considered.
@@ -79,7 +87,7 @@ pub struct LookupRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct SplitRequest {
     /// The bytes to split.
-    pub log: LogPart,
+    pub log: SegmentLocation,
     /// The settings that determine the index entries.
     pub limits: SegmentLimits,
     /// How often Kafka adds index entries while it splits.
@@ -109,4 +117,150 @@ pub enum Need {
     Split(SplitRequest),
     /// Nothing more is needed: the plan is complete.
     Done,
+}
+
+/// The reason why a phase stopped early.
+#[derive(Debug)]
+pub(super) enum Interrupt {
+    /// The phase needs data from the caller.
+    Need(Need),
+    /// The phase needs all of this data, and runs again only when it is complete. Each scan is an item of its own.
+    Needs(Vec<Need>),
+    /// Planning ends with this verdict, and the log stays unchanged.
+    Stop(Verdict),
+}
+
+/// Returns the interrupt for a log that Kafka cannot load.
+pub(super) fn refused(cause: impl Into<String>) -> Interrupt {
+    Interrupt::Stop(Verdict::Refused { cause: cause.into() })
+}
+
+impl From<NotAFile> for Interrupt {
+    fn from(NotAFile(name): NotAFile) -> Self {
+        refused(format!(
+            "{name} must be written but is not a regular file: Kafka 3.x takes the log dir \
+             offline, and 4.x empties the segment"
+        ))
+    }
+}
+
+/// The answers to the machine's needs.
+#[derive(Debug, Default)]
+pub(super) struct SuppliedFacts {
+    files: HashMap<String, Option<Vec<u8>>>,
+    scans: HashMap<Offset, SegmentScan>,
+    /// The memory of the producer events in the scans that were put aside.
+    kept_bytes: usize,
+    replays: HashMap<ReplayRequest, ReplayedEvents>,
+    lookups: HashMap<LookupRequest, Position>,
+    walks: HashMap<WalkRequest, WalkedEnd>,
+    cuts: HashMap<CutRequest, CutFound>,
+    splits: HashMap<SplitRequest, SegmentSplit>,
+}
+
+impl SuppliedFacts {
+    pub(super) fn add_file(&mut self, file: &str, bytes: Option<Vec<u8>>) {
+        self.files.insert(file.to_owned(), bytes);
+    }
+
+    pub(super) fn add_scan(&mut self, scan: SegmentScan) {
+        self.scans.insert(scan.base_offset, scan);
+    }
+
+    pub(super) fn add_replay(&mut self, request: &ReplayRequest, replayed: ReplayedEvents) {
+        self.replays.insert(request.clone(), replayed);
+    }
+
+    pub(super) fn add_walk(&mut self, request: &WalkRequest, walked: WalkedEnd) {
+        self.walks.insert(request.clone(), walked);
+    }
+
+    pub(super) fn add_cut(&mut self, request: &CutRequest, found: CutFound) {
+        self.cuts.insert(request.clone(), found);
+    }
+
+    pub(super) fn cut(&self, request: CutRequest) -> Result<&CutFound, Interrupt> {
+        self.cuts.get(&request).ok_or(Interrupt::Need(Need::Cut(request)))
+    }
+
+    pub(super) fn add_lookup(&mut self, request: &LookupRequest, position: Position) {
+        self.lookups.insert(request.clone(), position);
+    }
+
+    pub(super) fn add_split(&mut self, request: &SplitRequest, split: SegmentSplit) {
+        self.splits.insert(request.clone(), split);
+    }
+
+    /// Returns a file's bytes; `None` if it is gone from disk.
+    pub(super) fn file(&self, file: &str) -> Result<Option<&[u8]>, Interrupt> {
+        match self.files.get(file) {
+            Some(bytes) => Ok(bytes.as_deref()),
+            None => Err(Interrupt::Need(Need::Read { file: file.to_owned() })),
+        }
+    }
+
+    pub(super) fn scan(&self, base_offset: Offset) -> Option<&SegmentScan> {
+        self.scans.get(&base_offset)
+    }
+
+    pub(super) fn replay(&self, request: ReplayRequest) -> Result<&ReplayedEvents, Interrupt> {
+        self.replays.get(&request).ok_or(Interrupt::Need(Need::Replay(request)))
+    }
+
+    pub(super) fn walk(&self, request: WalkRequest) -> Result<&WalkedEnd, Interrupt> {
+        match self.walks.get(&request) {
+            Some(walked) => Ok(walked),
+            None => Err(Interrupt::Need(Need::Walk(request))),
+        }
+    }
+
+    pub(super) fn lookup(&self, request: LookupRequest) -> Result<Position, Interrupt> {
+        match self.lookups.get(&request) {
+            Some(position) => Ok(*position),
+            None => Err(Interrupt::Need(Need::Lookup(request))),
+        }
+    }
+
+    pub(super) fn split(&self, request: SplitRequest) -> Result<&SegmentSplit, Interrupt> {
+        match self.splits.get(&request) {
+            Some(split) => Ok(split),
+            None => Err(Interrupt::Need(Need::Split(request))),
+        }
+    }
+
+    /// Checks whether `need`, an item of [`Interrupt::Needs`], is answered.
+    pub(super) fn answers(&self, need: &Need) -> bool {
+        match need {
+            Need::Read { file } => self.files.contains_key(file),
+            Need::Lookup(request) => self.lookups.contains_key(request),
+            Need::Scan(requests) => requests.iter().all(|request| self.scans.contains_key(&request.base_offset)),
+            Need::Replay(request) => self.replays.contains_key(request),
+            Need::Walk(request) => self.walks.contains_key(request),
+            Need::Cut(request) => self.cuts.contains_key(request),
+            Need::Split(request) => self.splits.contains_key(request),
+            Need::Done => true,
+        }
+    }
+
+    /// Limits the memory of a scan that is kept for a later phase. That phase replays the events that were dropped.
+    pub(super) fn put_aside(&mut self, base_offset: Offset) {
+        const MAX_KEPT_BYTES: usize = 5 << 20;
+        if let Some(scan) = self.scans.get_mut(&base_offset) {
+            if self.kept_bytes + scan.producer_bytes() > MAX_KEPT_BYTES {
+                (scan.producers, scan.signs.aborts) = (None, None);
+            }
+            self.kept_bytes += scan.producer_bytes();
+        }
+    }
+
+    /// Drops a scan that was consumed, to bound the memory for a long log.
+    pub(super) fn forget_scan(&mut self, base_offset: Offset) {
+        self.scans.remove(&base_offset);
+        self.replays.clear();
+    }
+
+    /// Drops the file contents, except the leader epoch checkpoint, which is small and needed again.
+    pub(super) fn forget_files(&mut self) {
+        self.files.retain(|name, _| name == LEADER_EPOCH_CHECKPOINT);
+    }
 }

@@ -3,15 +3,14 @@
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
 
-use super::facts::{Facts, Interrupt, refused};
-use super::need::{Need, ReplayRequest};
-use super::state::{State, name_of};
+use super::need::{Interrupt, Need, ReplayRequest, SuppliedFacts, refused};
+use super::state::{RecoveryState, name_of};
 use crate::format::file_name::FileKind;
 use crate::format::producer_snapshot;
 use crate::format::quantity::size_text;
-use crate::log::{Finding, FindingCode, OffsetSearch, ProducerState, Replayed, Severity};
+use crate::log::{Finding, FindingCode, OffsetSearch, ProducerState, ReplayedEvents, Severity};
 use crate::plan::virtual_dir::{VirtualDir, VirtualFile};
-use crate::plan::{Content, RecoveryInputs};
+use crate::plan::{RecoveryInputs, StepContent};
 use crate::terms::Offset;
 
 /// One instance of Kafka's `ProducerStateManager`. Each recovered segment has its own, and the log creates another at
@@ -19,7 +18,7 @@ use crate::terms::Offset;
 #[derive(Debug, Clone)]
 pub(super) struct Producers<'a> {
     inputs: &'a RecoveryInputs,
-    facts: &'a Facts,
+    facts: &'a SuppliedFacts,
     pub(super) state: ProducerState,
     /// The snapshots that this manager knows in addition to [`VirtualDir::snapshots`]. Listing those too for each
     /// recovered segment would take quadratic time.
@@ -47,7 +46,11 @@ fn list_odd_snapshots(dir: &VirtualDir) -> Result<BTreeSet<Offset>, Interrupt> {
 }
 
 impl<'a> Producers<'a> {
-    pub(super) fn open(inputs: &'a RecoveryInputs, facts: &'a Facts, dir: &VirtualDir) -> Result<Self, Interrupt> {
+    pub(super) fn open(
+        inputs: &'a RecoveryInputs,
+        facts: &'a SuppliedFacts,
+        dir: &VirtualDir,
+    ) -> Result<Self, Interrupt> {
         Ok(Self {
             inputs,
             facts,
@@ -74,7 +77,7 @@ impl<'a> Producers<'a> {
             return Ok(());
         }
         let bytes = producer_snapshot::encode(&self.state.snapshot());
-        dir.write(&name_of(self.map_end, FileKind::Snapshot), Content::new(bytes))?;
+        dir.write(&name_of(self.map_end, FileKind::Snapshot), StepContent::new(bytes))?;
         self.snapshots.insert(self.map_end);
         self.snapshot_end = self.map_end;
         Ok(())
@@ -83,7 +86,7 @@ impl<'a> Producers<'a> {
     /// Brings the state to `target` (`UnifiedLog.rebuildProducerState`).
     pub(super) fn rebuild(
         &mut self,
-        state: &mut State,
+        state: &mut RecoveryState,
         log_start: Offset,
         target: Offset,
         from_clean_stop: bool,
@@ -123,7 +126,7 @@ impl<'a> Producers<'a> {
     /// otherwise start again for each segment.
     fn request_replays(
         &self,
-        state: &State,
+        state: &RecoveryState,
         segments: impl Iterator<Item = (Offset, (Offset, Option<Offset>))>,
     ) -> Result<(), Interrupt> {
         let mut needs: Vec<Need> = Vec::new();
@@ -140,11 +143,11 @@ impl<'a> Producers<'a> {
 
     fn replayed(
         &self,
-        state: &State,
+        state: &RecoveryState,
         base: Offset,
         from: Offset,
         to: Option<Offset>,
-    ) -> Result<&'a Replayed, Interrupt> {
+    ) -> Result<&'a ReplayedEvents, Interrupt> {
         let look_up = |offset| state.look_up(self.facts, base, offset);
         self.facts.replay(ReplayRequest {
             log: state.log_part(base),
@@ -154,7 +157,13 @@ impl<'a> Producers<'a> {
         })
     }
 
-    fn replay(&mut self, state: &State, base: Offset, from: Offset, to: Option<Offset>) -> Result<(), Interrupt> {
+    fn replay(
+        &mut self,
+        state: &RecoveryState,
+        base: Offset,
+        from: Offset,
+        to: Option<Offset>,
+    ) -> Result<(), Interrupt> {
         let file = name_of(base, FileKind::Log);
         let replayed = self.replayed(state, base, from, to)?;
         if let Some(cause) = &replayed.fatal {
@@ -163,7 +172,12 @@ impl<'a> Producers<'a> {
         self.state.apply_group(&replayed.events).map_err(|cause| refused(format!("{file}: {cause}")))
     }
 
-    fn truncate_and_reload(&mut self, state: &mut State, log_start: Offset, log_end: Offset) -> Result<(), Interrupt> {
+    fn truncate_and_reload(
+        &mut self,
+        state: &mut RecoveryState,
+        log_start: Offset,
+        log_end: Offset,
+    ) -> Result<(), Interrupt> {
         let is_kept = |offset: &Offset| *offset <= log_end && *offset > log_start;
         let mut gone: Vec<Offset> = state.dir.snapshots(..=log_start).collect();
         gone.extend(state.dir.snapshots((Excluded(log_end), Unbounded)));
@@ -180,7 +194,7 @@ impl<'a> Producers<'a> {
     }
 
     /// Loads the newest snapshot that decodes; removes those that do not (`loadFromSnapshot`).
-    fn load_newest(&mut self, state: &mut State, log_start: Offset) -> Result<(), Interrupt> {
+    fn load_newest(&mut self, state: &mut RecoveryState, log_start: Offset) -> Result<(), Interrupt> {
         self.state.clear();
         let mut corrupt = 0;
         let mut replayed = ReplayedBytes::default();
@@ -230,7 +244,7 @@ impl<'a> Producers<'a> {
 
     /// Removes snapshots that belong to no segment, except the highest if it is after the last segment's base offset
     /// (`removeStraySnapshots`).
-    pub(super) fn remove_stray(&mut self, state: &mut State) -> Result<(), Interrupt> {
+    pub(super) fn remove_stray(&mut self, state: &mut RecoveryState) -> Result<(), Interrupt> {
         self.snapshots = list_snapshots(&state.dir)?;
         let last_base = state.segments.keys().next_back().copied();
         let mut strays: Vec<Offset> =
@@ -260,7 +274,7 @@ impl<'a> Producers<'a> {
 
 /// Adds the `count` newest snapshots to a request. The phase starts again after each answer, so a run of corrupt
 /// snapshots must be read in growing batches.
-fn with_older_snapshots(interrupt: Interrupt, state: &State, count: usize) -> Interrupt {
+fn with_older_snapshots(interrupt: Interrupt, state: &RecoveryState, count: usize) -> Interrupt {
     let Interrupt::Need(first) = interrupt else {
         return interrupt;
     };
@@ -280,7 +294,7 @@ struct ReplayedBytes {
 }
 
 impl ReplayedBytes {
-    fn extend_to(&mut self, state: &State, from: Offset) -> u64 {
+    fn extend_to(&mut self, state: &RecoveryState, from: Offset) -> u64 {
         let counted = self.first;
         let bases = state.segments_from(from);
         for base in bases.take_while(|base| counted.is_none_or(|counted| *base < counted)) {

@@ -1,17 +1,24 @@
 //! Scans segments and truncates the log at the first damage (`LogLoader.recoverLog`, `recoverSegment`).
+//!
+//! A segment whose offsets span more than 2^31 is split (`LogLoader.retryOnOffsetOverflow`,
+//! `LocalLog.splitOverflowedSegment`).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::Recovery;
-use super::facts::{Interrupt, refused};
-use super::findings;
-use super::need::{Need, ReplayRequest, ScanRequest};
+use super::finish::last_entry;
+use super::need::{Interrupt, Need, ReplayRequest, ScanRequest, SegmentLocation, SplitRequest, WalkRequest, refused};
 use super::producers::Producers;
-use super::state::{Phase, Segment, State, name_of};
+use super::state::{LoadedSegment, RecoveryPhase, RecoveryState, name_of};
+use super::{Recovery, findings};
 use crate::format::file_name::FileKind;
 use crate::format::txn_index::AbortedTxn;
-use crate::log::{Lookup, OffsetSearch, RebuiltIndex, ScanStop, SegmentScan};
-use crate::plan::{Content, LossReason, OnLoss};
+use crate::format::{offset_index, time_index};
+use crate::log::{
+    OffsetLookup, OffsetSearch, RebuiltIndex, ScanStop, SegmentScan, SplitIndexing, SplitPiece, WalkUntil,
+};
+use crate::plan::virtual_dir::VirtualFile;
+use crate::plan::{LossReason, OnLoss, SegmentSummary, StepContent};
 use crate::terms::{Offset, Position};
 
 /// The number of upcoming segments in a scan request. It exceeds the number that any caller scans in parallel.
@@ -20,7 +27,7 @@ pub(super) const SCANS_AHEAD: usize = 32;
 /// The result of recovering a segment.
 pub(super) enum Recovered {
     /// The segment ends at its last valid batch.
-    Segment(Segment),
+    Segment(LoadedSegment),
     /// Kafka would empty the segment. The value is its original length.
     OffsetsGoBack(u64),
     /// A batch ends at this offset, which does not fit the segment.
@@ -30,9 +37,9 @@ pub(super) enum Recovered {
 impl Recovery {
     /// Recovers the unflushed segment `base`. If it is truncated, the later segments are deleted, unless the decision
     /// keeps them.
-    pub(super) fn recover_next(&self, state: &mut State, base: Offset) -> Result<(), Interrupt> {
+    pub(super) fn recover_next(&self, state: &mut RecoveryState, base: Offset) -> Result<(), Interrupt> {
         let Some(segment) = state.segments.get(&base).cloned() else {
-            state.phase = Phase::Finish;
+            state.phase = RecoveryPhase::Finish;
             return Ok(());
         };
         let len = segment.len;
@@ -55,27 +62,27 @@ impl Recovery {
             self.note_kept_later(state, base);
         } else if truncated {
             self.drop_later_segments(state, base)?;
-            state.phase = Phase::Finish;
+            state.phase = RecoveryPhase::Finish;
             return Ok(());
         }
         let next = state.segments.range((std::ops::Bound::Excluded(base), std::ops::Bound::Unbounded)).next();
-        state.phase = next.map_or(Phase::Finish, |(base, _)| Phase::Recover(*base));
+        state.phase = next.map_or(RecoveryPhase::Finish, |(base, _)| RecoveryPhase::Recover(*base));
         Ok(())
     }
 
     /// Reads one segment in full and applies what recovery does with it.
     pub(super) fn recover_segment(
         &self,
-        state: &mut State,
+        state: &mut RecoveryState,
         base: Offset,
-        segment: &Segment,
+        segment: &LoadedSegment,
     ) -> Result<Recovered, Interrupt> {
         let scan = self.scan(state, base)?;
         let log_start = self.inputs.log_start_or_zero();
         let mut producers = Producers::open(&self.inputs, &self.facts, &state.dir)?;
         producers.rebuild(state, log_start, base, false)?;
         let aborted = self.apply_events(state, &mut producers, scan, segment)?;
-        let skips_epochs = self.is_kafka_2() && matches!(state.phase, Phase::Load(_));
+        let skips_epochs = self.is_kafka_2() && matches!(state.phase, RecoveryPhase::Load(_));
         if !skips_epochs {
             for entry in &scan.epochs {
                 let known = state.epochs.latest();
@@ -93,7 +100,7 @@ impl Recovery {
         }
         let txn = name_of(base, FileKind::TxnIndex);
         if state.dir.contains(&txn) || !aborted.is_empty() {
-            state.dir.write(&txn, Content::new(encode_aborted(&aborted)))?;
+            state.dir.write(&txn, StepContent::new(encode_aborted(&aborted)))?;
         }
         // If the damage is in one place, the segment can be truncated there.
         let cuts_here = self.inputs.on_loss == OnLoss::CutHere && scan.valid_up_to.0 < scan.file_len;
@@ -112,14 +119,14 @@ impl Recovery {
         put_index(state, &name_of(base, FileKind::Index), &scan.offset_index)?;
         put_index(state, &name_of(base, FileKind::TimeIndex), &scan.time_index)?;
         producers.take_snapshot(&mut state.dir)?;
-        Ok(Recovered::Segment(Segment {
+        Ok(Recovered::Segment(LoadedSegment {
             len: scan.valid_up_to.0.min(segment.len),
             next_offset: self.trusts_end(scan).then_some(scan.next_offset),
         }))
     }
 
     /// Returns the scan of a segment, or requests it together with the upcoming ones.
-    fn scan(&self, state: &State, base: Offset) -> Result<&SegmentScan, Interrupt> {
+    fn scan(&self, state: &RecoveryState, base: Offset) -> Result<&SegmentScan, Interrupt> {
         if let Some(scan) = self.facts.scan(base) {
             return Ok(scan);
         }
@@ -144,7 +151,7 @@ impl Recovery {
         )))
     }
 
-    pub(super) fn scan_request(&self, state: &State, base_offset: Offset) -> Option<ScanRequest> {
+    pub(super) fn scan_request(&self, state: &RecoveryState, base_offset: Offset) -> Option<ScanRequest> {
         let file = name_of(base_offset, FileKind::Log);
         state.dir.source(&file)?;
         let side = |kind| state.dir.source(&name_of(base_offset, kind)).map(str::to_owned);
@@ -160,10 +167,10 @@ impl Recovery {
     /// Applies a scanned segment's events batch by batch; returns the aborted transactions.
     fn apply_events(
         &self,
-        state: &State,
+        state: &RecoveryState,
         producers: &mut Producers<'_>,
         scan: &SegmentScan,
-        segment: &Segment,
+        segment: &LoadedSegment,
     ) -> Result<Vec<AbortedTxn>, Interrupt> {
         let file = name_of(scan.base_offset, FileKind::Log);
         let events = if let Some(events) = &scan.producers {
@@ -173,7 +180,7 @@ impl Recovery {
             log.len = scan.valid_up_to.0.min(segment.len);
             let request = ReplayRequest {
                 log,
-                from: Lookup { offset: Offset(i64::MIN), position: Position(0) },
+                from: OffsetLookup { offset: Offset(i64::MIN), position: Position(0) },
                 to: None,
                 search: OffsetSearch::LastOffset,
             };
@@ -209,7 +216,7 @@ impl Recovery {
     }
 
     /// Empties a segment whose offsets go back, as Kafka does.
-    fn empty_segment(&self, state: &mut State, base: Offset) -> Result<(), Interrupt> {
+    fn empty_segment(&self, state: &mut RecoveryState, base: Offset) -> Result<(), Interrupt> {
         let name = name_of(base, FileKind::Log);
         if let Some(scan) = self.facts.scan(base) {
             let (finding, bytes, records) = findings::offsets_go_back(scan, &name);
@@ -218,18 +225,18 @@ impl Recovery {
         }
         state.dir.truncate(&name, 0);
         for kind in [FileKind::Index, FileKind::TimeIndex] {
-            state.dir.write(&name_of(base, kind), Content::new(Vec::new()))?;
+            state.dir.write(&name_of(base, kind), StepContent::new(Vec::new()))?;
         }
         let txn = name_of(base, FileKind::TxnIndex);
         if state.dir.contains(&txn) {
-            state.dir.write(&txn, Content::new(Vec::new()))?;
+            state.dir.write(&txn, StepContent::new(Vec::new()))?;
         }
-        state.segments.insert(base, Segment { len: 0, next_offset: Some(base) });
+        state.segments.insert(base, LoadedSegment { len: 0, next_offset: Some(base) });
         Ok(())
     }
 
     /// Removes the segments after a truncated one, with their indexes and snapshots.
-    fn drop_later_segments(&self, state: &mut State, base: Offset) -> Result<(), Interrupt> {
+    fn drop_later_segments(&self, state: &mut RecoveryState, base: Offset) -> Result<(), Interrupt> {
         let after = (std::ops::Bound::Excluded(base), std::ops::Bound::Unbounded);
         let later: Vec<(Offset, u64)> = state.segments.range(after).map(|(base, s)| (*base, s.len)).collect();
         let missing: Vec<_> = later
@@ -259,7 +266,7 @@ impl Recovery {
     }
 
     /// Reports the offset gap between a truncated segment and the next one, which is kept.
-    fn note_kept_later(&self, state: &mut State, base: Offset) {
+    fn note_kept_later(&self, state: &mut RecoveryState, base: Offset) {
         let after = (std::ops::Bound::Excluded(base), std::ops::Bound::Unbounded);
         let next = state.segments.range(after).next().map(|(base, _)| *base);
         let end = self.facts.scan(base).map(|scan| scan.next_offset);
@@ -269,7 +276,7 @@ impl Recovery {
         }
     }
 
-    fn note_cut(&self, state: &mut State, scan: &SegmentScan) {
+    fn note_cut(&self, state: &mut RecoveryState, scan: &SegmentScan) {
         let file = name_of(scan.base_offset, FileKind::Log);
         state.findings.push(findings::cut(scan, &file, &self.inputs.config));
         if let Some(tail) = &scan.tail
@@ -279,13 +286,126 @@ impl Recovery {
             state.loss.add(LossReason::BatchesBehindCut, tail.good_bytes, records);
         }
     }
+
+    /// Splits the segment at `base`, whose scan found the out-of-range `last_offset`. Restarts the load phase if the
+    /// segment was not loaded yet, and otherwise the recovery phase.
+    pub(super) fn split_segment(
+        &self,
+        state: &mut RecoveryState,
+        base: Offset,
+        last_offset: Offset,
+    ) -> Result<(), Interrupt> {
+        let file = name_of(base, FileKind::Log);
+        let source = state.log_part(base);
+        let Some(scan) = self.facts.scan(base) else {
+            return Err(refused(format!("{file} was not read (a bug in krescue)")));
+        };
+        self.check_overflow(&source, scan, last_offset)?;
+        let split = self.facts.split(SplitRequest {
+            log: source.clone(),
+            limits: self.inputs.config.limits(),
+            indexing: SplitIndexing::of(self.inputs.version),
+        })?;
+        if let Some(cause) = &split.fatal {
+            return Err(refused(format!(
+                "{file}: the offsets span more than 2^31 and the segment cannot be split: {cause}"
+            )));
+        }
+        let bases: BTreeSet<Offset> = split.pieces.iter().map(|piece| piece.base_offset).collect();
+        if bases.len() != split.pieces.len() {
+            return Err(refused(format!(
+                "{file}: the offsets span more than 2^31, and splitting gives two segments the \
+                 same base offset"
+            )));
+        }
+        let was_loaded = state.segments.contains_key(&base);
+        state.findings.push(findings::split(&file, &split.pieces));
+        note_replaced(state, base, &split.pieces);
+        // Kafka marks a loaded segment for deletion, including its snapshot if no piece starts at its base offset. A
+        // segment that is not loaded yet is only overwritten by a piece of the same name, or else stays.
+        match (was_loaded, bases.contains(&base)) {
+            (true, false) => state.remove_segment(base),
+            (true, true) => drop(state.dir.remove(&name_of(base, FileKind::TxnIndex))),
+            (false, false) => self.keep_whole(state, scan)?,
+            (false, true) => {}
+        }
+        state.summaries.remove(base);
+        for piece in &split.pieces {
+            place_piece(state, &source, piece, was_loaded)?;
+        }
+        state.split_bases.insert(base);
+        state.stale_scans.extend(bases.into_iter().chain([base]));
+        if was_loaded {
+            state.phase = self.after_load(state);
+        } else {
+            let loaded: Vec<Offset> = state.segments.keys().copied().collect();
+            for base in loaded {
+                state.segments.remove(base);
+            }
+            state.list_logs();
+            state.phase = RecoveryPhase::Load(0);
+        }
+        Ok(())
+    }
+
+    /// Keeps a segment next to its pieces, with the partly rebuilt indexes that Kafka leaves: at full size, with the
+    /// new entries over the old bytes (`AbstractIndex.reset`).
+    fn keep_whole(&self, state: &mut RecoveryState, scan: &SegmentScan) -> Result<(), Interrupt> {
+        let size = usize::try_from(self.inputs.config.segment_index_bytes).unwrap_or(0);
+        for (kind, entry_len, begun) in [
+            (FileKind::Index, offset_index::ENTRY_LEN, &scan.offset_index),
+            (FileKind::TimeIndex, time_index::ENTRY_LEN, &scan.time_index),
+        ] {
+            let name = name_of(scan.base_offset, kind);
+            let mut bytes = index_entries(begun).to_vec();
+            let old = self.bytes(state, &name)?;
+            bytes.extend_from_slice(old.get(bytes.len()..).unwrap_or_default());
+            bytes.resize(size / entry_len * entry_len, 0);
+            state.dir.write(&name, StepContent::new(bytes))?;
+        }
+        let file = name_of(scan.base_offset, FileKind::Log);
+        state.findings.push(findings::kept_whole(&file));
+        Ok(())
+    }
+
+    /// Checks that the last batch is out of range too. Kafka splits only in that case, and otherwise fails to start.
+    fn check_overflow(
+        &self,
+        source: &SegmentLocation,
+        scan: &SegmentScan,
+        last_offset: Offset,
+    ) -> Result<(), Interrupt> {
+        let base = scan.base_offset;
+        let (position, target) = last_entry(index_entries(&scan.offset_index), base);
+        let request = WalkRequest {
+            log: source.clone(),
+            lookup: OffsetLookup { offset: target, position },
+            search: OffsetSearch::of(self.inputs.version),
+            until: WalkUntil::End,
+        };
+        let walked = self.facts.walk(request)?;
+        let end = walked.next_offset.unwrap_or(base);
+        let last = end.0.wrapping_sub(1).wrapping_sub(base.0);
+        let cause = match &walked.fatal {
+            Some(cause) => cause.as_str(),
+            None if (0..=i64::from(i32::MAX)).contains(&last) || end <= base => {
+                "that offset is out of range for this segment, but the last batch is in range"
+            }
+            None => return Ok(()),
+        };
+        Err(refused(format!(
+            "{} at byte {}: a batch ends at offset {last_offset}; {cause}, so startup fails",
+            name_of(base, FileKind::Log),
+            scan.valid_up_to
+        )))
+    }
 }
 
-fn put_index(state: &mut State, name: &str, index: &RebuiltIndex) -> Result<(), Interrupt> {
+fn put_index(state: &mut RecoveryState, name: &str, index: &RebuiltIndex) -> Result<(), Interrupt> {
     match index {
-        RebuiltIndex::Bytes(bytes) => state.dir.write(name, Content::new(bytes.clone()))?,
+        RebuiltIndex::Bytes(bytes) => state.dir.write(name, StepContent::new(bytes.clone()))?,
         RebuiltIndex::Stored { len, sha256 } => {
-            state.dir.write(name, Content { len: *len, sha256: sha256.clone(), bytes: None })?;
+            state.dir.write(name, StepContent { len: *len, sha256: sha256.clone(), bytes: None })?;
         }
         RebuiltIndex::OnDisk { len } => state.dir.truncate(name, *len),
     }
@@ -298,4 +418,47 @@ fn encode_aborted(aborted: &[AbortedTxn]) -> Vec<u8> {
         entry.encode_into(&mut bytes);
     }
     bytes
+}
+
+/// Returns the index entries of a scan that hit an overflow. The scanner always keeps those in memory.
+fn index_entries(index: &RebuiltIndex) -> &[u8] {
+    match index {
+        RebuiltIndex::Bytes(bytes) => bytes,
+        RebuiltIndex::OnDisk { .. } | RebuiltIndex::Stored { .. } => &[],
+    }
+}
+
+/// Records the loss of segments that a piece overwrites. Kafka does not check what they contain.
+fn note_replaced(state: &mut RecoveryState, base: Offset, pieces: &[SplitPiece]) {
+    for piece in pieces.iter().filter(|piece| piece.base_offset != base) {
+        let name = name_of(piece.base_offset, FileKind::Log);
+        let len = state.dir.get(&name).map_or(0, VirtualFile::len);
+        // A file of the same length is left over from an interrupted apply.
+        if len > 0 && len != piece.len {
+            state.findings.push(findings::replaced_by_piece(&name, piece.base_offset, len));
+            state.loss.add(LossReason::SegmentReplaced, len, None);
+            state.loss.segments += 1;
+        }
+    }
+}
+
+fn place_piece(
+    state: &mut RecoveryState,
+    source: &SegmentLocation,
+    piece: &SplitPiece,
+    was_loaded: bool,
+) -> Result<(), Interrupt> {
+    let base = piece.base_offset;
+    let start = source.start + piece.start;
+    state.dir.take_part(&name_of(base, FileKind::Log), &source.file, start, piece.len)?;
+    for (kind, bytes) in [(FileKind::Index, &piece.offset_index), (FileKind::TimeIndex, &piece.time_index)] {
+        state.dir.write(&name_of(base, kind), StepContent::new(bytes.clone()))?;
+    }
+    let segment = LoadedSegment { len: piece.len, next_offset: None };
+    if was_loaded {
+        state.segments.insert(base, segment);
+    }
+    state.pieces.insert(base);
+    state.summaries.insert(base, SegmentSummary::unread(base, piece.len));
+    Ok(())
 }

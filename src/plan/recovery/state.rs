@@ -3,18 +3,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::facts::{Facts, Interrupt};
-use super::need::{LogPart, LookupRequest};
+use super::need::{Interrupt, LookupRequest, SegmentLocation, SuppliedFacts};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
-use crate::log::{Finding, LeaderEpochs, Lookup, OffsetIndexSearch, SegmentScan};
-use crate::plan::undo_map::UndoMap;
-use crate::plan::virtual_dir::{VirtualDir, VirtualFile};
+use crate::log::{Finding, LeaderEpochs, OffsetIndexSearch, OffsetLookup, SegmentScan};
+use crate::plan::virtual_dir::{UndoMap, VirtualDir, VirtualFile};
 use crate::plan::{LossReason, SegmentSummary, Truncation};
 use crate::terms::{Offset, Position};
 
 /// A segment that was loaded.
 #[derive(Debug, Clone)]
-pub(super) struct Segment {
+pub(super) struct LoadedSegment {
     /// The length of its `.log` in bytes, after the truncations so far.
     pub(super) len: u64,
     /// The offset after its last valid batch, once it was scanned.
@@ -23,14 +21,14 @@ pub(super) struct Segment {
 
 /// The valid data that Kafka's recovery would delete.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Loss {
+pub(super) struct RecoveryLoss {
     pub(super) reasons: Vec<LossReason>,
     pub(super) bytes: u64,
     pub(super) records: Option<u64>,
     pub(super) segments: u64,
 }
 
-impl Loss {
+impl RecoveryLoss {
     pub(super) fn add(&mut self, reason: LossReason, bytes: u64, records: Option<u64>) {
         self.records = match (self.reasons.is_empty(), self.records, records) {
             (true, _, records) => records,
@@ -44,7 +42,7 @@ impl Loss {
 
 /// What the machine does next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Phase {
+pub(super) enum RecoveryPhase {
     /// Reads the epoch file, removes temporary files.
     Begin,
     /// Loads the segment at this index of the sorted `.log` names.
@@ -61,11 +59,11 @@ pub(super) enum Phase {
 
 /// All that changes while the machine runs.
 #[derive(Debug)]
-pub(super) struct State {
-    pub(super) phase: Phase,
+pub(super) struct RecoveryState {
+    pub(super) phase: RecoveryPhase,
     pub(super) dir: VirtualDir,
     pub(super) log_files: Arc<[(Offset, String)]>,
-    pub(super) segments: UndoMap<Offset, Segment>,
+    pub(super) segments: UndoMap<Offset, LoadedSegment>,
     pub(super) epochs: Arc<LeaderEpochs>,
     /// Whether a scanned segment had an epoch that the epoch file lacked.
     pub(super) adds_epochs: bool,
@@ -76,7 +74,7 @@ pub(super) struct State {
     /// The snapshots without producers that a clean load of a log without snapshots makes.
     pub(super) empty_snapshots: BTreeSet<Offset>,
     pub(super) findings: Vec<Finding>,
-    pub(super) loss: Loss,
+    pub(super) loss: RecoveryLoss,
     pub(super) summaries: UndoMap<Offset, SegmentSummary>,
     pub(super) log_start_offset: Option<Offset>,
     pub(super) log_end_offset: Option<Offset>,
@@ -102,10 +100,10 @@ pub(super) struct State {
     pub(super) compared: Option<String>,
 }
 
-/// A copy of the small parts of a [`State`]. The large parts keep their own undo logs.
+/// A copy of the small parts of a [`RecoveryState`]. The large parts keep their own undo logs.
 #[derive(Debug)]
-pub(super) struct Mark {
-    phase: Phase,
+pub(super) struct RollbackPoint {
+    phase: RecoveryPhase,
     log_files: Arc<[(Offset, String)]>,
     epochs: Arc<LeaderEpochs>,
     adds_epochs: bool,
@@ -113,7 +111,7 @@ pub(super) struct Mark {
     loaded_snapshots: BTreeSet<Offset>,
     empty_snapshots: BTreeSet<Offset>,
     findings: usize,
-    loss: Loss,
+    loss: RecoveryLoss,
     log_start_offset: Option<Offset>,
     log_end_offset: Option<Offset>,
     scan_bytes: u64,
@@ -128,10 +126,10 @@ pub(super) struct Mark {
     compared: Option<String>,
 }
 
-impl State {
+impl RecoveryState {
     pub(super) fn new(dir: VirtualDir) -> Self {
         Self {
-            phase: Phase::Begin,
+            phase: RecoveryPhase::Begin,
             dir,
             log_files: Arc::default(),
             segments: UndoMap::default(),
@@ -141,7 +139,7 @@ impl State {
             loaded_snapshots: BTreeSet::new(),
             empty_snapshots: BTreeSet::new(),
             findings: Vec::new(),
-            loss: Loss::default(),
+            loss: RecoveryLoss::default(),
             summaries: UndoMap::default(),
             log_start_offset: None,
             log_end_offset: None,
@@ -168,7 +166,7 @@ impl State {
     ///
     /// A log can have thousands of segments, and a phase changes one. Copying the whole state would cost more than
     /// scanning that segment.
-    pub(super) fn mark(&mut self) -> Mark {
+    pub(super) fn mark(&mut self) -> RollbackPoint {
         let Self {
             phase,
             dir,
@@ -201,7 +199,7 @@ impl State {
         segments.mark();
         summaries.mark();
         repaired.mark();
-        Mark {
+        RollbackPoint {
             phase: *phase,
             log_files: Arc::clone(log_files),
             epochs: Arc::clone(epochs),
@@ -227,7 +225,7 @@ impl State {
     }
 
     /// Reverts all changes since `mark`, which must be the latest one. Findings are append-only.
-    pub(super) fn roll_back(&mut self, mark: Mark) {
+    pub(super) fn roll_back(&mut self, mark: RollbackPoint) {
         self.dir.roll_back();
         self.segments.roll_back();
         self.summaries.roll_back();
@@ -262,7 +260,7 @@ impl State {
     }
 }
 
-impl State {
+impl RecoveryState {
     /// Lists the `.log` files, in the order in which they are loaded.
     pub(super) fn list_logs(&mut self) {
         self.log_files = self
@@ -304,19 +302,24 @@ impl State {
     }
 
     /// Returns the location of a segment's `.log` bytes on disk.
-    pub(super) fn log_part(&self, base: Offset) -> LogPart {
+    pub(super) fn log_part(&self, base: Offset) -> SegmentLocation {
         let name = name_of(base, FileKind::Log);
         match self.dir.get(&name) {
             Some(VirtualFile::OnDisk { source, start, len }) => {
-                LogPart { file: source.clone(), start: *start, len: *len }
+                SegmentLocation { file: source.clone(), start: *start, len: *len }
             }
             // New segments are empty.
-            _ => LogPart { file: name, start: 0, len: 0 },
+            _ => SegmentLocation { file: name, start: 0, len: 0 },
         }
     }
 
     /// Looks an offset up in a segment's offset index.
-    pub(super) fn look_up(&self, facts: &Facts, base: Offset, offset: Offset) -> Result<Lookup, Interrupt> {
+    pub(super) fn look_up(
+        &self,
+        facts: &SuppliedFacts,
+        base: Offset,
+        offset: Offset,
+    ) -> Result<OffsetLookup, Interrupt> {
         let position = match self.dir.get(&name_of(base, FileKind::Index)) {
             Some(VirtualFile::OnDisk { source, len, .. }) if *len > 0 => {
                 facts.lookup(LookupRequest { file: source.clone(), len: *len, base_offset: base, offset })?
@@ -327,7 +330,7 @@ impl State {
             }
             _ => Position(0),
         };
-        Ok(Lookup { offset, position })
+        Ok(OffsetLookup { offset, position })
     }
 
     /// Records the result of a scan in the segment's summary.

@@ -1,18 +1,26 @@
 //! Derives a plan's steps from the difference between the files on disk and the simulated result.
+//!
+//! The steps are ordered so that an apply can be interrupted at any point. If Kafka starts on a half-applied directory,
+//! it begins at the same recovery point and must reach the same result. A condition that triggers part of Kafka's
+//! recovery (damage, a missing index, a swap file) therefore stays in place until all of its consequences have been
+//! applied.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::order::Order;
-use super::state::State;
-use crate::format::file_name::{FileKind, PartitionFile};
+use super::need::SegmentLocation;
+use super::state::{RecoveryState, name_of};
+use crate::format::file_name::{FileKind, PartitionFile, SWAP_SUFFIX, leading_offset};
 use crate::plan::virtual_dir::{DirEntry, EntryKind, VirtualDir, VirtualFile};
 use crate::plan::{OnLoss, Quarantine, Step, StepAction};
-use crate::terms::Offset;
+use crate::terms::{Offset, Order as _};
+
+/// Sorts a piece's `.log` after its indexes. Without them, Kafka would scan the piece as soon as it opens it.
+const PIECE_RANK: u8 = 10;
 
 /// Returns the steps from `listing` to the dir of `state`, in their order.
-pub(super) fn steps(listing: &[DirEntry], state: &State, on_loss: OnLoss) -> Vec<Step> {
+pub(super) fn steps(listing: &[DirEntry], state: &RecoveryState, on_loss: OnLoss) -> Vec<Step> {
     let dir = &state.dir;
-    let order = Order::new(state, on_loss);
+    let order = StepOrder::new(state, on_loss);
     let on_disk: BTreeMap<&str, u64> = listing
         .iter()
         .filter(|entry| entry.kind == EntryKind::File)
@@ -173,4 +181,375 @@ fn step(name: &str, action: StepAction) -> Step {
     };
     let quarantine = if is_new { Quarantine::Regenerable } else { quarantine };
     Step { file: name.to_owned(), action, quarantine, after_sync: false, reason: reason.to_owned() }
+}
+
+/// The stage in which a step runs. The variants are in execution order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    Leftovers,
+    /// Empties the epoch file. This comes early because Kafka leaves the file unchanged once no batches remain.
+    NoEpochs,
+    /// Removes snapshots that Kafka would trust after a swap or split, or skip once a newer one exists.
+    StaleSnapshots,
+    /// Writes the snapshots up to the first scanned segment. Without them, Kafka would use others once later segments
+    /// are deleted.
+    FlushedSnapshots,
+    /// Deletes segments: later segments before the truncation that causes their deletion, and originals before their
+    /// swap is renamed.
+    Segments,
+    /// Writes the indexes that Kafka creates for a swap that has none.
+    SwapIndexes,
+    /// Renames a split segment to its first piece before a later piece hides it. Under its own name, Kafka would keep
+    /// the whole segment.
+    FirstPiece,
+    Pieces,
+    /// Renames swaps, and removes a segment that pieces replace.
+    Renames,
+    Cuts,
+    Indexes,
+    OldSnapshots,
+    /// Writes the snapshots after the first scanned segment. Their order is irrelevant, because Kafka removes them all.
+    NewerSnapshots,
+    /// Writes the other snapshots in ascending order, because each is built from the previous one.
+    OlderSnapshots,
+    /// Writes an epoch file that gains entries from a segment which Kafka scans only while its index is missing.
+    AddedEpochs,
+    /// Writes the indexes whose absence or damage makes Kafka scan their segments. The order is ascending: each such
+    /// scan removes the later snapshots, and only later scans recreate them.
+    NewIndexes,
+    /// Truncates the pieces of a segment that stays. Until its index exists, Kafka splits it again at every startup.
+    LateCuts,
+    /// Writes an epoch file that only loses entries. This comes late because Kafka appends any epoch above the highest
+    /// one that it knows.
+    Epochs,
+    /// Removes the snapshots that the producer state was loaded from. Kafka cannot rebuild that state without them.
+    LoadedSnapshots,
+}
+
+/// A step's sort key: its stage, its class within the stage, its offset, and its rank among the files of that offset.
+type Key = (Stage, u8, i64, u8);
+
+/// The context that determines the order of the steps.
+pub(super) struct StepOrder<'a> {
+    /// The final state of the simulated recovery.
+    state: &'a RecoveryState,
+    /// The first segment that Kafka scans, for any reason.
+    first_read: Option<Offset>,
+    /// Whether segments after a truncation are kept. Kafka would delete them while the first damage remains, so
+    /// truncations run from last to first.
+    cuts_from_last: bool,
+    /// First pieces that reuse the file of their split segment, while a later piece holds the recovery point. Once the
+    /// pieces exist, Kafka scans such a file only if its index is missing.
+    hidden: BTreeSet<Offset>,
+}
+
+impl<'a> StepOrder<'a> {
+    pub(super) fn new(state: &'a RecoveryState, on_loss: OnLoss) -> Self {
+        let repaired = state.repaired.keys().next().copied();
+        let keeps_file = |base: &Offset| {
+            let SegmentLocation { file, start, .. } = state.log_part(*base);
+            state.split_bases.contains(base) || start == 0 && state.dir.can_rename(&file)
+        };
+        let is_flushed = |base: &Offset| state.first_read.is_some_and(|first| *base < first);
+        let flushed = state.pieces.iter().copied().filter(is_flushed);
+        Self {
+            state,
+            first_read: repaired.into_iter().chain(state.first_read).min(),
+            cuts_from_last: on_loss == OnLoss::CutHere,
+            hidden: flushed.filter(keeps_file).collect(),
+        }
+    }
+
+    /// Returns whether a rewritten file must be removed early, in a separate step, even if its contents do not change.
+    pub(super) fn is_removed_early(&self, name: &str) -> bool {
+        let PartitionFile::Segment { offset, kind } = PartitionFile::parse(name) else {
+            return false;
+        };
+        match kind {
+            // The whole log is deleted. Without the damage before it, Kafka would take this segment for the end of the
+            // log.
+            FileKind::Log => self.state.deleted_last.is_some(),
+            FileKind::Index => self.hidden.contains(&offset),
+            FileKind::Snapshot => self.is_stale(offset),
+            // Once the swap is renamed, Kafka would check the original's transaction index against it.
+            FileKind::TxnIndex => self.is_swapped(offset),
+            FileKind::TimeIndex => false,
+        }
+    }
+
+    /// Sorts the steps and sets `after_sync` on each.
+    fn sort(&self, steps: Vec<Step>) -> Vec<Step> {
+        let renamed_to: BTreeSet<&str> = steps
+            .iter()
+            .filter_map(|step| match &step.action {
+                StepAction::Rename { to } => Some(to.as_str()),
+                _ => None,
+            })
+            .collect();
+        let key = |step: &Step| self.key(step, &renamed_to);
+        let key_or_later = |step: &Step| match self.prerequisite(step, &steps, &renamed_to).map(key) {
+            Some((turn, class, offset, rank)) => key(step).max((turn, class + 1, offset, rank)),
+            None => key(step),
+        };
+        let keys: Vec<Key> = steps.iter().map(key_or_later).collect();
+        let mut keyed: Vec<(Key, Step)> = keys.into_iter().zip(steps).collect();
+        keyed.order_by_key(|(key, _)| *key);
+        let mut indexes = keyed.iter().filter(|(key, _)| key.0 == Stage::Indexes);
+        let are_rebuilt = indexes.all(|(key, _)| self.is_always_scanned(Offset(key.2)));
+        // Kafka rebuilds these indexes whatever they contain, and snapshots do not depend on them, so no sync is
+        // needed.
+        let is_free =
+            |earlier: Key, later: Key| are_rebuilt && earlier.0 == Stage::Indexes && later.0 <= Stage::NewerSnapshots;
+        let mut before: Option<Key> = None;
+        for (key, step) in &mut keyed {
+            step.after_sync = before.is_some_and(|before| self.needs_sync(before, *key) && !is_free(before, *key));
+            before = Some(*key);
+        }
+        keyed.into_iter().map(|(_, step)| step).collect()
+    }
+
+    /// Returns the step that must run before `step`, regardless of their stages:
+    ///
+    /// - for a rename, the step that frees the new name;
+    /// - for a truncation, the rename that creates the file;
+    /// - for the removal of an index `.swap`, the step that writes the index. Kafka renames that swap and then rebuilds
+    ///   it, so the swap stays until the result exists.
+    fn prerequisite<'s>(&self, step: &Step, steps: &'s [Step], renamed_to: &BTreeSet<&str>) -> Option<&'s Step> {
+        if let StepAction::Rename { to } = &step.action {
+            return steps.iter().find(|other| other.file == *to && removes(other));
+        }
+        if matches!(step.action, StepAction::SetLen { .. }) && renamed_to.contains(step.file.as_str()) {
+            let gives_name = |other: &&Step| matches!(&other.action, StepAction::Rename { to } if *to == step.file);
+            return steps.iter().find(gives_name);
+        }
+        let name = step.file.strip_suffix(SWAP_SUFFIX)?;
+        let is_valid_index = !self.state.invalid_swaps.contains(&step.file) && !PartitionFile::parse(name).is_log();
+        if !removes(step) || !is_valid_index || self.is_of_hidden(name, FileKind::Index) {
+            return None;
+        }
+        steps.iter().find(|other| other.file == name && !removes(other))
+    }
+
+    /// Returns whether a sync is needed between two steps, because Kafka would be misled if a power loss kept only the
+    /// later one.
+    fn needs_sync(&self, earlier: Key, later: Key) -> bool {
+        let unread = |key: Key| self.first_read.is_none_or(|first| key.2 <= first.0);
+        match earlier.0 {
+            turn if turn != later.0 => true,
+            // Kafka removes all snapshots after the first segment that it scans.
+            Stage::OldSnapshots | Stage::NewerSnapshots => unread(earlier) || unread(later),
+            Stage::Pieces if later.1 == PIECE_RANK => true,
+            Stage::FlushedSnapshots
+            | Stage::Cuts
+            | Stage::LateCuts
+            | Stage::OlderSnapshots
+            | Stage::LoadedSnapshots => true,
+            _ => earlier.1 != later.1,
+        }
+    }
+
+    /// Returns the sort key of a step. `renamed_to` holds the targets of all renames.
+    fn key(&self, step: &Step, renamed_to: &BTreeSet<&str>) -> Key {
+        if let StepAction::Rename { to } = &step.action
+            && self.is_of_hidden(to, FileKind::Log)
+            && (step.file.ends_with(SWAP_SUFFIX) || !leading_offset(to).is_some_and(|to| self.is_swapped(to)))
+        {
+            return (Stage::FirstPiece, 0, 0, 0);
+        }
+        let PartitionFile::Segment { offset, kind } = PartitionFile::parse(&step.file) else {
+            return self.key_of_other(step);
+        };
+        let turn = match kind {
+            FileKind::Log => self.stage_of_log(step, offset),
+            FileKind::Snapshot => self.stage_of_snapshot(step, offset),
+            FileKind::TxnIndex => self.stage_of_txn_index(step, offset),
+            FileKind::Index | FileKind::TimeIndex => self.stage_of_index(step, offset, kind, renamed_to),
+        };
+        // The ranks are even, which leaves a class after each kind for its swaps.
+        let rank = match kind {
+            FileKind::Log if turn == Stage::Pieces => PIECE_RANK,
+            FileKind::Log => 0,
+            FileKind::TimeIndex => 2,
+            FileKind::TxnIndex => 4,
+            FileKind::Index => 6,
+            FileKind::Snapshot => 8,
+        };
+        let falling = offset.0.wrapping_neg();
+        match turn {
+            Stage::Segments => (turn, self.class_of_removed(offset, kind), falling, rank),
+            Stage::Cuts | Stage::LateCuts if self.cuts_from_last => (turn, rank, falling, 0),
+            // After the swaps: when Kafka completes a swap, it removes the pieces in its range and recreates them from
+            // the whole segment.
+            Stage::Renames => (turn, 2, offset.0, 0),
+            Stage::NewIndexes if self.state.repaired.contains_key(&offset) => (turn, 2, offset.0, rank),
+            // Last piece first, so that the end of the log exists before a piece hides the whole segment from Kafka.
+            Stage::Pieces if kind == FileKind::Log => (turn, rank, falling, 0),
+            // Newest first: if Kafka finds only an older snapshot, it rebuilds the producer state from there.
+            Stage::OlderSnapshots if self.state.empty_snapshots.contains(&offset) => (turn, 0, falling, 0),
+            // Group by kind: files of one kind may become durable in any order, so they share one sync.
+            _ => (turn, rank, offset.0, 0),
+        }
+    }
+
+    fn stage_of_log(&self, step: &Step, base: Offset) -> Stage {
+        let is_split = self.state.split_bases.contains(&base);
+        let has_pieces = is_split && self.state.deleted_last.is_none() && !self.is_swapped(base);
+        let repaired = &self.state.repaired;
+        let is_later_repair = repaired.contains_key(&base) && repaired.range(..base).next().is_some();
+        match &step.action {
+            // The other pieces are copied from the file that this one replaces.
+            StepAction::CopyPart { .. } if is_split => Stage::Cuts,
+            StepAction::CopyPart { .. } => Stage::Pieces,
+            StepAction::Remove { .. } if has_pieces => Stage::Renames,
+            StepAction::Remove { .. } => Stage::Segments,
+            // As a piece it has an index, so Kafka no longer scans it on opening.
+            StepAction::Rename { .. } if is_later_repair => Stage::NewIndexes,
+            StepAction::Rename { .. } => Stage::Renames,
+            _ if step.action.is_new_file() => Stage::NewIndexes,
+            _ if self.state.keeps_whole() && !repaired.contains_key(&base) => Stage::LateCuts,
+            _ => Stage::Cuts,
+        }
+    }
+
+    fn stage_of_index(&self, step: &Step, base: Offset, kind: FileKind, renamed_to: &BTreeSet<&str>) -> Stage {
+        let state = self.state;
+        let is_new = step.action.is_new_file();
+        let is_hidden = self.hidden.contains(&base);
+        let is_split = is_hidden || state.split_bases.contains(&base);
+        // Without this index Kafka scans the segment, regardless of the recovery point.
+        let is_trigger = kind == FileKind::Index && (is_new && state.repaired.contains_key(&base) || is_hidden);
+        // Once the log is renamed, Kafka no longer removes or creates the original's indexes. An empty swap has no
+        // range.
+        let replaces_original = || {
+            (self.is_swapped(base) || renamed_to.contains(name_of(base, FileKind::Log).as_str()))
+                && !renamed_to.contains(step.file.as_str())
+        };
+        match removes(step) {
+            true if is_split && !is_trigger => Stage::Indexes,
+            true => Stage::Segments,
+            false if is_new && !is_split && state.pieces.contains(&base) => Stage::Pieces,
+            false if replaces_original() && !is_hidden => Stage::SwapIndexes,
+            false if is_trigger => Stage::NewIndexes,
+            false => Stage::Indexes,
+        }
+    }
+
+    fn stage_of_txn_index(&self, step: &Step, base: Offset) -> Stage {
+        match (removes(step), self.state.repaired.get(&base)) {
+            (true, Some(_)) if self.state.split_bases.contains(&base) => Stage::Indexes,
+            (true, _) => Stage::Segments,
+            (false, Some(FileKind::TxnIndex)) => Stage::NewIndexes,
+            (false, _) => Stage::Indexes,
+        }
+    }
+
+    fn stage_of_snapshot(&self, step: &Step, offset: Offset) -> Stage {
+        let is_newer = self.first_read.is_some_and(|first| offset > first);
+        // If Kafka completed a swap among these snapshots, it would remove some and not recreate them.
+        let is_before_swap = |first| self.state.swap_range.is_none_or(|(from, _)| first < from);
+        let is_flushed = self.first_read.is_some_and(|first| offset <= first && is_before_swap(first))
+            && self.state.truncation.is_none()
+            && !self.state.empty_snapshots.contains(&offset)
+            && !self.is_stale(offset);
+        match removes(step) {
+            true if self.is_stale(offset) => Stage::StaleSnapshots,
+            true if self.state.loaded_snapshots.contains(&offset) => Stage::LoadedSnapshots,
+            true if is_flushed => Stage::StaleSnapshots,
+            true => Stage::OldSnapshots,
+            false if is_flushed => Stage::FlushedSnapshots,
+            false if is_newer => Stage::NewerSnapshots,
+            false => Stage::OlderSnapshots,
+        }
+    }
+
+    /// Returns the sort class of a removal. `.log` files come first, because Kafka would scan a segment whose index is
+    /// gone before it deletes the segment.
+    ///
+    /// If the whole log is deleted, the scanned segments are removed after the others and the last segment at the end.
+    /// That way no other segment gets scanned or becomes the end of the log.
+    fn class_of_removed(&self, base: Offset, kind: FileKind) -> u8 {
+        let is_read = self.state.first_read.is_some_and(|first| base >= first);
+        match self.state.deleted_last {
+            _ if kind != FileKind::Log => 3,
+            Some(last) if base == last => 2,
+            Some(last) => u8::from(is_read && base < last),
+            None => 0,
+        }
+    }
+
+    /// Returns the sort key of a step on a file that is not a regular segment file.
+    fn key_of_other(&self, step: &Step) -> Key {
+        let state = self.state;
+        match PartitionFile::parse(&step.file) {
+            // Without the `.cleaned` an incomplete swap would look complete.
+            PartitionFile::Swap { .. } if state.invalid_swaps.contains(&step.file) => (Stage::Leftovers, 0, 0, 0),
+            // Kafka would rename this swap to an index that must stay missing.
+            PartitionFile::Swap { offset, .. }
+                if let Some(name) = step.file.strip_suffix(SWAP_SUFFIX)
+                    && self.is_of_hidden(name, FileKind::Index) =>
+            {
+                let class = self.class_of_removed(offset, FileKind::Index);
+                (Stage::Segments, class, offset.0.wrapping_neg(), 1)
+            }
+            // A discarded swap is removed in its segment's place, after the original.
+            PartitionFile::Swap { offset, kind: Some(FileKind::Log) }
+                if removes(step) && !state.split_bases.contains(&offset) =>
+            {
+                let class = self.class_of_removed(offset, FileKind::Log);
+                (Stage::Segments, class, offset.0.wrapping_neg(), 1)
+            }
+            // Rename the log first. Kafka then renames the rest. If only the log were left to rename, Kafka would
+            // remove the indexes that were already renamed.
+            PartitionFile::Swap { offset, kind } => {
+                let is_log = kind == Some(FileKind::Log);
+                (Stage::Renames, u8::from(!is_log), offset.0, 0)
+            }
+            PartitionFile::Cleaned { .. } => (Stage::Leftovers, 1, 0, 0),
+            PartitionFile::Deleted => (Stage::Leftovers, 2, 0, 0),
+            _ if state.deleted_last.is_some() => (Stage::NoEpochs, 0, 0, 0),
+            _ if !state.adds_epochs => (Stage::Epochs, 0, 0, 0),
+            _ if state.epochs.latest().is_none() => (Stage::NoEpochs, 0, 0, 0),
+            _ => (Stage::AddedEpochs, 0, 0, 0),
+        }
+    }
+
+    /// Returns whether `name` is the `wanted` file of a split segment that a later piece hides from Kafka.
+    fn is_of_hidden(&self, name: &str, wanted: FileKind) -> bool {
+        matches!(
+            PartitionFile::parse(name),
+            PartitionFile::Segment { offset, kind } if kind == wanted && self.hidden.contains(&offset)
+        )
+    }
+
+    /// Returns whether the recovery point alone makes Kafka scan the segment at `base`, after any prefix of the steps.
+    fn is_always_scanned(&self, base: Offset) -> bool {
+        self.state.repaired.is_empty()
+            && self.state.swap_range.is_none()
+            && self.state.split_bases.is_empty()
+            && self.state.truncation.is_none()
+            && self.first_read.is_some_and(|first| base >= first)
+    }
+
+    /// Returns whether a swap or a split removes the snapshot at `offset`.
+    fn is_stale(&self, offset: Offset) -> bool {
+        let state = self.state;
+        // A segment that is scanned on opening needs its own snapshot while earlier segments exist, because those are
+        // not truncated yet.
+        let is_needed = |base: &Offset| {
+            let is_first = state.log_files.first().is_some_and(|(first, _)| first == base);
+            state.repaired.contains_key(base) && (!is_first || state.segments.contains_key(base))
+        };
+        let loses_own = |base: &Offset| !state.pieces.contains(base) && !is_needed(base);
+        let is_gone = |base: &Offset| offset > *base || offset == *base && loses_own(base);
+        self.is_swapped(offset) || state.split_bases.first().is_some_and(is_gone)
+    }
+
+    fn is_swapped(&self, offset: Offset) -> bool {
+        let range = self.state.swap_range;
+        range.is_some_and(|(from, to)| from <= offset && offset < to)
+    }
+}
+
+fn removes(step: &Step) -> bool {
+    matches!(step.action, StepAction::Remove { .. })
 }

@@ -6,17 +6,16 @@
 use std::sync::Arc;
 
 use super::Recovery;
-use super::facts::{Interrupt, refused};
-use super::need::{CutRequest, Need};
+use super::need::{CutRequest, Interrupt, Need, refused};
 use super::producers::Producers;
-use super::state::{Segment, State, name_of};
+use super::state::{LoadedSegment, RecoveryState, name_of};
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::quantity::counted;
 use crate::log::{
     CutFound, Finding, FindingCode, OffsetIndexSearch, OffsetSearch, Severity, TimeIndexSearch, txn_index_cut,
 };
 use crate::plan::replicas::UNKNOWN_ISR;
-use crate::plan::{Content, LossReason, Truncation, TruncationTarget};
+use crate::plan::{LossReason, StepContent, Truncation, TruncationTarget};
 use crate::terms::{Offset, Position, Timestamp};
 
 /// The log start offset and log end offset after recovery.
@@ -30,7 +29,7 @@ impl Recovery {
     /// Truncates the log if a truncation was requested.
     pub(super) fn truncate(
         &self,
-        state: &mut State,
+        state: &mut RecoveryState,
         producers: &mut Producers<'_>,
         ends: Ends,
     ) -> Result<(), Interrupt> {
@@ -105,7 +104,7 @@ impl Recovery {
     /// Resolves the target to an offset.
     fn truncation_offset(
         &self,
-        state: &State,
+        state: &RecoveryState,
         producers: &Producers<'_>,
         target: TruncationTarget,
         ends: Ends,
@@ -142,7 +141,7 @@ impl Recovery {
     /// Truncates the segment that contains `target` and deletes the later ones. Also returns the end of what is left.
     fn cut_segments(
         &self,
-        state: &mut State,
+        state: &mut RecoveryState,
         asked: TruncationTarget,
         target: Offset,
         ends: Ends,
@@ -177,7 +176,7 @@ impl Recovery {
             truncation.add_records(state.loss.records);
         }
         state.dir.truncate(&name, cut_at);
-        let cut = Segment { len: cut_at, next_offset: None };
+        let cut = LoadedSegment { len: cut_at, next_offset: None };
         state.segments.insert(base, cut);
         let later: Vec<(Offset, u64)> = state
             .segments
@@ -192,7 +191,7 @@ impl Recovery {
             truncation.add_records(records);
             state.remove_segment(later);
         }
-        state.loss = super::state::Loss::default();
+        state.loss = super::state::RecoveryLoss::default();
         let left_end = found.next_offset.unwrap_or(base);
         let startup_end = left_end.max(ends.log_start);
         state.log_end_offset = Some(startup_end);
@@ -221,7 +220,7 @@ impl Recovery {
     }
 
     /// Rejects a cut after damage. The segment becomes the last one, which Kafka scans after a crash.
-    fn check_kept_part(&self, state: &State, base: Offset, cut_at: u64) -> Result<(), Interrupt> {
+    fn check_kept_part(&self, state: &RecoveryState, base: Offset, cut_at: u64) -> Result<(), Interrupt> {
         let is_checked = state.summaries.get(&base).is_some_and(|summary| summary.scanned);
         if cut_at == 0 || is_checked || self.inputs.is_clean() {
             return Ok(());
@@ -242,7 +241,13 @@ impl Recovery {
     }
 
     /// Finds the truncation position in the segment and truncates its indexes.
-    fn cut_indexes(&self, state: &mut State, base: Offset, target: Offset, len: u64) -> Result<CutFound, Interrupt> {
+    fn cut_indexes(
+        &self,
+        state: &mut RecoveryState,
+        base: Offset,
+        target: Offset,
+        len: u64,
+    ) -> Result<CutFound, Interrupt> {
         let [index, time, txn] =
             [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex].map(|kind| name_of(base, kind));
         let mut offsets = OffsetIndexSearch::new(&self.bytes(state, &index)?, base);
@@ -283,7 +288,7 @@ impl Recovery {
         if time_bytes.starts_with(&times) {
             state.dir.truncate(&time, times.len() as u64);
         } else {
-            state.dir.write(&time, Content::new(times))?;
+            state.dir.write(&time, StepContent::new(times))?;
         }
         if let Some(cut) = txn_index_cut(&txn_bytes, target) {
             state.dir.truncate(&txn, cut);
@@ -299,7 +304,7 @@ impl Truncation {
 }
 
 /// Rejects the truncation if recovery would also delete valid records that are not after the target.
-fn check_loss(state: &State) -> Result<(), Interrupt> {
+fn check_loss(state: &RecoveryState) -> Result<(), Interrupt> {
     let beyond = |reason: &LossReason| matches!(reason, LossReason::BatchesBehindCut | LossReason::LaterSegments);
     if state.loss.reasons.iter().all(beyond) {
         return Ok(());
@@ -308,7 +313,7 @@ fn check_loss(state: &State) -> Result<(), Interrupt> {
 }
 
 /// Describes what Kafka would do with a target below the log start offset.
-fn below_log_start(asked: TruncationTarget, target: Offset, state: &State, ends: Ends) -> String {
+fn below_log_start(asked: TruncationTarget, target: Offset, state: &RecoveryState, ends: Ends) -> String {
     let first_base = state.segments.keys().next().copied();
     let effect = if first_base.is_some_and(|base| base <= target) {
         "Kafka would bring back deleted records below it"
@@ -327,7 +332,7 @@ fn named(asked: TruncationTarget, target: Offset) -> String {
 }
 
 /// Returns the finding that describes the deleted records.
-fn truncated(truncation: &Truncation, state: &State) -> Finding {
+fn truncated(truncation: &Truncation, state: &RecoveryState) -> Finding {
     let end = state.log_end_offset.unwrap_or(truncation.offset);
     let offsets = truncation.end_before.0.saturating_sub(end.0);
     let mark = if truncation.asked.uses_checkpoint() {

@@ -4,15 +4,13 @@ use std::cmp::Reverse;
 
 use serde::Serialize;
 
-use super::compaction::DirtyPart;
-use super::evidence::PolicyEvidence;
 use super::facts::LogFacts;
 use super::host::RetainedLog;
 use super::kept_share::KeptShare;
-use super::limits::RetentionLimits;
-use super::verdict::{LogRetention, RetentionReason, RetentionVerdict};
-use crate::cluster::ConfigSource;
+use super::limits::{PolicyEvidence, RetentionLimits};
+use super::verdict::{DirtyPart, LogRetention, RetentionReason, RetentionVerdict};
 use crate::log::FindingCode;
+use crate::metadata::ConfigSource;
 use crate::terms::Order;
 
 /// A cause is listed if it accounts for at least one part in this many of the partition.
@@ -22,7 +20,7 @@ const ADVISED_LAG_MS: i64 = 3_600_000;
 
 /// The part of a compacted log that a segment is in. The parts follow each other in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum LogPart {
+pub(crate) enum CompactedPart {
     /// The cleaner's checkpoint is at or after the end of the segment.
     Cleaned,
     /// The segment is closed, and the cleaner has not finished it.
@@ -31,7 +29,7 @@ pub(crate) enum LogPart {
     Active,
 }
 
-impl LogPart {
+impl CompactedPart {
     pub(crate) const ALL: [Self; 3] = [Self::Cleaned, Self::Dirty, Self::Active];
 
     /// Returns the part that segment `index` is in.
@@ -56,20 +54,20 @@ impl PartBytes {
     pub(crate) fn of(log: &LogFacts, dirty: &DirtyPart) -> Self {
         let mut parts = Self::default();
         for (index, segment) in log.segments.iter().enumerate() {
-            match LogPart::of(log, dirty, index) {
-                LogPart::Cleaned => parts.cleaned += segment.bytes,
-                LogPart::Dirty => parts.dirty += segment.bytes,
-                LogPart::Active => parts.active += segment.bytes,
+            match CompactedPart::of(log, dirty, index) {
+                CompactedPart::Cleaned => parts.cleaned += segment.bytes,
+                CompactedPart::Dirty => parts.dirty += segment.bytes,
+                CompactedPart::Active => parts.active += segment.bytes,
             }
         }
         parts
     }
 
-    pub(crate) fn get(self, part: LogPart) -> u64 {
+    pub(crate) fn get(self, part: CompactedPart) -> u64 {
         match part {
-            LogPart::Cleaned => self.cleaned,
-            LogPart::Dirty => self.dirty,
-            LogPart::Active => self.active,
+            CompactedPart::Cleaned => self.cleaned,
+            CompactedPart::Dirty => self.dirty,
+            CompactedPart::Active => self.active,
         }
     }
 }
@@ -205,11 +203,11 @@ impl CompactedSize {
             if retention.verdict == RetentionVerdict::Delete || segment.bytes == 0 {
                 continue;
             }
-            let cause = match LogPart::of(facts, &dirty, index) {
-                LogPart::Cleaned if has_new_keys => SizeCause::NewKeys,
-                LogPart::Cleaned => SizeCause::Cleaned,
-                LogPart::Dirty => cleaner_failure(log).unwrap_or_else(|| dirty_cause(facts, &dirty, index)),
-                LogPart::Active => cleaner_failure(log).unwrap_or_else(|| active_cause(facts, &dirty)),
+            let cause = match CompactedPart::of(facts, &dirty, index) {
+                CompactedPart::Cleaned if has_new_keys => SizeCause::NewKeys,
+                CompactedPart::Cleaned => SizeCause::Cleaned,
+                CompactedPart::Dirty => cleaner_failure(log).unwrap_or_else(|| dirty_cause(facts, &dirty, index)),
+                CompactedPart::Active => cleaner_failure(log).unwrap_or_else(|| active_cause(facts, &dirty)),
             };
             let next = facts.next_offset(index).unwrap_or(segment.base_offset);
             let offsets = u64::try_from(next.0.saturating_sub(segment.base_offset.0)).unwrap_or(0);

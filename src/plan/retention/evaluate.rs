@@ -1,17 +1,19 @@
 //! Computes the retention verdict and its reason for every segment of a log.
+//!
+//! It simulates Kafka's retention passes, to find how many of the oldest segments each rule deletes. It also predicts
+//! which segments the log cleaner compacts next (`LogCleanerManager.grabFilthiestCompactedLog`, `cleanableOffsets`).
 
-use super::compaction::{CompactionFacts, DirtyPart};
-use super::evidence::hold_unproven;
 use super::facts::LogFacts;
 use super::limits::RetentionLimits;
-use super::passes::{Passes, Victims};
 use super::surprise::USUAL_SKEW_MS;
-use super::totals::RetentionTotals;
-use super::verdict::{LogRetention, RetentionReason, RetentionVerdict, SegmentRetention};
-use crate::terms::Timestamp;
+use super::verdict::{DirtyPart, LogRetention, RetentionReason, RetentionTotals, RetentionVerdict, SegmentRetention};
+use crate::terms::{Offset, Timestamp};
 
 /// The horizon of the `next_day` total.
 const DAY_MS: i64 = 86_400_000;
+
+/// How long a log may be due while others are compacted before it counts as passed over, in ms.
+const PASSED_OVER_MS: i64 = 3_600_000;
 
 /// Evaluates every segment as the broker's retention pass would at `now`. A limit that is only assumed deletes nothing.
 pub fn plan_retention(log: &LogFacts, limits: &RetentionLimits, now: Timestamp) -> LogRetention {
@@ -28,6 +30,27 @@ fn apply_limits(log: &LogFacts, limits: &RetentionLimits, now: Timestamp) -> Log
     let victims = passes.run();
     let judge = Evaluator { passes, victims, dirty, blocker: None, last_to_expire: None, cumulated: 0, budget: 0 };
     judge.run()
+}
+
+/// Combines the verdicts under the known limits with those under the assumed ones. A segment that only an assumed limit
+/// would delete is held.
+fn hold_unproven(log: &LogFacts, mut known: LogRetention, assumed: &LogRetention) -> LogRetention {
+    use RetentionReason::{RetentionUnknown, Size, Time, Unlimited};
+    use RetentionVerdict::{Delete, Held, Keep};
+    let mut totals = RetentionTotals { next_day: known.totals.next_day, ..RetentionTotals::default() };
+    let pairs = known.segments.iter_mut().zip(&assumed.segments);
+    for ((segment, assumed), facts) in pairs.zip(&log.segments) {
+        let (verdict, reason, held_by) = match (segment.verdict, assumed.verdict, segment.reason) {
+            (Delete | Held, ..) => (segment.verdict, segment.reason, segment.held_by),
+            (_, Delete, _) => (Held, RetentionUnknown, None),
+            (_, Held, _) => (Held, assumed.reason, assumed.held_by),
+            (Keep, _, Time | Size | Unlimited) => (Keep, RetentionUnknown, None),
+            (verdict, _, reason) => (verdict, reason, None),
+        };
+        *segment = SegmentRetention { verdict, reason, held_by, ..*segment };
+        totals.add(verdict, facts.freed);
+    }
+    LogRetention { totals, ..known }
 }
 
 struct Evaluator<'a> {
@@ -122,11 +145,7 @@ impl Evaluator<'_> {
         }
     }
 
-    fn decide(
-        &mut self,
-        index: usize,
-        over_bytes: Option<i64>,
-    ) -> (RetentionVerdict, RetentionReason, Option<crate::terms::Offset>) {
+    fn decide(&mut self, index: usize, over_bytes: Option<i64>) -> (RetentionVerdict, RetentionReason, Option<Offset>) {
         use RetentionVerdict::{Delete, Held, Keep};
         if let Some(reason) = self.victims.reason(index) {
             return (Delete, reason, None);
@@ -252,13 +271,280 @@ fn clamp(value: i128) -> i64 {
     i64::try_from(value).unwrap_or(if value < 0 { i64::MIN } else { i64::MAX })
 }
 
+/// The number of segments that each rule deletes, from the oldest: `before_start`, then `over_size`, then `expired`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+struct Victims {
+    before_start: usize,
+    over_size: usize,
+    expired: usize,
+}
+
+impl Victims {
+    /// Returns the total number of deleted segments.
+    fn count(self) -> usize {
+        self.before_start + self.over_size + self.expired
+    }
+
+    /// Returns the rule that deletes segment `index`, if any.
+    fn reason(self, index: usize) -> Option<RetentionReason> {
+        match index {
+            _ if index < self.before_start => Some(RetentionReason::LogStart),
+            _ if index < self.before_start + self.over_size => Some(RetentionReason::Size),
+            _ if index < self.count() => Some(RetentionReason::Time),
+            _ => None,
+        }
+    }
+}
+
+/// The inputs of the retention passes over one log at one time.
+struct Passes<'a> {
+    log: &'a LogFacts,
+    limits: &'a RetentionLimits,
+    now: Timestamp,
+    /// Whether the cleaner compacts the log first. The size limit applies afterwards, to sizes that are not known yet.
+    is_compacted_first: bool,
+}
+
+impl Passes<'_> {
+    /// Runs the passes in Kafka's order; each begins at the first segment that the one before left.
+    fn run(&self) -> Victims {
+        let mut victims = Victims::default();
+        if !self.limits.is_visited() {
+            return victims;
+        }
+        victims.before_start = self.take(0, |index| self.is_before_log_start(index));
+        if !self.limits.deletes() {
+            return victims;
+        }
+        let first = victims.count();
+        if !self.is_compacted_first
+            && let Some(mut budget) = self.budget(first)
+        {
+            victims.over_size = self.take(first, |index| {
+                let bytes = self.bytes(index);
+                budget -= bytes;
+                budget >= 0
+            });
+        }
+        victims.expired = self.take(victims.count(), |index| self.is_expired(index));
+        victims
+    }
+
+    /// Returns how many consecutive segments from `first` are deleted by `rule`.
+    fn take(&self, first: usize, mut rule: impl FnMut(usize) -> bool) -> usize {
+        (first..self.log.segments.len())
+            .take_while(|index| {
+                self.is_committed(*index)
+                    && rule(*index)
+                    && !self.is_empty_active(*index)
+                    && self.may_leave_local(*index)
+            })
+            .count()
+    }
+
+    /// Returns by how many bytes the segments from `first` exceed the size limit. Returns `None` if they are below it
+    /// or there is no limit.
+    fn budget(&self, first: usize) -> Option<i128> {
+        let limit = i128::from(self.limits.retention_bytes);
+        let total: i128 = (first..self.log.segments.len()).map(|index| self.bytes(index)).sum();
+        (limit >= 0 && total >= limit).then_some(total - limit)
+    }
+
+    fn bytes(&self, index: usize) -> i128 {
+        self.log.segments.get(index).map_or(0, |segment| i128::from(segment.bytes))
+    }
+
+    /// Returns whether the whole segment is below the high watermark.
+    fn is_committed(&self, index: usize) -> bool {
+        match (self.log.high_watermark.offset(), self.log.next_offset(index)) {
+            (Some(high_watermark), Some(next)) => high_watermark >= next,
+            _ => false,
+        }
+    }
+
+    /// Returns whether the whole segment is below the log start offset. The last segment never is.
+    fn is_before_log_start(&self, index: usize) -> bool {
+        self.log.segments.get(index + 1).is_some_and(|next| next.base_offset <= self.log.log_start_offset)
+    }
+
+    /// Returns whether a segment's newest record is older than the time limit.
+    fn is_expired(&self, index: usize) -> bool {
+        let limit = self.limits.retention_ms;
+        limit >= 0 && self.age_ms(index).is_some_and(|age| age > i128::from(limit))
+    }
+
+    /// Returns the age of a segment's newest record in ms. It is negative for a future timestamp.
+    fn age_ms(&self, index: usize) -> Option<i128> {
+        let segment = self.log.segments.get(index)?;
+        Some(i128::from(self.now.0) - i128::from(segment.largest_timestamp.0))
+    }
+
+    fn is_empty_active(&self, index: usize) -> bool {
+        index + 1 == self.log.segments.len() && self.bytes(index) == 0
+    }
+
+    /// Returns whether a segment may be deleted locally. A tiered segment must be uploaded first, unless it is below
+    /// the log start offset.
+    fn may_leave_local(&self, index: usize) -> bool {
+        let next = self.log.segments.get(index + 1);
+        let uploaded = next.zip(self.limits.evidence.uploaded_until);
+        !self.limits.tiered
+            || self.is_before_log_start(index)
+            || uploaded.is_some_and(|(next, until)| next.base_offset <= until)
+    }
+
+    /// Returns the log start offset after `count` segments are deleted. It never decreases, and stays in a tiered log.
+    fn log_start_after(&self, count: usize) -> Offset {
+        if self.limits.tiered {
+            return self.log.log_start_offset;
+        }
+        let first = self.log.segments.get(count);
+        let base = first.map(|segment| segment.base_offset).or(self.log.log_end_offset);
+        base.map_or(self.log.log_start_offset, |base| base.max(self.log.log_start_offset))
+    }
+}
+
+/// The inputs of the compaction prediction for one log.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct CompactionFacts<'a> {
+    /// The log's segments and offsets.
+    pub log: &'a LogFacts,
+    /// The log's retention and compaction settings.
+    pub limits: &'a RetentionLimits,
+    pub now: Timestamp,
+}
+
+impl CompactionFacts<'_> {
+    /// Returns how far the log is compacted; `None` if it has no segment.
+    pub(crate) fn dirty_part(&self) -> Option<DirtyPart> {
+        let segments = &self.log.segments;
+        let active = segments.last()?;
+        let start = self.log.log_start_offset;
+        // Kafka resets a checkpoint that is before the log start offset or after the active segment's base offset.
+        let first_dirty = match self.log.cleaner_offset {
+            Some(offset) if offset >= start && offset <= active.base_offset => offset,
+            _ => start,
+        };
+        let (first_uncleanable, limited_by) = self.first_uncleanable(first_dirty);
+        // Kafka compacts whole segments, so round an offset down to its segment's base offset.
+        let floor = |offset: Offset| {
+            let mut bases = segments.iter().rev().map(|segment| segment.base_offset);
+            bases.find(|base| *base <= offset).unwrap_or(offset)
+        };
+        let limit_base = floor(first_uncleanable.min(active.base_offset));
+        let from = floor(first_dirty.min(limit_base));
+        let sum = |is_in: &dyn Fn(Offset) -> bool| -> u64 {
+            segments.iter().filter(|segment| is_in(segment.base_offset)).map(|segment| segment.bytes).sum()
+        };
+        let clean_bytes = sum(&|base| base < first_dirty);
+        let dirty_bytes = sum(&|base| base >= from && base < limit_base);
+        let ratio = ratio(dirty_bytes, clean_bytes.saturating_add(dirty_bytes));
+        let overdue = dirty_bytes > 0 && self.is_overdue(first_dirty, limit_base);
+        let is_dirty = ratio > self.limits.min_cleanable_dirty_ratio;
+        let is_due = is_dirty || overdue;
+        let spans = self.spans(from, limit_base);
+        let map = u64::try_from(self.limits.cleaner_map_keys).unwrap_or(0);
+        Some(DirtyPart {
+            dirty_offsets: spans.iter().sum(),
+            is_dense: map > 0 && spans.iter().any(|span| *span > map),
+            is_passed_over: is_dirty && self.is_passed_over(from, limit_base),
+            clean_bytes,
+            dirty_bytes,
+            first_dirty,
+            first_uncleanable: limit_base,
+            limited_by,
+            ratio,
+            is_due,
+        })
+    }
+
+    /// Returns how many offsets each dirty segment spans.
+    fn spans(&self, from: Offset, limit: Offset) -> Vec<u64> {
+        let segments = self.log.segments.iter().enumerate();
+        segments
+            .filter(|(_, segment)| segment.base_offset >= from && segment.base_offset < limit)
+            .filter_map(|(index, segment)| {
+                let next = self.log.next_offset(index)?;
+                u64::try_from(next.0.saturating_sub(segment.base_offset.0)).ok()
+            })
+            .collect()
+    }
+
+    /// Returns whether the cleaner wrote the dir's checkpoint long after this log became due.
+    fn is_passed_over(&self, from: Offset, limit: Offset) -> bool {
+        let segments = self.log.segments.iter();
+        let dirty = segments.filter(|segment| segment.base_offset >= from && segment.base_offset < limit);
+        let newest = dirty.map(|segment| segment.largest_timestamp).max();
+        // The last dirty segment was closed when the active one began, and could be compacted after the lag.
+        let lag = self.limits.min_compaction_lag_ms;
+        let due = newest.max(self.log.active_since);
+        let due = due.map(|at| Timestamp(at.0.saturating_add(lag)));
+        due.zip(self.log.cleaner_written_at)
+            .is_some_and(|(due, written)| written.0.saturating_sub(due.0) > PASSED_OVER_MS)
+    }
+
+    /// Returns the first offset that may not be compacted, and what decides it.
+    fn first_uncleanable(&self, first_dirty: Offset) -> (Offset, RetentionReason) {
+        let segments = &self.log.segments;
+        let active = segments.last().map_or(first_dirty, |active| active.base_offset);
+        let mut limit = (active, RetentionReason::Active);
+        let mut lower = |offset: Offset, reason| {
+            if offset < limit.0 {
+                limit = (offset, reason);
+            }
+        };
+        // The last stable offset is the high watermark where no transaction is open.
+        if let Some(high_watermark) = self.log.high_watermark.offset() {
+            lower(high_watermark, RetentionReason::HighWatermark);
+        }
+        if let Some(open) = self.log.open_transaction {
+            lower(open.first_offset, RetentionReason::OpenTransaction);
+        }
+        let lag = i128::from(self.limits.min_compaction_lag_ms);
+        if lag > 0 {
+            let too_young = segments
+                .iter()
+                .filter(|segment| segment.base_offset >= first_dirty)
+                .find(|segment| i128::from(segment.largest_timestamp.0) > i128::from(self.now.0) - lag);
+            if let Some(segment) = too_young {
+                lower(segment.base_offset, RetentionReason::CompactionLag);
+            }
+        }
+        limit
+    }
+
+    /// Returns whether a dirty record is older than `max.compaction.lag.ms`, judging by segment timestamps.
+    fn is_overdue(&self, first_dirty: Offset, limit: Offset) -> bool {
+        let lag = self.limits.max_compaction_lag_ms;
+        let oldest = self
+            .log
+            .segments
+            .iter()
+            .filter(|segment| segment.base_offset >= first_dirty && segment.base_offset < limit)
+            .map(|segment| segment.largest_timestamp.0)
+            .filter(|timestamp| *timestamp > 0)
+            .min();
+        oldest.is_some_and(|oldest| i128::from(self.now.0) - i128::from(oldest) > i128::from(lag))
+    }
+}
+
+/// Returns `part` of `whole`, from 0 to 1.
+fn ratio(part: u64, whole: u64) -> f64 {
+    if whole == 0 {
+        return 0.0;
+    }
+    #[expect(clippy::cast_precision_loss, reason = "Kafka divides as doubles too")]
+    let ratio = part as f64 / whole as f64;
+    ratio
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::CleanupPolicy;
+    use crate::metadata::CleanupPolicy;
     use crate::plan::retention::facts::{HighWatermark, LogRole, SegmentFacts, TimeSource};
     use crate::plan::retention::{OpenTransaction, RetentionEvidence, WhatIf};
-    use crate::terms::{Offset, ProducerId, TopicPartition};
+    use crate::terms::{ProducerId, TopicPartition};
 
     const NOW: i64 = 1_700_300_000_000;
     const DAY: i64 = DAY_MS;

@@ -1,16 +1,24 @@
 //! Evaluates retention for all logs of a host, with totals by topic and optional what-if limits.
+//!
+//! For each topic, it also computes the disk space that the topic can use, and the `segment.bytes` with which retention
+//! and compaction can act before a volume is full. `retention.bytes` applies per partition, and a log stays somewhat
+//! above it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::LogRole;
 use super::evaluate::plan_retention;
 use super::facts::LogFacts;
-use super::limits::{BrokerRules, RetentionLimits};
-use super::totals::{Amount, RetentionTotals};
-use super::verdict::{LogRetention, RetentionReason, RetentionVerdict};
-use super::what_if::WhatIf;
-use crate::cluster::{ConfigSource, LogConfig, LogConfigValue};
+use super::limits::{BrokerRules, RetentionLimits, WhatIf};
+use super::verdict::{LogRetention, RetentionReason, RetentionTotals, RetentionVerdict, SegmentAmount};
+use crate::metadata::{CleanupPolicy, ConfigSource, LogConfig, LogConfigValue};
 use crate::terms::{Order, Timestamp, TopicPartition};
+
+/// The active segments of one topic should take at most one part in this many of a volume.
+const ACTIVE_DIVISOR: u64 = 10;
+/// Kafka 4 accepts no smaller `segment.bytes`.
+const MIN_SEGMENT_BYTES: u64 = 1 << 20;
 
 /// A log with its retention configuration.
 #[derive(Debug, Clone, PartialEq)]
@@ -24,27 +32,9 @@ pub struct RetainedLog {
     /// Whether this broker is the leader according to the metadata, if known.
     pub leads: Option<bool>,
     /// The topic's partition and replica counts, if known.
-    pub placement: Option<Placement>,
+    pub placement: Option<TopicPlacement>,
     /// Set if the running broker's cleaner has marked the log as uncleanable.
     pub gave_up: Option<CleanerGaveUp>,
-}
-
-/// The entry in the broker's server log that marks a log as uncleanable.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CleanerGaveUp {
-    /// The time of the entry, as the broker wrote it.
-    pub at: String,
-    /// The exception, where the log names it.
-    pub cause: Option<String>,
-}
-
-/// The size of a topic in the cluster.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Placement {
-    /// The topic's number of partitions.
-    pub partitions: u64,
-    /// The partition's number of replicas.
-    pub replicas: u64,
 }
 
 impl RetainedLog {
@@ -79,6 +69,24 @@ impl RetainedLog {
     }
 }
 
+/// The entry in the broker's server log that marks a log as uncleanable.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CleanerGaveUp {
+    /// The time of the entry, as the broker wrote it.
+    pub at: String,
+    /// The exception, where the log names it.
+    pub cause: Option<String>,
+}
+
+/// The size of a topic in the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct TopicPlacement {
+    /// The topic's number of partitions.
+    pub partitions: u64,
+    /// The partition's number of replicas.
+    pub replicas: u64,
+}
+
 /// The logs to which what-if values apply.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum WhatIfScope {
@@ -101,6 +109,21 @@ impl WhatIfScope {
     }
 }
 
+/// A topic's logs on this host.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TopicRetention {
+    pub topic: String,
+    /// The indexes of its logs in [`HostRetention::logs`].
+    pub logs: Vec<usize>,
+    pub totals: RetentionTotals,
+    /// The part to be deleted from logs that this broker follows. Their leaders apply retention independently.
+    pub followed: SegmentAmount,
+    /// The blocked segments by reason, largest first.
+    pub held_by: Vec<(RetentionReason, SegmentAmount)>,
+    /// The kept segments by reason, largest first. They explain why retention deletes nothing.
+    pub kept_by: Vec<(RetentionReason, SegmentAmount)>,
+}
+
 /// The logs of a host at one moment.
 #[derive(Debug, Clone, PartialEq)]
 pub struct HostRetention {
@@ -112,21 +135,6 @@ pub struct HostRetention {
     pub now: Timestamp,
     /// Whether the broker is running. If so, its timers remove `.deleted` files; otherwise its next startup does.
     pub is_served: bool,
-}
-
-/// A topic's logs on this host.
-#[derive(Debug, Clone, PartialEq)]
-pub struct TopicRetention {
-    pub topic: String,
-    /// The indexes of its logs in [`HostRetention::logs`].
-    pub logs: Vec<usize>,
-    pub totals: RetentionTotals,
-    /// The part to be deleted from logs that this broker follows. Their leaders apply retention independently.
-    pub followed: Amount,
-    /// The blocked segments by reason, largest first.
-    pub held_by: Vec<(RetentionReason, Amount)>,
-    /// The kept segments by reason, largest first. They explain why retention deletes nothing.
-    pub kept_by: Vec<(RetentionReason, Amount)>,
 }
 
 impl HostRetention {
@@ -152,7 +160,7 @@ impl HostRetention {
                     topic: name.to_owned(),
                     logs: Vec::new(),
                     totals: RetentionTotals::default(),
-                    followed: Amount::default(),
+                    followed: SegmentAmount::default(),
                     held_by: Vec::new(),
                     kept_by: Vec::new(),
                 };
@@ -175,8 +183,8 @@ impl HostRetention {
         let mut topics: Vec<TopicRetention> = topics
             .into_values()
             .map(|(mut topic, reasons)| {
-                topic.held_by = sorted(reasons.held);
-                topic.kept_by = sorted(reasons.kept);
+                topic.held_by = largest_first(reasons.held);
+                topic.kept_by = largest_first(reasons.kept);
                 topic
             })
             .collect();
@@ -191,12 +199,141 @@ impl HostRetention {
 /// Amounts by reason.
 #[derive(Debug, Default)]
 struct Reasons {
-    held: BTreeMap<RetentionReason, Amount>,
-    kept: BTreeMap<RetentionReason, Amount>,
+    held: BTreeMap<RetentionReason, SegmentAmount>,
+    kept: BTreeMap<RetentionReason, SegmentAmount>,
 }
 
-fn sorted(amounts: BTreeMap<RetentionReason, Amount>) -> Vec<(RetentionReason, Amount)> {
+fn largest_first(amounts: BTreeMap<RetentionReason, SegmentAmount>) -> Vec<(RetentionReason, SegmentAmount)> {
     let mut amounts: Vec<_> = amounts.into_iter().collect();
     amounts.order_by_key(|(_, amount)| std::cmp::Reverse(amount.bytes));
     amounts
+}
+
+/// The inputs of a topic's disk budget.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct TopicBudget {
+    /// How many partitions it has in the cluster.
+    pub partitions: u64,
+    /// How many replicas each has.
+    pub replicas: u64,
+    /// `retention.bytes` of a partition.
+    pub limit: u64,
+    /// The topic's `segment.bytes`.
+    pub segment_bytes: u64,
+}
+
+impl TopicBudget {
+    /// Returns the budget of a log's topic. Returns `None` if no size limit applies or the partition count is unknown.
+    pub(crate) fn of(log: &RetainedLog) -> Option<Self> {
+        let placement = log.placement?;
+        let limit = u64::try_from(log.limits.retention_bytes).ok()?;
+        let deletes = matches!(log.limits.policy, CleanupPolicy::Delete | CleanupPolicy::CompactDelete);
+        deletes.then_some(Self {
+            partitions: placement.partitions,
+            replicas: placement.replicas,
+            limit,
+            segment_bytes: u64::try_from(log.config.segment_bytes.value).unwrap_or(0),
+        })
+    }
+
+    /// Returns the limit over all partitions and replicas, in bytes.
+    pub(crate) fn nominal(self) -> u64 {
+        self.over_all(self.limit)
+    }
+
+    /// Returns the topic's realistic peak size in bytes. Each log can reach its limit plus one segment, and indexes add
+    /// at most 20 bytes per 4 KiB.
+    pub(crate) fn peak(self) -> u64 {
+        let log = self.limit.saturating_add(self.segment_bytes);
+        self.over_all(log.saturating_add(log / 200))
+    }
+
+    /// Returns the bytes in `.deleted` segments if every log has one waiting for `file.delete.delay.ms` at the same
+    /// time.
+    pub(crate) fn pending(self) -> u64 {
+        self.over_all(self.segment_bytes)
+    }
+
+    fn over_all(self, bytes: u64) -> u64 {
+        bytes.saturating_mul(self.partitions).saturating_mul(self.replicas)
+    }
+}
+
+/// A topic whose active segments take too much of a volume.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct OversizedSegments<'a> {
+    pub(crate) topic: &'a str,
+    pub(crate) active_bytes: u64,
+    /// The value of `segment.bytes` that fits.
+    pub(crate) segment_bytes: u64,
+}
+
+/// Returns the `segment.bytes` for a topic with `partitions` on a volume, or `None` if `current` is small enough.
+///
+/// `least` is the lowest value that is valid for the topic, such as [`LogConfig::min_segment_bytes`].
+///
+/// [`LogConfig::min_segment_bytes`]: crate::metadata::LogConfig::min_segment_bytes
+pub(crate) fn fitting_segment_bytes(volume_bytes: u64, partitions: u64, current: u64, least: u64) -> Option<u64> {
+    let share = (volume_bytes / ACTIVE_DIVISOR).checked_div(partitions)?;
+    Some(valid_size(share, least)?).filter(|bytes| *bytes < current)
+}
+
+/// Returns a `segment.bytes` that keeps about a quarter of `active_bytes` in the active segment, or `None` if it is
+/// small.
+pub(crate) fn smaller_segment_bytes(active_bytes: u64, least: u64) -> Option<u64> {
+    valid_size(active_bytes / 4, least).filter(|bytes| *bytes <= active_bytes / 2)
+}
+
+/// Rounds `wanted` down to a power of two, but not below `least`, which is rounded up to whole MiB.
+fn valid_size(wanted: u64, least: u64) -> Option<u64> {
+    Some(least.checked_next_multiple_of(MIN_SEGMENT_BYTES)?.max(1 << wanted.max(MIN_SEGMENT_BYTES).ilog2()))
+}
+
+/// Returns the topics that need smaller segments, internal ones too. `logs` are the partitions of one volume.
+pub(crate) fn oversized_segments<'a>(
+    logs: impl Iterator<Item = &'a RetainedLog>,
+    volume_bytes: u64,
+) -> Vec<OversizedSegments<'a>> {
+    let mut topics: BTreeMap<&str, Vec<&RetainedLog>> = BTreeMap::new();
+    for log in logs.filter(|log| log.facts.role == LogRole::Current) {
+        topics.entry(&log.facts.topic_partition.topic).or_default().push(log);
+    }
+    let oversized = topics.into_iter().filter_map(|(topic, logs)| {
+        let active_bytes: u64 =
+            logs.iter().filter_map(|log| log.facts.segments.last()).map(|segment| segment.allocated).sum();
+        let config = &logs.first()?.config;
+        let current = u64::try_from(config.segment_bytes.value).ok()?;
+        let segment_bytes = fitting_segment_bytes(volume_bytes, logs.len() as u64, current, config.min_segment_bytes)?;
+        (active_bytes > volume_bytes / ACTIVE_DIVISOR).then_some(OversizedSegments {
+            topic,
+            active_bytes,
+            segment_bytes,
+        })
+    });
+    oversized.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_limit_is_per_partition_and_the_peak_is_one_segment_higher() {
+        let budget = TopicBudget { partitions: 12, replicas: 3, limit: 5 << 30, segment_bytes: 1 << 30 };
+        assert_eq!(budget.nominal(), 180 << 30);
+        let without_indexes = 216_u64 << 30;
+        assert!(budget.peak() > without_indexes && budget.peak() < without_indexes + (2 << 30));
+        assert_eq!(budget.pending(), 36 << 30);
+    }
+
+    const MIB: u64 = 1 << 20;
+
+    #[test]
+    fn no_segment_is_smaller_than_the_largest_append() {
+        let fitting = |least| fitting_segment_bytes(128 * MIB, 3, 64 * MIB, least);
+        assert_eq!([MIB + 12, 10 * MIB, 64 * MIB].map(fitting), [Some(4 * MIB), Some(10 * MIB), None]);
+        assert_eq!(fitting_segment_bytes(16 * MIB, 3, 64 * MIB, MIB + 12), Some(2 * MIB));
+        let smaller = |least| smaller_segment_bytes(32 * MIB, least);
+        assert_eq!([MIB + 12, 10 * MIB, 17 * MIB].map(smaller), [Some(8 * MIB), Some(10 * MIB), None]);
+    }
 }

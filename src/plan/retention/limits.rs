@@ -1,8 +1,19 @@
-//! The effective retention and compaction limits of a log.
+//! The effective retention and compaction limits of a log, and which of them are known.
+//!
+//! A limit that is only assumed deletes nothing. Every command that predicts or applies retention gets its verdicts
+//! from [`super::plan_retention`], so they all follow this rule.
+//!
+//! A [`WhatIf`] replaces limits with hypothetical ones from the command line.
 
-use super::evidence::RetentionEvidence;
-use super::what_if::WhatIf;
-use crate::cluster::{CleanupPolicy, LogConfig};
+use std::fmt;
+
+use super::kept_share::KeptShare;
+use super::surprise::LateWrite;
+use crate::format::argument::parse_duration_ms;
+use crate::format::quantity::parse_size;
+use crate::metadata::{CleanupPolicy, LogConfig};
+use crate::plan::volumes::CleanerChange;
+use crate::terms::Offset;
 
 /// The broker-level settings that affect retention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -172,6 +183,162 @@ pub(crate) fn is_internal(topic: &str) -> bool {
     )
 }
 
+/// What is known about the retention settings of a log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct RetentionEvidence {
+    /// Whether the time limit is the one that the broker uses.
+    pub time_known: bool,
+    /// Whether the size limit is the one that the broker uses. An assumed "no limit" counts as known, because it
+    /// deletes nothing.
+    pub size_known: bool,
+    /// How `cleanup.policy` is known.
+    pub policy: PolicyEvidence,
+    /// Whether `min.compaction.lag.ms` is the one that the broker uses.
+    pub(crate) compaction_lag_known: bool,
+    /// Whether the topic has or may have segments in tiered storage. Raising its log start offset deletes those too.
+    pub may_have_remote_data: bool,
+    /// Whether the topic's overrides were fetched from other brokers while this one was down.
+    pub from_other_brokers: bool,
+    /// The local records below this offset are in tiered storage. `None` if that is unknown or the log is not tiered.
+    pub uploaded_until: Option<Offset>,
+    /// The write whose records were oldest when they arrived, if they had almost no retention left.
+    pub(crate) late_write: Option<LateWrite>,
+    /// Whether a log cleaner thread of the running broker has died.
+    pub(crate) cleaner_died: bool,
+    /// What the log cleaner has kept of the cleaned part, if that was sampled.
+    pub(crate) kept: Option<KeptShare>,
+    /// The bytes that the log's volume is known to lack for the largest copy that the cleaner may make of the topic.
+    pub(crate) missing_for_copy: u64,
+    /// The same with `file.delete.delay.ms=0`.
+    pub(crate) missing_without_delay: u64,
+    /// The settings that the topic needs, if it or the cleaner's copy is going to fill the log's volume.
+    pub(crate) cleaner_change: Option<CleanerChange>,
+}
+
+impl RetentionEvidence {
+    /// The evidence for a topic without tiered storage whose settings were all read.
+    pub(crate) const COMPLETE: Self = Self {
+        time_known: true,
+        size_known: true,
+        policy: PolicyEvidence::Known,
+        compaction_lag_known: true,
+        may_have_remote_data: false,
+        from_other_brokers: false,
+        uploaded_until: None,
+        late_write: None,
+        cleaner_died: false,
+        kept: None,
+        missing_for_copy: 0,
+        missing_without_delay: 0,
+        cleaner_change: None,
+    };
+
+    /// Checks whether the time limit may delete segments.
+    pub(crate) fn time_applies(self) -> bool {
+        self.time_known && self.policy != PolicyEvidence::Unknown
+    }
+
+    /// Checks whether the size limit may delete segments.
+    pub(crate) fn size_applies(self) -> bool {
+        self.size_known && self.policy != PolicyEvidence::Unknown
+    }
+
+    /// Checks whether both limits are known.
+    pub(crate) fn is_sufficient(self) -> bool {
+        self.time_applies() && self.size_applies()
+    }
+}
+
+/// How the cleanup policy of a log is known.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum PolicyEvidence {
+    /// The settings were read.
+    Known,
+    /// No setting gives the policy, but the cleaner checkpoint shows that the topic was never compacted.
+    NeverCompacted,
+    /// The topic may be compacted, or its settings are unusable.
+    Unknown,
+}
+
+/// Retention limits to evaluate in place of the effective ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
+pub struct WhatIf {
+    /// The value for `retention.ms`. −1 is unlimited.
+    pub retention_ms: Option<i64>,
+    /// The value for `retention.bytes`. −1 is unlimited.
+    pub retention_bytes: Option<i64>,
+}
+
+impl WhatIf {
+    /// Returns whether no limit is overridden.
+    pub fn is_empty(self) -> bool {
+        self == Self::default()
+    }
+
+    /// Parses `retention.ms=3d,retention.bytes=20GiB`. −1 is unlimited.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message fragment that describes the problem.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let mut overrides = Self::default();
+        for part in text.split(',') {
+            let (key, value) = part
+                .split_once('=')
+                .ok_or_else(|| format!("\"{part}\" is not of the form KEY=VALUE, such as retention.ms=3d"))?;
+            match key.trim() {
+                "retention.ms" => overrides.retention_ms = Some(parse_retention_ms(value)?),
+                "retention.bytes" => {
+                    overrides.retention_bytes = Some(parse_retention_bytes(value)?);
+                }
+                other => {
+                    return Err(format!("\"{other}\" is neither retention.ms nor retention.bytes"));
+                }
+            }
+        }
+        Ok(overrides)
+    }
+}
+
+impl fmt::Display for WhatIf {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let ms = self.retention_ms.map(|ms| format!("retention.ms={ms}"));
+        let bytes = self.retention_bytes;
+        let bytes = bytes.map(|bytes| format!("retention.bytes={bytes}"));
+        let parts: Vec<String> = ms.into_iter().chain(bytes).collect();
+        f.write_str(&parts.join(","))
+    }
+}
+
+/// Parses a `retention.ms`: milliseconds, or a duration with units, such as `1h30m`. −1 is unlimited.
+///
+/// # Errors
+///
+/// Returns a message fragment that describes the problem.
+pub(crate) fn parse_retention_ms(text: &str) -> Result<i64, String> {
+    let text = text.trim();
+    match text.parse() {
+        Ok(ms) if ms >= -1 => Ok(ms),
+        _ => parse_duration_ms(text).map_err(|cause| format!("\"{text}\": {cause}")),
+    }
+}
+
+/// Parses a `retention.bytes`: a size with an optional unit. −1 is unlimited.
+///
+/// # Errors
+///
+/// Returns a message fragment that describes the problem.
+pub(crate) fn parse_retention_bytes(text: &str) -> Result<i64, String> {
+    let text = text.trim();
+    if text == "-1" {
+        return Ok(-1);
+    }
+    i64::try_from(parse_size(text)?).map_err(|_| format!("\"{text}\" is too large"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -211,5 +378,18 @@ mod tests {
         assert_eq!(cleaner_map_keys(128 << 20, 2, 0.9), 2_516_581);
         assert_eq!(cleaner_map_keys(i64::MAX, 1, 0.9), 80_530_636);
         assert_eq!(cleaner_map_keys(0, 0, 0.9), 0);
+    }
+
+    #[test]
+    fn other_limits_are_read_with_units() {
+        let overrides = WhatIf::parse("retention.ms=3d,retention.bytes=20GiB").unwrap();
+        assert_eq!(overrides.retention_ms, Some(259_200_000));
+        assert_eq!(overrides.retention_bytes, Some(20 << 30));
+        assert_eq!(WhatIf::parse(&overrides.to_string()), Ok(overrides));
+        let overrides = WhatIf::parse("retention.ms=-1").unwrap();
+        assert_eq!((overrides.retention_ms, overrides.retention_bytes), (Some(-1), None));
+        for text in ["", "retention.ms", "retention.ms=x", "log.retention.ms=1", "retention.bytes=-2"] {
+            assert!(WhatIf::parse(text).is_err(), "{text}");
+        }
     }
 }

@@ -1,9 +1,8 @@
 //! Finds the cause when retention follows its rules but does not do what its settings suggest.
 
-use super::evidence::PolicyEvidence;
 use super::facts::{LogFacts, TimeSource};
 use super::host::RetainedLog;
-use super::limits::is_internal;
+use super::limits::{PolicyEvidence, is_internal};
 use super::verdict::{LogRetention, RetentionReason};
 use crate::terms::{Offset, Timestamp};
 

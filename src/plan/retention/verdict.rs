@@ -1,9 +1,9 @@
-//! The result types of a retention prediction: verdicts, reasons and margins.
+//! The results of a retention prediction: verdicts, reasons, margins, and their totals for a log, a topic or a host.
+
+use std::ops::AddAssign;
 
 use serde::{Deserialize, Serialize};
 
-use super::compaction::DirtyPart;
-use super::totals::RetentionTotals;
 use crate::terms::{Offset, Timestamp};
 
 /// What the next retention pass does with a segment. The JSON names are stable.
@@ -111,5 +111,94 @@ impl LogRetention {
     /// Returns how many of the oldest segments are deleted.
     pub(crate) fn deleted(&self) -> usize {
         usize::try_from(self.totals.delete.segments).unwrap_or(usize::MAX)
+    }
+}
+
+/// The compaction state of a log.
+#[derive(Debug, Clone, Copy, PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct DirtyPart {
+    /// Bytes of the segments before the first dirty offset.
+    pub clean_bytes: u64,
+    /// The dirty bytes that the next run would compact.
+    pub dirty_bytes: u64,
+    /// The first offset that has not been compacted.
+    pub first_dirty: Offset,
+    /// The first offset that the cleaner must not compact.
+    pub first_uncleanable: Offset,
+    /// What keeps the cleaner from going further.
+    pub limited_by: RetentionReason,
+    /// The dirty share of the clean and dirty bytes, from 0 to 1.
+    pub ratio: f64,
+    /// Whether the log is eligible for compaction, by `min.cleanable.dirty.ratio` or `max.compaction.lag.ms`.
+    pub is_due: bool,
+    /// The number of offsets in the dirty segments, an upper bound on their keys.
+    pub dirty_offsets: u64,
+    /// Whether a dirty segment spans more offsets than the cleaner's map holds keys, so that a run may stop inside it.
+    pub is_dense: bool,
+    /// Whether the cleaner updated its checkpoint long after this log was due without advancing the log. That suggests
+    /// that it has marked the log as uncleanable.
+    pub is_passed_over: bool,
+}
+
+/// A number of segments and their disk usage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct SegmentAmount {
+    pub segments: u64,
+    /// Bytes on the volume of all their files.
+    pub bytes: u64,
+}
+
+impl SegmentAmount {
+    pub(super) fn add(&mut self, bytes: u64) {
+        self.segments += 1;
+        self.bytes = self.bytes.saturating_add(bytes);
+    }
+}
+
+impl AddAssign for SegmentAmount {
+    fn add_assign(&mut self, other: Self) {
+        self.segments += other.segments;
+        self.bytes = self.bytes.saturating_add(other.bytes);
+    }
+}
+
+/// The segments of one or more logs, totaled by verdict.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct RetentionTotals {
+    /// All segments, whatever their verdict.
+    pub all: SegmentAmount,
+    /// What the next pass deletes.
+    pub delete: SegmentAmount,
+    /// The segments that expire within the following 24 hours if nothing is appended.
+    pub next_day: SegmentAmount,
+    /// The segments whose deletion or compaction is blocked.
+    pub held: SegmentAmount,
+    /// The segments that are kept.
+    pub keep: SegmentAmount,
+    /// The segments that the cleaner compacts next.
+    pub compact: SegmentAmount,
+}
+
+impl RetentionTotals {
+    pub(super) fn add(&mut self, verdict: RetentionVerdict, bytes: u64) {
+        self.all.add(bytes);
+        match verdict {
+            RetentionVerdict::Delete => self.delete.add(bytes),
+            RetentionVerdict::Held => self.held.add(bytes),
+            RetentionVerdict::Compact => self.compact.add(bytes),
+            RetentionVerdict::Keep | RetentionVerdict::Leftover => self.keep.add(bytes),
+        }
+    }
+}
+
+impl AddAssign for RetentionTotals {
+    fn add_assign(&mut self, other: Self) {
+        self.all += other.all;
+        self.delete += other.delete;
+        self.next_day += other.next_day;
+        self.held += other.held;
+        self.keep += other.keep;
+        self.compact += other.compact;
     }
 }

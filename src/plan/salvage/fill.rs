@@ -21,7 +21,7 @@ pub(super) const MARKER_SIZE: u64 = 78;
 
 /// The offsets of a dropped range.
 #[derive(Debug, Clone)]
-pub(crate) struct Gap {
+pub(crate) struct DroppedOffsets {
     /// The base offset of its segment.
     pub(crate) segment: Offset,
     pub(crate) first: Offset,
@@ -37,7 +37,7 @@ pub(crate) struct Gap {
     timestamp: Timestamp,
 }
 
-impl Gap {
+impl DroppedOffsets {
     /// Describes `range`, which starts with the bytes of `header` and ends with the offset `last`. No valid batch so
     /// far has fewer than `min_bytes_per_offset`.
     pub(crate) fn new(
@@ -105,7 +105,7 @@ impl Gap {
 pub(crate) fn filling(
     dir: &Path,
     log: &SegmentContext,
-    gap: &Gap,
+    gap: &DroppedOffsets,
     markers: &[RestoredMarker],
     producers: &[SnapshotEntry],
 ) -> Vec<u8> {

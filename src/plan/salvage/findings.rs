@@ -13,7 +13,7 @@ const MAX_RUNS: usize = 8;
 /// The facts about a log that decide what its clients notice.
 #[derive(Debug, Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct Effects<'a> {
+pub(crate) struct ClientEffects<'a> {
     pub(crate) topic: &'a str,
     pub(crate) is_compacted: bool,
     /// Whether a dropped range can have held records of a transaction.
@@ -27,7 +27,7 @@ pub(crate) struct Effects<'a> {
 }
 
 /// Returns a finding for each range, and then one for each effect.
-pub(crate) fn findings(salvage: &Salvage, effects: &Effects<'_>) -> Vec<Finding> {
+pub(crate) fn findings(salvage: &Salvage, effects: &ClientEffects<'_>) -> Vec<Finding> {
     let ranges = salvage.ranges.iter();
     let mut findings: Vec<_> = ranges.map(|range| range_finding(salvage, range)).collect();
     let effect = |text: String| Finding::new(FindingCode::SalvageEffect, Severity::Warning, text);
@@ -69,7 +69,7 @@ pub(crate) fn findings(salvage: &Salvage, effects: &Effects<'_>) -> Vec<Finding>
     findings
 }
 
-fn loss_effects(lost: &[[Offset; 2]], effects: &Effects<'_>) -> Vec<String> {
+fn loss_effects(lost: &[[Offset; 2]], effects: &ClientEffects<'_>) -> Vec<String> {
     let compaction = match effects.topic {
         "__consumer_offsets" => "A group whose latest commit is lost goes back to its previous offset.",
         "__transaction_state" => "A transaction whose latest state is lost goes back to its previous state.",

@@ -3,12 +3,9 @@
 //! A range is copied from another replica, or corrected from its checksum, or dropped. The engine reads the files and
 //! the donors. This module holds the rules, and the result that a plan stores.
 
-mod aborts;
-pub(crate) mod choices;
 mod donor;
 mod fill;
 mod findings;
-mod markers;
 mod rules;
 mod steps;
 mod transactions;
@@ -16,21 +13,20 @@ mod transactions;
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
 use std::ops::Range;
+use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use aborts::Aborts;
-pub(crate) use donor::{DonorBatch, DonorCheck, Neighbor};
-pub(crate) use fill::{Gap, filling};
-pub(crate) use findings::{Effects, findings, offsets_text, runs_text};
-pub(crate) use markers::{Evidence, TxnIndex};
-pub(crate) use rules::{Refusal, check_ambiguous, check_drop, check_large_correction};
-pub(crate) use steps::{SideFile, append_recovery, repaired_epochs, steps};
-pub(crate) use transactions::Transactions;
-
-use super::Content;
+use super::StepContent;
 use crate::log::Correction;
 use crate::terms::{Offset, ProducerEpoch, ProducerId};
+
+pub(crate) use donor::{DonorBatch, DonorCheck, Neighbor};
+pub(crate) use fill::{DroppedOffsets, filling};
+pub(crate) use findings::{ClientEffects, findings, offsets_text, runs_text};
+pub(crate) use rules::{SalvageRefusal, check_ambiguous, check_drop, check_large_correction};
+pub(crate) use steps::{SideFile, append_recovery, repaired_epochs, steps};
+pub(crate) use transactions::{Aborts, TransactionEvidence, TransactionTracker, TxnIndex};
 
 /// The repairs of one partition.
 ///
@@ -88,11 +84,11 @@ impl Salvage {
     }
 
     /// Returns the new bytes that the rewritten segments contain.
-    pub(crate) fn contents(&mut self) -> impl Iterator<Item = &mut Content> {
+    pub(crate) fn contents(&mut self) -> impl Iterator<Item = &mut StepContent> {
         let parts = self.rewrites.iter_mut().flat_map(|rewrite| &mut rewrite.parts);
         parts.filter_map(|part| match part {
-            Part::New(content) => Some(content),
-            Part::Kept { .. } | Part::Zeros { .. } => None,
+            RewritePart::New(content) => Some(content),
+            RewritePart::Kept { .. } | RewritePart::Zeros { .. } => None,
         })
     }
 }
@@ -182,7 +178,7 @@ pub(crate) struct RestoredMarker {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Rewrite {
     pub(crate) file: String,
-    pub(crate) parts: Vec<Part>,
+    pub(crate) parts: Vec<RewritePart>,
     /// The length up to which the new file has valid batches. A torn tail can follow.
     pub(crate) valid_len: u64,
     /// The bad sectors of the old file, in ascending order.
@@ -192,7 +188,7 @@ pub(crate) struct Rewrite {
 /// A part of a rewritten file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "part", rename_all = "snake_case")]
-pub(crate) enum Part {
+pub(crate) enum RewritePart {
     /// Bytes of the old file.
     Kept {
         position: u64,
@@ -201,10 +197,10 @@ pub(crate) enum Part {
     Zeros {
         len: u64,
     },
-    New(Content),
+    New(StepContent),
 }
 
-impl Part {
+impl RewritePart {
     pub(crate) fn size(&self) -> u64 {
         match self {
             Self::Kept { len, .. } | Self::Zeros { len } => *len,
@@ -238,4 +234,29 @@ impl Part {
         parts.retain(|part| part.size() > 0);
         parts
     }
+}
+
+/// The operator's choices for a salvage.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub(crate) struct SalvageChoices {
+    pub(crate) from: Option<PathBuf>,
+    pub(crate) no_other_copy: bool,
+    pub(crate) accepts_large_correction: bool,
+    pub(crate) keeps_ambiguous: bool,
+    pub(crate) drops_ambiguous: bool,
+    pub(crate) transactions: BTreeMap<Offset, TransactionOutcome>,
+}
+
+/// Parses `1500=commit`.
+pub(crate) fn parse_transaction(text: &str) -> Result<(Offset, TransactionOutcome), String> {
+    let error = || "expected the transaction's first offset and commit or abort, such as 1500=commit".to_owned();
+    let (offset, outcome) = text.split_once('=').ok_or_else(error)?;
+    let offset = offset.trim().parse::<i64>().ok().filter(|offset| *offset >= 0).ok_or_else(error)?;
+    let outcome = match outcome.trim().to_ascii_lowercase().as_str() {
+        "commit" => TransactionOutcome::Commit,
+        "abort" => TransactionOutcome::Abort,
+        _ => return Err(error()),
+    };
+    Ok((Offset(offset), outcome))
 }

@@ -27,7 +27,7 @@ fn drop_ambiguous() -> String {
 
 /// One reason why a partition is not salvaged.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Refusal {
+pub(crate) struct SalvageRefusal {
     /// In lower case and without a final period.
     pub(crate) cause: String,
     next: String,
@@ -39,7 +39,7 @@ pub(crate) struct Refusal {
     ambiguous: Option<Position>,
 }
 
-impl Refusal {
+impl SalvageRefusal {
     pub(crate) fn new(cause: impl Into<String>, next: impl Into<String>) -> Self {
         Self { cause: cause.into(), next: next.into(), next_if_sole: None, transaction: None, ambiguous: None }
     }
@@ -102,7 +102,7 @@ impl Refusal {
 }
 
 /// Refuses to correct a bit in a large batch, unless its codec has a checksum of its own.
-pub(crate) fn check_large_correction(corrected: &Corrected) -> Option<Refusal> {
+pub(crate) fn check_large_correction(corrected: &Corrected) -> Option<SalvageRefusal> {
     let header = &corrected.header;
     let mut corrections = corrected.corrections.iter();
     let is_risky = corrections.any(|correction| matches!(correction, Correction::Bit { .. }))
@@ -116,7 +116,7 @@ pub(crate) fn check_large_correction(corrected: &Corrected) -> Option<Refusal> {
             super::findings::chance_text(header.size())
         );
         let or = format!("To accept the risk, run {} with --accept-large-correction.", CommandLine::salvage());
-        Refusal::without_donor(cause, &or)
+        SalvageRefusal::without_donor(cause, &or)
     })
 }
 
@@ -126,7 +126,7 @@ pub(crate) fn check_ambiguous(
     range: &DamagedRange,
     file: &str,
     would_keep: bool,
-) -> Option<Refusal> {
+) -> Option<SalvageRefusal> {
     if let Some(doubt) = range.doubt {
         let cause = format!("near byte {} of {file}, {}", range.position, doubt.readings());
         let keep = if would_keep {
@@ -135,13 +135,13 @@ pub(crate) fn check_ambiguous(
             keep_ambiguous()
         };
         let or = format!("{keep} {}", drop_ambiguous());
-        return Some(Refusal::without_donor(cause, &or).about(range));
+        return Some(SalvageRefusal::without_donor(cause, &or).about(range));
     }
     check_overlap(source, range, file).or_else(|| check_misplaced(source, range, file))
 }
 
 /// Refuses to drop intact records because of a header field that cannot be corrected.
-fn check_misplaced(source: &mut impl SegmentSource, range: &DamagedRange, file: &str) -> Option<Refusal> {
+fn check_misplaced(source: &mut impl SegmentSource, range: &DamagedRange, file: &str) -> Option<SalvageRefusal> {
     let first = (!range.starts_foreign()).then_some(range.position);
     let last = range.last_intact.filter(|position| *position >= range.position);
     let (position, header) = first.into_iter().chain(last).find_map(|mut position| {
@@ -158,11 +158,11 @@ fn check_misplaced(source: &mut impl SegmentSource, range: &DamagedRange, file: 
          leader epoch {}, and no file shows the right values",
         header.base_offset, header.partition_leader_epoch
     );
-    Some(Refusal::without_donor(cause, &drop_ambiguous()).about(range))
+    Some(SalvageRefusal::without_donor(cause, &drop_ambiguous()).about(range))
 }
 
 /// Refuses to drop batches for which there is no room, because their neighbor may be the wrong one.
-fn check_overlap(source: &mut impl SegmentSource, range: &DamagedRange, file: &str) -> Option<Refusal> {
+fn check_overlap(source: &mut impl SegmentSource, range: &DamagedRange, file: &str) -> Option<SalvageRefusal> {
     if range.starts_foreign() {
         return None;
     }
@@ -180,14 +180,18 @@ fn check_overlap(source: &mut impl SegmentSource, range: &DamagedRange, file: &s
             "the offsets of intact batches overlap near byte {} of {file}, and no file shows which ones are right",
             range.position
         );
-        Refusal::new(cause, format!("{USE_DONOR} Or refetch the replica from the leader."))
+        SalvageRefusal::new(cause, format!("{USE_DONOR} Or refetch the replica from the leader."))
             .if_sole(format!("{USE_BACKUP} {}", drop_ambiguous()))
             .about(range)
     })
 }
 
 /// Refuses to drop records that another replica may have. `others` are their brokers; `None` if they are unknown.
-pub(crate) fn check_drop(lost: &[[Offset; 2]], others: Option<&[i32]>, inputs: &RecoveryInputs) -> Option<Refusal> {
+pub(crate) fn check_drop(
+    lost: &[[Offset; 2]],
+    others: Option<&[i32]>,
+    inputs: &RecoveryInputs,
+) -> Option<SalvageRefusal> {
     let [first, _] = lost.first()?;
     let holders = match others {
         Some([]) => return None,
@@ -213,5 +217,5 @@ pub(crate) fn check_drop(lost: &[[Offset; 2]], others: Option<&[i32]>, inputs: &
         "{USE_DONOR}{refetch} If no replica has them, run {}.",
         CommandLine::salvage().partition(&name).no_other_copy()
     );
-    Some(Refusal::new(cause, next))
+    Some(SalvageRefusal::new(cause, next))
 }

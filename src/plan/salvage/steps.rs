@@ -6,18 +6,18 @@
 
 use std::collections::HashMap;
 
-use super::{Part, RangeRepair, Refusal, Rewrite, Salvage};
+use super::{RangeRepair, Rewrite, RewritePart, Salvage, SalvageRefusal};
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::log::Correction;
-use crate::plan::{Content, Quarantine, Step, StepAction};
+use crate::plan::{Quarantine, Step, StepAction, StepContent};
 use crate::terms::{CommandLine, LeaderEpoch, Order};
 
 /// An index or the epoch checkpoint, with its new contents.
 #[derive(Debug, Clone)]
 pub(crate) struct SideFile {
     pub(crate) name: String,
-    pub(crate) content: Content,
+    pub(crate) content: StepContent,
 }
 
 /// Returns the steps in three stages. `len_of` returns the length of a file that exists.
@@ -58,7 +58,7 @@ pub(crate) fn steps(rewrites: &[Rewrite], files: &[SideFile], len_of: impl Fn(&s
         let action = StepAction::CopyPart {
             source: rewrite.file.clone(),
             start: 0,
-            len: rewrite.parts.iter().map(Part::size).sum(),
+            len: rewrite.parts.iter().map(RewritePart::size).sum(),
             replaces: len_of(&rewrite.file),
         };
         step(&rewrite.file, action, Quarantine::Keep, "repair its damaged ranges")
@@ -81,7 +81,7 @@ fn append_stage(steps: &mut Vec<Step>, mut stage: Vec<Step>) {
 ///
 /// An apply makes all backups and new files before its first step, so a step on a file that salvage writes is merged
 /// into that write.
-pub(crate) fn append_recovery(steps: &mut Vec<Step>, recovery: Vec<Step>) -> Result<(), Refusal> {
+pub(crate) fn append_recovery(steps: &mut Vec<Step>, recovery: Vec<Step>) -> Result<(), SalvageRefusal> {
     let numbered = steps.iter().enumerate();
     let last_step: HashMap<String, usize> = numbered.map(|(at, step)| (step.file.clone(), at)).collect();
     let mut later: Vec<Step> = Vec::new();
@@ -100,7 +100,7 @@ pub(crate) fn append_recovery(steps: &mut Vec<Step>, recovery: Vec<Step>) -> Res
             }
             _ => {
                 let cause = format!("the recovery also has to change {}", step.file);
-                return Err(Refusal::new(
+                return Err(SalvageRefusal::new(
                     cause,
                     format!("Run {} first, then {}.", CommandLine::salvage(), CommandLine::recover()),
                 ));

@@ -1,64 +1,88 @@
-//! Follows the producers of a log, and notes their state on both sides of each dropped range.
+//! Decides which transaction markers the dropped ranges held, and which entries each `.txnindex` needs.
+//!
+//! It follows the producers of a log, and notes their state on both sides of each dropped range. A broker tells
+//! consumers of an abort only from the `.txnindex`.
+//!
+//! Without its marker, a transaction takes the outcome of the producer's next one, or hangs. The evidence is:
+//!
+//! | Conclusion | Evidence |
+//! |---|---|
+//! | aborted | A `.txnindex` entry covers the transaction. |
+//! | still open | A later snapshot has it open, or the range is one data batch. |
+//! | ended | A later snapshot or entry has a newer transaction or none, or the producer's next epoch is higher. |
+//! | committed | It ended or commits later, and a complete `.txnindex` has no entry for it. |
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::num::NonZeroU64;
 use std::ops::Range;
 
-use super::Gap;
+use super::{DroppedOffsets, RestoredMarker, SalvageRefusal, TransactionOutcome};
 use crate::format::control_record::{ControlType, EndTransactionMarker};
 use crate::format::producer_snapshot::SnapshotEntry;
 use crate::format::record_batch::BatchHeader;
+use crate::format::txn_index::{self, AbortedTxn};
 use crate::terms::{Offset, Order, ProducerEpoch, ProducerId};
 
 /// A transactional producer after one of its batches.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct ProducerState {
-    pub(super) epoch: ProducerEpoch,
-    pub(super) coordinator_epoch: i32,
+struct TransactionalProducer {
+    epoch: ProducerEpoch,
+    coordinator_epoch: i32,
     /// The first offset and the last surviving offset of its open transaction.
-    pub(super) open: Option<[Offset; 2]>,
+    open: Option<[Offset; 2]>,
     /// The surviving records of that transaction.
-    pub(super) open_records: u64,
+    open_records: u64,
     /// The number of gaps before that batch.
     gaps_before: usize,
     /// Its latest crossing, until a marker follows.
     crossing: Option<usize>,
 }
 
+impl TransactionalProducer {
+    fn new(epoch: ProducerEpoch, gaps_before: usize) -> Self {
+        Self { epoch, coordinator_epoch: 0, open: None, open_records: 0, gaps_before, crossing: None }
+    }
+
+    fn cross(&self, producer_id: ProducerId, gaps: usize, next: Option<BatchHeader>) -> Crossing {
+        Crossing { producer_id, before: *self, gaps: self.gaps_before..gaps, next, commits_later: false }
+    }
+}
+
 /// The gaps between two surviving batches of a transactional producer.
 #[derive(Debug, Clone)]
-pub(super) struct Crossing {
-    pub(super) producer_id: ProducerId,
-    pub(super) before: ProducerState,
-    pub(super) gaps: Range<usize>,
+struct Crossing {
+    producer_id: ProducerId,
+    before: TransactionalProducer,
+    gaps: Range<usize>,
     /// Its first batch after the gaps.
-    pub(super) next: Option<BatchHeader>,
+    next: Option<BatchHeader>,
     /// Whether its next marker is a COMMIT, with no further gap before that.
-    pub(super) commits_later: bool,
+    commits_later: bool,
 }
 
 /// Receives the batches, gaps and snapshots of a log in the order of their offsets.
 #[derive(Debug, Default)]
-pub(crate) struct Transactions {
-    pub(crate) gaps: Vec<Gap>,
-    producers: HashMap<ProducerId, ProducerState>,
-    pub(super) crossings: Vec<Crossing>,
+pub(crate) struct TransactionTracker {
+    pub(crate) gaps: Vec<DroppedOffsets>,
+    producers: HashMap<ProducerId, TransactionalProducer>,
+    crossings: Vec<Crossing>,
     /// The offsets of the surviving ABORT markers that end data.
-    pub(super) aborts: Vec<Offset>,
+    aborts: Vec<Offset>,
     /// For each snapshot after the first gap, the first offset of each open transaction.
-    pub(super) snapshots: BTreeMap<Offset, HashMap<ProducerId, Offset>>,
+    snapshots: BTreeMap<Offset, HashMap<ProducerId, Offset>>,
     /// The idempotent producers whose last batch before a snapshot is lost, by that batch's last offset.
     pub(crate) last_batches: BTreeMap<Offset, SnapshotEntry>,
     /// Whether the log has batches of producers that are idempotent but not transactional.
     pub(crate) has_idempotent: bool,
 }
 
-impl Transactions {
+impl TransactionTracker {
     /// Adds the producers that have ended a transaction before the first batch that is read.
     pub(crate) fn start_with(&mut self, entries: &[SnapshotEntry]) {
         for entry in entries.iter().filter(|entry| entry.coordinator_epoch >= 0) {
-            let state = ProducerState {
+            let state = TransactionalProducer {
                 coordinator_epoch: entry.coordinator_epoch,
-                ..ProducerState::new(entry.producer_epoch, 0)
+                ..TransactionalProducer::new(entry.producer_epoch, 0)
             };
             self.producers.insert(entry.producer_id, state);
         }
@@ -80,7 +104,7 @@ impl Transactions {
         }
         let gaps = self.gaps.len();
         let state = self.producers.entry(header.producer_id);
-        let state = state.or_insert_with(|| ProducerState::new(header.producer_epoch, gaps));
+        let state = state.or_insert_with(|| TransactionalProducer::new(header.producer_epoch, gaps));
         let has_crossed = state.gaps_before < gaps;
         if has_crossed {
             state.crossing = Some(self.crossings.len());
@@ -114,7 +138,7 @@ impl Transactions {
             let Some(first) = entry.current_txn_first_offset else {
                 let is_idempotent = entry.coordinator_epoch < 0 && !self.producers.contains_key(&id);
                 self.has_idempotent |= is_idempotent;
-                if is_idempotent && Gap::find(&self.gaps, entry.last_offset).is_some() {
+                if is_idempotent && DroppedOffsets::find(&self.gaps, entry.last_offset).is_some() {
                     self.last_batches.insert(entry.last_offset, *entry);
                 }
                 continue;
@@ -134,22 +158,22 @@ impl Transactions {
         let id = entry.producer_id;
         let gaps = self.gaps.len();
         let state = self.producers.entry(id);
-        let state = state.or_insert_with(|| ProducerState::new(entry.producer_epoch, gaps));
+        let state = state.or_insert_with(|| TransactionalProducer::new(entry.producer_epoch, gaps));
         if state.open.is_some_and(|[_, last]| first <= last) {
             return;
         }
         if state.gaps_before < gaps {
             self.crossings.push(state.cross(id, gaps, None));
         }
-        *state = ProducerState {
+        *state = TransactionalProducer {
             coordinator_epoch: entry.coordinator_epoch.max(0),
             open: Some([first, first.max(entry.last_offset)]),
-            ..ProducerState::new(entry.producer_epoch, gaps)
+            ..TransactionalProducer::new(entry.producer_epoch, gaps)
         };
     }
 
     /// Adds the crossings of the producers that have no batch after the last gap.
-    pub(super) fn finish(&mut self) {
+    fn finish(&mut self) {
         let gaps = self.gaps.len();
         let silent = self.producers.iter().filter(|(_, state)| state.gaps_before < gaps);
         let mut last: Vec<_> = silent.map(|(id, state)| state.cross(*id, gaps, None)).collect();
@@ -158,21 +182,384 @@ impl Transactions {
     }
 
     /// Checks whether a snapshot knows the producers that wrote into a gap.
-    pub(crate) fn has_snapshot_after(&self, gap: &Gap) -> bool {
+    pub(crate) fn has_snapshot_after(&self, gap: &DroppedOffsets) -> bool {
         self.snapshots.last_key_value().is_some_and(|(offset, _)| *offset > gap.last)
     }
 
     pub(crate) fn exist(&self) -> bool {
         !self.producers.is_empty()
     }
-}
 
-impl ProducerState {
-    pub(super) fn new(epoch: ProducerEpoch, gaps_before: usize) -> Self {
-        Self { epoch, coordinator_epoch: 0, open: None, open_records: 0, gaps_before, crossing: None }
+    /// Returns the markers to write, by offset. Call this once, after the last batch.
+    pub(crate) fn markers(
+        &mut self,
+        evidence: &TransactionEvidence<'_>,
+    ) -> Result<BTreeMap<Offset, RestoredMarker>, Vec<SalvageRefusal>> {
+        self.finish();
+        let mut aborted: HashMap<ProducerId, Vec<AbortedTxn>> = HashMap::new();
+        for entry in evidence.indexes.values().flat_map(|index| &index.entries) {
+            aborted.entry(entry.producer_id).or_default().push(*entry);
+        }
+        let mut markers = self.listed_aborts(evidence);
+        let mut missing = self.missing(evidence, &aborted);
+        // Proven markers choose first, and among them the one that must come earliest.
+        missing.order_by_key(|missing| (!missing.is_committed, missing.window.end, missing.first_offset));
+        let mut refusals = Vec::new();
+        let mut unused: BTreeSet<Offset> = evidence.decisions.keys().copied().collect();
+        let mut decided = BTreeSet::new();
+        for unended in missing {
+            let free = self.offsets_for(&unended).find(|at| !markers.contains_key(at));
+            let id = unended.crossing.producer_id;
+            let first = unended.first_offset;
+            let decision = if unended.is_committed { None } else { evidence.decisions.get(&first) };
+            let outcome = unended.is_committed.then_some(TransactionOutcome::Commit);
+            match (free, outcome.or(decision.copied())) {
+                (Some(offset), Some(outcome)) => {
+                    let mut marker = marker(id, &unended.crossing.before, [first, offset], outcome);
+                    marker.is_decided = decision.is_some();
+                    if marker.is_decided {
+                        unused.remove(&first);
+                        decided.insert(offset);
+                        if outcome == TransactionOutcome::Abort {
+                            // The count includes an earlier transaction that ended in a gap.
+                            let records = unended.crossing.before.open_records.min(offset.0.abs_diff(first.0));
+                            marker.hidden_records = NonZeroU64::new(records);
+                        }
+                    }
+                    markers.insert(offset, marker);
+                }
+                // Proven markers fill the gaps, so this transaction did not end in them.
+                (None, _) if !unended.is_committed && !self.offsets_for(&unended).any(|at| decided.contains(&at)) => {}
+                (None, _) => refusals.push(SalvageRefusal::no_offset_for_marker(id, first)),
+                (Some(_), None) => refusals.push(SalvageRefusal::unknown_transaction(id, first)),
+            }
+        }
+        refusals.extend(unused.into_iter().map(SalvageRefusal::unused_decision));
+        if refusals.is_empty() { Ok(markers) } else { Err(refusals) }
     }
 
-    fn cross(&self, producer_id: ProducerId, gaps: usize, next: Option<BatchHeader>) -> Crossing {
-        Crossing { producer_id, before: *self, gaps: self.gaps_before..gaps, next, commits_later: false }
+    /// Returns an ABORT for each entry that ends in a gap, even if no record of it survives. Otherwise consumers would
+    /// skip the producer's later records.
+    fn listed_aborts(&self, evidence: &TransactionEvidence<'_>) -> BTreeMap<Offset, RestoredMarker> {
+        let crossings = self.crossings.iter();
+        let states: BTreeMap<_, _> =
+            crossings.map(|crossing| ((crossing.producer_id, crossing.gaps.start), crossing.before)).collect();
+        let entries = evidence.indexes.values().flat_map(|index| &index.entries);
+        let lost = entries.filter_map(|entry| {
+            let id = entry.producer_id;
+            let gap = DroppedOffsets::find(&self.gaps, entry.last_offset)?;
+            let known = states.range((id, 0)..=(id, gap)).next_back();
+            let state = known.map_or(TransactionalProducer::new(ProducerEpoch(0), 0), |(_, state)| *state);
+            let offsets = [entry.first_offset, entry.last_offset];
+            Some((entry.last_offset, marker(id, &state, offsets, TransactionOutcome::Abort)))
+        });
+        lost.collect()
+    }
+
+    fn missing(
+        &self,
+        evidence: &TransactionEvidence<'_>,
+        aborted: &HashMap<ProducerId, Vec<AbortedTxn>>,
+    ) -> Vec<Missing<'_>> {
+        let indexes = evidence.indexes.iter();
+        let complete = indexes.map(|(base, index)| (*base, index.complete_until(&self.aborts)));
+        let complete: BTreeMap<Offset, Offset> = complete.collect();
+        // Where a transaction ended in a gap, the batches after that gap belong to a new one.
+        let mut restarts: HashMap<ProducerId, Offset> = HashMap::new();
+        let mut missing = Vec::new();
+        for crossing in &self.crossings {
+            let Some([first, last]) = crossing.before.open else {
+                continue;
+            };
+            let id = crossing.producer_id;
+            let first_offset = restarts.get(&id).map_or(first, |restart| first.max(*restart));
+            let entries = aborted.get(&id).map_or(&[][..], Vec::as_slice);
+            let entry = entries.get(entries.partition_point(|entry| entry.last_offset <= last));
+            let has_ended = match self.fate(crossing, last, entry, &complete) {
+                Fate::Continues => false,
+                Fate::Aborted => true,
+                Fate::Missing { window, is_committed } => {
+                    missing.push(Missing { crossing, first_offset, window, is_committed });
+                    is_committed || evidence.decisions.contains_key(&first_offset)
+                }
+            };
+            if has_ended && let Some(next) = crossing.next {
+                restarts.insert(id, next.base_offset);
+            }
+        }
+        missing
+    }
+
+    /// Judges a transaction whose records survive up to `last`. `entry` is the producer's first abort after that.
+    fn fate(
+        &self,
+        crossing: &Crossing,
+        last: Offset,
+        entry: Option<&AbortedTxn>,
+        complete: &BTreeMap<Offset, Offset>,
+    ) -> Fate {
+        let next = crossing.next.map_or(Offset(i64::MAX), |header| header.base_offset);
+        let covering = entry.filter(|entry| entry.first_offset <= last);
+        match covering {
+            Some(abort) if abort.last_offset >= next => return Fate::Continues,
+            Some(abort) if DroppedOffsets::find(&self.gaps, abort.last_offset).is_some() => return Fate::Aborted,
+            _ => {}
+        }
+        let has_new_epoch =
+            |header: &&BatchHeader| !header.attributes.is_control() && header.producer_epoch > crossing.before.epoch;
+        let mut ends = vec![crossing.next.as_ref().filter(has_new_epoch).map(|_| next)];
+        ends.push(entry.map(|entry| entry.first_offset).filter(|first| *first > last));
+        let mut open_until = last.plus(1);
+        for (offset, open) in self.snapshots.range(last.plus(1)..) {
+            let first = open.get(&crossing.producer_id).copied();
+            if first.is_none_or(|first| first > last) {
+                ends.push(first.or(Some(*offset)));
+                break;
+            }
+            open_until = *offset;
+        }
+        let ended_by = ends.into_iter().flatten().filter(|end| *end <= next).min();
+        let window = open_until..ended_by.unwrap_or(next);
+        let mut gaps = self.gaps_for(crossing, &window).peekable();
+        if gaps.peek().is_none() {
+            return Fate::Continues;
+        }
+        let is_not_aborted = covering.is_none()
+            && gaps
+                .all(|gap| !gap.may_lack_segment && complete.get(&gap.segment).is_some_and(|until| gap.last < *until));
+        if is_not_aborted && ended_by.is_none() && crossing.commits_later {
+            return Fate::Continues;
+        }
+        Fate::Missing { window, is_committed: is_not_aborted && ended_by.is_some() }
+    }
+
+    /// Returns the gaps of a crossing that can have held a marker within `window`.
+    fn gaps_for(&self, crossing: &Crossing, window: &Range<Offset>) -> impl Iterator<Item = &DroppedOffsets> + use<'_> {
+        let start = window.start;
+        let end = window.end;
+        let gaps = self.gaps.get(crossing.gaps.clone()).unwrap_or_default().iter();
+        gaps.filter(move |gap| gap.only_batch.is_none() && start <= gap.last && gap.first < end)
+    }
+
+    fn offsets_for(&self, missing: &Missing<'_>) -> impl Iterator<Item = Offset> + use<'_> {
+        let start = missing.window.start;
+        let end = missing.window.end;
+        let gaps = self.gaps_for(missing.crossing, &missing.window);
+        gaps.flat_map(move |gap| (gap.first.max(start).0..gap.last.plus(1).min(end).0).map(Offset))
+    }
+}
+
+/// The `.txnindex` of one segment.
+#[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct TxnIndex {
+    pub(crate) entries: Vec<AbortedTxn>,
+    offsets: Range<Offset>,
+    is_intact: bool,
+    is_flushed: bool,
+}
+
+impl TxnIndex {
+    /// Decodes the entries up to the first invalid one. `bytes` is `None` if the file cannot be trusted.
+    pub(crate) fn new(bytes: Option<&[u8]>, offsets: Range<Offset>, is_flushed: bool) -> Self {
+        let mut lowest = offsets.start;
+        let is_valid = |entry: &AbortedTxn| {
+            let rises = std::mem::replace(&mut lowest, entry.last_offset.plus(1)) <= entry.last_offset;
+            rises && entry.version == txn_index::VERSION && entry.first_offset <= entry.last_offset
+        };
+        let entries = txn_index::decode(bytes.unwrap_or_default()).take_while(is_valid);
+        let entries: Vec<_> = entries.collect();
+        Self {
+            is_intact: bytes.is_some_and(|bytes| bytes.len() == entries.len() * txn_index::ENTRY_LEN),
+            entries,
+            offsets,
+            is_flushed,
+        }
+    }
+
+    /// Checks whether the file has an entry for the ABORT at this offset.
+    fn lists(&self, abort: Offset) -> bool {
+        let entries = &self.entries;
+        entries.binary_search_by_key(&abort, |entry| entry.last_offset).is_ok()
+    }
+
+    /// Returns the offset below which the file lists every abort of its segment. `aborts` are the surviving ones.
+    fn complete_until(&self, aborts: &[Offset]) -> Offset {
+        let first = aborts.partition_point(|abort| *abort < self.offsets.start);
+        let ours = aborts.iter().skip(first);
+        let mut ours = ours.take_while(|abort| **abort < self.offsets.end);
+        let lists_all = ours.all(|abort| self.lists(*abort));
+        match self.entries.last() {
+            _ if !self.is_intact || !lists_all => self.offsets.start,
+            _ if self.is_flushed => self.offsets.end,
+            last => last.map_or(self.offsets.start, |entry| entry.last_offset.plus(1)),
+        }
+    }
+}
+
+/// What the files and the operator say about the transactions.
+#[derive(Debug)]
+pub(crate) struct TransactionEvidence<'a> {
+    /// By base offset.
+    pub(crate) indexes: &'a BTreeMap<Offset, TxnIndex>,
+    /// The outcomes that the operator chose, by the transaction's first offset.
+    pub(crate) decisions: &'a BTreeMap<Offset, TransactionOutcome>,
+}
+
+/// A transaction whose marker may be in a gap, and is not in a `.txnindex`.
+struct Missing<'a> {
+    crossing: &'a Crossing,
+    first_offset: Offset,
+    /// The offsets at which its marker can have been.
+    window: Range<Offset>,
+    is_committed: bool,
+}
+
+/// What the evidence says about a transaction that was open before some gaps.
+enum Fate {
+    /// It needs no marker there.
+    Continues,
+    /// A `.txnindex` entry has its marker.
+    Aborted,
+    Missing {
+        window: Range<Offset>,
+        is_committed: bool,
+    },
+}
+
+/// Returns a marker with the epochs that the producer had. A higher epoch is never guessed.
+fn marker(
+    producer_id: ProducerId,
+    state: &TransactionalProducer,
+    [first_offset, offset]: [Offset; 2],
+    outcome: TransactionOutcome,
+) -> RestoredMarker {
+    RestoredMarker {
+        offset,
+        outcome,
+        producer_id,
+        producer_epoch: state.epoch,
+        coordinator_epoch: state.coordinator_epoch,
+        first_offset,
+        is_decided: false,
+        hidden_records: None,
+    }
+}
+
+/// A transaction up to its marker.
+#[derive(Debug, Clone, Copy)]
+struct Transaction {
+    producer_id: ProducerId,
+    /// The offset of the producer's previous marker.
+    after: Option<Offset>,
+    /// The base offset of its first surviving records.
+    first: Option<Offset>,
+}
+
+impl Transaction {
+    /// Checks whether an entry hides all its records, and no earlier ones.
+    fn is_listed_by(&self, entry: &AbortedTxn) -> bool {
+        entry.producer_id == self.producer_id
+            && self.after < Some(entry.first_offset)
+            && self.first.is_none_or(|first| entry.first_offset <= first)
+    }
+}
+
+/// Works out the entries that each `.txnindex` needs. It receives the batches of a log in order.
+#[derive(Debug, Default)]
+pub(crate) struct Aborts {
+    open: HashMap<ProducerId, Transaction>,
+    /// By the offset of the ABORT marker.
+    aborted: BTreeMap<Offset, Transaction>,
+}
+
+impl Aborts {
+    /// Adds the transactions that are open before the first batch that is read.
+    pub(crate) fn start_with(&mut self, entries: &[SnapshotEntry]) {
+        self.open.extend(entries.iter().map(|entry| {
+            let open =
+                Transaction { producer_id: entry.producer_id, after: None, first: entry.current_txn_first_offset };
+            (entry.producer_id, open)
+        }));
+    }
+
+    /// Adds a valid batch. `marker` is its record if it is a control batch that still has one.
+    pub(crate) fn on_batch(&mut self, header: &BatchHeader, marker: Option<EndTransactionMarker>) {
+        if !header.attributes.is_transactional() {
+            return;
+        }
+        let new = |after| Transaction { producer_id: header.producer_id, after, first: None };
+        let open = self.open.entry(header.producer_id).or_insert(new(None));
+        if !header.attributes.is_control() {
+            let records = (header.records_count > 0).then_some(header.base_offset);
+            open.first = open.first.or(records);
+            return;
+        }
+        let ended = std::mem::replace(open, new(Some(header.base_offset)));
+        if marker.is_some_and(|marker| marker.control_type == ControlType::Abort) {
+            self.aborted.insert(header.base_offset, ended);
+        }
+    }
+
+    /// Checks whether the log has no ABORT marker.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.aborted.is_empty()
+    }
+
+    /// Adds the markers that are written again. Each splits the transaction that seemed to run across it.
+    pub(crate) fn restore(&mut self, markers: &BTreeMap<Offset, RestoredMarker>) {
+        for (&offset, marker) in markers {
+            let mut later = self.aborted.range_mut(offset..).map(|(_, transaction)| transaction);
+            let across = later.find(|transaction| transaction.producer_id == marker.producer_id);
+            let across = across.filter(|transaction| transaction.after < Some(offset));
+            if let Some(across) = across {
+                across.after = Some(offset);
+                across.first = across.first.filter(|first| *first > offset);
+            }
+            if marker.outcome == TransactionOutcome::Abort {
+                let restored =
+                    Transaction { producer_id: marker.producer_id, after: None, first: Some(marker.first_offset) };
+                self.aborted.insert(offset, restored);
+            }
+        }
+    }
+
+    /// Returns the entries for the segment with these `offsets`. `listed` are those of all files, by last offset.
+    ///
+    /// An entry that is right stays as it is, and so does one whose marker is in one of the `gaps`.
+    pub(crate) fn entries(
+        &self,
+        offsets: Range<Offset>,
+        listed: &BTreeMap<Offset, AbortedTxn>,
+        gaps: &[DroppedOffsets],
+    ) -> Vec<AbortedTxn> {
+        let offsets = offsets.start..offsets.end.max(offsets.start);
+        let mut entries: BTreeMap<_, _> = (listed.range(offsets.clone()))
+            .filter(|(at, _)| DroppedOffsets::find(gaps, **at).is_some())
+            .map(|(at, entry)| (*at, *entry))
+            .collect();
+        for (&last_offset, transaction) in self.aborted.range(offsets) {
+            // Without the marker before it, a transaction seems to start with the records of the previous one.
+            let is_unsure = |entry: &AbortedTxn| {
+                let from = transaction.first.unwrap_or(last_offset);
+                let gap = gaps.get(gaps.partition_point(|gap| gap.last < from));
+                entry.producer_id == transaction.producer_id && gap.is_some_and(|gap| gap.first < entry.first_offset)
+            };
+            let kept = listed.get(&last_offset).copied();
+            let kept = kept.filter(|entry| transaction.is_listed_by(entry) || is_unsure(entry));
+            let is_split = transaction.after.is_some_and(|after| DroppedOffsets::find(gaps, after).is_some());
+            let after_split = if is_split { transaction.after.map(|after| after.plus(1)) } else { None };
+            let first = transaction.first.or(after_split);
+            let new = first.filter(|first| *first < last_offset).map(|first_offset| AbortedTxn {
+                version: txn_index::VERSION,
+                producer_id: transaction.producer_id,
+                first_offset,
+                last_offset,
+                // Kafka stops its search at an entry whose value is high enough, so a low one is always safe.
+                last_stable_offset: Offset::ZERO,
+            });
+            entries.extend(kept.or(new).map(|entry| (last_offset, entry)));
+        }
+        entries.into_values().collect()
     }
 }

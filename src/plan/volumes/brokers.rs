@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 
 use super::GOAL_PERCENT;
-use super::trace::float;
-use crate::plan::retention::segment_size::fitting_segment_bytes;
+use super::rate::float;
+use crate::plan::retention::host::fitting_segment_bytes;
 
 /// No topic pays for files that are not Kafka's beyond one part in this many of a broker's space.
 const OTHER_FILES_DIVISOR: u64 = 10;

@@ -1,15 +1,26 @@
-//! Makes a volume fit: shortens the retention of its large topics by the same share, until it levels off with room.
+//! Finds the topic settings with which a volume fits.
+//!
+//! A [`Fit`] shortens the retention of the large topics by the same share, until the volume levels off with space to
+//! spare. A [`SizeLimit`] is the `retention.bytes` for a topic that floods the volume.
+//!
+//! A [`CleanerChange`] has the settings with which a compacted topic and the log cleaner's copies fit. Each candidate
+//! is judged by the volume's projection, so a topic that has the settings is no longer expected to fill the volume.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::iter::{once, successors};
 
+use super::brokers::MIN_KEPT_DIVISOR;
 use super::layout::OVERSHOOT_PERCENT;
-use super::size_limit::MAX_SHARED_FACTOR;
-use super::source::Source;
-use super::trace::{age, float, whole};
-use super::{Cause, Change, Layout, Pressure, Projection, move_limit};
+use super::projection::next_time;
+use super::rate::{HOUR, Rate, RateReach, age, float, whole};
+use super::source::UsageSource;
+use super::{
+    BrokerSpace, CleanerSettings, Horizon, NEARLY_FULL, Pressure, Projection, SizeLimits, UsageCause, VolumeChange,
+    VolumeLayout, WEEK_SECONDS, move_limit,
+};
 use crate::plan::retention::WhatIf;
-use crate::plan::retention::segment_size::fitting_segment_bytes;
+use crate::plan::retention::host::{fitting_segment_bytes, smaller_segment_bytes};
 use crate::terms::{Order, Timestamp};
 
 /// The volume should level off at this usage, in percent, or else at the second.
@@ -26,15 +37,41 @@ const SEGMENTS_DIVISOR: u64 = 4;
 const MIN_SHARE: f64 = 0.000_1;
 /// If the share for all brokers is too long for this one, it is multiplied by this until it fits.
 const SHARE_STEP: f64 = 0.93;
-/// A new limit is at least ten of one of these units, in seconds.
+/// A new time limit is at least ten of one of these units, in seconds.
 const UNITS: [u64; 10] = [86_400, 43_200, 21_600, 3_600, 1_800, 600, 300, 60, 5, 1];
+
+/// The limit for all brokers counts if it is at most this many times what this broker needs.
+const MAX_SHARED_FACTOR: u32 = 2;
+/// A limit is lowered only by at least one part in this many, so that a little growth asks for no new one.
+const MIN_CUT_DIVISOR: u64 = 8;
+/// A rescue leaves room for more than a flood writes between two retention checks. It aims for the first of these
+/// percentages, and accepts the second.
+const RATE_MARGIN_PERCENTS: [u64; 2] = [75, 25];
+const KIB: u64 = 1024;
+
+/// A compacted topic's settings are judged for this many seconds.
+const CLEANER_HORIZON: f64 = 12.0 * HOUR;
+/// After this many seconds, the cleaner has caught up.
+const CLEANER_SETTLED: f64 = 600.0;
+/// An idle cleaner looks for work this often by default, in ms.
+pub(crate) const CLEANER_BACKOFF_MS: u64 = 15_000;
+/// The mildest settings are taken that keep the volume at this share of its size.
+const CLEANER_GOAL: f64 = 0.8;
+/// Settings that do not prevent a full volume must lower its level by this share, or make it last this many times as
+/// long.
+const MIN_SAVING: f64 = 0.05;
+const MIN_POSTPONEMENT: f64 = 1.5;
+/// The values of `max.compaction.lag.ms` that are tried. Each run rewrites all live records, so a long one is better.
+const LAGS_MS: [u64; 3] = [3_600_000, 300_000, 60_000];
+/// The segments are made smaller at most this many times.
+const SEGMENT_STEPS: usize = 3;
 
 /// The topics that the operator has added (`true`) or left out (`false`).
 pub(crate) type TopicChoices = BTreeMap<String, bool>;
 
 /// Why a topic is shortened only if the operator chooses it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Protection {
+pub(crate) enum ProtectionReason {
     Internal,
     Compacted,
     KeptForEver,
@@ -49,7 +86,7 @@ pub(crate) struct FitTopic {
     /// The new limit in seconds, if it gets one.
     pub(crate) after: Option<u64>,
     pub(crate) is_chosen: bool,
-    pub(crate) protection: Option<Protection>,
+    pub(crate) protection: Option<ProtectionReason>,
     pub(crate) segment_bytes: u64,
     pub(crate) min_segment_bytes: u64,
     partitions: u64,
@@ -58,6 +95,35 @@ pub(crate) struct FitTopic {
     age: u64,
     /// The size at which it levels off.
     level: u64,
+}
+
+impl FitTopic {
+    fn of(source: &UsageSource, choices: &TopicChoices) -> Option<Self> {
+        // The limit of a tiered topic would delete its remote segments too.
+        let limits = Some(source.limits).filter(|limits| limits.deletes && !limits.is_tiered)?;
+        let UsageCause::Topic(name) = &source.cause else { return None };
+        let protection = match limits.ms {
+            _ if name.starts_with("__") => Some(ProtectionReason::Internal),
+            _ if limits.is_compacted => Some(ProtectionReason::Compacted),
+            None => Some(ProtectionReason::KeptForEver),
+            Some(_) => None,
+        };
+        let by_size = limits.bytes.and_then(|bytes| source.seconds_in(bytes)).map(whole);
+        let before = limits.ms.map(|ms| ms / 1000).into_iter().chain(by_size).min().unwrap_or(whole(source.age()));
+        (before > 1).then(|| Self {
+            name: name.clone(),
+            before,
+            after: None,
+            is_chosen: choices.get(name).copied().unwrap_or(protection.is_none()),
+            protection,
+            segment_bytes: limits.segment_bytes,
+            min_segment_bytes: limits.min_segment_bytes,
+            partitions: source.partitions(),
+            bytes: whole(source.bytes()),
+            age: whole(source.age()),
+            level: whole(source.bytes().max(source.lasting.sustained() * float(before))),
+        })
+    }
 }
 
 /// The limits with which a volume fits.
@@ -75,56 +141,19 @@ pub(crate) struct Fit {
     pub(crate) is_proportionate: bool,
 }
 
-/// The topics that have filled a volume together, and share the cost of a cleanup.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct OrdinaryGrowth {
-    pub(crate) at: Timestamp,
-    /// The seconds of records that each has.
-    pub(crate) kept: BTreeMap<String, u64>,
-    /// The limits that end the growth, unless the topics have them already.
-    pub(crate) fit: Option<Fit>,
-}
-
-impl OrdinaryGrowth {
-    /// Returns by how many thousandths `topic` is shortened if it loses its records until `time`, or `None` if that is
-    /// not its part.
-    pub(crate) fn cut(&self, topic: &str, time: Timestamp) -> Option<u64> {
-        let left = age(time, self.at) / float(*self.kept.get(topic)?).max(1.0);
-        (left >= MIN_KEPT).then(|| whole((1.0 - left) * 1000.0))
-    }
-}
-
-impl Pressure {
-    /// Returns the topics that share the cost, if the volume is tight and nothing else is the cause.
-    pub(crate) fn ordinary_growth(&self) -> Option<OrdinaryGrowth> {
-        if !self.is_tight() || self.bytes_per_s() == 0 || self.flood().is_some() || !self.growers().is_empty() {
-            return None;
-        }
-        let mut topics = self.projection.large_topics(&TopicChoices::new());
-        topics.retain(|topic| topic.is_chosen);
-        (topics.iter().map(|topic| topic.bytes).sum::<u64>() >= self.space.used() / CAUSE_DIVISOR).then(|| {
-            OrdinaryGrowth {
-                at: self.at,
-                kept: topics.into_iter().map(|topic| (topic.name, topic.before.min(topic.age))).collect(),
-                fit: self.projection.fit(&TopicChoices::new(), None).filter(|fit| fit.is_proportionate),
-            }
-        })
-    }
-}
-
 impl Fit {
     /// Returns each topic that is shortened, with its new limit in seconds.
     pub(crate) fn shortened(&self) -> impl Iterator<Item = (&FitTopic, u64)> + Clone {
         self.topics.iter().filter_map(|topic| Some((topic, topic.after?)))
     }
 
-    pub(crate) fn change(&self) -> Change {
+    pub(crate) fn change(&self) -> VolumeChange {
         let limit = |seconds: u64| WhatIf {
             retention_ms: i64::try_from(seconds.saturating_mul(1000)).ok(),
             retention_bytes: None,
         };
         let limits = self.shortened().map(|(topic, seconds)| (topic.name.clone(), limit(seconds)));
-        Change { limits: limits.collect(), segment_bytes: self.segment_bytes, ..Change::default() }
+        VolumeChange { limits: limits.collect(), segment_bytes: self.segment_bytes, ..VolumeChange::default() }
     }
 
     /// Adds the limits for another volume, which were found with these in effect.
@@ -147,7 +176,194 @@ impl Fit {
     }
 }
 
-impl Layout {
+/// The topics that have filled a volume together, and share the cost of a cleanup.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct OrdinaryGrowth {
+    pub(crate) at: Timestamp,
+    /// The seconds of records that each has.
+    pub(crate) kept: BTreeMap<String, u64>,
+    /// The limits that end the growth, unless the topics have them already.
+    pub(crate) fit: Option<Fit>,
+}
+
+impl OrdinaryGrowth {
+    /// Returns by how many thousandths `topic` is shortened if it loses its records until `time`, or `None` if that is
+    /// not its part.
+    pub(crate) fn cut(&self, topic: &str, time: Timestamp) -> Option<u64> {
+        let left = age(time, self.at) / float(*self.kept.get(topic)?).max(1.0);
+        (left >= MIN_KEPT).then(|| whole((1.0 - left) * 1000.0))
+    }
+}
+
+/// A `retention.bytes` for a topic.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct SizeLimit {
+    pub(crate) topic: String,
+    pub(crate) bytes: u64,
+    /// The seconds of records that this keeps, if that is known.
+    pub(crate) kept_s: Option<u64>,
+    /// A lower `segment.bytes`, because retention deletes no active segment.
+    pub(crate) segment_bytes: Option<u64>,
+    /// Whether the topic gets `file.delete.delay.ms=0`, because the volume has no room for its deleted segments.
+    pub(crate) skips_delete_delay: bool,
+    /// Whether it is sized for the volume, and not for an amount that the operator wants now.
+    pub(crate) is_lasting: bool,
+}
+
+impl SizeLimit {
+    pub(crate) fn change(&self) -> VolumeChange {
+        let limit = WhatIf { retention_ms: None, retention_bytes: i64::try_from(self.bytes).ok() };
+        let Self { segment_bytes, skips_delete_delay, .. } = *self;
+        VolumeChange {
+            limits: [(self.topic.clone(), limit)].into(),
+            segment_bytes,
+            skips_delete_delay,
+            ..VolumeChange::default()
+        }
+    }
+
+    /// Returns the names and the values of the topic's settings.
+    pub(crate) fn settings(&self) -> Vec<(String, String)> {
+        let all = [
+            ("retention.bytes", Some(self.bytes)),
+            ("segment.bytes", self.segment_bytes),
+            ("file.delete.delay.ms", self.skips_delete_delay.then_some(0)),
+        ];
+        all.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?.to_string()))).collect()
+    }
+}
+
+/// The new settings of a compacted topic.
+///
+/// They always include `file.delete.delay.ms=0`. Otherwise the old files of several runs can be on the volume together.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct CleanerChange {
+    pub(crate) segment_bytes: Option<u64>,
+    lag_ms: Option<u64>,
+}
+
+impl CleanerChange {
+    /// Returns the names and the values of the topic's settings.
+    pub(crate) fn settings(self) -> Vec<(String, String)> {
+        let all = [
+            ("file.delete.delay.ms", Some(0)),
+            ("segment.bytes", self.segment_bytes),
+            ("max.compaction.lag.ms", self.lag_ms),
+        ];
+        all.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?.to_string()))).collect()
+    }
+
+    /// Returns each setting as `key=value`.
+    pub(crate) fn assignments(self) -> Vec<String> {
+        self.settings().iter().map(|(key, value)| format!("{key}={value}")).collect()
+    }
+
+    pub(super) fn applied_to(self, limits: SizeLimits) -> SizeLimits {
+        let max_lag_ms = self.lag_ms.unwrap_or(limits.cleaner.max_lag_ms);
+        SizeLimits {
+            segment_bytes: self.segment_bytes.unwrap_or(limits.segment_bytes),
+            segment_ms: limits.segment_ms.min(max_lag_ms),
+            cleaner: CleanerSettings { max_lag_ms, delete_delay_ms: 0, ..limits.cleaner },
+            ..limits
+        }
+    }
+}
+
+/// What one topic does to a volume on which nothing else grows.
+#[derive(Debug, Clone, Copy)]
+struct CleanerEffect {
+    /// The seconds until the volume is full.
+    full_in: Option<f64>,
+    /// The highest share of the volume that is used once the cleaner has caught up.
+    level: f64,
+}
+
+impl Pressure {
+    /// Returns the topics that share the cost, if the volume is tight and nothing else is the cause.
+    pub(crate) fn ordinary_growth(&self) -> Option<OrdinaryGrowth> {
+        if !self.is_tight() || self.bytes_per_s() == 0 || self.flood().is_some() || !self.growers().is_empty() {
+            return None;
+        }
+        let mut topics = self.projection.large_topics(&TopicChoices::new());
+        topics.retain(|topic| topic.is_chosen);
+        (topics.iter().map(|topic| topic.bytes).sum::<u64>() >= self.space.used() / CAUSE_DIVISOR).then(|| {
+            OrdinaryGrowth {
+                at: self.at,
+                kept: topics.into_iter().map(|topic| (topic.name, topic.before.min(topic.age))).collect(),
+                fit: self.projection.fit(&TopicChoices::new(), None).filter(|fit| fit.is_proportionate),
+            }
+        })
+    }
+
+    /// Returns the mildest settings that keep a compacted `topic` from filling the volume. If there are none, it
+    /// returns those that make room for the cleaner's next copy. It returns `None` if the topic fits, or if no setting
+    /// helps.
+    pub(crate) fn cleaner_change(&self, topic: &str) -> Option<CleanerChange> {
+        let is_topic = |source: &&UsageSource| source.cause.topic() == Some(topic) && source.has_cleaner_runs();
+        let source = self.projection.sources.iter().find(is_topic)?;
+        let before_quota = source.before_quota.filter(|rate| rate.is_finite());
+        let bytes_per_s = source.rate.sustained().max(before_quota.unwrap_or(0.0));
+        let present = self.cleaner_effect(source, bytes_per_s, source.limits);
+        if bytes_per_s <= 0.0 || present.full_in.is_none() && present.level * 100.0 < float(NEARLY_FULL) {
+            return None;
+        }
+        let judge = |change: CleanerChange| {
+            (change, self.cleaner_effect(source, bytes_per_s, change.applied_to(source.limits)))
+        };
+        let judged: Vec<_> = self.cleaner_candidates(source).into_iter().map(judge).collect();
+
+        let fitting = judged.iter().filter(|(_, effect)| effect.full_in.is_none());
+        let Some(lowest) = fitting.clone().map(|(_, effect)| effect.level).min_by(f64::total_cmp) else {
+            if source.limits.cleaner.delete_delay_ms == 0 {
+                return None;
+            }
+            let wanted = present.full_in? * MIN_POSTPONEMENT;
+            let postpones = |effect: &CleanerEffect| effect.full_in.is_some_and(|seconds| seconds > wanted);
+            let postponing = judged.iter().find(|(change, effect)| change.lag_ms.is_none() && postpones(effect));
+            return postponing.map(|(change, _)| *change);
+        };
+        // The projection has no time between a log becoming due and its run.
+        let backlog = bytes_per_s * float(CLEANER_BACKOFF_MS) / 1000.0 / float(self.projection.capacity);
+        let enough = (CLEANER_GOAL - backlog).max(lowest + MIN_SAVING / 2.0);
+        let (change, effect) = fitting.into_iter().find(|(_, effect)| effect.level <= enough)?;
+        (present.full_in.is_some() || effect.level <= present.level - MIN_SAVING).then_some(*change)
+    }
+
+    /// Returns the settings that are worth a try, the mildest first.
+    fn cleaner_candidates(&self, source: &UsageSource) -> Vec<CleanerChange> {
+        let SizeLimits { segment_bytes, cleaner, .. } = source.limits;
+        let smaller = |bytes: &u64| smaller_segment_bytes(*bytes, source.limits.min_segment_bytes);
+        let largest = segment_bytes.min(self.projection.capacity / source.partitions().max(1));
+        let sizes = successors(smaller(&largest), smaller).take(SEGMENT_STEPS);
+        let sizes: Vec<_> = once(None).chain(sizes.map(Some)).collect();
+        // Kafka rejects a maximum lag below the minimum.
+        let lags = LAGS_MS.into_iter().map(|lag| lag.max(cleaner.min_lag_ms)).filter(|lag| *lag < cleaner.max_lag_ms);
+        let with_lag = |lag_ms| sizes.iter().map(move |&segment_bytes| CleanerChange { segment_bytes, lag_ms });
+        once(None).chain(lags.map(Some)).flat_map(with_lag).collect()
+    }
+
+    fn cleaner_effect(&self, source: &UsageSource, bytes_per_s: f64, limits: SizeLimits) -> CleanerEffect {
+        let times = successors(Some(next_time(0.0)), |time| Some(next_time(*time)));
+        let times: Vec<f64> = times.take_while(|time| *time <= CLEANER_HORIZON).collect();
+        let Projection { used, returning, capacity, .. } = *self.projection;
+        let mut used = vec![float(used.saturating_sub(returning)); times.len()];
+        for future in source.futures(&times, &Rate::known(bytes_per_s), limits) {
+            for (used, bytes) in used.iter_mut().zip(&future.bytes) {
+                *used += bytes - future.now;
+            }
+        }
+        let shares = || times.iter().zip(&used).map(|(time, used)| (*time, used / float(capacity)));
+        // Before a start, a cleanup makes the room for the cleaner's first runs.
+        let from = if self.is_served { 0.0 } else { CLEANER_SETTLED };
+        CleanerEffect {
+            full_in: shares().find(|(time, share)| *time >= from && *share >= 1.0).map(|(time, _)| time),
+            level: shares().filter(|(time, _)| *time >= CLEANER_SETTLED).map(|(_, share)| share).fold(0.0, f64::max),
+        }
+    }
+}
+
+impl VolumeLayout {
     /// Works like [`Projection::fit`] for one `volume`, and counts the moves that the shorter limits make possible.
     pub(crate) fn fit(&self, volume: usize, choices: &TopicChoices, asked: Option<u64>) -> Option<Fit> {
         let projection = self.volumes.get(volume)?;
@@ -197,7 +413,7 @@ impl Layout {
             && shared <= enough * f64::from(MAX_SHARED_FACTOR)
         {
             // Each host tries the same shares, so different estimates of the rates rarely give different limits.
-            let mut shares = std::iter::successors(Some(shared), |share| Some(share * SHARE_STEP));
+            let mut shares = successors(Some(shared), |share| Some(share * SHARE_STEP));
             let fits = |share: &f64| {
                 tried.shorten_to(*share);
                 *share <= enough || *share < 1.0 && peak(&tried) <= goal.max(move_limit(projection.capacity))
@@ -217,6 +433,163 @@ impl Layout {
         let shares = self.brokers.iter().filter_map(|broker| broker.kept_share(growth.clone()));
         shares.filter(|share| *share >= MIN_KEPT).reduce(f64::min)
     }
+
+    /// Returns the highest limit for `topic` with which `volume` reaches the goal after the best moves. The other
+    /// brokers of the topic can hold it too, as far as they report their volumes.
+    ///
+    /// Returns `None` if the topic has such a limit already, or if Kafka would ignore one.
+    pub(crate) fn size_limit(&self, volume: usize, topic: &str) -> Option<SizeLimit> {
+        let projection = self.volumes.get(volume)?;
+        let is_of_topic = |source: &&UsageSource| source.cause == UsageCause::Topic(topic.to_owned());
+        let sources: Vec<&UsageSource> = projection.sources.iter().filter(is_of_topic).collect();
+        let current = sources.first()?.limits;
+        // The limit of a tiered topic would delete its remote segments too.
+        if !current.deletes || current.is_compacted || current.is_tiered {
+            return None;
+        }
+        let partitions: u64 = sources.iter().map(|source| source.partitions()).sum();
+        let of_brokers = self.brokers.iter().filter_map(|broker| broker.segment_bytes(topic, &current));
+        let segment_bytes = of_brokers
+            .chain(fitting_segment_bytes(
+                projection.capacity,
+                partitions,
+                current.segment_bytes,
+                current.min_segment_bytes,
+            ))
+            .min();
+        let segment = segment_bytes.unwrap_or(current.segment_bytes);
+        let is_rescue = self.horizon != Horizon::Lasting;
+        let free = projection.capacity.saturating_sub(projection.used).saturating_add(projection.returning);
+        let lowest_for = |usable: u64| (usable / MIN_KEPT_DIVISOR / partitions.max(1)).max(KIB);
+        let mut enough = lowest_for(free.saturating_add(whole(sources.iter().map(|source| source.bytes()).sum())));
+        // Kafka deletes a large segment only once the newer ones have reached the limit, and those need free space.
+        let smaller = SizeLimits { segment_bytes: segment, ..current };
+        let mut highest = u64::MAX;
+        if is_rescue && sources.iter().any(|source| source.has_oversized_segment(smaller)) {
+            let newer = whole(sources.iter().map(|source| source.most_after_oldest()).fold(0.0, f64::max));
+            let room = free.saturating_sub(self.written_until_check(volume)) / partitions.max(1);
+            highest = self.rounded(newer.saturating_add(room).max(lowest_for(free)));
+            enough = enough.min(highest);
+        }
+
+        let (goal, tolerated) = self.limit_goals(volume);
+        let mut lowest = SizeLimit {
+            topic: topic.to_owned(),
+            bytes: enough,
+            kept_s: None,
+            segment_bytes,
+            skips_delete_delay: false,
+            is_lasting: true,
+        };
+        lowest.skips_delete_delay =
+            is_rescue && current.cleaner.delete_delay_ms > 0 && self.relief(volume, &lowest.change()).peak > goal;
+        let limit = |bytes| SizeLimit { bytes, ..lowest.clone() };
+        let peak = |bytes| self.relief(volume, &limit(bytes).change()).peak;
+        let mut too_high = self.volumes.iter().map(|volume| volume.capacity).max()?;
+        while too_high > enough + enough / 64 {
+            let middle = (u128::from(enough) * u128::from(too_high)).isqrt().try_into().ok()?;
+            if peak(middle) <= goal {
+                enough = middle;
+            } else {
+                too_high = middle;
+            }
+        }
+        // A little less margin is better than deleting records now.
+        let on_all_volumes = self.volumes.iter().flat_map(|volume| &volume.sources).filter(is_of_topic);
+        let largest = whole(on_all_volumes.map(UsageSource::largest).fold(0.0, f64::max));
+        let mut bytes = self.rounded(enough);
+        if bytes < largest && peak(largest) <= tolerated {
+            bytes = largest.next_multiple_of(unit_of(largest));
+        }
+        let fits = |tried| peak(tried) <= tolerated;
+        let shared = match self.horizon {
+            Horizon::Lasting => self.shared_size_limit(topic, segment, bytes, fits),
+            Horizon::Rescue(_) => {
+                let written = self.written_until_check(volume) / partitions.max(1);
+                let unchecked = written + written / 100 * RATE_MARGIN_PERCENTS[0];
+                self.fullest_broker_limit(topic, segment + unchecked).filter(|shared| *shared <= bytes || fits(*shared))
+            }
+        };
+        bytes = shared.unwrap_or(bytes).min(highest);
+        if let Some(old) = current.bytes {
+            let makes_it_fit = bytes < old && peak(bytes) <= tolerated;
+            let changes_more = segment_bytes.is_some() || lowest.skips_delete_delay;
+            if old <= bytes + bytes / MIN_CUT_DIVISOR && !changes_more && !makes_it_fit {
+                return None;
+            }
+            bytes = bytes.min(old);
+        }
+        Some(SizeLimit { kept_s: projection.seconds_in(topic, bytes), ..limit(bytes) })
+    }
+
+    /// A lasting limit is a round number. A rescue gives up at most a hundredth for one.
+    fn rounded(&self, bytes: u64) -> u64 {
+        match self.horizon {
+            Horizon::Lasting => rounded_bytes(bytes),
+            Horizon::Rescue(_) => (bytes - bytes % unit_of(bytes / 10)).max(KIB),
+        }
+    }
+
+    /// Returns the peak that a limit aims for, and the highest one that it accepts.
+    fn limit_goals(&self, volume: usize) -> (u64, u64) {
+        let goal = self.part(volume, self.horizon.goal_percent());
+        match self.horizon {
+            Horizon::Lasting => (goal, move_limit(self.part(volume, 100))),
+            Horizon::Rescue(_) => {
+                // It can use another percent if the settings, and so the growth, of all topics are known.
+                let mut sources = self.volumes.iter().flat_map(|volume| &volume.sources);
+                let is_unknown = |source: &UsageSource| {
+                    source.cause.topic().is_some() && !source.limits.deletes && !source.limits.is_compacted
+                };
+                let goal = if sources.any(is_unknown) { goal } else { goal + self.part(volume, 1) };
+                let written = self.written_until_check(volume);
+                RATE_MARGIN_PERCENTS.map(|percent| goal.saturating_sub(written / 100 * percent)).into()
+            }
+        }
+    }
+
+    /// Returns the limit that all brokers of `topic` can hold, if each partition exceeds it by `excess` bytes.
+    fn fullest_broker_limit(&self, topic: &str, excess: u64) -> Option<u64> {
+        let limits =
+            self.brokers.iter().filter_map(|broker| broker.size_limit(topic, excess, self.horizon.goal_percent()));
+        limits.min().map(|bytes| self.rounded(bytes))
+    }
+
+    /// Returns the limit for the fullest broker of `topic`, or `None` if only this one needs a limit.
+    ///
+    /// `alone` is the limit for this broker by itself, and `fits` says whether it could also hold a higher one.
+    fn shared_size_limit(&self, topic: &str, segment: u64, alone: u64, fits: impl Fn(u64) -> bool) -> Option<u64> {
+        let reported = |broker: &BrokerSpace| broker.size_limit(topic, segment, self.horizon.goal_percent());
+        let mut own = self.brokers.iter().find(|broker| broker.is_own).and_then(reported);
+        let mut highest = alone.saturating_mul(MAX_SHARED_FACTOR.into());
+        // With one volume, only growth makes a limit lower than the report suggests, and the other brokers have that
+        // too. With several, the cause may be that they are uneven.
+        if self.volumes.len() == 1 {
+            highest = highest.saturating_add(own.unwrap_or(0).saturating_sub(alone));
+        } else {
+            own = None;
+        }
+        let near: Vec<u64> = self.brokers.iter().filter_map(reported).filter(|limit| *limit <= highest).collect();
+        let shared = near.iter().copied().min()?;
+        if shared >= alone && near.len() == 1 {
+            return None;
+        }
+        // The reports show no growth. The fullest broker is taken to grow like this one, with this much less room.
+        let less_room = own.map_or(0, |own| own - shared);
+        let lowest = self.brokers.iter().filter_map(|broker| broker.lowest_limit(topic)).min()?;
+        // Each host tries the same values, so different estimates of the rates rarely give different limits.
+        let mut tried = shared;
+        loop {
+            let here = rounded_bytes(tried).saturating_add(less_room);
+            if here <= alone || fits(here) || tried <= KIB {
+                return Some(rounded_bytes(tried));
+            }
+            tried -= tried.div_ceil(MIN_CUT_DIVISOR);
+            if tried <= lowest {
+                return (lowest <= alone + alone / MIN_CUT_DIVISOR).then(|| rounded_bytes(lowest));
+            }
+        }
+    }
 }
 
 /// Returns the size of a volume on which `bytes` are the goal.
@@ -227,7 +600,7 @@ pub(crate) fn size_for(bytes: u64) -> u64 {
 impl Projection {
     /// Returns the limits that make the volume fit and free the `asked` bytes, or `None` if that is needless or futile.
     pub(crate) fn fit(&self, choices: &TopicChoices, asked: Option<u64>) -> Option<Fit> {
-        Layout::of([self]).fit(0, choices, asked)
+        VolumeLayout::of([self]).fit(0, choices, asked)
     }
 
     fn smaller_segments(&self, topics: &[FitTopic]) -> Option<u64> {
@@ -252,33 +625,19 @@ impl Projection {
         topics.retain(|topic| topic.level > least || choices.contains_key(&topic.name));
         topics
     }
+
+    /// Checks whether the volume gets nearly full within a week, if the cleaner keeps the most that it may.
+    pub(crate) fn depends_on_cleaner(&self) -> bool {
+        let need = self.curve(&VolumeChange::default(), RateReach::Sustained).need(WEEK_SECONDS);
+        self.used.saturating_add(need) >= self.capacity / 100 * NEARLY_FULL
+    }
 }
 
-impl FitTopic {
-    fn of(source: &Source, choices: &TopicChoices) -> Option<Self> {
-        // The limit of a tiered topic would delete its remote segments too.
-        let limits = Some(source.limits).filter(|limits| limits.deletes && !limits.is_tiered)?;
-        let Cause::Topic(name) = &source.cause else { return None };
-        let protection = match limits.ms {
-            _ if name.starts_with("__") => Some(Protection::Internal),
-            _ if limits.is_compacted => Some(Protection::Compacted),
-            None => Some(Protection::KeptForEver),
-            Some(_) => None,
-        };
-        let by_size = limits.bytes.and_then(|bytes| source.seconds_in(bytes)).map(whole);
-        let before = limits.ms.map(|ms| ms / 1000).into_iter().chain(by_size).min().unwrap_or(whole(source.age()));
-        (before > 1).then(|| Self {
-            name: name.clone(),
-            before,
-            after: None,
-            is_chosen: choices.get(name).copied().unwrap_or(protection.is_none()),
-            protection,
-            segment_bytes: limits.segment_bytes,
-            min_segment_bytes: limits.min_segment_bytes,
-            partitions: source.partitions(),
-            bytes: whole(source.bytes()),
-            age: whole(source.age()),
-            level: whole(source.bytes().max(source.lasting.sustained() * float(before))),
-        })
-    }
+/// Rounds down to whole KiB, MiB or GiB, by at most a tenth, and to no less than 1 KiB.
+pub(crate) fn rounded_bytes(bytes: u64) -> u64 {
+    (bytes - bytes % unit_of(bytes)).max(KIB)
+}
+
+fn unit_of(bytes: u64) -> u64 {
+    [KIB * KIB * KIB, KIB * KIB].into_iter().find(|unit| bytes / unit >= 10).unwrap_or(KIB)
 }

@@ -1,14 +1,32 @@
-//! How fast a volume fills.
+//! Measures how a volume has grown, and how fast it fills.
+//!
+//! [`VolumeSamples`] remembers what was seen on a volume, which shows what the times of its files do not. [`Past`] has
+//! what was written in the last day, and how much the volume grew. Both of its figures come from the traces that give
+//! the projection its rates.
 
-use std::path::PathBuf;
+use std::collections::{BTreeMap, HashMap};
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Cause, ReplicaLoad, Written};
+use super::rate::{DAY, DETAILED_SPAN, MIN_PERIOD, age, float, whole};
+use super::source::{grown, limits_of};
+use super::{ReplicaLoad, Trace, UsageCause, VolumeFacts, VolumeLoad, Written};
+use crate::log::UsageKind;
 use crate::terms::{Order, Timestamp};
 
 /// The windows over which rates are reported, in ms: 10 minutes and 24 hours.
 pub(crate) const WINDOWS_MS: [i64; 2] = [600_000, 86_400_000];
+
+/// Beyond the recent ones, two samples that are kept are about this share of their age apart.
+const MIN_GAP: f64 = 0.15;
+/// A log that has not changed for this many seconds was idle, and not just between two batches.
+const IDLE: f64 = 10.0;
+/// A sample that is older than this many seconds says little about the current rate.
+pub(super) const MAX_RECENT: f64 = 90.0;
+
+/// The growth is unknown if deletions that left no trace may amount to more than this share of the segments.
+const MAX_DOUBT: f64 = 0.05;
 
 /// How much of a volume was in use at a moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,7 +56,7 @@ impl Written {
         let replica = ReplicaLoad {
             segments: segments.to_vec(),
             begun: created.filter(|at| segments.first().is_some_and(|first| *at <= first.written_at)),
-            ..ReplicaLoad::new(PathBuf::new(), Cause::Unexplained)
+            ..ReplicaLoad::new(PathBuf::new(), UsageCause::Unexplained)
         };
         replica.written(now)
     }
@@ -56,7 +74,7 @@ pub enum GrowthSource {
 
 /// The growth rate of a volume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Growth {
+pub struct VolumeGrowth {
     /// The rate in bytes per second. It is negative if usage is shrinking.
     pub bytes_per_s: i64,
     /// The data that the rate is computed from.
@@ -70,7 +88,7 @@ pub(crate) fn growth(
     (volume, used, now): (&str, u64, Timestamp),
     written: Option<Written>,
     window: usize,
-) -> Option<Growth> {
+) -> Option<VolumeGrowth> {
     let span = WINDOWS_MS.get(window).copied()?;
     let age = |sample: &UsedSample| now.0.saturating_sub(sample.at.0);
     let near = samples
@@ -81,17 +99,261 @@ pub(crate) fn growth(
     if let Some(sample) = near {
         let grown = i128::from(used) - i128::from(sample.used);
         let rate = grown * 1000 / i128::from(age(sample).max(1));
-        return Some(Growth { bytes_per_s: i64::try_from(rate).unwrap_or(i64::MAX), source: GrowthSource::Samples });
+        return Some(VolumeGrowth {
+            bytes_per_s: i64::try_from(rate).unwrap_or(i64::MAX),
+            source: GrowthSource::Samples,
+        });
     }
     let written = written?;
     let bytes = if window == 0 { written.minutes } else { written.day };
     let rate = i128::from(bytes) * 1000 / i128::from(span);
-    Some(Growth { bytes_per_s: i64::try_from(rate).unwrap_or(i64::MAX), source: GrowthSource::Segments })
+    Some(VolumeGrowth { bytes_per_s: i64::try_from(rate).unwrap_or(i64::MAX), source: GrowthSource::Segments })
+}
+
+/// Sizes over time, oldest first. The older they are, the fewer are kept.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Sizes(Vec<(Timestamp, u64)>);
+
+impl Sizes {
+    pub(crate) fn note(&mut self, at: Timestamp, size: u64) {
+        push_sample(&mut self.0, (at, size), |sample| sample.0);
+    }
+
+    pub(crate) fn trace(&self) -> Trace {
+        Trace::of_sizes(&self.0)
+    }
+
+    /// Returns the growth per second in the last `seconds`, or since the sample before them.
+    pub(crate) fn rate(&self, seconds: f64) -> u64 {
+        let trace = self.trace();
+        whole(trace.rate(0.0..seconds.min(trace.span())))
+    }
+}
+
+/// The files of one folder that is not Kafka's.
+#[derive(Debug, Clone)]
+pub(crate) struct FolderSample {
+    pub(crate) dir: PathBuf,
+    pub(crate) bytes: u64,
+    /// The largest of the files that are being written, its size, and when it was created.
+    pub(crate) file: PathBuf,
+    pub(crate) file_bytes: u64,
+    pub(crate) created: Option<Timestamp>,
+}
+
+#[derive(Debug, Default)]
+struct LogSamples {
+    active: Vec<SegmentTimes>,
+    /// The base offset of a segment that retention should have deleted, and when that was first seen.
+    overdue: Option<(i64, Timestamp)>,
+}
+
+/// The samples of one volume.
+#[derive(Debug, Default)]
+pub(crate) struct VolumeSamples {
+    logs: HashMap<PathBuf, LogSamples>,
+    /// The first size of each folder, and all its sizes.
+    folders: HashMap<PathBuf, (u64, Sizes)>,
+    /// The bytes outside of the partition dirs.
+    rest: Sizes,
+}
+
+impl VolumeSamples {
+    /// Remembers the sizes in `load` and `folders`, and gives `load` all that was seen so far.
+    pub(crate) fn note(&mut self, load: &mut VolumeLoad, folders: &[FolderSample]) {
+        let now = load.now;
+        let mut before = std::mem::take(&mut self.logs);
+        for replica in load.replicas_mut() {
+            let mut log = before.remove(&replica.path).unwrap_or_default();
+            if replica.is_copying() {
+                continue;
+            }
+            let Some(mut active) = replica.segments.last().copied() else {
+                continue;
+            };
+            if age(active.written_at, now) > IDLE {
+                active.written_at = now;
+            }
+            log.active.retain(|sample| (sample.base_offset, sample.bytes) < (active.base_offset, active.bytes));
+            push_sample(&mut log.active, active, |sample| sample.written_at);
+            replica.samples.clone_from(&log.active);
+            // A limit that was just lowered leaves overdue segments too, but only until the next retention check.
+            let first = if replica.is_overdue(now) {
+                replica.segments.first().map(|segment| segment.base_offset)
+            } else {
+                None
+            };
+            log.overdue = first.map(|first| log.overdue.filter(|overdue| overdue.0 == first).unwrap_or((first, now)));
+            let grace = replica.limits.map_or(0.0, |limits| float(limits.delay_ms) / 500.0).max(MAX_RECENT);
+            replica.is_blocked = log.overdue.is_some_and(|overdue| age(overdue.1, now) > grace);
+            self.logs.insert(replica.path.clone(), log);
+        }
+        self.folders.retain(|dir, _| folders.iter().any(|folder| folder.dir == *dir));
+        load.others = folders.iter().filter_map(|folder| self.note_folder(folder, now)).collect();
+        if load.replicas.is_some() {
+            self.rest.note(now, load.other_bytes());
+            load.others.push((UsageCause::Unexplained, self.rest.trace()));
+        }
+    }
+
+    /// Returns the growth of a folder, once it was seen to grow.
+    fn note_folder(&mut self, folder: &FolderSample, now: Timestamp) -> Option<(UsageCause, Trace)> {
+        let (first, sizes) = self.folders.entry(folder.dir.clone()).or_insert_with(|| {
+            let created = folder.created.map(|at| (at, folder.bytes.saturating_sub(folder.file_bytes)));
+            (folder.bytes, Sizes(created.into_iter().collect()))
+        });
+        sizes.note(now, folder.bytes);
+        let grown = folder.bytes.checked_sub(*first).filter(|bytes| *bytes > 0)?;
+        let name = if folder.file_bytes >= grown { &folder.file } else { &folder.dir };
+        Some((UsageCause::File(name.clone()), sizes.trace()))
+    }
+
+    /// Returns the folders that are being sampled.
+    pub(crate) fn folders(&self) -> impl Iterator<Item = &Path> {
+        self.folders.keys().map(PathBuf::as_path)
+    }
+
+    /// Checks whether files in other folders have just grown fast enough to use up `free` bytes in two days.
+    pub(crate) fn has_unnamed_growth(&self, free: u64) -> bool {
+        let named: u64 = self.folders.values().map(|folder| folder.1.rate(IDLE)).sum();
+        float(self.rest.rate(IDLE).saturating_sub(2 * named)) * 2.0 * DAY > float(free)
+    }
+
+    /// Checks whether the samples show the rates at `now`.
+    pub(crate) fn is_current(&self, now: Timestamp) -> bool {
+        self.rest.0.iter().any(|sample| (MIN_PERIOD + 0.4..MAX_RECENT).contains(&age(sample.0, now)))
+    }
+}
+
+/// Appends a sample, and thins out the older ones. If the clock has gone back, the later samples are dropped.
+fn push_sample<T>(samples: &mut Vec<T>, new: T, time: impl Fn(&T) -> Timestamp) {
+    let now = time(&new);
+    samples.retain(|sample| time(sample) < now);
+    let outdated = samples.iter().skip(1).take_while(|sample| age(time(sample), now) > DETAILED_SPAN).count();
+    samples.drain(..outdated);
+    samples.dedup_by(|later, kept| age(time(kept), time(later)) < MIN_GAP * (age(time(later), now) - MAX_RECENT));
+    samples.push(new);
+}
+
+/// The last day of one volume.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Past {
+    dirs: Vec<PathBuf>,
+    /// The writes by the path of each partition dir.
+    written: BTreeMap<PathBuf, Written>,
+    /// The time at which `growth` ends. For a stopped broker, that is its last write.
+    until: Timestamp,
+    /// The growth after deletions. It is `None` if the files do not show it.
+    growth: Option<Trace>,
+}
+
+impl Past {
+    pub(crate) fn of(load: &VolumeLoad) -> Self {
+        let until = load.measured_at();
+        let replicas = load.replicas().filter(|replica| replica.log_bytes() > 0);
+        Self {
+            dirs: load.dirs.clone(),
+            written: replicas.clone().map(|replica| (replica.path.clone(), replica.written(load.now))).collect(),
+            until,
+            growth: net_growth(replicas, until),
+        }
+    }
+
+    pub(crate) fn holds(&self, dir: &Path) -> bool {
+        self.dirs.iter().any(|own_dir| own_dir == dir)
+    }
+
+    /// Gives each partition in `facts` its writes. A partition that is newer than `all` has none yet.
+    pub(crate) fn add_writes(all: &[Self], facts: &mut VolumeFacts) {
+        let past = all.iter().find(|past| past.holds(&facts.dir));
+        for log in &mut facts.usage.logs {
+            if matches!(log.kind, UsageKind::Topics | UsageKind::Internal | UsageKind::FutureDirs) {
+                let written = past.and_then(|past| past.written.get(&facts.dir.join(&log.name)));
+                log.written = written.copied().unwrap_or_default();
+            }
+        }
+    }
+
+    /// Returns the time from which the growth is known.
+    pub(crate) fn known_since(&self) -> Option<Timestamp> {
+        let span_ms = whole(self.growth.as_ref()?.span() * 1000.0);
+        Some(Timestamp(self.until.0.saturating_sub_unsigned(span_ms)))
+    }
+
+    /// Returns the bytes by which the segments have grown since `time`, after deletions.
+    pub(crate) fn grown_since(&self, time: Timestamp) -> u64 {
+        self.growth.as_ref().map_or(0, |growth| whole(growth.within(age(time, self.until))))
+    }
+}
+
+impl ReplicaLoad {
+    /// Returns the bytes of its segments that were written in each of the windows before `now`.
+    pub(super) fn written(&self, now: Timestamp) -> Written {
+        let trace = self.full_trace(now, 1.0);
+        let [minutes, day] = WINDOWS_MS.map(|window| whole(trace.within(float(window.unsigned_abs()) / 1000.0)));
+        Written { minutes, day }
+    }
+}
+
+/// Adds up the growth of the `replicas` in the day before `until`.
+fn net_growth<'a>(replicas: impl Iterator<Item = &'a ReplicaLoad>, until: Timestamp) -> Option<Trace> {
+    let mut traces = Vec::new();
+    let mut bytes = 0.0;
+    let mut doubt = 0.0;
+    for replica in replicas {
+        let writes = replica.full_trace(until, 1.0);
+        let change = DayChange::of(replica, &writes, until);
+        traces.push(writes.scaled(change.grown / writes.within(DAY).max(1.0)));
+        bytes += float(replica.log_bytes());
+        doubt += change.doubt;
+    }
+    if traces.is_empty() || doubt > MAX_DOUBT * bytes {
+        return None;
+    }
+    let span = traces.iter().map(Trace::span).fold(0.0, f64::max);
+    Some(Trace::sum(&traces, span.min(DAY)))
+}
+
+/// How the size of one replica has changed in a day.
+struct DayChange {
+    grown: f64,
+    /// The bytes by which `grown` may be wrong.
+    doubt: f64,
+}
+
+impl DayChange {
+    fn of(replica: &ReplicaLoad, writes: &Trace, until: Timestamp) -> Self {
+        let limits = limits_of(&[replica], until);
+        let span = writes.span();
+        let written = writes.within(DAY);
+        let unknown = Self { grown: 0.0, doubt: written };
+        let may_be_cleaned = limits.is_compacted && replica.segments.len() > 1;
+        if replica.is_copying() || may_be_cleaned {
+            return unknown;
+        }
+        if !replica.is_trimmed() {
+            return Self { grown: written, doubt: 0.0 };
+        }
+        // Only a log that reaches back two days shows both the last day and the rate at which retention deletes.
+        if span < 2.0 * DAY || replica.is_blocked {
+            return unknown;
+        }
+        let grown = grown(replica, writes, limits, until);
+        if limits.bytes.is_some_and(|limit| replica.log_bytes() >= limit) {
+            return Self { grown, doubt: 0.0 };
+        }
+        if limits.ms.is_some_and(|ms| span >= float(ms) / 2000.0) {
+            let deleted = writes.rate(span - DAY..span) * DAY;
+            return Self { grown, doubt: (deleted - written).max(0.0) };
+        }
+        unknown
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::volumes::{RecordTimes, ReplicationState, SegmentTimes, SizeLimits, SpaceFacts};
 
     fn sample(volume: &str, minutes_ago: i64, used: u64) -> UsedSample {
         UsedSample { at: Timestamp(1_000_000_000 - minutes_ago * 60_000), volume: volume.to_owned(), used }
@@ -103,7 +365,7 @@ mod tests {
     fn the_sample_nearest_to_the_span_counts_and_only_of_its_volume() {
         let samples = [sample("a", 30, 0), sample("a", 12, 1_000_000), sample("a", 1, 9_000_000), sample("b", 10, 5)];
         let rate = |used| growth(&samples, ("a", used, NOW), None, 0);
-        let of = |bytes_per_s| Some(Growth { bytes_per_s, source: GrowthSource::Samples });
+        let of = |bytes_per_s| Some(VolumeGrowth { bytes_per_s, source: GrowthSource::Samples });
         assert_eq!(rate(1_720_000), of(1000));
         assert_eq!(rate(280_000), of(-1000));
         assert_eq!(growth(&samples, ("a", 1, NOW), None, 1), None);
@@ -134,5 +396,119 @@ mod tests {
         });
         assert_eq!(rates, [Some((1000, GrowthSource::Segments)), Some((100_000, GrowthSource::Segments))]);
         assert_eq!(growth(&[], ("a", 7, NOW), None, 0), None);
+    }
+
+    const HOUR: i64 = 3_600_000;
+    const PAST_END: Timestamp = Timestamp(10_000 * HOUR);
+    const MIB: u64 = 1 << 20;
+
+    fn hours_ago(hours: i64) -> Timestamp {
+        Timestamp(PAST_END.0 - hours * HOUR)
+    }
+
+    /// Returns a replica that has got 1 MiB in each of the last `hours`, and keeps its records for that long.
+    fn hourly(hours: i64, first_offset: i64) -> ReplicaLoad {
+        let segment = |hour| SegmentTimes {
+            base_offset: first_offset + hour,
+            bytes: MIB,
+            written_at: hours_ago(hours - 1 - hour),
+        };
+        ReplicaLoad {
+            segments: (0..hours).map(segment).collect(),
+            begun: Some(hours_ago(hours)),
+            limits: Some(SizeLimits { ms: Some((hours * HOUR).unsigned_abs()), deletes: true, ..SizeLimits::NONE }),
+            ..ReplicaLoad::new("/d/a-0".into(), UsageCause::Topic("a".to_owned()))
+        }
+    }
+
+    fn volume(replicas: Vec<ReplicaLoad>) -> VolumeLoad {
+        let space = SpaceFacts { total: 1 << 41, free: 1 << 40, free_root: 1 << 40, inodes: None, free_inodes: None };
+        VolumeLoad { replicas: Some(replicas), ..VolumeLoad::new(vec!["/d".into()], space, PAST_END) }
+    }
+
+    #[test]
+    fn a_log_at_its_time_limit_is_written_but_does_not_grow() {
+        let past = Past::of(&volume(vec![hourly(168, 500)]));
+        assert_eq!(past.written[Path::new("/d/a-0")], Written { minutes: MIB.div_ceil(6), day: 24 * MIB });
+        assert_eq!(past.known_since(), Some(hours_ago(24)));
+        assert_eq!(past.grown_since(hours_ago(24)), 0);
+    }
+
+    #[test]
+    fn a_log_that_has_lost_no_segment_grows_by_its_writes() {
+        let past = Past::of(&volume(vec![hourly(10, 0)]));
+        assert_eq!(past.known_since(), Some(hours_ago(10)));
+        assert_eq!([10, 4].map(|hours| past.grown_since(hours_ago(hours))), [10 * MIB, 4 * MIB]);
+    }
+
+    #[test]
+    fn a_flood_is_the_only_growth_of_a_log_at_its_limit() {
+        let mut replica = hourly(168, 500);
+        replica.segments[167].bytes += 50 * MIB;
+        assert_eq!(Past::of(&volume(vec![replica])).grown_since(hours_ago(24)), 50 * MIB);
+    }
+
+    #[test]
+    fn the_growth_is_unknown_if_the_deleted_segments_were_recent() {
+        assert_eq!(Past::of(&volume(vec![hourly(6, 500)])).known_since(), None);
+        let beside_a_large_log = volume(vec![hourly(6, 500), hourly(168, 500)]);
+        assert_eq!(Past::of(&beside_a_large_log).known_since(), Some(hours_ago(24)));
+    }
+
+    #[test]
+    fn a_log_that_was_written_here_costs_one_index() {
+        // The dir is far older than the oldest segment, which would hide what retention deletes.
+        let mut load = volume(vec![ReplicaLoad { begun: Some(hours_ago(9_000)), ..hourly(168, 500) }]);
+        let read = std::cell::RefCell::new(Vec::new());
+        load.date_the_rest(|_, base_offset| {
+            read.borrow_mut().push(base_offset);
+            Some(RecordTimes { oldest: hours_ago(168), newest: Some(hours_ago(167)) })
+        });
+        assert_eq!(read.into_inner(), [500]);
+        assert_eq!(Past::of(&load).grown_since(hours_ago(24)), 0);
+    }
+
+    #[test]
+    fn a_copy_that_has_caught_up_and_rolled_is_dated_by_its_records() {
+        // A week of records arrived two hours ago. The segment then took new ones for an hour.
+        let segments = vec![
+            SegmentTimes { base_offset: 500, bytes: 168 * MIB, written_at: hours_ago(1) },
+            SegmentTimes { base_offset: 900, bytes: MIB, written_at: PAST_END },
+        ];
+        let mut load = volume(vec![ReplicaLoad { segments, begun: Some(hours_ago(2)), ..hourly(168, 500) }]);
+        load.date_the_rest(|_, _| Some(RecordTimes { oldest: hours_ago(169), newest: Some(hours_ago(1)) }));
+        assert_eq!(Past::of(&load).written[Path::new("/d/a-0")].day, 24 * MIB);
+    }
+
+    #[test]
+    fn old_records_on_a_full_volume_are_a_flood_only_until_current_ones_follow() {
+        let written = |newest: Timestamp| {
+            let segments = vec![SegmentTimes { base_offset: 0, bytes: 168 * MIB, written_at: PAST_END }];
+            let replica = ReplicaLoad {
+                segments,
+                begun: Some(hours_ago(1)),
+                replication: ReplicationState::InSync,
+                ..hourly(168, 0)
+            };
+            let mut load = VolumeLoad { is_served: false, ..volume(vec![ReplicaLoad { bytes: 168 * MIB, ..replica }]) };
+            (load.space.free, load.space.free_root) = (MIB, MIB);
+            load.date_by_records(|_, _| Some(RecordTimes { oldest: hours_ago(168), newest: Some(newest) }));
+            Past::of(&load).written[Path::new("/d/a-0")].day
+        };
+        assert_eq!([written(hours_ago(100)), written(PAST_END)], [168 * MIB, 24 * MIB]);
+    }
+
+    #[test]
+    fn every_restored_log_is_dated_by_its_records_however_small() {
+        // Each has 30 days of records in one segment, in a dir that was created an hour ago.
+        let replica = |number: u32| ReplicaLoad {
+            segments: vec![SegmentTimes { base_offset: 0, bytes: 30 * MIB, written_at: PAST_END }],
+            begun: Some(hours_ago(1)),
+            ..ReplicaLoad::new(format!("/d/a-{number}").into(), UsageCause::Topic("a".to_owned()))
+        };
+        let mut load = volume((0..100).map(replica).collect());
+        load.date_the_rest(|_, _| Some(RecordTimes { oldest: hours_ago(30 * 24), newest: None }));
+        let days: Vec<u64> = Past::of(&load).written.values().map(|written| written.day).collect();
+        assert_eq!(days, [MIB; 100]);
     }
 }

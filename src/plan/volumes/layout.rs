@@ -7,10 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::projection::partition_at;
-use super::rate::{Rate, Reach};
-use super::source::Source;
-use super::trace::{HOUR, float, whole};
-use super::{BrokerSpace, Cause, Change, CleanerChange, GOAL_PERCENT, Heading, Projection, SizeLimits};
+use super::rate::{HOUR, Rate, RateReach, float, whole};
+use super::source::UsageSource;
+use super::{BrokerSpace, CleanerChange, GOAL_PERCENT, Heading, Projection, SizeLimits, UsageCause, VolumeChange};
 use crate::terms::{Order, TopicPartition};
 
 /// No move leaves its destination fuller than this, in percent.
@@ -65,15 +64,15 @@ impl Horizon {
 
 /// A replica, and the index of the volume that it goes to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ReplicaMove {
+pub(crate) struct VolumeMove {
     pub(crate) partition: TopicPartition,
     pub(crate) to: usize,
 }
 
 /// What the best moves make of a volume.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Relief {
-    pub(crate) moves: Vec<ReplicaMove>,
+pub(crate) struct MoveRelief {
+    pub(crate) moves: Vec<VolumeMove>,
     /// The highest usage after them, in bytes.
     pub(crate) peak: u64,
     /// The same, once the oversized segments have expired.
@@ -82,7 +81,7 @@ pub(crate) struct Relief {
 
 /// The volumes of a broker, after the steps that were applied to them so far. An index names a volume.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Layout {
+pub(crate) struct VolumeLayout {
     pub(crate) horizon: Horizon,
     pub(super) volumes: Vec<Projection>,
     /// The topics that flood a volume. If their rate has jumped, it is assumed to continue, however new it is.
@@ -110,7 +109,7 @@ struct MovableReplica {
     peak: f64,
 }
 
-impl Layout {
+impl VolumeLayout {
     /// Returns the layout in which the moves that Kafka has begun are finished.
     pub(crate) fn of<'a>(volumes: impl IntoIterator<Item = &'a Projection>) -> Self {
         let mut layout = Self { volumes: volumes.into_iter().cloned().collect(), ..Self::default() };
@@ -118,7 +117,7 @@ impl Layout {
             return layout;
         }
         for (index, volume) in layout.volumes.iter_mut().enumerate() {
-            volume.sources.retain(|source| source.cause != Cause::Move);
+            volume.sources.retain(|source| source.cause != UsageCause::Move);
             for (partition, copied) in std::mem::take(&mut volume.arriving) {
                 volume.used = volume.used.saturating_sub(copied);
                 layout.moved.insert(partition, index);
@@ -139,7 +138,7 @@ impl Layout {
     /// Returns the largest of the floods on a volume, whichever volume it has filled first.
     pub(crate) fn flood_on(&self, volume: usize) -> Option<&str> {
         let sources = self.volumes.get(volume)?.sources.iter().filter(|source| self.is_flood(source));
-        let in_a_week = |source: &Source| source.bytes() + self.rate_of(source).sustained() * float(WEEK_SECONDS);
+        let in_a_week = |source: &UsageSource| source.bytes() + self.rate_of(source).sustained() * float(WEEK_SECONDS);
         sources.max_by(|a, b| in_a_week(a).total_cmp(&in_a_week(b)))?.cause.topic()
     }
 
@@ -156,7 +155,7 @@ impl Layout {
     /// Lets every replica be moved to every volume.
     pub(crate) fn allow_all_moves(&mut self) {
         if self.volumes.len() > 1 {
-            let replicas = self.volumes.iter().flat_map(|volume| &volume.sources).flat_map(Source::sizes);
+            let replicas = self.volumes.iter().flat_map(|volume| &volume.sources).flat_map(UsageSource::sizes);
             self.movable = replicas.filter_map(|(dir, _)| partition_at(dir)).collect();
             let open = self.volumes.iter().enumerate().filter(|(_, volume)| !volume.is_cordoned);
             self.destinations = open.map(|(index, _)| index).collect();
@@ -165,7 +164,8 @@ impl Layout {
 
     /// Keeps the replicas on `volume` in place whose size `is_too_large`.
     pub(crate) fn forbid_moves(&mut self, volume: usize, is_too_large: impl Fn(u64) -> bool) {
-        let replicas = self.volumes.get(volume).into_iter().flat_map(|volume| &volume.sources).flat_map(Source::sizes);
+        let replicas =
+            self.volumes.get(volume).into_iter().flat_map(|volume| &volume.sources).flat_map(UsageSource::sizes);
         for partition in
             replicas.filter(|(_, bytes)| is_too_large(whole(*bytes))).filter_map(|(dir, _)| partition_at(dir))
         {
@@ -222,12 +222,12 @@ impl Layout {
     /// Ends the growth of the files that are not Kafka's.
     pub(crate) fn stop_other_writers(&mut self, volume: usize) {
         if let Some(volume) = self.volumes.get_mut(volume) {
-            volume.sources.retain(|source| !matches!(source.cause, Cause::File(_) | Cause::Unexplained));
+            volume.sources.retain(|source| !matches!(source.cause, UsageCause::File(_) | UsageCause::Unexplained));
         }
     }
 
     /// Gives the topics the limits of `change` on all volumes.
-    pub(crate) fn set_limits(&mut self, change: &Change) {
+    pub(crate) fn set_limits(&mut self, change: &VolumeChange) {
         for source in self.sources_mut() {
             source.limits = change.applied_to(source);
         }
@@ -241,7 +241,7 @@ impl Layout {
 
     /// Replaces what this host knows about the settings of `topic` with the cluster's answer.
     pub(crate) fn replace_limits(&mut self, topic: &str, limits: SizeLimits) {
-        for source in self.sources_mut().filter(|source| source.cause == Cause::Topic(topic.to_owned())) {
+        for source in self.sources_mut().filter(|source| source.cause == UsageCause::Topic(topic.to_owned())) {
             source.limits = limits;
         }
     }
@@ -275,7 +275,7 @@ impl Layout {
         }
     }
 
-    pub(crate) fn apply_moves(&mut self, moves: &[ReplicaMove]) {
+    pub(crate) fn apply_moves(&mut self, moves: &[VolumeMove]) {
         self.moved.extend(moves.iter().map(|planned| (planned.partition.clone(), planned.to)));
     }
 
@@ -286,7 +286,7 @@ impl Layout {
 
     /// Returns the highest usage of each volume from the next retention check on.
     pub(crate) fn peaks(&self) -> Vec<u64> {
-        let usage = self.usage(None, &Change::default());
+        let usage = self.usage(None, &VolumeChange::default());
         (0..self.volumes.len()).map(|volume| whole(self.peak_of(&usage, volume))).collect()
     }
 
@@ -296,13 +296,14 @@ impl Layout {
         for volume in &mut proved.volumes {
             let least = MINOR_TOPIC * float(volume.capacity);
             // The first minutes of a small topic say nothing about the coming days.
-            let is_new = |source: &Source| source.bytes() <= least && source.lasting.horizon(Reach::Proved) < HOUR;
+            let is_new =
+                |source: &UsageSource| source.bytes() <= least && source.lasting.horizon(RateReach::Proved) < HOUR;
             for source in volume.sources.iter_mut().filter(|source| source.cause.topic().is_some() && is_new(source)) {
                 source.lasting = Rate::default();
             }
         }
-        let (times, _) = proved.times(&Change::default());
-        let usage = proved.usage(None, &Change::default());
+        let (times, _) = proved.times(&VolumeChange::default());
+        let usage = proved.usage(None, &VolumeChange::default());
         let volumes = self.volumes.iter().zip(&usage.volumes);
         volumes.map(|(volume, samples)| Heading::of(&times, samples, volume.used, volume.capacity)).collect()
     }
@@ -312,13 +313,13 @@ impl Layout {
         let Some(volume) = self.volumes.get(volume) else { return 0 };
         let seconds = volume.first_check();
         let topics = volume.sources.iter().filter(|source| source.cause.topic().is_some());
-        whole(topics.map(|source| self.rate_of(source).written(seconds, Reach::Sustained)).sum())
+        whole(topics.map(|source| self.rate_of(source).written(seconds, RateReach::Sustained)).sum())
     }
 
     /// Returns the seconds after which `volume` stays below `bytes`, or `None` if it does not.
     pub(crate) fn seconds_until_below(&self, volume: usize, bytes: u64) -> Option<u64> {
-        let (times, _) = self.times(&Change::default());
-        let usage = self.usage(None, &Change::default());
+        let (times, _) = self.times(&VolumeChange::default());
+        let usage = self.usage(None, &VolumeChange::default());
         let last_above = usage.volumes.get(volume)?.iter().rposition(|used| *used >= float(bytes));
         times.get(last_above.map_or(0, |at| at + 1)).copied().map(whole)
     }
@@ -326,7 +327,7 @@ impl Layout {
     /// Returns the moves that bring `volume` closest to the goal under the limits of `change`.
     ///
     /// It moves the largest replicas that fit elsewhere, and ends with the smallest one that is enough.
-    pub(crate) fn relief(&self, volume: usize, change: &Change) -> Relief {
+    pub(crate) fn relief(&self, volume: usize, change: &VolumeChange) -> MoveRelief {
         let mut usage = self.usage(Some(volume), change);
         let goal = float(self.part(volume, self.horizon.goal_percent()));
         let mut left = std::mem::take(&mut usage.movable);
@@ -353,10 +354,14 @@ impl Layout {
             let replica = left.remove(at);
             usage.add(volume, &replica.bytes, -1.0);
             usage.add(to, &replica.bytes, 1.0);
-            moves.push(ReplicaMove { partition: replica.partition, to });
+            moves.push(VolumeMove { partition: replica.partition, to });
         }
         let samples = usage.volumes.get(volume).and_then(|samples| samples.get(usage.settled..));
-        Relief { moves, peak: whole(self.peak_of(&usage, volume)), level: whole(highest(samples.unwrap_or_default())) }
+        MoveRelief {
+            moves,
+            peak: whole(self.peak_of(&usage, volume)),
+            level: whole(highest(samples.unwrap_or_default())),
+        }
     }
 
     /// Returns the volume that is emptiest with `replica`, among those that it fills no further than `percent`.
@@ -380,7 +385,7 @@ impl Layout {
     }
 
     /// Samples the future under the limits of `change`. It lists the movable replicas of the volume `from`.
-    fn usage(&self, from: Option<usize>, change: &Change) -> Usage {
+    fn usage(&self, from: Option<usize>, change: &VolumeChange) -> Usage {
         let (times, settled) = self.times(change);
         let base = |volume: &Projection| vec![float(volume.used.saturating_sub(volume.returning)); times.len()];
         let mut usage = Usage { volumes: self.volumes.iter().map(base).collect(), movable: Vec::new(), settled };
@@ -407,7 +412,7 @@ impl Layout {
     }
 
     /// Returns the times to sample, and the index of the first one after the oversized segments have expired.
-    fn times(&self, change: &Change) -> (Vec<f64>, usize) {
+    fn times(&self, change: &VolumeChange) -> (Vec<f64>, usize) {
         let first = self.volumes.iter().map(Projection::first_check).fold(0.0, f64::max);
         if let Horizon::Rescue(seconds) = self.horizon {
             return (sample_times(first, float(seconds), RESCUE_SAMPLES), 0);
@@ -437,15 +442,15 @@ impl Layout {
         (times, settled)
     }
 
-    pub(super) fn is_flood(&self, source: &Source) -> bool {
+    pub(super) fn is_flood(&self, source: &UsageSource) -> bool {
         source.cause.topic().is_some_and(|topic| self.floods.contains(topic))
     }
 
-    fn rate_of<'a>(&self, source: &'a Source) -> &'a Rate {
+    fn rate_of<'a>(&self, source: &'a UsageSource) -> &'a Rate {
         if source.has_jumped && self.is_flood(source) { &source.rate } else { &source.lasting }
     }
 
-    fn sources_mut(&mut self) -> impl Iterator<Item = &mut Source> {
+    fn sources_mut(&mut self) -> impl Iterator<Item = &mut UsageSource> {
         self.volumes.iter_mut().flat_map(|volume| &mut volume.sources)
     }
 }
@@ -468,7 +473,7 @@ impl Projection {
     /// Works like [`Self::view`] for the lasting rates. The files show those for longer than a leader's answer does.
     fn lasting_view(&self) -> f64 {
         let major = self.sources.iter().filter(|source| source.bytes() > MINOR_TOPIC * float(self.capacity));
-        major.map(|source| source.lasting.horizon(Reach::Proved)).fold(self.view(), f64::max)
+        major.map(|source| source.lasting.horizon(RateReach::Proved)).fold(self.view(), f64::max)
     }
 
     /// Checks whether the writes of `topic` have fallen far below the rate that the forecast counts on.
@@ -478,7 +483,8 @@ impl Projection {
 
     /// Returns the topics that have reached their size limits.
     pub(crate) fn topics_at_size_limit(&self) -> Vec<&str> {
-        let is_at_limit = |source: &&Source| source.limits.bytes.is_some_and(|bytes| source.largest() >= float(bytes));
+        let is_at_limit =
+            |source: &&UsageSource| source.limits.bytes.is_some_and(|bytes| source.largest() >= float(bytes));
         self.sources.iter().filter(is_at_limit).filter_map(|source| source.cause.topic()).collect()
     }
 
@@ -505,7 +511,7 @@ impl Projection {
     /// Checks whether the flood of `topic` continues, or is only held back by a quota.
     pub(crate) fn is_flooded_by(&self, topic: &str) -> bool {
         let sources = || self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
-        let rate_of = |source: &Source| source.rate.sustained().max(source.before_quota.unwrap_or(0.0));
+        let rate_of = |source: &UsageSource| source.rate.sustained().max(source.before_quota.unwrap_or(0.0));
         let rate: f64 = sources().map(rate_of).sum();
         let grown: f64 = sources().map(|source| source.grown).sum();
         !self.is_pausing(topic) && rate * float(RESCUE_SECONDS) > grown / ONGOING_DIVISOR

@@ -7,54 +7,41 @@
 //! The same traces give the `Past`.
 
 mod brokers;
-mod cleaner;
-mod cleaner_change;
-mod curve;
 mod facts;
 mod fit;
-mod forecast;
 mod growth;
-mod heading;
 mod layout;
-mod past;
 mod pressure;
 mod projection;
 mod rate;
 mod replica_load;
 mod report;
-mod samples;
-mod size_limit;
 mod source;
 mod source_log;
-mod state;
-mod trace;
 
 pub(crate) use brokers::{BrokerSpace, MIN_KEPT_DIVISOR, ReportedDir};
-pub(crate) use cleaner::{CleanerProgress, CleanerSettings};
-pub(crate) use cleaner_change::{CLEANER_BACKOFF_MS, CleanerChange};
-pub(crate) use curve::Curve;
-pub use facts::VolumeFacts;
 pub(crate) use facts::{
     DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, MIN_PREALLOCATED, OpenDeletedFiles, SpaceFacts, Written,
 };
-pub(crate) use fit::{Fit, FitTopic, GOAL_PERCENT, OrdinaryGrowth, Protection, TopicChoices, size_for};
-pub(crate) use forecast::{Forecast, Outlook};
-pub(crate) use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_MS, growth};
-pub(crate) use heading::{Heading, SegmentSaving};
-pub(crate) use layout::{Horizon, Layout, RESCUE_SECONDS, ReplicaMove, WEEK_SECONDS, move_limit};
-pub(crate) use past::Past;
-pub(crate) use pressure::{Cause, HeldFiles, NEARLY_FULL, Pressure, SOON_SECONDS, Share};
-pub(crate) use projection::{Change, Projection};
-pub(crate) use rate::is_proved_by;
-pub(crate) use replica_load::{
-    MIN_WRITING_MS, QUOTA_EFFECT_SECONDS, Quota, RecordTimes, ReplicaLoad, Replication, SizeLimits, VolumeLoad,
+pub(crate) use fit::{
+    CLEANER_BACKOFF_MS, CleanerChange, Fit, FitTopic, GOAL_PERCENT, OrdinaryGrowth, ProtectionReason, SizeLimit,
+    TopicChoices, rounded_bytes, size_for,
 };
+pub(crate) use growth::{
+    FolderSample, GrowthSource, Past, SegmentTimes, Sizes, UsedSample, VolumeGrowth, VolumeSamples, WINDOWS_MS, growth,
+};
+pub(crate) use layout::{Horizon, RESCUE_SECONDS, VolumeLayout, VolumeMove, WEEK_SECONDS, move_limit};
+pub(crate) use pressure::{HeldFiles, NEARLY_FULL, Pressure, SOON_SECONDS, Share, UsageCause};
+pub(crate) use projection::{Curve, Heading, Projection, SegmentSaving, VolumeChange, VolumeForecast, VolumeOutlook};
+pub(crate) use rate::{Trace, float, is_proved_by, whole};
+pub(crate) use replica_load::{
+    MIN_WRITING_MS, QUOTA_EFFECT_SECONDS, Quota, RecordTimes, ReplicaLoad, ReplicationState, SizeLimits, VolumeLoad,
+};
+pub(crate) use report::{LogDirState, VolumeRow};
+pub(crate) use source_log::{CleanerProgress, CleanerSettings};
+
+pub use facts::VolumeFacts;
 pub use report::VolumeReport;
-pub(crate) use report::VolumeRow;
-pub(crate) use samples::{FolderSample, Sizes, VolumeSamples};
-pub(crate) use size_limit::{SizeLimit, rounded_bytes};
-pub(crate) use state::DirState;
-pub(crate) use trace::{Trace, float, whole};
 
 #[cfg(test)]
 #[path = "../../../tests/projection/mod.rs"]

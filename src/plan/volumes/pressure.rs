@@ -5,10 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::curve::{Totals, next_time};
-use super::rate::Reach;
-use super::trace::{HOUR, age, float, whole};
-use super::{Change, Forecast, Projection, SpaceFacts, VolumeLoad};
+use super::projection::{CurveTotals, next_time};
+use super::rate::{HOUR, RateReach, age, float, whole};
+use super::{Projection, SpaceFacts, VolumeChange, VolumeForecast, VolumeLoad};
 use crate::terms::{Order, Timestamp};
 
 /// From this usage on, in percent, a volume is nearly full and drawn in red.
@@ -26,7 +25,7 @@ const DISPROPORTION: f64 = 0.3;
 
 /// Something that takes space on a volume.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Cause {
+pub(crate) enum UsageCause {
     Topic(String),
     /// A compacted topic that the log cleaner no longer compacts.
     DeadCleaner(String),
@@ -45,7 +44,7 @@ pub(crate) enum Cause {
     Unexplained,
 }
 
-impl Cause {
+impl UsageCause {
     /// Checks whether its writes end by themselves.
     pub(crate) fn is_copy(&self) -> bool {
         matches!(self, Self::CatchUp | Self::Move)
@@ -71,7 +70,7 @@ pub(crate) struct HeldFiles {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Share {
-    pub(crate) cause: Cause,
+    pub(crate) cause: UsageCause,
     pub(crate) bytes: u64,
     pub(crate) bytes_per_s: u64,
     /// The number of its partition dirs on the volume.
@@ -85,7 +84,7 @@ pub(crate) struct Share {
 }
 
 impl Share {
-    fn new(cause: Cause) -> Self {
+    fn new(cause: UsageCause) -> Self {
         Self {
             cause,
             bytes: 0,
@@ -128,13 +127,13 @@ pub(crate) struct Pressure {
     pub(crate) quota_age: Option<u64>,
     pub(crate) held: Option<HeldFiles>,
     pub(crate) projection: Arc<Projection>,
-    pub(crate) forecast: Arc<Forecast>,
+    pub(crate) forecast: Arc<VolumeForecast>,
 }
 
 impl Pressure {
     pub(crate) fn of(load: &VolumeLoad) -> Self {
         let projection = Projection::of(load);
-        let forecast = projection.forecast(&Change::default());
+        let forecast = projection.forecast(&VolumeChange::default());
         let limits = load.replicas().filter_map(|replica| replica.limits?.bytes).fold(0, u64::saturating_add);
         let slowed = projection
             .sources
@@ -228,11 +227,12 @@ impl Pressure {
         self.time_left()?;
         let first =
             self.shares.iter().rev().filter(|share| share.bytes_per_s > 0).max_by_key(|share| share.until_full)?;
-        if !matches!(first.cause, Cause::Topic(_)) {
+        if !matches!(first.cause, UsageCause::Topic(_)) {
             return Some(first);
         }
-        let is_uncleaned =
-            |share: &&Share| matches!(share.cause, Cause::DeadCleaner(_)) && share.until_full > first.until_full / 4;
+        let is_uncleaned = |share: &&Share| {
+            matches!(share.cause, UsageCause::DeadCleaner(_)) && share.until_full > first.until_full / 4
+        };
         let unbounded = self
             .flood()
             .map(|flood| flood.1)
@@ -243,9 +243,13 @@ impl Pressure {
 
     /// Counts the topics that use up the free space together, if no single one is the cause.
     pub(crate) fn growing_topics(&self) -> usize {
-        let first = self.fastest().filter(|share| matches!(share.cause, Cause::Topic(_)) && self.flood().is_none());
+        let first =
+            self.fastest().filter(|share| matches!(share.cause, UsageCause::Topic(_)) && self.flood().is_none());
         let least = first.map_or(u64::MAX, |share| share.until_full / MIN_FLOOD_DIVISOR);
-        self.shares.iter().filter(|share| matches!(share.cause, Cause::Topic(_)) && share.until_full > least).count()
+        self.shares
+            .iter()
+            .filter(|share| matches!(share.cause, UsageCause::Topic(_)) && share.until_full > least)
+            .count()
     }
 
     /// Returns the topics that have filled the volume, those that grew most first. Each has doubled in a day, and they
@@ -286,7 +290,7 @@ impl Pressure {
             float(of(share)) / float(self.shares.iter().map(of).fold(0, u64::saturating_add).max(least))
         };
         let older = |share: &Share| share.cause.topic().map_or(0, |_| share.bytes.saturating_sub(share.last_day));
-        let produced = |share: &Share| if share.cause == Cause::CatchUp { 0 } else { share.until_full };
+        let produced = |share: &Share| if share.cause == UsageCause::CatchUp { 0 } else { share.until_full };
         let jumped = self.shares.iter().filter(|share| share.has_jumped).max_by_key(|share| share.until_full);
         let jumped = jumped.filter(|share| self.time_left().is_some() && part(share, produced, 1) > FLOOD_SHARE);
         let grown = self.shares.iter().max_by_key(|share| share.growth()).filter(|share| {
@@ -297,7 +301,7 @@ impl Pressure {
         // While the flood of a nearly full volume pauses, any small topic can take the rest.
         let share = if self.is_nearly_full() { grown.or(jumped) } else { jumped.or(grown) }?;
         match &share.cause {
-            Cause::Topic(name) if !name.starts_with("__") => Some((name.as_str(), share)),
+            UsageCause::Topic(name) if !name.starts_with("__") => Some((name.as_str(), share)),
             _ => None,
         }
     }
@@ -305,8 +309,8 @@ impl Pressure {
 
 fn shares(load: &VolumeLoad, projection: &Projection, full_in: Option<u64>) -> Vec<Share> {
     let stale =
-        Share { bytes: load.replicas().map(|replica| replica.stale_bytes).sum(), ..Share::new(Cause::StaleFiles) };
-    let mut by_cause = BTreeMap::from([(&Cause::StaleFiles, stale)]);
+        Share { bytes: load.replicas().map(|replica| replica.stale_bytes).sum(), ..Share::new(UsageCause::StaleFiles) };
+    let mut by_cause = BTreeMap::from([(&UsageCause::StaleFiles, stale)]);
     for replica in load.replicas() {
         let share = by_cause.entry(&replica.cause).or_insert_with(|| Share::new(replica.cause.clone()));
         share.bytes += replica.bytes;
@@ -315,16 +319,16 @@ fn shares(load: &VolumeLoad, projection: &Projection, full_in: Option<u64>) -> V
     let end = float(full_in.unwrap_or(SOON_SECONDS).clamp(1, SOON_SECONDS));
     for source in &projection.sources {
         let growth = |time, reach| {
-            let mut totals = Totals::at(time);
+            let mut totals = CurveTotals::at(time);
             source.add_to(std::slice::from_mut(&mut totals), source.limits, reach, None);
             whole(totals.growth())
         };
         let share = by_cause.entry(&source.cause).or_insert_with(|| Share::new(source.cause.clone()));
         share.bytes_per_s += whole(source.rate.bytes_per_s);
-        share.next_hour += growth(HOUR, Reach::Sustained);
+        share.next_hour += growth(HOUR, RateReach::Sustained);
         // The curve shows the cleaner's copy at its next point, which is after the time at which the volume is full.
-        let with_copy = if source.has_cleaner_runs() { growth(next_time(end), Reach::Proved) } else { 0 };
-        share.until_full += growth(end, Reach::Proved).max(with_copy);
+        let with_copy = if source.has_cleaner_runs() { growth(next_time(end), RateReach::Proved) } else { 0 };
+        share.until_full += growth(end, RateReach::Proved).max(with_copy);
         share.last_day += whole(source.grown);
         share.has_jumped |= source.has_jumped;
         share.has_cleaner_runs |= source.has_cleaner_runs();
@@ -332,8 +336,8 @@ fn shares(load: &VolumeLoad, projection: &Projection, full_in: Option<u64>) -> V
     let mut shares: Vec<Share> = by_cause.into_values().collect();
     if load.replicas.is_some() {
         let held = load.held.map_or(0, |held| held.bytes).min(load.other_bytes());
-        shares.push(Share { bytes: held, ..Share::new(Cause::HeldFiles) });
-        shares.push(Share { bytes: load.other_bytes() - held, ..Share::new(Cause::OtherFiles) });
+        shares.push(Share { bytes: held, ..Share::new(UsageCause::HeldFiles) });
+        shares.push(Share { bytes: load.other_bytes() - held, ..Share::new(UsageCause::OtherFiles) });
     }
     shares.retain(|share| share.bytes > 0 || share.bytes_per_s > 0);
     shares.order_by_key(|share| Reverse((share.bytes_per_s, share.bytes)));

@@ -1,13 +1,15 @@
 //! Projects the usage of a volume. The verdict, the time left, the amount to free and every preview read this curve.
+//!
+//! The [`Curve`] has the bytes that will be written and deleted over the next year, and a [`VolumeForecast`] reads from
+//! it where the volume is heading. A [`Heading`] says where the volume ends up after the steps of a route, and what
+//! shorter segments would save on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use super::curve::Curve;
-use super::rate::{LOOK_AHEAD, Rate, Reach};
-use super::source::Source;
-use super::trace::{DAY, HOUR, float, whole};
-use super::{Cause, Forecast, NEARLY_FULL, ReplicaLoad, Replication, SizeLimits, VolumeLoad};
+use super::rate::{DAY, HOUR, LOOK_AHEAD, Rate, RateReach, float, whole};
+use super::source::UsageSource;
+use super::{NEARLY_FULL, ReplicaLoad, ReplicationState, SizeLimits, UsageCause, VolumeLoad};
 use crate::format::file_name::DirName;
 use crate::plan::retention::WhatIf;
 use crate::terms::TopicPartition;
@@ -27,9 +29,28 @@ pub(super) const BURST_DIVISOR: u64 = 100;
 /// A rate has jumped if it is this many times the average of the whole log. Bursty producers stay below that.
 const JUMP_BY_SIZE: f64 = 10.0;
 
+/// Each point of a curve is this share further from now than the one before.
+const CURVE_STEP: f64 = 0.08;
+/// The seconds from now to the second point.
+const FIRST_STEP: f64 = 5.0;
+
+/// Usages that differ by less than this share of the volume are the same level.
+const SAME_LEVEL: f64 = 0.02;
+/// The view ends where rates that have not held long enough would add this share of the volume.
+const MAX_DOUBT: f64 = 0.05;
+/// At a level, retention deletes all but this share of the writes.
+const MAX_KEPT: f64 = 0.1;
+
+/// The values of `segment.ms` that are suggested, in seconds.
+const SEGMENT_SECONDS: [u64; 3] = [86_400, 21_600, 3_600];
+/// A suggested segment lasts at most one part in this many of its topic's retention.
+const RETENTION_DIVISOR: u64 = 7;
+/// A volume whose usage changes by less than this many percent is level.
+const LEVEL_PERCENT: f64 = 1.5;
+
 /// What the operator is about to do to a volume. The default is nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Change {
+pub(crate) struct VolumeChange {
     /// The new limits of each topic.
     pub(crate) limits: BTreeMap<String, WhatIf>,
     /// The highest `segment.bytes` of those topics.
@@ -46,9 +67,9 @@ pub(crate) struct Change {
     pub(crate) startup: u64,
 }
 
-impl Change {
+impl VolumeChange {
     /// Returns the limits that `source` has after the change.
-    pub(super) fn applied_to(&self, source: &Source) -> SizeLimits {
+    pub(super) fn applied_to(&self, source: &UsageSource) -> SizeLimits {
         let Some(new) = source.cause.topic().and_then(|topic| self.limits.get(topic)) else {
             return source.limits;
         };
@@ -69,7 +90,7 @@ pub(super) fn partition_at(path: &Path) -> Option<TopicPartition> {
 /// Everything that writes to a volume or is deleted from it.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct Projection {
-    pub(super) sources: Vec<Source>,
+    pub(super) sources: Vec<UsageSource>,
     pub(super) used: u64,
     /// The size without the blocks that are reserved for root.
     pub(super) capacity: u64,
@@ -95,25 +116,26 @@ pub(crate) struct DelayedDeletion {
 
 impl Projection {
     pub(crate) fn of(load: &VolumeLoad) -> Self {
-        let mut groups: BTreeMap<(&Cause, bool), Vec<&ReplicaLoad>> = BTreeMap::new();
+        let mut groups: BTreeMap<(&UsageCause, bool), Vec<&ReplicaLoad>> = BTreeMap::new();
         for replica in load.replicas().filter(|replica| !replica.segments.is_empty() || replica.incoming > 0) {
-            let is_catching_up = replica.replication == Replication::CatchingUp;
+            let is_catching_up = replica.replication == ReplicationState::CatchingUp;
             groups.entry((&replica.cause, is_catching_up)).or_default().push(replica);
             if is_catching_up {
-                groups.entry((&Cause::CatchUp, true)).or_default().push(replica);
+                groups.entry((&UsageCause::CatchUp, true)).or_default().push(replica);
             }
         }
         let until = load.measured_at();
-        let source = |((cause, _), replicas): ((&Cause, bool), Vec<&ReplicaLoad>)| {
+        let source = |((cause, _), replicas): ((&UsageCause, bool), Vec<&ReplicaLoad>)| {
             if cause.is_copy() {
-                Source::of_copy(cause.clone(), &replicas, until)
+                UsageSource::of_copy(cause.clone(), &replicas, until)
             } else {
-                Source::of_topic(cause.clone(), &replicas, load, until)
+                UsageSource::of_topic(cause.clone(), &replicas, load, until)
             }
         };
-        let mut sources: Vec<Source> = groups.into_iter().map(source).collect();
-        let (rest, files): (Vec<_>, Vec<_>) = load.others.iter().partition(|other| other.0 == Cause::Unexplained);
-        let files: Vec<_> = files.iter().map(|other| Source::new(other.0.clone(), Rate::current(&other.1))).collect();
+        let mut sources: Vec<UsageSource> = groups.into_iter().map(source).collect();
+        let (rest, files): (Vec<_>, Vec<_>) = load.others.iter().partition(|other| other.0 == UsageCause::Unexplained);
+        let files: Vec<_> =
+            files.iter().map(|other| UsageSource::new(other.0.clone(), Rate::current(&other.1))).collect();
         let named: f64 = files.iter().map(|source| source.rate.bytes_per_s).sum();
         let unexplained = rest.first().map(|other| Rate::current(&other.1));
         let new_rate = whole(
@@ -121,12 +143,12 @@ impl Projection {
         );
         // The rest includes the named files, so only one of the two counts.
         match rest.first().map(|other| Rate::persistent(&other.1)).filter(|rate| rate.bytes_per_s > 2.0 * named) {
-            Some(rate) => sources.push(Source::new(Cause::Unexplained, rate)),
+            Some(rate) => sources.push(UsageSource::new(UsageCause::Unexplained, rate)),
             None => sources.extend(files),
         }
         let used = load.space.used();
         let returning = load.replicas().map(|replica| replica.returning).sum();
-        let copies = load.replicas().filter(|replica| replica.cause == Cause::Move);
+        let copies = load.replicas().filter(|replica| replica.cause == UsageCause::Move);
         let arriving = copies.filter_map(|copy| Some((partition_at(&copy.path)?, copy.bytes))).collect();
         let capacity = used.saturating_add(load.space.free);
         let is_cordoned = !load.dirs.is_empty() && load.cordoned == load.dirs;
@@ -139,7 +161,7 @@ impl Projection {
     }
 
     /// Checks whether the rate of `source` has jumped, and is more than a burst.
-    fn is_jump(&self, source: &Source) -> bool {
+    fn is_jump(&self, source: &UsageSource) -> bool {
         // The rate of a leader or under a quota has no history, but the size of the log shows the earlier one.
         let size = source.bytes().max(float(self.capacity / BURST_DIVISOR));
         if !source.limits.is_compacted && source.rate.usual() * source.age() > JUMP_BY_SIZE * size {
@@ -159,16 +181,16 @@ impl Projection {
     }
 
     /// Returns the future of the volume after `change`.
-    pub(crate) fn forecast(&self, change: &Change) -> Forecast {
+    pub(crate) fn forecast(&self, change: &VolumeChange) -> VolumeForecast {
         let used = self.used.saturating_add(change.startup).saturating_sub(change.records.saturating_add(change.files));
         let mut step = DAY;
-        let mut sustained = self.curve(change, Reach::Sustained);
+        let mut sustained = self.curve(change, RateReach::Sustained);
         // Near the top, it matters whether the peak before one deletion fits.
         if sustained.need(whole(DAY)) > self.capacity.saturating_sub(used) / 2 {
-            (step, sustained) = (FINE_STEP, self.sampled(change, Reach::Sustained, FINE_STEP));
+            (step, sustained) = (FINE_STEP, self.sampled(change, RateReach::Sustained, FINE_STEP));
         }
-        let proved = self.sampled(change, Reach::Proved, step);
-        Forecast::new(used.min(self.capacity), self.capacity, proved, sustained, self.view())
+        let proved = self.sampled(change, RateReach::Proved, step);
+        VolumeForecast::new(used.min(self.capacity), self.capacity, proved, sustained, self.view())
     }
 
     /// Returns the seconds for which the history of the major sources says anything.
@@ -176,9 +198,9 @@ impl Projection {
         let rates = self.sources.iter().map(|source| source.rate.sustained());
         let least = (rates.clone().sum::<f64>() * MINOR_SHARE).min(rates.fold(0.0, f64::max));
         let is_major =
-            |source: &&Source| source.rate.sustained() >= least || source.bytes() > MINOR_SHARE * float(self.used);
+            |source: &&UsageSource| source.rate.sustained() >= least || source.bytes() > MINOR_SHARE * float(self.used);
         let major = self.sources.iter().filter(is_major);
-        major.map(|source| source.rate.horizon(Reach::Proved)).fold(HOUR, f64::max).min(MAX_VIEW)
+        major.map(|source| source.rate.horizon(RateReach::Proved)).fold(HOUR, f64::max).min(MAX_VIEW)
     }
 
     pub(crate) fn view_s(&self) -> u64 {
@@ -187,14 +209,14 @@ impl Projection {
 
     /// Checks whether a replica on the volume is known to be fetching a backlog.
     pub(crate) fn is_catching_up(&self) -> bool {
-        self.sources.iter().any(Source::is_fetching)
+        self.sources.iter().any(UsageSource::is_fetching)
     }
 
-    pub(super) fn curve(&self, change: &Change, reach: Reach) -> Curve {
+    pub(super) fn curve(&self, change: &VolumeChange, reach: RateReach) -> Curve {
         self.sampled(change, reach, DAY)
     }
 
-    fn sampled(&self, change: &Change, reach: Reach, max_step: f64) -> Curve {
+    fn sampled(&self, change: &VolumeChange, reach: RateReach, max_step: f64) -> Curve {
         let mut curve = Curve::flat(max_step);
         for source in &self.sources {
             let limits = change.applied_to(source);
@@ -210,8 +232,8 @@ impl Projection {
     /// Checks whether the volume would be full within a day if all rates went on.
     pub(crate) fn may_fill(&self) -> bool {
         let free = self.capacity - self.used;
-        let written: f64 = self.sources.iter().map(|source| source.rate.written(DAY, Reach::Sustained)).sum();
-        written > float(free) && self.curve(&Change::default(), Reach::Sustained).need(whole(DAY)) > free
+        let written: f64 = self.sources.iter().map(|source| source.rate.written(DAY, RateReach::Sustained)).sum();
+        written > float(free) && self.curve(&VolumeChange::default(), RateReach::Sustained).need(whole(DAY)) > free
     }
 
     /// Returns how long the free space would last under the writes that began in the last half minute.
@@ -226,21 +248,21 @@ impl Projection {
     }
 
     /// Returns the bytes that the next retention check deletes under the limits of `change`, and only under those.
-    pub(crate) fn deleted_by(&self, change: &Change) -> u64 {
-        let deleted = |change: &Change| self.curve(change, Reach::Proved).at(self.first_check()).deleted;
-        whole(deleted(change) - deleted(&Change::default()))
+    pub(crate) fn deleted_by(&self, change: &VolumeChange) -> u64 {
+        let deleted = |change: &VolumeChange| self.curve(change, RateReach::Proved).at(self.first_check()).deleted;
+        whole(deleted(change) - deleted(&VolumeChange::default()))
     }
 
     /// Returns the bytes that the next retention check frees under the present limits.
     pub(crate) fn deleted_at_check(&self) -> u64 {
-        whole(self.curve(&Change::default(), Reach::Proved).at(self.first_check()).deleted)
+        whole(self.curve(&VolumeChange::default(), RateReach::Proved).at(self.first_check()).deleted)
     }
 
     /// Returns what is still on disk of the deleted segments, and of the oversized ones of `topics`.
     pub(crate) fn delayed_deletion(&self, topics: &BTreeSet<String>) -> DelayedDeletion {
-        let is_named = |source: &&Source| source.cause.topic().is_some_and(|topic| topics.contains(topic));
+        let is_named = |source: &&UsageSource| source.cause.topic().is_some_and(|topic| topics.contains(topic));
         let mut all = DelayedDeletion { bytes: self.returning, after_writes: 0 };
-        for deletion in self.sources.iter().filter(is_named).flat_map(Source::delayed_deletions) {
+        for deletion in self.sources.iter().filter(is_named).flat_map(UsageSource::delayed_deletions) {
             all.bytes += deletion.bytes;
             all.after_writes += deletion.after_writes;
         }
@@ -257,6 +279,29 @@ impl Projection {
         let sources = self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
         sources.filter_map(|source| source.seconds_in(bytes).or_else(|| source.age_of_newest(bytes))).map(whole).min()
     }
+
+    /// Returns the topics whose segments span so much time that they keep expired records.
+    pub(crate) fn segment_savings(&self) -> Vec<SegmentSaving> {
+        let mut savings = Vec::new();
+        for source in self.sources.iter().filter(|source| !source.limits.is_compacted && !source.limits.is_tiered) {
+            let (UsageCause::Topic(topic), Some(kept_ms), None) =
+                (&source.cause, source.limits.ms, source.limits.bytes)
+            else {
+                continue;
+            };
+            // A rate is known only for the time that the files show.
+            let fits = |seconds: &u64| *seconds <= kept_ms / 1000 / RETENTION_DIVISOR && float(*seconds) < source.age();
+            let Some(segment_seconds) = SEGMENT_SECONDS.into_iter().find(fits) else { continue };
+            let rate = source.lasting.sustained();
+            let all_segments = float(source.limits.segment_bytes) * float(source.partitions());
+            let segment_now = all_segments.min(rate * float(source.limits.segment_ms) / 1000.0);
+            let bytes = whole(((segment_now - rate * float(segment_seconds)) / 2.0).clamp(0.0, source.bytes()));
+            if bytes > 0 {
+                savings.push(SegmentSaving { topic: topic.clone(), segment_seconds, bytes });
+            }
+        }
+        savings
+    }
 }
 
 /// The limits of a tiered topic are its local ones, which a change of the total ones can only lower.
@@ -270,4 +315,291 @@ fn changed(limits: SizeLimits, new: WhatIf) -> SizeLimits {
         None => old,
     };
     SizeLimits { ms: limit(new.retention_ms, limits.ms), bytes: limit(new.retention_bytes, limits.bytes), ..limits }
+}
+
+/// The totals from now until `time`.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct CurveTotals {
+    pub(super) time: f64,
+    pub(super) written: f64,
+    pub(super) deleted: f64,
+}
+
+impl CurveTotals {
+    pub(super) fn at(time: f64) -> Self {
+        Self { time, written: 0.0, deleted: 0.0 }
+    }
+
+    pub(super) fn growth(self) -> f64 {
+        self.written - self.deleted
+    }
+}
+
+/// The bytes that will be written to a volume and deleted from it. The default is that of an unchanging volume.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(crate) struct Curve(pub(super) Vec<CurveTotals>);
+
+// No total is NaN.
+impl Eq for Curve {}
+
+impl Curve {
+    /// Returns a curve without changes. In the first day, its points are at most `max_step` seconds apart.
+    fn flat(max_step: f64) -> Self {
+        let next = |time: &f64| Some(time + (time * CURVE_STEP).min(if *time < DAY { max_step } else { f64::MAX }));
+        let later = std::iter::successors(Some(FIRST_STEP), next).take_while(|time| *time < 365.0 * DAY);
+        Self(std::iter::once(0.0).chain(later).map(CurveTotals::at).collect())
+    }
+
+    /// Returns the curve of writes that nothing deletes.
+    #[cfg(test)]
+    pub(crate) fn steady(bytes_per_s: u64) -> Self {
+        Self(
+            [0.0, 365.0 * DAY]
+                .map(|time| CurveTotals { written: float(bytes_per_s) * time, ..CurveTotals::at(time) })
+                .into(),
+        )
+    }
+
+    /// Returns the curve after `bytes` of the oldest records were deleted. Retention cannot delete those again.
+    pub(crate) fn without_oldest(&self, bytes: u64) -> Self {
+        Self(
+            self.0
+                .iter()
+                .map(|point| CurveTotals { deleted: (point.deleted - float(bytes)).max(0.0), ..*point })
+                .collect(),
+        )
+    }
+
+    /// Returns the seconds until `free` bytes are used up.
+    pub(crate) fn lasts(&self, free: u64) -> Option<u64> {
+        let (a, b) = self.0.iter().zip(self.0.iter().skip(1)).find(|(_, b)| b.growth() > float(free))?;
+        Some(whole(a.time + (b.time - a.time) * (float(free) - a.growth()) / (b.growth() - a.growth())))
+    }
+
+    /// Returns the most space that the next `seconds` need.
+    pub(crate) fn need(&self, seconds: u64) -> u64 {
+        whole(self.peak(0.0, float(seconds)))
+    }
+
+    /// Returns how many bytes of the oldest records must be deleted, so that `free` bytes hold `first` more and then
+    /// the next `seconds`.
+    pub(crate) fn shortage(&self, free: u64, first: u64, seconds: u64) -> u64 {
+        let room = float(free) - float(first);
+        let end = self.at(float(seconds));
+        let points = self.0.iter().take_while(|point| point.time < end.time).chain([&end]);
+        points.filter(|point| point.growth() > room).map(|point| whole(point.written - room)).max().unwrap_or(0)
+    }
+
+    /// Returns the highest growth between two times. It is negative while the usage is lower than now.
+    pub(super) fn peak(&self, from: f64, to: f64) -> f64 {
+        let between = self.0.iter().filter(|point| point.time >= from && point.time <= to);
+        between.map(|point| point.growth()).fold(self.at(to).growth(), f64::max)
+    }
+
+    pub(super) fn at(&self, time: f64) -> CurveTotals {
+        let (before, after) = self.0.split_at(self.0.partition_point(|point| point.time <= time));
+        let (Some(a), Some(b)) = (before.last(), after.first()) else {
+            return before.last().copied().unwrap_or(CurveTotals::at(time));
+        };
+        let between = |from: f64, to: f64| from + (to - from) * (time - a.time) / (b.time - a.time);
+        CurveTotals { time, written: between(a.written, b.written), deleted: between(a.deleted, b.deleted) }
+    }
+}
+
+/// Returns a time that is not before the first point after `time`.
+pub(super) fn next_time(time: f64) -> f64 {
+    (time + time * CURVE_STEP).max(FIRST_STEP)
+}
+
+/// Where a volume is heading. A level is the used bytes at the peaks between two deletions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum VolumeOutlook {
+    Full {
+        seconds: u64,
+    },
+    /// It rises or falls to a level.
+    LevelsOff {
+        bytes: u64,
+        seconds: u64,
+    },
+    /// It is still growing where the history ends to say anything.
+    Grows {
+        bytes: u64,
+        seconds: u64,
+    },
+    Steady {
+        bytes: u64,
+    },
+}
+
+impl VolumeOutlook {
+    pub(crate) fn full_in(self) -> Option<u64> {
+        if let Self::Full { seconds } = self { Some(seconds) } else { None }
+    }
+
+    /// Returns the level, and the seconds until it is reached.
+    pub(crate) fn level(self) -> Option<(u64, u64)> {
+        match self {
+            Self::LevelsOff { bytes, seconds } => Some((bytes, seconds)),
+            Self::Steady { bytes } => Some((bytes, 0)),
+            Self::Full { .. } | Self::Grows { .. } => None,
+        }
+    }
+}
+
+/// The usage of a volume over time.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct VolumeForecast {
+    pub(crate) used: u64,
+    pub(crate) capacity: u64,
+    pub(crate) outlook: VolumeOutlook,
+    /// The curve as far as the history of each rate supports it.
+    pub(crate) proved: Curve,
+    /// The curve if all rates go on.
+    pub(crate) sustained: Curve,
+    /// The seconds for which the outlook holds.
+    pub(crate) view_s: u64,
+}
+
+impl VolumeForecast {
+    fn new(used: u64, capacity: u64, proved: Curve, sustained: Curve, view: f64) -> Self {
+        let mut known = 0.0_f64;
+        let free = float(capacity - used);
+        let agreed = proved.0.iter().zip(&sustained.0).take_while(|(proved, sustained)| {
+            known = known.max(proved.growth());
+            sustained.growth() <= free.min(known + MAX_DOUBT * float(capacity))
+        });
+        let view = agreed.last().map_or(0.0, |pair| pair.0.time).min(view);
+        let outlook = match proved.lasts(capacity - used) {
+            Some(seconds) => VolumeOutlook::Full { seconds },
+            None => outlook(&sustained, view, float(used), SAME_LEVEL * float(capacity)),
+        };
+        Self { used, capacity, outlook, proved, sustained, view_s: outlook.full_in().unwrap_or(whole(view)) }
+    }
+
+    /// Returns the used bytes at the end of the view.
+    pub(crate) fn final_usage(&self) -> u64 {
+        match self.outlook {
+            VolumeOutlook::Full { .. } => self.capacity,
+            VolumeOutlook::LevelsOff { bytes, .. }
+            | VolumeOutlook::Grows { bytes, .. }
+            | VolumeOutlook::Steady { bytes } => bytes,
+        }
+    }
+
+    /// Returns `bytes` in percent of the volume, rounded up as in `df`.
+    pub(crate) fn percent(&self, bytes: u64) -> u64 {
+        u64::try_from((u128::from(bytes) * 100).div_ceil(self.capacity.max(1).into())).unwrap_or(u64::MAX)
+    }
+
+    /// Returns the highest usage in each of `count` equal parts of the next `seconds`, as far as the outlook holds.
+    pub(crate) fn usage(&self, seconds: u64, count: u16) -> Vec<u64> {
+        let curve = if self.outlook.full_in().is_some() { &self.proved } else { &self.sustained };
+        let edge = |part: u16| float(seconds) * f64::from(part) / f64::from(count);
+        let parts = (0..count).take_while(|part| self.outlook.level().is_some() || edge(*part) <= float(self.view_s));
+        let usage = |part: u16| match self.outlook.level() {
+            // The points of the curve are too far apart there to show each deletion.
+            Some((level, reached)) if edge(part) >= float(reached) => level,
+            _ => whole(float(self.used) + curve.peak(edge(part), edge(part + 1))).min(self.capacity),
+        };
+        parts.map(usage).collect()
+    }
+}
+
+/// Returns the outlook of a volume that does not fill within `view` seconds.
+fn outlook(curve: &Curve, view: f64, used: f64, same: f64) -> VolumeOutlook {
+    let rise = curve.peak(view / 2.0, view) - curve.peak(view / 8.0, view / 2.0);
+    let half = curve.at(view / 2.0);
+    let end = curve.at(view);
+    let level = curve.peak(view / 4.0, view);
+    let bytes = whole(used + level);
+    let kept = rise / (end.written - half.written).max(1.0);
+    // A rise that is tiny beside the writes only shows that two points met the deletions differently.
+    if kept > MAX_KEPT || rise > same && kept > MAX_KEPT / 10.0 {
+        return VolumeOutlook::Grows { bytes, seconds: whole(view) };
+    }
+    if level.abs() <= same {
+        return VolumeOutlook::Steady { bytes };
+    }
+    let reached = curve.0.iter().find(|point| (level - point.growth()) * level.signum() <= same / 2.0);
+    VolumeOutlook::LevelsOff { bytes, seconds: whole(reached.map_or(view, |point| point.time)) }
+}
+
+/// The usage of a volume in the coming days.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Heading {
+    /// It stays at this percentage.
+    Stays(u64),
+    LevelsOff(u64),
+    /// It still grows when it reaches `percent` after this time. Its history shows no more.
+    Rises {
+        percent: u64,
+        seconds: u64,
+    },
+    Fills {
+        seconds: u64,
+    },
+}
+
+impl Heading {
+    pub(crate) fn percent(self) -> u64 {
+        match self {
+            Self::Stays(percent) | Self::LevelsOff(percent) | Self::Rises { percent, .. } => percent,
+            Self::Fills { .. } => 100,
+        }
+    }
+
+    /// Judges the `samples` of a volume's usage at the `times`. It has `used` of `capacity` bytes now.
+    pub(super) fn of(times: &[f64], samples: &[f64], used: u64, capacity: u64) -> Option<Self> {
+        let percent = |bytes: f64| bytes * 100.0 / float(capacity).max(1.0);
+        let highest = |samples: &[f64]| percent(samples.iter().copied().fold(0.0, f64::max));
+        let end = *times.last()?;
+        let (earlier, latest) = samples.split_at(times.partition_point(|time| *time < end * 0.75).min(samples.len()));
+        let settled = earlier.get(times.partition_point(|time| *time < end * 0.25)..).unwrap_or_default();
+        let level = highest(settled).max(highest(latest));
+        if level >= 100.0 {
+            let full = samples.iter().position(|bytes| percent(*bytes) >= 100.0)?;
+            let before = full.saturating_sub(1);
+            let from = percent(*samples.get(before)?);
+            let to = percent(*samples.get(full)?);
+            let start = *times.get(before)?;
+            let end = *times.get(full)?;
+            let share = if to > from { (100.0 - from) / (to - from) } else { 0.0 };
+            return Some(Self::Fills { seconds: whole(start + (end - start) * share) });
+        }
+        let rounded = whole(level.round());
+        Some(if highest(latest) > highest(settled) + LEVEL_PERCENT {
+            Self::Rises { percent: rounded, seconds: whole(end) }
+        } else if (level - percent(float(used))).abs() < LEVEL_PERCENT {
+            Self::Stays(rounded)
+        } else {
+            Self::LevelsOff(rounded)
+        })
+    }
+}
+
+/// What a lower `segment.ms` saves. Kafka deletes only whole segments, so on average half of one has expired.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SegmentSaving {
+    pub(crate) topic: String,
+    pub(crate) segment_seconds: u64,
+    pub(crate) bytes: u64,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn heading(used: u64, samples: [f64; 5]) -> Heading {
+        Heading::of(&[0.0, 250.0, 500.0, 750.0, 1000.0], &samples, used, 100).unwrap()
+    }
+
+    #[test]
+    fn only_a_volume_that_has_stopped_growing_is_called_level() {
+        assert_eq!(heading(61, [61.0; 5]), Heading::Stays(61));
+        assert_eq!(heading(95, [95.0, 78.0, 77.0, 78.0, 76.0]), Heading::LevelsOff(78));
+        assert_eq!(heading(50, [50.0, 55.0, 60.0, 65.0, 70.0]), Heading::Rises { percent: 70, seconds: 1000 });
+        assert_eq!(heading(90, [90.0, 95.0, 100.0, 105.0, 110.0]), Heading::Fills { seconds: 500 });
+        assert_eq!(heading(90, [90.0, 115.0, 140.0, 165.0, 190.0]), Heading::Fills { seconds: 100 });
+    }
 }

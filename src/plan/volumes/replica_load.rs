@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use super::trace::{DAY, DETAILED_SPAN, HOUR, MIN_PERIOD, Point, Trace, age, float};
-use super::{Cause, CleanerProgress, CleanerSettings, HeldFiles, NEARLY_FULL, SegmentTimes, SpaceFacts};
+use super::rate::{DAY, DETAILED_SPAN, HOUR, MIN_PERIOD, Trace, TracePoint, age, float};
+use super::{CleanerProgress, CleanerSettings, HeldFiles, NEARLY_FULL, SegmentTimes, SpaceFacts, UsageCause};
 use crate::plan::retention::kept_share::cleaned_segments;
 use crate::terms::{Offset, Order, Timestamp};
 
@@ -60,7 +60,7 @@ impl SizeLimits {
         is_compacted: false,
         is_tiered: false,
         segment_bytes: 1 << 30,
-        min_segment_bytes: crate::cluster::DEFAULT_MIN_SEGMENT_BYTES,
+        min_segment_bytes: crate::metadata::DEFAULT_MIN_SEGMENT_BYTES,
         segment_ms: 7 * 86_400_000,
         delay_ms: 360_000,
         cleaner: CleanerSettings::DEFAULT,
@@ -69,7 +69,7 @@ impl SizeLimits {
 
 /// Whether the writes to a replica are those of the producers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Replication {
+pub(crate) enum ReplicationState {
     InSync,
     CatchingUp,
     Unknown,
@@ -107,7 +107,7 @@ pub(crate) struct VolumeLoad {
     /// `None` if some cannot be listed. The unread part may be the cause, so none is named.
     pub(crate) replicas: Option<Vec<ReplicaLoad>>,
     /// The growth outside of Kafka's files.
-    pub(crate) others: Vec<(Cause, Trace)>,
+    pub(crate) others: Vec<(UsageCause, Trace)>,
     pub(crate) held: Option<HeldFiles>,
     /// The topics whose history a cleanup has deleted. Their rates have held long enough to need it.
     pub(crate) cleaned_up: BTreeSet<String>,
@@ -236,7 +236,7 @@ impl VolumeLoad {
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ReplicaLoad {
     pub(crate) path: PathBuf,
-    pub(crate) cause: Cause,
+    pub(crate) cause: UsageCause,
     pub(crate) bytes: u64,
     pub(crate) stale_bytes: u64,
     /// The part of both that comes back by itself: deleted and temporary files, and preallocated blocks.
@@ -249,7 +249,7 @@ pub(crate) struct ReplicaLoad {
     pub(crate) is_dated: bool,
     /// The sizes at which the active segments were seen, oldest first.
     pub(crate) samples: Vec<SegmentTimes>,
-    pub(crate) replication: Replication,
+    pub(crate) replication: ReplicationState,
     /// The bytes that it has still to copy.
     pub(crate) incoming: u64,
     /// The growth of the leader's log, if the leader was asked.
@@ -265,7 +265,7 @@ pub(crate) struct ReplicaLoad {
 }
 
 impl ReplicaLoad {
-    pub(crate) fn new(path: PathBuf, cause: Cause) -> Self {
+    pub(crate) fn new(path: PathBuf, cause: UsageCause) -> Self {
         Self {
             path,
             cause,
@@ -276,7 +276,7 @@ impl ReplicaLoad {
             begun: None,
             is_dated: false,
             samples: Vec::new(),
-            replication: Replication::Unknown,
+            replication: ReplicationState::Unknown,
             incoming: 0,
             leader: None,
             limits: None,
@@ -295,7 +295,7 @@ impl ReplicaLoad {
     }
 
     pub(super) fn is_copying(&self) -> bool {
-        self.cause == Cause::Move || self.replication == Replication::CatchingUp
+        self.cause == UsageCause::Move || self.replication == ReplicationState::CatchingUp
     }
 
     /// Checks whether it has lost older segments.
@@ -342,22 +342,22 @@ impl ReplicaLoad {
     /// Returns the trace if the cleaned segments have the share `kept` of their original size.
     pub(super) fn full_trace(&self, until: Timestamp, kept: f64) -> Trace {
         let cleaned = self.cleaned_segments();
-        let mut points = Vec::<Point>::new();
+        let mut points = Vec::<TracePoint>::new();
         let mut after = 0.0;
         let mut samples = self.samples.iter().rev().peekable();
         for (index, segment) in self.segments.iter().enumerate().rev() {
             let end = age(segment.written_at, until);
             if segment.bytes > 0 && points.last().is_none_or(|point| point.age < DETAILED_SPAN || index == 0) {
-                points.push(Point { age: end, bytes: after });
+                points.push(TracePoint { age: end, bytes: after });
             }
             after += float(segment.bytes) / if index < cleaned { kept } else { 1.0 };
             while let Some(sample) = samples.next_if(|sample| sample.base_offset >= segment.base_offset) {
                 if sample.base_offset == segment.base_offset && sample.bytes < segment.bytes {
-                    points.push(Point { age: age(sample.written_at, until), bytes: after - float(sample.bytes) });
+                    points.push(TracePoint { age: age(sample.written_at, until), bytes: after - float(sample.bytes) });
                 }
             }
         }
-        points.extend(self.begun.map(|at| Point { age: age(at, until), bytes: after }));
+        points.extend(self.begun.map(|at| TracePoint { age: age(at, until), bytes: after }));
         Trace::new(points)
     }
 
@@ -430,7 +430,7 @@ impl ReplicaLoad {
     ) -> Option<bool> {
         self.is_dated = true;
         // A producer can write old records too, as a mirror does. Only a replica that is in sync can show that.
-        let is_produced = self.replication == Replication::InSync && (has_filled_up || self.keeps_its_rate());
+        let is_produced = self.replication == ReplicationState::InSync && (has_filled_up || self.keeps_its_rate());
         let first = *self.segments.first()?;
         let closed = self.segments.len() - 1;
         let head = read(self, first.base_offset)?;
@@ -479,7 +479,7 @@ impl ReplicaLoad {
             }
         }
         self.begun = begun;
-        if self.replication != Replication::InSync {
+        if self.replication != ReplicationState::InSync {
             self.samples.clear();
         }
         Some(true)
@@ -551,7 +551,7 @@ mod tests {
     /// from second 300 to 400, and then ten segments a second. `record_time` dates those by their number.
     fn rate_after_a_pause(record_time: impl Fn(i64) -> i64) -> f64 {
         let file_time = |number: i64| if number < 300 { number * 1000 } else { 400_000 + (number - 300) * 100 };
-        let mut replica = ReplicaLoad::new(PathBuf::new(), Cause::Topic("events".to_owned()));
+        let mut replica = ReplicaLoad::new(PathBuf::new(), UsageCause::Topic("events".to_owned()));
         let segment =
             |number| SegmentTimes { base_offset: number, bytes: 1000, written_at: Timestamp(file_time(number)) };
         replica.segments = (1..=411).map(segment).collect();
@@ -578,7 +578,7 @@ mod tests {
         // The broker started at second 1,000.
         let dated = |written: i64, newest: i64, now: i64| {
             let at = |seconds: i64| Timestamp(seconds * 1000);
-            let mut replica = ReplicaLoad::new(PathBuf::new(), Cause::Topic("video".to_owned()));
+            let mut replica = ReplicaLoad::new(PathBuf::new(), UsageCause::Topic("video".to_owned()));
             replica.segments.push(SegmentTimes { base_offset: 0, bytes: 1 << 20, written_at: at(written) });
             replica.date_fetched_end(at(1_000), at(now), |_, _| Some(at(newest)));
             replica.written_at().unwrap().0 / 1000

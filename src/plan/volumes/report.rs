@@ -1,15 +1,14 @@
-//! Derives states, growth estimates and findings from the volume measurements.
+//! Derives the state of each log dir, growth estimates and findings from the volume measurements.
 
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use super::{DirProblem, DirState, Growth, OpenDeletedFiles, SpaceFacts, UsedSample, VolumeFacts, Written, growth};
-
+use super::{DirProblem, OpenDeletedFiles, SpaceFacts, UsedSample, VolumeFacts, VolumeGrowth, Written, growth};
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageByKind, UsageKind};
-use crate::terms::{CommandLine, IoFailure, Placeholder, rights};
-use crate::terms::{Timestamp, shell};
+use crate::plan::preflight::is_exhausted;
+use crate::terms::{CommandLine, IoFailure, Placeholder, Timestamp, rights, shell};
 
 /// The tables of a file system take at most 1/N of its size, and its journal at most this many bytes.
 const TABLES_SHARE: u64 = 12;
@@ -17,12 +16,62 @@ const MAX_JOURNAL_BYTES: u64 = 2 << 30;
 /// The minimum size at which reserved space, holes and open deleted files are reported.
 const MIN_REPORTED_BYTES: u64 = 1 << 20;
 
+/// The overall state of a log dir.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LogDirState {
+    /// It can be used.
+    Online,
+    /// No new replica is placed on it.
+    Cordoned,
+    /// The file system is read-only.
+    ReadOnly,
+    /// The kernel reports I/O errors.
+    Failing,
+    /// The broker has taken the dir offline.
+    Offline,
+    /// The dir cannot be accessed.
+    Missing,
+    /// Its volume is not mounted.
+    NotMounted,
+    /// krescue's user may not read the log dir.
+    Unknown,
+}
+
+impl LogDirState {
+    pub(crate) fn label(self) -> &'static str {
+        match self {
+            Self::Online => "online",
+            Self::Cordoned => "cordoned",
+            Self::ReadOnly => "read-only",
+            Self::Failing => "failing",
+            Self::Offline => "offline",
+            Self::Missing => "missing",
+            Self::NotMounted => "not mounted",
+            Self::Unknown => "unknown",
+        }
+    }
+
+    fn of(problems: &[DirProblem]) -> Self {
+        let state = |problem: &DirProblem| match problem {
+            DirProblem::Missing { cause } if cause.failure == Some(IoFailure::DENIED) => Self::Unknown,
+            DirProblem::Missing { .. } => Self::Missing,
+            DirProblem::NotMounted { .. } => Self::NotMounted,
+            DirProblem::Offline { .. } => Self::Offline,
+            DirProblem::ReadOnly => Self::ReadOnly,
+            DirProblem::Failing { .. } => Self::Failing,
+            DirProblem::Cordoned => Self::Cordoned,
+        };
+        problems.iter().map(state).max().unwrap_or(Self::Online)
+    }
+}
+
 /// A log dir and its volume.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VolumeRow {
     pub facts: VolumeFacts,
     /// The most severe condition of the dir.
-    pub state: DirState,
+    pub state: LogDirState,
     /// The first log dir on the same volume, if that is another one. Their shared space is counted once.
     pub shares_with: Option<PathBuf>,
     /// The usage by category.
@@ -32,7 +81,7 @@ pub struct VolumeRow {
     /// The dir's Kafka bytes against the mean of all dirs, in percent; `None` with one dir.
     pub imbalance: Option<i64>,
     /// The rates over 10 minutes and 24 hours.
-    pub growth: [Option<Growth>; 2],
+    pub growth: [Option<VolumeGrowth>; 2],
     /// The seconds until the volume is full at each rate. `None` if it is not growing or the rate is unknown.
     pub full_in: [Option<u64>; 2],
     /// Whether Kafka places the next new replica here, judging by the number of logs.
@@ -62,7 +111,7 @@ impl VolumeRow {
     /// Returns whether a part of the log dir could not be read, so that its usage is unknown.
     pub(crate) fn has_unreadable_parts(&self) -> bool {
         let mut logs = self.facts.usage.logs.iter();
-        self.state == DirState::Unknown || logs.any(|log| log.error.is_some())
+        self.state == LogDirState::Unknown || logs.any(|log| log.error.is_some())
     }
 
     /// Returns the usage of the dir's stale files.
@@ -86,9 +135,10 @@ impl VolumeRow {
         self.facts.held.iter().map(|held| held.allocated).sum()
     }
 
-    /// Checks whether the volume has no space that is worth a forecast. The check of the host says what a startup needs.
+    /// Checks whether the volume has no space that is worth a forecast. The check of the host says what a startup
+    /// needs.
     pub(crate) fn is_exhausted(&self) -> bool {
-        self.facts.space.is_some_and(|space| crate::plan::preflight::is_exhausted(space.free))
+        self.facts.space.is_some_and(|space| is_exhausted(space.free))
     }
 }
 
@@ -246,7 +296,8 @@ impl VolumeReport {
 
     /// Returns about how many bytes the file system can be grown by on its device, as it is now.
     ///
-    /// The reported size leaves out the file system's journal and tables, so a difference that they may explain is `None`.
+    /// The reported size leaves out the file system's journal and tables, so a difference that they may explain is
+    /// `None`.
     pub(crate) fn growable(row: &VolumeRow) -> Option<u64> {
         let device = row.facts.device_bytes?;
         let total = row.facts.space?.total;
@@ -262,7 +313,7 @@ fn is_quota(option: &str) -> bool {
 
 fn row(facts: VolumeFacts) -> VolumeRow {
     VolumeRow {
-        state: DirState::of(&facts.problems),
+        state: LogDirState::of(&facts.problems),
         kinds: facts.usage.by_kind(),
         facts,
         shares_with: None,
@@ -348,7 +399,8 @@ fn grow(rows: &mut [VolumeRow], samples: &[UsedSample], now: Timestamp, full_at:
     }
 }
 
-/// Kafka places a new replica on the dir with the fewest logs, current and future ones; where all are cordoned, on the first.
+/// Kafka places a new replica on the dir with the fewest logs, current and future ones; where all are cordoned, on the
+/// first.
 fn place(rows: &mut [VolumeRow]) {
     let logs = |row: &VolumeRow| {
         let counted = row
@@ -359,13 +411,13 @@ fn place(rows: &mut [VolumeRow]) {
             .filter(|log| matches!(log.kind, UsageKind::Topics | UsageKind::Internal | UsageKind::FutureDirs));
         counted.count()
     };
-    let can_take = |row: &VolumeRow| row.state == DirState::Online && row.facts.usage.is_whole;
+    let can_take = |row: &VolumeRow| row.state == LogDirState::Online && row.facts.usage.is_whole;
     let offered = rows.iter().enumerate().filter(|(_, row)| can_take(row));
     if rows.len() < 2 {
         return;
     }
     let fewest = offered.min_by_key(|(_, row)| logs(row)).map(|(number, _)| number);
-    let first = || rows.iter().position(|row| row.state == DirState::Cordoned);
+    let first = || rows.iter().position(|row| row.state == LogDirState::Cordoned);
     if let Some(row) = fewest.or_else(first).and_then(|number| rows.get_mut(number)) {
         row.takes_next = true;
     }
@@ -458,24 +510,24 @@ mod tests {
         let offline =
             || DirProblem::Offline { since: Some(Timestamp(0)), cause: Some("No space left on device".to_owned()) };
         for (problems, state, severity, expected) in [
-            (vec![], DirState::Online, None, ""),
-            (vec![missing()], DirState::Missing, Some(Severity::Fatal), "no such dir"),
+            (vec![], LogDirState::Online, None, ""),
+            (vec![missing()], LogDirState::Missing, Some(Severity::Fatal), "no such dir"),
             (
                 vec![not_mounted(), missing()],
-                DirState::NotMounted,
+                LogDirState::NotMounted,
                 Some(Severity::Fatal),
                 "/var/lib/k2 is in /etc/fstab but is not mounted.",
             ),
             (
                 vec![failing()],
-                DirState::Failing,
+                LogDirState::Failing,
                 Some(Severity::Loss),
                 "The kernel reports 3 I/O errors on this device. Latest: sector 8 of sdb",
             ),
-            (vec![failing(), offline()], DirState::Offline, Some(Severity::Loss), ": No space left on device"),
+            (vec![failing(), offline()], LogDirState::Offline, Some(Severity::Loss), ": No space left on device"),
             (
                 vec![DirProblem::ReadOnly, DirProblem::Cordoned],
-                DirState::ReadOnly,
+                LogDirState::ReadOnly,
                 Some(Severity::Fatal),
                 "is read-only",
             ),

@@ -2,13 +2,11 @@
 
 use std::path::Path;
 
-use super::curve::Totals;
-use super::projection::{BURST_DIVISOR, DelayedDeletion};
-use super::rate::{BRIEF_PAUSE, MIN_PAUSE, Rate, Reach};
-use super::samples::MAX_RECENT;
-use super::source_log::{Cleaning, Effects, Log, Moment, Segment};
-use super::trace::{DAY, HOUR, Trace, age, float, whole};
-use super::{Cause, QUOTA_EFFECT_SECONDS, Quota, ReplicaLoad, SizeLimits, VolumeLoad};
+use super::growth::MAX_RECENT;
+use super::projection::{BURST_DIVISOR, CurveTotals, DelayedDeletion};
+use super::rate::{BRIEF_PAUSE, DAY, HOUR, MIN_PAUSE, Rate, RateReach, Trace, age, float, whole};
+use super::source_log::{Cleaning, Log, LogEffects, Moment, SourceSegment};
+use super::{QUOTA_EFFECT_SECONDS, Quota, ReplicaLoad, SizeLimits, UsageCause, VolumeLoad};
 use crate::terms::Timestamp;
 
 /// A quota can pause a client for this many seconds after one large request.
@@ -25,8 +23,8 @@ const SMALL_KEY_SET: f64 = 0.1;
 
 /// The replicas of a topic, the copies of one kind, or other files.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Source {
-    pub(super) cause: Cause,
+pub(super) struct UsageSource {
+    pub(super) cause: UsageCause,
     pub(super) rate: Rate,
     /// The rate of the coming days, unless the source floods its volume.
     pub(super) lasting: Rate,
@@ -46,8 +44,8 @@ pub(super) struct Source {
     pub(super) grown: f64,
 }
 
-impl Source {
-    pub(super) fn new(cause: Cause, rate: Rate) -> Self {
+impl UsageSource {
+    pub(super) fn new(cause: UsageCause, rate: Rate) -> Self {
         Self {
             cause,
             lasting: rate.clone(),
@@ -64,7 +62,7 @@ impl Source {
     }
 
     /// Returns the copy of `replicas`. One that has no rate yet is taken to need an hour.
-    pub(super) fn of_copy(cause: Cause, replicas: &[&ReplicaLoad], until: Timestamp) -> Self {
+    pub(super) fn of_copy(cause: UsageCause, replicas: &[&ReplicaLoad], until: Timestamp) -> Self {
         let end = float(replicas.iter().map(|replica| replica.incoming).sum());
         let traces = replicas.iter().map(|replica| replica.trace(until));
         let rate: f64 = traces.map(|trace| trace.rate(0.0..trace.span().min(COPY_WINDOW))).sum();
@@ -72,7 +70,7 @@ impl Source {
     }
 
     /// Returns the producers of a topic. Its rate is the one at the time `until`.
-    pub(super) fn of_topic(cause: Cause, replicas: &[&ReplicaLoad], load: &VolumeLoad, until: Timestamp) -> Self {
+    pub(super) fn of_topic(cause: UsageCause, replicas: &[&ReplicaLoad], load: &VolumeLoad, until: Timestamp) -> Self {
         let own = |replica: &&ReplicaLoad| {
             if replica.is_copying() { Trace::new([]) } else { replica.trace_before_cleaning(until) }
         };
@@ -151,7 +149,7 @@ impl Source {
 
     /// Checks whether it is a catch-up that has bytes left to fetch.
     pub(super) fn is_fetching(&self) -> bool {
-        self.cause == Cause::CatchUp && self.end > 0.0
+        self.cause == UsageCause::CatchUp && self.end > 0.0
     }
 
     /// Returns the dir of each replica, and the space that it takes.
@@ -226,7 +224,7 @@ impl Source {
     }
 
     /// Adds its future under `limits` to `curve`, without the replica that is `moved` away.
-    pub(super) fn add_to(&self, curve: &mut [Totals], limits: SizeLimits, reach: Reach, moved: Option<&str>) {
+    pub(super) fn add_to(&self, curve: &mut [CurveTotals], limits: SizeLimits, reach: RateReach, moved: Option<&str>) {
         let is_moved = |log: &&Log| moved.is_some_and(|name| log.path.ends_with(Path::new(name)));
         let staying = 1.0 - self.logs.iter().filter(is_moved).map(|log| log.share).sum::<f64>();
         let horizon = self.rate.horizon(reach);
@@ -234,7 +232,7 @@ impl Source {
             totals.written += (staying * self.rate.written(totals.time, reach)).min(self.end);
         }
         let moments = moments(curve.iter().map(|point| point.time), &self.rate, limits, reach);
-        let mut effects = Effects::new(moments.len());
+        let mut effects = LogEffects::new(moments.len());
         for log in self.logs.iter().filter(|log| !is_moved(log)) {
             self.delete_from(log, &self.rate, limits, log.cleaning(reach), &moments, &mut effects);
         }
@@ -248,19 +246,20 @@ impl Source {
 
     /// Returns the future of each replica at the `times`, if `rate` continues. Other sources have one, without a path.
     pub(super) fn futures(&self, times: &[f64], rate: &Rate, limits: SizeLimits) -> Vec<Future<'_>> {
-        let written: Vec<f64> = times.iter().map(|time| rate.written(*time, Reach::Sustained).min(self.end)).collect();
+        let written: Vec<f64> =
+            times.iter().map(|time| rate.written(*time, RateReach::Sustained).min(self.end)).collect();
         if self.logs.is_empty() {
             return vec![Future { path: None, now: 0.0, bytes: written }];
         }
-        let moments = moments(times.iter().copied(), rate, limits, Reach::Sustained);
+        let moments = moments(times.iter().copied(), rate, limits, RateReach::Sustained);
         let mut futures = Vec::with_capacity(self.logs.len());
-        let mut effects = Effects::new(times.len());
+        let mut effects = LogEffects::new(times.len());
         for log in &self.logs {
             // The peaks of all logs add up to the highest one.
             let earlier_peaks = effects.peaks.clone();
             effects.deleted.fill(0.0);
             // No record is given up for growth that the cleaner's history does not show.
-            self.delete_from(log, rate, limits, log.cleaning(Reach::Proved), &moments, &mut effects);
+            self.delete_from(log, rate, limits, log.cleaning(RateReach::Proved), &moments, &mut effects);
             let peaks = effects.peaks.iter().zip(earlier_peaks).map(|(peak, earlier)| peak - earlier);
             let mut bytes = Vec::with_capacity(times.len());
             let mut kept = log.allocated;
@@ -286,7 +285,7 @@ impl Source {
         limits: SizeLimits,
         cleaning: Cleaning,
         moments: &[Moment],
-        effects: &mut Effects,
+        effects: &mut LogEffects,
     ) {
         if moments.is_empty() {
             return;
@@ -306,7 +305,7 @@ impl Source {
         let kept = if log.is_blocked { f64::MAX } else { kept_seconds(limits) };
         let retention = Retention { log, limits, kept, rate: bytes_per_s, kept_by_cleaner: cleaning.kept };
         // What is overdue now waits for the next retention check.
-        let checked = rate.written(-delay, Reach::Sustained);
+        let checked = rate.written(-delay, RateReach::Sustained);
         let present = Moment { time: 0.0, checked, expired: f64::MIN, written: 0.0, settled: 0.0 };
         let is_overdue = log.segments.first().is_some_and(|segment| retention.is_due(segment, &present));
         if is_overdue && log.is_blocked && limits.bytes == self.limits.bytes {
@@ -333,7 +332,7 @@ fn kept_seconds(limits: SizeLimits) -> f64 {
 }
 
 /// Returns a moment for each of the `times`. There are none if nothing is ever deleted.
-fn moments(times: impl Iterator<Item = f64>, rate: &Rate, limits: SizeLimits, reach: Reach) -> Vec<Moment> {
+fn moments(times: impl Iterator<Item = f64>, rate: &Rate, limits: SizeLimits, reach: RateReach) -> Vec<Moment> {
     let has_size_limit = limits.bytes.is_some() || limits.is_compacted;
     if limits.ms.is_none() && !has_size_limit {
         return Vec::new();
@@ -390,7 +389,7 @@ impl Retention<'_> {
         }
     }
 
-    fn is_due(&self, segment: &Segment, moment: &Moment) -> bool {
+    fn is_due(&self, segment: &SourceSegment, moment: &Moment) -> bool {
         segment.age + moment.time >= self.kept || segment.end <= self.excess(moment)
     }
 

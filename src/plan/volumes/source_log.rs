@@ -1,34 +1,49 @@
-//! One log of a source: its segments, and what the log cleaner does to them.
+//! The future of one log of a source: its segments, and what the log cleaner does to them.
+//!
+//! The dirty part of a compacted log grows until the cleaner runs, and each run needs space for a copy. A run keeps the
+//! cleaned part, and adds to it the share of the dirty part that the earlier runs have kept.
 
 use std::path::PathBuf;
 
-use super::cleaner::{CleanerRuns, SegmentEnds};
-use super::rate::Reach;
-use super::trace::{age, float};
+use super::rate::{RateReach, age, float};
 use super::{ReplicaLoad, SizeLimits, VolumeLoad};
+use crate::metadata::LogConfig;
 use crate::plan::retention::kept_share::KeptShare;
+use crate::terms::Offset;
 
 /// The log that a catch-up copies is taken to have this many segments, of even ages.
 const COPY_SEGMENTS: u32 = 32;
 /// Something holds up the cleaner if a log has been due for this many seconds.
 const CLEANER_TIMEOUT: f64 = 600.0;
 
+/// The cleaner is assumed to write this many bytes a second.
+const CLEANER_RATE: f64 = 200e6;
+/// Kafka deletes an old file in another thread, so even without a delay the file may stay this long.
+const DELETION_MS: u64 = 100;
+/// Segments differ in size by a batch or so. A dirty part within this share of its limit may or may not reach it.
+const TIE: f64 = 0.01;
+/// The copy has indexes too, and its size is an estimate.
+const COPY_FACTOR: f64 = 1.05;
+/// Between two points of a curve, this many runs are followed one by one. The last one stands for all others.
+const MAX_RUNS: usize = 4;
+
 /// A segment on disk.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Segment {
+pub(super) struct SourceSegment {
     /// The size of the log up to the end of this segment.
     pub(super) end: f64,
     /// The age of the newest record in it or before it, because only a prefix of a log is deleted.
     pub(super) age: f64,
 }
 
+/// One replica of a source, as a projection sees it.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Log {
     pub(super) path: PathBuf,
     /// The space that its files take.
     pub(super) allocated: f64,
     /// The last one is the active segment.
-    pub(super) segments: Vec<Segment>,
+    pub(super) segments: Vec<SourceSegment>,
     /// The seconds since the active segment began, and since the first one did.
     pub(super) active_age: f64,
     pub(super) age: f64,
@@ -36,52 +51,7 @@ pub(super) struct Log {
     pub(super) share: f64,
     pub(super) is_blocked: bool,
     /// `None` if nothing shows what the cleaner keeps of it.
-    pub(super) compaction: Option<Compaction>,
-}
-
-/// What the cleaner has done to a log so far.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Compaction {
-    pub(super) kept: KeptShare,
-    pub(super) cleaned_bytes: f64,
-    /// The files of a run that is under way.
-    pub(super) copied: f64,
-    /// Whether the cleaner should have compacted the log some time ago.
-    pub(super) is_overdue: bool,
-}
-
-/// What a topic has written until one time of a curve, as far as each limit can have acted on it by then.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Moment {
-    pub(super) time: f64,
-    pub(super) checked: f64,
-    pub(super) expired: f64,
-    /// All writes until this time, and those until one `file.delete.delay.ms` before it. Only the cleaner needs them.
-    pub(super) written: f64,
-    pub(super) settled: f64,
-}
-
-/// What Kafka does to the logs of a source, at each time of a curve.
-pub(super) struct Effects {
-    /// The bytes that are deleted since the time before.
-    pub(super) deleted: Vec<f64>,
-    /// The space that the cleaner needs for a moment. It compacts one log at a time, so the largest need counts.
-    pub(super) peaks: Vec<f64>,
-}
-
-impl Effects {
-    pub(super) fn new(count: usize) -> Self {
-        Self { deleted: vec![0.0; count], peaks: vec![0.0; count] }
-    }
-}
-
-/// What a curve expects of the cleaner for one log.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Cleaning {
-    /// The share of the new writes that stays.
-    pub(super) kept: f64,
-    /// The state from which its runs follow. `None` if nothing says when they come, or what they free.
-    pub(super) on_schedule: Option<Compaction>,
+    pub(super) compaction: Option<CompactionSoFar>,
 }
 
 impl Log {
@@ -94,11 +64,11 @@ impl Log {
     }
 
     pub(super) fn of(replica: &ReplicaLoad, limits: SizeLimits, share: f64, load: &VolumeLoad) -> Self {
-        let mut last = Segment { end: 0.0, age: f64::MAX };
+        let mut last = SourceSegment { end: 0.0, age: f64::MAX };
         let mut segments = Vec::with_capacity(replica.segments.len());
         if !replica.is_copying() {
             for segment in &replica.segments {
-                last = Segment {
+                last = SourceSegment {
                     end: last.end + float(segment.bytes),
                     age: last.age.min(age(segment.written_at, load.now)),
                 };
@@ -108,7 +78,7 @@ impl Log {
             let bytes = float(replica.log_bytes() + replica.incoming);
             let span = float(limits.ms.unwrap_or(0)) / 1000.0;
             let parts = (1..=COPY_SEGMENTS).map(|number| f64::from(number) / f64::from(COPY_SEGMENTS));
-            segments.extend(parts.map(|part| Segment { end: bytes * part, age: span * (1.0 - part) }));
+            segments.extend(parts.map(|part| SourceSegment { end: bytes * part, age: span * (1.0 - part) }));
         }
         let oldest =
             replica.begun.map(|at| age(at, load.now)).or(segments.first().map(|segment| segment.age)).unwrap_or(0.0);
@@ -143,7 +113,7 @@ impl Log {
         let cleaned_bytes = last_cleaned.map_or(0.0, |segment| segment.end) + float(progress.kept.key_set_bytes);
         let cleaned_bytes = cleaned_bytes.min(self.bytes());
         let copied = float(replica.returning);
-        let compaction = Compaction { kept: progress.kept, cleaned_bytes, copied, is_overdue: false };
+        let compaction = CompactionSoFar { kept: progress.kept, cleaned_bytes, copied, is_overdue: false };
         let waiting = downtime + CLEANER_TIMEOUT + float(limits.cleaner.min_lag_ms) / 1000.0;
         let closed = self.segments.split_last().map_or(&[][..], |(_, closed)| closed);
         let waited =
@@ -151,22 +121,22 @@ impl Log {
         let mut runs = self.cleaner_runs(compaction, 1.0, limits, self.share * bytes_per_s);
         runs.ends.closed = waited;
         let is_overdue = waited > 0.0 && runs.next_end() <= waited && copied == 0.0;
-        self.compaction = Some(Compaction { is_overdue, ..compaction });
+        self.compaction = Some(CompactionSoFar { is_overdue, ..compaction });
     }
 
     /// An alarm assumes that the cleaner keeps no more than its history shows, and a promise that it removes no more.
-    pub(super) fn cleaning(&self, reach: Reach) -> Cleaning {
+    pub(super) fn cleaning(&self, reach: RateReach) -> Cleaning {
         let on_schedule = self.compaction.filter(|compaction| !compaction.is_overdue);
         let kept = match reach {
-            Reach::Proved => self.compaction.map_or(0.0, |compaction| compaction.kept.lasting),
-            Reach::Sustained => on_schedule.map_or(1.0, |compaction| compaction.kept.at_most),
+            RateReach::Proved => self.compaction.map_or(0.0, |compaction| compaction.kept.lasting),
+            RateReach::Sustained => on_schedule.map_or(1.0, |compaction| compaction.kept.at_most),
         };
         Cleaning { kept, on_schedule }
     }
 
     pub(super) fn cleaner_runs(
         &self,
-        compaction: Compaction,
+        compaction: CompactionSoFar,
         kept: f64,
         limits: SizeLimits,
         bytes_per_s: f64,
@@ -194,7 +164,7 @@ impl Log {
         mut runs: CleanerRuns,
         has_retention: bool,
         moments: &[Moment],
-        effects: &mut Effects,
+        effects: &mut LogEffects,
     ) {
         let end = runs.ends.now;
         let position = |written: f64| if written < 0.0 { f64::MIN } else { end + self.share * written };
@@ -226,5 +196,230 @@ impl Log {
 
     pub(super) fn bytes(&self) -> f64 {
         self.segments.last().map_or(0.0, |segment| segment.end)
+    }
+}
+
+/// What the cleaner has done to a log so far.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) struct CompactionSoFar {
+    pub(super) kept: KeptShare,
+    pub(super) cleaned_bytes: f64,
+    /// The files of a run that is under way.
+    pub(super) copied: f64,
+    /// Whether the cleaner should have compacted the log some time ago.
+    pub(super) is_overdue: bool,
+}
+
+/// What a topic has written until one time of a curve, as far as each limit can have acted on it by then.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Moment {
+    pub(super) time: f64,
+    pub(super) checked: f64,
+    pub(super) expired: f64,
+    /// All writes until this time, and those until one `file.delete.delay.ms` before it. Only the cleaner needs them.
+    pub(super) written: f64,
+    pub(super) settled: f64,
+}
+
+/// What Kafka does to the logs of a source, at each time of a curve.
+pub(super) struct LogEffects {
+    /// The bytes that are deleted since the time before.
+    pub(super) deleted: Vec<f64>,
+    /// The space that the cleaner needs for a moment. It compacts one log at a time, so the largest need counts.
+    pub(super) peaks: Vec<f64>,
+}
+
+impl LogEffects {
+    pub(super) fn new(count: usize) -> Self {
+        Self { deleted: vec![0.0; count], peaks: vec![0.0; count] }
+    }
+}
+
+/// What a curve expects of the cleaner for one log.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Cleaning {
+    /// The share of the new writes that stays.
+    pub(super) kept: f64,
+    /// The state from which its runs follow. `None` if nothing says when they come, or what they free.
+    pub(super) on_schedule: Option<CompactionSoFar>,
+}
+
+/// The settings that decide when the cleaner compacts a log, and how long the old files stay.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct CleanerSettings {
+    pub(crate) min_dirty_ratio: f64,
+    pub(crate) min_lag_ms: u64,
+    pub(crate) max_lag_ms: u64,
+    pub(crate) delete_delay_ms: u64,
+}
+
+// Kafka accepts no ratio that is NaN.
+impl Eq for CleanerSettings {}
+
+impl CleanerSettings {
+    /// Kafka's defaults.
+    pub(crate) const DEFAULT: Self =
+        Self { min_dirty_ratio: 0.5, min_lag_ms: 0, max_lag_ms: u64::MAX, delete_delay_ms: 60_000 };
+
+    pub(crate) fn of(config: &LogConfig) -> Self {
+        let ms = |value: i64| u64::try_from(value).unwrap_or(0);
+        Self {
+            min_dirty_ratio: config.min_cleanable_dirty_ratio.value,
+            min_lag_ms: ms(config.min_compaction_lag_ms.value),
+            max_lag_ms: ms(config.max_compaction_lag_ms.value),
+            delete_delay_ms: ms(config.file_delete_delay_ms.value),
+        }
+    }
+
+    /// Returns the free space that a run needs, if it keeps `kept` bytes.
+    ///
+    /// The cleaner copies the whole log, one segment's worth at a time. The old files stay for `file.delete.delay.ms`.
+    pub(crate) fn copy_bytes(self, kept: f64, segment_bytes: u64) -> f64 {
+        kept.min(float(segment_bytes) + self.undeleted_bytes(segment_bytes))
+    }
+
+    /// Works like [`Self::copy_bytes`] for a run that follows one which has kept `kept_before` bytes.
+    pub(crate) fn second_copy_bytes(self, kept_before: f64, kept: f64, segment_bytes: u64) -> f64 {
+        self.copy_bytes(kept + kept_before.min(self.undeleted_bytes(segment_bytes)), segment_bytes)
+    }
+
+    /// Returns how much of its finished copies can be on the volume beside their old files.
+    fn undeleted_bytes(self, segment_bytes: u64) -> f64 {
+        let written_in = |ms: u64| CLEANER_RATE * float(ms) / 1000.0;
+        written_in(self.delete_delay_ms).max(written_in(DELETION_MS).min(float(segment_bytes)))
+    }
+}
+
+/// How far the cleaner has compacted a log, and what it has kept.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct CleanerProgress {
+    pub(crate) first_dirty: Offset,
+    pub(crate) kept: KeptShare,
+}
+
+/// Where a log's segments end, counted in bytes from the start of its dirty part.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct SegmentEnds {
+    /// The end of the segments that are closed now, and of the active one.
+    pub(super) closed: f64,
+    pub(super) active: f64,
+    /// The end of the log now.
+    pub(super) now: f64,
+    /// The size of each later segment.
+    pub(super) size: f64,
+}
+
+impl SegmentEnds {
+    /// Returns the first end after `position`.
+    fn after(self, position: f64) -> f64 {
+        if position < self.closed {
+            return self.closed;
+        }
+        if position < self.active {
+            return self.active;
+        }
+        self.active + (((position - self.active) / self.size).floor() + 1.0) * self.size
+    }
+
+    /// Returns the last end up to `position`, which must not be before the first one.
+    fn until(self, position: f64) -> f64 {
+        if position < self.active {
+            return self.closed;
+        }
+        self.active + ((position - self.active) / self.size).floor() * self.size
+    }
+}
+
+/// The effect of the cleaner at one point of a curve.
+#[derive(Debug, Clone, Copy, Default)]
+struct Cleaned {
+    /// The bytes that it has removed since the point before.
+    removed: f64,
+    /// How far a run since then has taken the log above its size at this point.
+    peak: f64,
+}
+
+/// The runs of the cleaner on one log. A position counts bytes from the start of the part that is dirty now.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct CleanerRuns {
+    pub(super) settings: CleanerSettings,
+    pub(super) segment_bytes: u64,
+    pub(super) ends: SegmentEnds,
+    pub(super) bytes_per_s: f64,
+    /// The share of the dirty bytes that a run keeps.
+    pub(super) kept: f64,
+    pub(super) cleaned_bytes: f64,
+    /// The position up to which the log is compacted.
+    pub(super) cleaned_until: f64,
+    /// The part of the next copy that is on the volume already.
+    pub(super) copied: f64,
+    /// The end of the log at the point before.
+    pub(super) reached: f64,
+}
+
+impl CleanerRuns {
+    /// Returns the position up to which the next run compacts.
+    fn next_end(&self) -> f64 {
+        let next = self.end_after(1.0);
+        if next <= self.ends.closed { next } else { self.end_after(1.0 + TIE) }
+    }
+
+    /// Returns the first segment end at which the dirty part exceeds this `share` of its limit.
+    fn end_after(&self, share: f64) -> f64 {
+        let ratio = self.settings.min_dirty_ratio;
+        let by_ratio = if ratio < 1.0 { self.cleaned_bytes * ratio / (1.0 - ratio) } else { f64::MAX };
+        let by_lag = if self.bytes_per_s > 0.0 { self.written_in(self.settings.max_lag_ms) } else { f64::MAX };
+        // The half byte keeps a rounding error from finding the last run's end again.
+        self.ends.after(self.cleaned_until + share * by_ratio.min(by_lag) + 0.5)
+    }
+
+    /// Returns the newest bytes, which `min.compaction.lag.ms` protects.
+    fn protected(&self) -> f64 {
+        self.written_in(self.settings.min_lag_ms)
+    }
+
+    fn written_in(&self, ms: u64) -> f64 {
+        self.bytes_per_s * float(ms) / 1000.0
+    }
+
+    /// Moves on to the time at which the log ends at `end`. The runs that began before it ended at `settled` are over,
+    /// and their old files are gone.
+    fn advance(&mut self, settled: f64, end: f64) -> Cleaned {
+        let protected = self.protected();
+        let mut cleaned = Cleaned::default();
+        for number in 1..=MAX_RUNS {
+            let next = self.next_end();
+            if next + protected > settled {
+                break;
+            }
+            let until = if number == MAX_RUNS { self.ends.until(settled - protected).max(next) } else { next };
+            let removed = (until - self.cleaned_until) * (1.0 - self.kept);
+            // Only the last run counts, because the log and its copy are then at their largest.
+            let dirty = (next - self.cleaned_until) * (1.0 - self.kept);
+            let written_since = settled - (until + protected).max(self.ends.now);
+            cleaned.peak = (self.copy_until(next) + dirty - written_since).max(0.0);
+            cleaned.removed += removed;
+            self.cleaned_bytes += (until - self.cleaned_until) * self.kept;
+            self.cleaned_until = until;
+            self.copied = 0.0;
+        }
+        let next = self.next_end();
+        if next + protected <= end {
+            cleaned.peak = cleaned.peak.max(self.copy_until(next));
+        }
+        // With only new keys, the dirty part reaches the size of the cleaned one at the end of a segment. The run then
+        // comes at that end or at the next, so the copy must fit at both.
+        let early = self.end_after(1.0 - TIE);
+        if early > self.ends.closed && early < next && (self.reached..=end).contains(&(early + protected)) {
+            cleaned.peak = cleaned.peak.max(self.copy_until(early) - (end - protected - early));
+        }
+        self.reached = end;
+        cleaned
+    }
+
+    /// Returns the space that the run up to `position` needs.
+    fn copy_until(&self, position: f64) -> f64 {
+        let kept = self.cleaned_bytes + (position - self.cleaned_until) * self.kept;
+        (COPY_FACTOR * self.settings.copy_bytes(kept, self.segment_bytes) - self.copied).max(0.0)
     }
 }

@@ -1,7 +1,17 @@
 //! The progress of a change that frees space on running brokers.
+//!
+//! The text says what each broker has freed, and when the brokers' next retention check frees the rest.
 
-use crate::plan::{FreeingProgress, LivePlan};
 use std::sync::Arc;
+
+use jiff::tz::TimeZone;
+
+use crate::plan::{BrokerResult, FreeingProgress, LivePlan, NothingFreed};
+use crate::present::text::{bytes, clock, duration, plural};
+use crate::present::volumes::known;
+use crate::terms::Timestamp;
+
+const NEXT_CHECK: &str = "each broker's next retention check";
 
 /// A change that makes Kafka delete segments. It is followed until they are deleted.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,5 +32,106 @@ impl Freeing {
     /// Checks whether the change is for `topic`.
     pub(crate) fn is_of(&self, topic: &str) -> bool {
         self.plan.frees().is_some_and(|(of, _)| of == topic)
+    }
+}
+
+/// Returns why a broker has freed nothing, or when it will free more.
+pub(crate) fn broker_remark(result: &BrokerResult) -> Option<String> {
+    if let Some(pending) = result.pending {
+        let when =
+            pending.until.map_or_else(|| "later".to_owned(), |at| format!("at {} UTC", clock(at, &TimeZone::UTC)));
+        let size = bytes(pending.bytes);
+        return Some(format!("{size} will be freed {when} (file.delete.delay.ms)"));
+    }
+    let reason = match result.reason? {
+        NothingFreed::BrokerDown => "the broker is down, and deletes only after it has started",
+        NothingFreed::DirOffline => "its log dir is offline, and Kafka runs no retention there",
+        NothingFreed::NoReplica => "the broker has no replica of this data",
+        NothingFreed::NoAnswer => "the broker did not report the size before or after the change",
+        NothingFreed::CheckPending => "its retention check has not run yet",
+        NothingFreed::Refilled => "new records took more space than was deleted",
+        NothingFreed::NoWholeSegment => "no whole segment is past the limit",
+    };
+    Some(reason.to_owned())
+}
+
+/// Describes the result of one broker.
+pub(crate) fn broker_line(result: &BrokerResult) -> String {
+    let records = result.records.filter(|count| *count > 0);
+    let records = records.map(|count| format!(", {} deleted", plural(count, "record", "records")));
+    let remark = broker_remark(result).map(|remark| format!("; {remark}"));
+    format!(
+        "broker {}: {}{}{}",
+        result.broker,
+        known(result.freed),
+        records.unwrap_or_default(),
+        remark.unwrap_or_default()
+    )
+}
+
+/// Summarizes the results of all brokers.
+pub(crate) fn freed_summary(freeing: &Freeing, brokers: &[BrokerResult], now: Timestamp) -> String {
+    let so_far = &freeing.so_far;
+    let freed = brokers.iter();
+    let freed = freed.map(|of| format!("{} on broker {}", known(of.freed), of.broker));
+    let freed = freed.collect::<Vec<_>>().join(", ");
+    let expected =
+        so_far.promised.map_or_else(String::new, |promised| format!(" (expected at most {} each)", bytes(promised)));
+    let pending = brokers.iter().filter(|result| result.pending.is_some());
+    let last = pending.max_by_key(|result| result.pending.map(|pending| pending.until));
+    let status = match (last.and_then(|result| Some((result.broker, broker_remark(result)?))), &freeing.stays) {
+        (Some((broker, remark)), _) => format!("On broker {broker}, {remark}"),
+        (None, Some(_)) => "Deletion has finished".to_owned(),
+        (None, None) => {
+            let wait = wait_text(so_far, freeing.plan.act.cleaner_wait_ms().is_some(), now);
+            format!("Waiting: {wait}")
+        }
+    };
+    let object = freeing.plan.object();
+    format!("Freed from {object}: {freed}{expected}. {status}. Type :freed for details.")
+}
+
+/// Returns when the brokers apply a changed retention config.
+pub(crate) fn next_check_text(every_ms: Option<u64>) -> String {
+    let when = every_ms
+        .map_or_else(|| "at an unknown time".to_owned(), |ms| format!("within {}", duration(ms.div_ceil(1000))));
+    format!("{NEXT_CHECK} runs {when} (log.retention.check.interval.ms)")
+}
+
+/// Returns the longest time until every broker has applied a change that was made at `since`.
+fn next_check_countdown(since: Timestamp, every_ms: Option<u64>, now: Timestamp) -> String {
+    let Some(every) = every_ms else {
+        return format!("{NEXT_CHECK} runs at an unknown time");
+    };
+    match time_left(since, every, now) {
+        Some(left) => format!("{NEXT_CHECK} runs within {left}"),
+        None => "every broker has checked retention since the change".to_owned(),
+    }
+}
+
+/// Works like [`next_check_countdown`], also for a change that waits for the log cleaner.
+pub(crate) fn wait_text(so_far: &FreeingProgress, waits_for_cleaner: bool, now: Timestamp) -> String {
+    if waits_for_cleaner && let Some(wait_ms) = so_far.every_ms {
+        return match time_left(so_far.since, wait_ms, now) {
+            Some(left) => format!("the log cleaner begins within {left}"),
+            None => "the closed segments are due for the log cleaner".to_owned(),
+        };
+    }
+    next_check_countdown(so_far.since, so_far.every_ms, now)
+}
+
+fn time_left(since: Timestamp, wait_ms: u64, now: Timestamp) -> Option<String> {
+    let elapsed = u64::try_from(now.0.saturating_sub(since.0)).unwrap_or(0);
+    (elapsed < wait_ms).then(|| duration((wait_ms - elapsed).div_ceil(1000)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_line_names_the_interval() {
+        let line = "each broker's next retention check runs within 5 min (log.retention.check.interval.ms)";
+        assert_eq!(next_check_text(Some(300_000)), line);
     }
 }

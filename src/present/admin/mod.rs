@@ -1,27 +1,26 @@
 //! The text about changes to the running cluster, for the command line and the dashboard.
+//!
+//! It describes a plan, its risks and its result, a topic's retention config, and the levels of producer quotas.
 
-pub(crate) mod combined;
-mod deletions;
-pub(crate) mod freed;
 pub(crate) mod freeing;
-mod next_check;
-pub(crate) mod quotas;
-pub(crate) mod report;
 pub(crate) mod review;
-
-pub(crate) use next_check::{next_check_text, wait_text};
 
 use jiff::tz::TimeZone;
 
 use super::account;
-use super::balance::{move_text, pace_notes};
+use super::balance::{move_text, rate_limit_notes};
 use crate::plan::loss::LossAccount;
-use crate::plan::{BrokerResult, Class, LiveAction, LiveMirrors, LivePlan};
+use crate::plan::{
+    BrokerResult, Class, KeyChange, LiveAction, LiveMirrors, LivePlan, ProducerQuotas, QuotaChange, QuotaEnforcer,
+    QuotaLevel,
+};
 use crate::present::admin::freeing::Freeing;
-use crate::present::text::{age, bytes, date_time, offset, plural};
+use crate::present::text::{age, bytes, date_time, duration, offset, plural, rate, sentence, topic_list};
 use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::Quota;
 use crate::terms::{CommandLine, Timestamp, shell};
+
+pub(crate) use freeing::{next_check_text, wait_text};
 
 /// What a restore of topic settings cannot do.
 pub(crate) const NOT_RESTORED: &str = "Records that Kafka has deleted do not come back.";
@@ -34,13 +33,13 @@ const MAX_RISKS: usize = 8;
 const MAX_OFFSET_CHANGES: usize = 24;
 
 /// Lists the reasons why some consumer groups could not be checked.
-pub(crate) fn unchecked_groups(plan: &LivePlan) -> Vec<String> {
+fn unchecked_groups(plan: &LivePlan) -> Vec<String> {
     let reasons = plan.groups_unasked.iter();
     reasons.map(|why| format!("Not checked: {why}")).collect()
 }
 
 /// Lists the mirrors that may not have copied the deleted records.
-pub(crate) fn mirror_risks(mirrors: &LiveMirrors) -> Vec<String> {
+fn mirror_risks(mirrors: &LiveMirrors) -> Vec<String> {
     [mirrors_below(mirrors), unchecked_mirrors(mirrors)].concat()
 }
 
@@ -68,7 +67,7 @@ fn unchecked_mirrors(mirrors: &LiveMirrors) -> Vec<String> {
 }
 
 /// Lists the committed offsets that a failover sets.
-pub(crate) fn offset_changes(plan: &LivePlan) -> Vec<String> {
+fn offset_changes(plan: &LivePlan) -> Vec<String> {
     let LiveAction::GroupPositions(positions) = &plan.act else {
         return Vec::new();
     };
@@ -100,7 +99,7 @@ pub(crate) fn notes(plan: &LivePlan) -> Vec<String> {
 }
 
 /// Explains how much and how soon Kafka frees.
-pub(crate) fn deletion_notes(plan: &LivePlan) -> Vec<String> {
+fn deletion_notes(plan: &LivePlan) -> Vec<String> {
     let whole_segments = (plan.loss.bytes > Some(0))
         .then_some("Each replica frees at most this size, because Kafka deletes whole segments only.");
     let is_delayed = matches!(&plan.act, LiveAction::TopicConfigs { changes, .. }
@@ -113,7 +112,7 @@ pub(crate) fn deletion_notes(plan: &LivePlan) -> Vec<String> {
 }
 
 /// Returns the side effects of a plan.
-pub(crate) fn warnings(plan: &LivePlan) -> Vec<String> {
+fn warnings(plan: &LivePlan) -> Vec<String> {
     let recreated = plan
         .made_anew
         .then_some("The topic was deleted and created again. The saved values belong to the earlier topic.");
@@ -133,7 +132,7 @@ pub(crate) fn warnings(plan: &LivePlan) -> Vec<String> {
     let own = [is_restore.then_some(NOT_RESTORED), recreated, of_action];
     let own = own.into_iter().flatten().map(str::to_owned);
     let pace = match &plan.act {
-        LiveAction::Balance(planned) => pace_notes(planned),
+        LiveAction::Balance(planned) => rate_limit_notes(planned),
         _ => Vec::new(),
     };
     plan.notes.iter().cloned().chain(own).chain(pace).collect()
@@ -254,7 +253,7 @@ pub(crate) fn result_lines(
             let text = wait_text(so_far, plan.act.cleaner_wait_ms().is_some(), now);
             lines.push((OutcomeKind::Freed, "Waiting", text));
         }
-        let freed = brokers.iter().map(freed::line);
+        let freed = brokers.iter().map(freeing::broker_line);
         lines.extend(freed.map(|text| (OutcomeKind::Freed, "Freed", text)));
         let stays = freeing.stays.iter().flatten();
         lines.extend(stays.map(|text| (OutcomeKind::Stays, "Remains", text.clone())));
@@ -272,5 +271,290 @@ pub(crate) fn reminder(plan: &LivePlan, since: Timestamp, now: Timestamp) -> Str
         _ => ("restore", restoring(plan)),
     };
     let step = command.map_or_default(|command| format!(" To {verb}: {}", command.apply()));
-    format!("Temporary change, set {}: {}.{step}", age(since, now), report::readable_description(plan))
+    format!("Temporary change, set {}: {}.{step}", age(since, now), readable_description(plan))
+}
+
+/// Returns what a plan does, as one sentence.
+fn plan_title(plan: &LivePlan) -> String {
+    match &plan.act {
+        LiveAction::TopicConfigs { topic, .. } if plan.restores.is_some() => {
+            format!("Restore the previous config of topic {topic}.")
+        }
+        LiveAction::TopicConfigs { topic, .. } => format!("Change the config of topic {topic}."),
+        LiveAction::DeleteRecords { partition, before, .. } => {
+            format!("Delete the records of {partition} before offset {}.", offset(*before))
+        }
+        LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
+            let clients = client_id
+                .as_ref()
+                .map_or_else(|| "each client without its own quota".to_owned(), |id| format!("client {id}"));
+            match bytes_per_s {
+                Some(limit) => format!("Limit {clients} to writing {}.", rate(*limit)),
+                None => format!("Remove the producer quota of {clients}."),
+            }
+        }
+        LiveAction::MoveReplica { .. }
+        | LiveAction::Cordon { .. }
+        | LiveAction::AbortTransaction(_)
+        | LiveAction::Balance(_)
+        | LiveAction::GroupPositions(_) => sentence(&plan.description()),
+    }
+}
+
+/// Returns the values that a plan changes, with their current and their new value.
+pub(crate) fn changed_values(plan: &LivePlan) -> Vec<String> {
+    match &plan.act {
+        LiveAction::TopicConfigs { changes, .. } => changes.iter().map(config_change).collect(),
+        LiveAction::DeleteRecords { before, log_start, .. } => {
+            let old = offset(*log_start);
+            let new = offset(*before.max(log_start));
+            vec![format!("log start offset: {old} → {new}")]
+        }
+        LiveAction::ProducerQuota { bytes_per_s, before, .. } => {
+            let [old, new] = [*before, *bytes_per_s].map(|limit| limit.map_or_else(|| "not set".to_owned(), rate));
+            vec![format!("producer_byte_rate: {old} → {new}")]
+        }
+        LiveAction::MoveReplica { .. }
+        | LiveAction::Cordon { .. }
+        | LiveAction::AbortTransaction(_)
+        | LiveAction::Balance(_)
+        | LiveAction::GroupPositions(_) => Vec::new(),
+    }
+}
+
+/// Describes the change. That of a config leaves out the topic, which the title names.
+pub(crate) fn change_text(plan: &LivePlan) -> String {
+    let LiveAction::TopicConfigs { changes, .. } = &plan.act else {
+        return plan.description();
+    };
+    let each = changes.iter().map(|change| {
+        let key = &change.key;
+        let text = |value: Option<&String>, absent: &str| match value {
+            Some(value) => readable_value(key, value).unwrap_or_else(|| value.clone()),
+            None => absent.to_owned(),
+        };
+        let inherited = change.in_force.as_ref().map(|(value, _)| value);
+        let old = text(change.before.as_ref().or(inherited), "unknown");
+        let new = text(change.value.as_ref(), "the broker's default");
+        format!("{key}: {old} → {new}")
+    });
+    each.collect::<Vec<_>>().join(", ")
+}
+
+/// Describes the change and its topic, with times and sizes in readable units.
+pub(crate) fn readable_description(plan: &LivePlan) -> String {
+    match &plan.act {
+        LiveAction::TopicConfigs { topic, .. } => format!("topic {topic}, {}", change_text(plan)),
+        _ => plan.description(),
+    }
+}
+
+fn config_change(change: &KeyChange) -> String {
+    let key = &change.key;
+    let text = |value: &str| value_text(key, value);
+    let old = match (&change.before, &change.in_force) {
+        (Some(value), _) => text(value),
+        (None, Some((value, _))) => format!("{}, inherited", text(value)),
+        (None, None) => "unknown".to_owned(),
+    };
+    let new = change.value.as_deref();
+    let new = new.map_or_else(|| "the broker's default".to_owned(), text);
+    format!("{key}: {old} → {new}")
+}
+
+/// Returns a config's exact value, followed by its readable form if it has one.
+pub(crate) fn value_text(key: &str, value: &str) -> String {
+    readable_value(key, value).map_or_else(|| value.to_owned(), |readable| format!("{value} ({readable})"))
+}
+
+/// Returns the note about the value that applies once the topic's own is removed.
+pub(crate) fn inherited_text(key: &str, value: &str) -> String {
+    format!("the topic inherits {key}={} from the brokers", value_text(key, value))
+}
+
+/// Returns a time or size config in readable units, or `None` if the key has no unit or the number is readable already.
+fn readable_value(key: &str, value: &str) -> Option<String> {
+    let (name, unit) = key.rsplit_once('.')?;
+    let Ok(number) = u64::try_from(value.trim().parse::<i64>().ok()?) else {
+        return (name == "retention").then(|| "unlimited".to_owned());
+    };
+    match unit {
+        _ if number == i64::MAX.unsigned_abs() => Some("unlimited".to_owned()),
+        "ms" if number > 0 && number.is_multiple_of(86_400_000) => Some(plural(number / 86_400_000, "day", "days")),
+        "ms" if number >= 1000 => Some(duration(number / 1000)),
+        "bytes" if number >= 1024 => Some(bytes(number)),
+        _ => None,
+    }
+}
+
+/// Returns the risks and the notes of a plan, each with a label. Long lists are cut short.
+fn plan_effects(plan: &LivePlan) -> Vec<(&'static str, String)> {
+    let mut rows = Vec::new();
+    for (label, mut texts, limit) in [
+        ("Groups", unchecked_groups(plan), MAX_RISKS),
+        ("Mirror", mirrors_below(&plan.mirrors), MAX_RISKS),
+        ("Mirror", unchecked_mirrors(&plan.mirrors), usize::MAX),
+        ("Offset", offset_changes(plan), MAX_OFFSET_CHANGES),
+        ("Move", moves(plan), MAX_OFFSET_CHANGES),
+        ("Note", notes(plan), usize::MAX),
+    ] {
+        if texts.len() > limit {
+            let more = texts.len() - limit;
+            texts.truncate(limit);
+            texts.push(format!("and {more} more (--json lists all)"));
+        }
+        rows.extend(texts.into_iter().map(|text| (label, text)));
+    }
+    rows
+}
+
+/// Returns the command for Kafka's own tools, and how to write its input file if it needs one.
+pub(crate) fn kafka_instructions(plan: &LivePlan, options: &str) -> (String, Option<String>) {
+    let LiveAction::MoveReplica { partition, broker, to, .. } = &plan.act else {
+        return (plan.kafka_command(options), None);
+    };
+    let input = format!(
+        "First write move.json with topic {}, partition {} and its current replicas. In \"log_dirs\", \
+         give \"{to}\" for broker {broker} and \"any\" for each other replica.",
+        partition.topic, partition.partition
+    );
+    (LivePlan::kafka_move_command(options), Some(input))
+}
+
+/// A topic config that is in effect.
+pub(crate) struct TopicConfigValue {
+    pub(crate) key: &'static str,
+    pub(crate) value: String,
+    /// Where the value is set, spelled as in the JSON output.
+    pub(crate) source: &'static str,
+    /// The same for a table.
+    pub(crate) source_label: &'static str,
+}
+
+/// Returns in one sentence how much a topic retains.
+pub(crate) fn retention_summary(topic: &str, configs: &[TopicConfigValue]) -> String {
+    let value = |key: &str| {
+        let config = configs.iter().find(|config| config.key == key);
+        config.map(|config| config.value.as_str())
+    };
+    let Some(policy) = value("cleanup.policy") else {
+        return format!("The retention of topic {topic} is unknown: no cleanup.policy was reported.");
+    };
+    if !policy.split(',').any(|word| word.trim() == "delete") {
+        return format!("Retention does not apply to topic {topic}: cleanup.policy is \"{policy}\".");
+    }
+    let limit = |key: &str, kind: &str, unit: &str, scope: &str| match value(key) {
+        None => format!("an unknown {kind} limit"),
+        Some(value) if value.starts_with('-') => format!("no {kind} limit"),
+        Some(value) => {
+            let amount = readable_value(key, value).unwrap_or_else(|| format!("{value} {unit}"));
+            format!("a {kind} limit of {amount}{scope}")
+        }
+    };
+    format!(
+        "Topic {topic} has {} and {}.",
+        limit("retention.ms", "time", "ms", ""),
+        limit("retention.bytes", "size", "B", " per partition")
+    )
+}
+
+fn quota_level_text(level: &QuotaLevel) -> String {
+    let parts = level.entity().into_iter().map(|(kind, name)| match name {
+        Some(name) => format!("{kind} {}", name.escape_debug()),
+        None => format!("the default {kind}"),
+    });
+    parts.collect::<Vec<_>>().join(" with ")
+}
+
+fn quota_change_text(change: &QuotaChange) -> String {
+    let [old, new] = [change.before, change.bytes_per_s].map(|limit| limit.map_or_else(|| "not set".to_owned(), rate));
+    format!("the quota of {}: {old} → {new}", quota_level_text(&change.level))
+}
+
+pub(crate) fn quota_change_note(change: &QuotaChange) -> String {
+    let shared = if change.level.is_shared() { " All clients of one user share that rate." } else { "" };
+    format!("A user quota overrides a client id's, so the plan also changes {}.{shared}", quota_change_text(change))
+}
+
+/// Names the quotas that give some of these producers another rate than `limit`, the highest first.
+pub(crate) fn other_quotas_text(
+    quotas: &ProducerQuotas,
+    client_id: Option<&str>,
+    limit: Option<u64>,
+) -> Option<String> {
+    let others = quotas.applying(client_id).into_iter().filter(|quota| Some(quota.1) != limit);
+    let others: std::collections::BTreeSet<_> = others.map(|(level, other)| (other, level)).collect();
+    let names: Vec<_> =
+        others.iter().rev().map(|quota| format!("{} ({})", quota_level_text(quota.1), rate(quota.0))).collect();
+    let verb = if limit.is_some() { "overrides it for" } else { "still limits" };
+    (!names.is_empty()).then(|| format!("another quota {verb} {}", topic_list(names.iter().map(String::as_str))))
+}
+
+/// Says that a quota may have no effect, unless Kafka itself is known to enforce it.
+pub(crate) fn quota_doubt_text(enforcer: &QuotaEnforcer) -> Option<String> {
+    match enforcer {
+        QuotaEnforcer::Kafka => None,
+        QuotaEnforcer::Plugin { broker, class } => {
+            Some(format!("broker {broker} has the quota plug-in {}, which may ignore it", class.escape_debug()))
+        }
+        QuotaEnforcer::Unknown => Some("it is unknown whether a quota plug-in of the brokers ignores it".to_owned()),
+    }
+}
+
+/// Returns the result of a change. `quotas` are those afterwards, if they could be read.
+pub(crate) fn quota_result_text(
+    quotas: Option<&ProducerQuotas>,
+    enforcer: &QuotaEnforcer,
+    client_id: Option<&str>,
+    limit: Option<u64>,
+) -> String {
+    let others = match quotas {
+        Some(quotas) => other_quotas_text(quotas, client_id, limit),
+        None => Some("it is unknown whether another quota applies".to_owned()),
+    };
+    let doubts: Vec<String> = limit.and(quota_doubt_text(enforcer)).into_iter().chain(others).collect();
+    match (limit, doubts.is_empty()) {
+        (Some(_), true) => "the brokers now enforce the quota".to_owned(),
+        (Some(_), false) => format!("the quota is set, but {}", doubts.join(", and ")),
+        (None, true) => "the quota is removed".to_owned(),
+        (None, false) => format!("the quota is removed, but {}", doubts.join(", and ")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn summary(pairs: &[(&'static str, &str)]) -> String {
+        let config = |(key, value): &(&'static str, &str)| TopicConfigValue {
+            key,
+            value: (*value).to_owned(),
+            source: "topic",
+            source_label: "topic",
+        };
+        retention_summary("t", &pairs.iter().map(config).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn a_missing_limit_is_unknown_and_not_unlimited() {
+        assert_eq!(
+            summary(&[("cleanup.policy", "compact,delete"), ("retention.ms", "-1")]),
+            "Topic t has no time limit and an unknown size limit."
+        );
+    }
+
+    #[test]
+    fn a_compacted_topic_shows_no_limits() {
+        let text = summary(&[("cleanup.policy", "compact"), ("retention.ms", "5")]);
+        assert!(!text.contains("limit"), "{text}");
+    }
+
+    #[test]
+    fn only_a_negative_retention_limit_means_unlimited() {
+        let unlimited = readable_value("retention.ms", "-1");
+        assert_eq!(unlimited.as_deref(), Some("unlimited"));
+        // -2 means "the same as retention.ms".
+        assert_eq!(readable_value("local.retention.ms", "-2"), None);
+        assert_eq!(readable_value("min.insync.replicas", "2000"), None);
+    }
 }

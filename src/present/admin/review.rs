@@ -1,20 +1,28 @@
 //! The parts of the review of a plan that changes the running cluster.
+//!
+//! A plan for several topics shows the time and space that each topic's limits keep. A plan that deletes records from
+//! several partitions has a row for each topic.
 
-use super::report::{change_text, changed_values, plan_effects, plan_title};
-use super::{combined, deletions};
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{change_text, changed_values, plan_effects, plan_title};
 use crate::plan::loss::{LossAccount, LossEvidence};
-use crate::plan::{AdminChange, AdminPlan, Class, ClusterPlan, CombinedPlan, LiveAction, LivePlan};
-use crate::present::account::{brief, claim};
+use crate::plan::{
+    AdminChange, AdminPlan, Class, ClusterPlan, CombinedPlan, LiveAction, LiveMirrors, LivePlan, Retained, TimeKept,
+};
 use crate::present::command_line::short_hash;
-use crate::present::confirm::Confirmation;
+use crate::present::confirm::{Confirmation, Phrase};
 use crate::present::plan_line::{PlanLine, Tone, first_few, line};
 use crate::present::review::{BriefReview, ReviewContext, Risk};
-use crate::present::text::{capitalized, sentence, with_period};
-use crate::present::{account, admin, leaders, text};
+use crate::present::text::{self, bytes, capitalized, count, plural, sentence, topic_list, with_period};
+use crate::present::{account, admin, leaders};
 
 /// The brief review names this many risks of a kind, and this many moves or other changes.
 const MAX_RISKS: usize = 2;
 const MAX_CHANGES: usize = 3;
+
+/// The brief review lists this many topics, so that it fits 24 lines with its prompt.
+const MAX_TOPICS: usize = 6;
 
 /// The form of a review. A quota on several levels reads like one on a single level, whose notes name the others.
 enum Layout<'a> {
@@ -40,7 +48,7 @@ pub(crate) fn action_text(plan: &AdminPlan) -> String {
     match &plan.change {
         AdminChange::Live(live) => live.description(),
         AdminChange::Cluster(cluster) => leaders::action_text(cluster),
-        AdminChange::Combined(all) => combined::action_text(all),
+        AdminChange::Combined(all) => combined_action_text(all),
     }
 }
 
@@ -49,7 +57,7 @@ pub(crate) fn headline(plan: &AdminPlan) -> String {
     match Layout::of(plan) {
         Layout::Live(live) => plan_title(live),
         Layout::Cluster(cluster) => sentence(&leaders::action_text(cluster)),
-        Layout::Topics(all) | Layout::Deletions(all) => sentence(&combined::action_text(all)),
+        Layout::Topics(all) | Layout::Deletions(all) => sentence(&combined_action_text(all)),
     }
 }
 
@@ -76,16 +84,16 @@ pub(in crate::present) fn risk(plan: &AdminPlan) -> Risk {
         Class::B => Tone::Warn,
         Class::C => Tone::Danger,
     };
-    let label = special.unwrap_or_else(|| claim::label(&claim));
-    Risk { label, tone, class: Some(plan.class()), explanation: None, not_checked: claim::not_checked_line(&claim) }
+    let label = special.unwrap_or_else(|| account::claim_label(&claim));
+    Risk { label, tone, class: Some(plan.class()), explanation: None, not_checked: account::not_checked_line(&claim) }
 }
 
 pub(in crate::present) fn confirmation(plan: &AdminPlan, host: &str) -> Confirmation {
     match Layout::of(plan) {
         Layout::Live(live) => Confirmation::of_live(live, &plan.loss, host),
         Layout::Cluster(cluster) => Confirmation::new(None, leaders::phrase(cluster)),
-        Layout::Topics(all) => combined::confirmation(all, &plan.loss),
-        Layout::Deletions(all) => deletions::confirmation(all),
+        Layout::Topics(all) => combined_confirmation(all, &plan.loss),
+        Layout::Deletions(all) => deletion_confirmation(all),
     }
 }
 
@@ -95,18 +103,15 @@ pub(in crate::present) fn rows(plan: &AdminPlan, risk: PlanLine, loss: Vec<PlanL
             let changes = changed_values(live).into_iter().map(|text| line("Changes", Tone::Plain, text));
             let effects = plan_effects(live).into_iter().map(|(label, text)| line(label, Tone::Plain, text));
             let undo = line("Undo", Tone::Plain, "krescue saves the previous value, and --restore sets it again.");
-            (
-                changes.chain(combined::keeps_line(plan)).collect(),
-                effects.chain(live.can_be_restored().then_some(undo)).collect(),
-            )
+            (changes.chain(keeps_line(plan)).collect(), effects.chain(live.can_be_restored().then_some(undo)).collect())
         }
         Layout::Cluster(cluster) => (leaders::change_lines(cluster), note_lines(cluster)),
-        Layout::Deletions(all) => (deletions::changes(all), deletions::effects(all)),
+        Layout::Deletions(all) => (deletion_changes(all), deletion_effects(all)),
         Layout::Topics(all) => {
             let undo = line("Undo", Tone::Plain, "krescue saves the previous values, and --restore sets all again.");
-            let mut effects = combined::effects(all);
+            let mut effects = combined_effects(all);
             effects.extend(all.parts.iter().any(LivePlan::can_be_restored).then_some(undo));
-            ([combined::table(plan), combined::changes(all)].concat(), effects)
+            ([topic_table(plan), combined_changes(all)].concat(), effects)
         }
     };
     let cluster = line("Cluster", Tone::Plain, plan.cluster_id().unwrap_or("unknown").escape_debug().to_string());
@@ -127,17 +132,17 @@ pub(in crate::present) fn brief(plan: &AdminPlan, risk: Risk, context: &ReviewCo
             fold: "Details".to_owned(),
         },
         Layout::Topics(all) => BriefReview {
-            title: capitalized(&combined::action_text(all)),
+            title: capitalized(&combined_action_text(all)),
             risk,
-            effect: [combined::brief_effect(plan, all), way_back(plan, context.is_lasting)].concat(),
-            notes: [combined::warnings(all), operator_lines(plan, "")].concat(),
+            effect: [combined_brief_effect(plan, all), way_back(plan, context.is_lasting)].concat(),
+            notes: [combined_warnings(all), operator_lines(plan, "")].concat(),
             fold: format!("Details of plan {}", short_hash(&plan.hash)),
         },
         Layout::Deletions(all) => BriefReview {
-            title: capitalized(&combined::action_text(all)),
+            title: capitalized(&combined_action_text(all)),
             risk,
-            effect: [deletions::brief_effect(all, &plan.loss), way_back(plan, context.is_lasting)].concat(),
-            notes: deletions::notes(all, ""),
+            effect: [deletion_brief_effect(all, &plan.loss), way_back(plan, context.is_lasting)].concat(),
+            notes: deletion_note_lines(all, ""),
             fold: format!("Details of plan {}", short_hash(&plan.hash)),
         },
         Layout::Cluster(cluster) => BriefReview {
@@ -155,10 +160,10 @@ pub(in crate::present) fn details(plan: &AdminPlan) -> Vec<PlanLine> {
         Layout::Live(live) => live_details(live, &plan.loss, &plan.hash),
         Layout::Cluster(cluster) => [leaders::change_lines(cluster), account::detail_lines(&plan.loss)].concat(),
         Layout::Deletions(all) => {
-            [deletions::changes(all), deletions::effects(all), account::detail_lines(&plan.loss)].concat()
+            [deletion_changes(all), deletion_effects(all), account::detail_lines(&plan.loss)].concat()
         }
         Layout::Topics(all) => {
-            [combined::table(plan), combined::changes(all), combined::effects(all), account::detail_lines(&plan.loss)]
+            [topic_table(plan), combined_changes(all), combined_effects(all), account::detail_lines(&plan.loss)]
                 .concat()
         }
     }
@@ -178,13 +183,13 @@ fn note_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
 fn cluster_effect(plan: &ClusterPlan, loss: &LossAccount) -> Vec<PlanLine> {
     let mut changes = leaders::change_lines(plan).into_iter().take(MAX_CHANGES);
     let first = changes.next().into_iter();
-    first.chain(brief::lines(loss, "Afterwards")).chain(note_lines(plan)).chain(changes).collect()
+    first.chain(account::brief_lines(loss, "Afterwards")).chain(note_lines(plan)).chain(changes).collect()
 }
 
 fn live_effect(plan: &LivePlan, whole: &AdminPlan) -> Vec<PlanLine> {
     let mut effect = vec![line("Changes", Tone::Plain, change_text(plan))];
-    effect.extend(combined::keeps_line(whole));
-    effect.extend(brief::lines(&whole.loss, "Afterwards"));
+    effect.extend(keeps_line(whole));
+    effect.extend(account::brief_lines(&whole.loss, "Afterwards"));
     let risks = [
         ("Groups", Tone::Warn, admin::unchecked_groups(plan)),
         ("Mirrors", Tone::Danger, admin::mirror_risks(&plan.mirrors)),
@@ -261,7 +266,7 @@ fn live_details(plan: &LivePlan, loss: &LossAccount, hash: &str) -> Vec<PlanLine
     }
     let notes = admin::deletion_notes(plan).into_iter();
     lines.extend(notes.map(|text| line("Note", Tone::Plain, text)));
-    let summary = brief::lines(loss, "Afterwards");
+    let summary = account::brief_lines(loss, "Afterwards");
     let is_new = |detail: &PlanLine| summary.iter().all(|shown| shown.label != detail.label);
     lines.extend(account::admin_lines(loss).into_iter().filter(is_new));
     let further = account::further_lines(loss).into_iter();
@@ -272,4 +277,277 @@ fn live_details(plan: &LivePlan, loss: &LossAccount, hash: &str) -> Vec<PlanLine
     lines.extend(admin::moves(plan).into_iter().skip(MAX_CHANGES).map(|text| line("Move", Tone::Plain, text)));
     lines.extend(plan.topic_id.iter().map(|id| line("Topic ID", Tone::Plain, id)));
     lines
+}
+
+fn combined_object(plan: &CombinedPlan) -> String {
+    plural(plan.parts.len() as u64, "topic", "topics")
+}
+
+fn combined_action_text(plan: &CombinedPlan) -> String {
+    match plan.quota() {
+        Some(_) => combined_audit_text(plan),
+        None if plan.deletes_records() => deletion_action_text(plan),
+        None if plan.parts.iter().any(LivePlan::can_be_restored) => {
+            format!("change the config of {}", combined_object(plan))
+        }
+        None => format!("restore the previous config of {}", combined_object(plan)),
+    }
+}
+
+/// Returns a plan with all of its old and new values in one line.
+pub(crate) fn combined_audit_text(plan: &CombinedPlan) -> String {
+    let parts = plan.parts.iter().filter(|part| !plan.deletes_records() || !part.changes_nothing());
+    let parts = parts.map(LivePlan::description);
+    parts.chain(plan.quotas.iter().map(admin::quota_change_text)).collect::<Vec<_>>().join("; ")
+}
+
+fn combined_confirmation(plan: &CombinedPlan, loss: &LossAccount) -> Confirmation {
+    let is_known = plan.parts.iter().all(|part| part.loss.bytes.is_some());
+    let size =
+        if is_known { bytes(loss.entries.iter().map(|entry| entry.bytes).sum()) } else { "unknown loss".to_owned() };
+    let phrase = match plan.class() {
+        Class::A => Phrase::Yes,
+        Class::B => Phrase::Exactly(combined_object(plan)),
+        Class::C => Phrase::Exactly(format!("{} {size}", combined_object(plan))),
+    };
+    Confirmation::new(None, phrase)
+}
+
+/// Rounds to a tenth of the largest unit that fits twice.
+fn span_text(ms: u64) -> String {
+    let mut units = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "min")].into_iter();
+    let (unit, name) = units.find(|unit| ms >= 2 * unit.0 || ms == unit.0).unwrap_or((1000, "s"));
+    let tenths = ms.saturating_add(unit / 20) / (unit / 10);
+    match tenths % 10 {
+        0 => format!("{} {name}", count(tenths / 10)),
+        rest => format!("{}.{rest} {name}", count(tenths / 10)),
+    }
+}
+
+fn times_text(retained: &Retained) -> String {
+    let times = [retained.before, retained.after].map(|time| match time {
+        TimeKept::TimeLimit(ms) => span_text(ms),
+        TimeKept::SizeLimit(ms) => format!("about {}", span_text(ms)),
+        TimeKept::Unlimited => "for ever".to_owned(),
+        TimeKept::Unknown => "unknown".to_owned(),
+    });
+    times.join(" → ")
+}
+
+/// Says how much time and space the only topic of a plan keeps, if it has a limit.
+fn keeps_line(plan: &AdminPlan) -> Option<PlanLine> {
+    let retained = plan.retained.first().filter(|retained| retained.after != TimeKept::Unlimited)?;
+    let space = match retained.bytes {
+        Some(size) if retained.is_rough() => {
+            let history = span_text(retained.history_ms.unwrap_or(0));
+            format!(", in about {} per replica if the rate of the last {history} holds.", bytes(size))
+        }
+        Some(size) => format!(", in about {} per replica.", bytes(size)),
+        None => ". The write rate is unknown.".to_owned(),
+    };
+    Some(line("Keeps", Tone::Plain, times_text(retained) + &space))
+}
+
+/// Returns a heading, and a row for each topic.
+fn topic_table(plan: &AdminPlan) -> Vec<PlanLine> {
+    let unknown = || "unknown".to_owned();
+    let rows = plan.parts().iter().map(|part| {
+        let retained = plan.retained.iter().find(|retained| part.topic() == Some(retained.topic.as_str()));
+        let mark = if retained.is_some_and(Retained::is_rough) { "*" } else { "" };
+        let groups = match group_names(part).as_slice() {
+            [] if part.groups_unasked.is_empty() => "none".to_owned(),
+            [] => unknown(),
+            all => all.len().to_string(),
+        };
+        [
+            part.object(),
+            retained.map_or_else(|| "-".to_owned(), times_text),
+            retained.and_then(|retained| retained.bytes).map_or_else(|| "-".to_owned(), bytes) + mark,
+            part.loss.records.map_or_else(unknown, count),
+            groups,
+        ]
+    });
+    let heading = ["NAME", "KEEPS", "TAKES", "RECORDS LOST", "GROUPS"].map(str::to_owned);
+    let rows: Vec<_> = std::iter::once(heading).chain(rows).collect();
+    let width = |column: usize| rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max();
+    let [first, second, third, fourth] = [0, 1, 2, 3].map(|column| width(column).unwrap_or(0));
+    let lines = rows.iter().enumerate().map(|(index, [cell, keeps, takes, lost, groups])| {
+        let text = format!("{cell:first$}  {keeps:second$}  {takes:>third$}  {lost:>fourth$}  {groups}");
+        line(if index == 0 { "Topics" } else { "" }, Tone::Plain, text)
+    });
+    lines.chain(estimate_footnote(plan)).collect()
+}
+
+fn estimate_footnote(plan: &AdminPlan) -> Option<PlanLine> {
+    plan.retained
+        .iter()
+        .any(Retained::is_rough)
+        .then(|| line("", Tone::Plain, "* A rough estimate: the topic has little history."))
+}
+
+fn group_names(part: &LivePlan) -> Vec<&str> {
+    part.groups.iter().map(|group| group.group.as_str()).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Lists each of the `texts` of the parts once, and names its topics unless it holds for all.
+fn merged_lines(plan: &CombinedPlan, texts: impl Fn(&LivePlan) -> Vec<(&'static str, String)>) -> Vec<PlanLine> {
+    let mut all: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+    for part in &plan.parts {
+        for text in texts(part) {
+            all.entry(text).or_default().extend(part.topic());
+        }
+    }
+    let lines = all.into_iter().map(|((label, text), topics)| {
+        let is_common = topics.len() == plan.parts.len();
+        line(label, Tone::Plain, if is_common { text } else { format!("For {}: {text}", topic_list(topics)) })
+    });
+    lines.collect()
+}
+
+fn combined_changes(plan: &CombinedPlan) -> Vec<PlanLine> {
+    merged_lines(plan, |part| vec![("Changes", change_text(part))])
+}
+
+/// Says what the plan leaves out, if anything.
+pub(crate) fn skipped_text(plan: &CombinedPlan) -> Option<String> {
+    plan.skipped.first()?;
+    let names = topic_list(plan.skipped.iter().map(String::as_str));
+    if plan.deletes_records() {
+        return Some(format!("without a leader, no record is deleted in {names}"));
+    }
+    Some(format!("there is nothing to restore for {names}"))
+}
+
+fn skipped_line(plan: &CombinedPlan) -> Option<PlanLine> {
+    skipped_text(plan).map(|text| line("Note", Tone::Warn, sentence(&text)))
+}
+
+fn combined_effects(plan: &CombinedPlan) -> Vec<PlanLine> {
+    merged_lines(plan, plan_effects).into_iter().chain(skipped_line(plan)).collect()
+}
+
+fn combined_warnings(plan: &CombinedPlan) -> Vec<PlanLine> {
+    let notes = merged_lines(plan, |part| admin::warnings(part).into_iter().map(|warning| ("", warning)).collect());
+    notes.into_iter().chain(skipped_line(plan)).map(|note| line("", Tone::Warn, note.text)).collect()
+}
+
+fn combined_brief_effect(plan: &AdminPlan, combined: &CombinedPlan) -> Vec<PlanLine> {
+    let mut effect = topic_table(plan);
+    if combined.parts.len() > MAX_TOPICS {
+        effect.truncate(MAX_TOPICS);
+        effect.push(line("", Tone::Plain, format!("The details list all {}.", combined_object(combined))));
+        effect.extend(estimate_footnote(plan));
+    }
+    let is_in_table = |part: &LivePlan| matches!(&part.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().all(|change| change.key == "retention.ms"));
+    let first = |lines: Vec<PlanLine>, tone| {
+        let sentences: Vec<_> = lines.iter().map(|line| with_period(&line.text)).collect();
+        lines.first().map(|shown| line(shown.label, tone, first_few(&sentences, 1)))
+    };
+    if plan.retained.len() < combined.parts.len() || !combined.parts.iter().all(is_in_table) {
+        effect.extend(first(combined_changes(combined), Tone::Plain));
+    }
+    effect.extend(account::brief_total_lines(&plan.loss, "Afterwards"));
+    let mirrors = merged_lines(combined, |part| {
+        admin::mirror_risks(&part.mirrors).into_iter().map(|risk| ("Mirrors", risk)).collect()
+    });
+    effect.extend(first(mirrors, Tone::Danger));
+    effect
+}
+
+fn deletion_partitions_text(plan: &CombinedPlan) -> String {
+    plural(plan.cuts().len() as u64, "partition", "partitions")
+}
+
+fn deletion_records_text(parts: &[LivePlan]) -> String {
+    plural(parts.iter().filter_map(|part| part.loss.records).sum(), "record", "records")
+}
+
+fn by_topic(plan: &CombinedPlan) -> impl Iterator<Item = (&str, &[LivePlan])> {
+    let topics = plan.parts.chunk_by(|a, b| a.topic() == b.topic());
+    topics.filter_map(|parts| Some((parts.first()?.topic()?, parts)))
+}
+
+fn deletion_action_text(plan: &CombinedPlan) -> String {
+    let topics = topic_list(by_topic(plan).map(|group| group.0));
+    if plan.cuts().is_empty() {
+        return format!("delete no record of {topics}");
+    }
+    format!("delete the oldest records in {} of {topics}", deletion_partitions_text(plan))
+}
+
+fn deletion_confirmation(plan: &CombinedPlan) -> Confirmation {
+    let phrase = match plan.class() {
+        Class::A => Phrase::Yes,
+        Class::B | Class::C => Phrase::Exactly(
+            format!("{} {}", deletion_partitions_text(plan), deletion_records_text(&plan.parts)).replace(',', ""),
+        ),
+    };
+    Confirmation::new(None, phrase)
+}
+
+/// Returns a line for each topic.
+fn deletion_changes(plan: &CombinedPlan) -> Vec<PlanLine> {
+    let lines = by_topic(plan).enumerate().map(|(index, (topic, parts))| {
+        let losing = parts.iter().filter(|part| !part.changes_nothing()).count() as u64;
+        let size: Option<u64> = parts.iter().map(|part| part.loss.bytes).sum();
+        let size = size.map_or_default(|size| format!(" ({})", bytes(size)));
+        let text = match losing {
+            0 => format!("Topic {topic} loses no record."),
+            _ => format!(
+                "Topic {topic} loses up to {}{size} in {}.",
+                deletion_records_text(parts),
+                plural(losing, "partition", "partitions")
+            ),
+        };
+        line(if index == 0 { "Topics" } else { "" }, Tone::Plain, text)
+    });
+    lines.collect()
+}
+
+/// Returns one plan with the risks of all parts, so that each risk is named once.
+fn deletion_risks(plan: &CombinedPlan) -> Option<LivePlan> {
+    let below = plan.parts.iter().flat_map(|part| part.mirrors.below.iter().cloned()).collect();
+    let unread: BTreeSet<_> = plan.parts.iter().flat_map(|part| part.mirrors.unread.iter().cloned()).collect();
+    let mirrors = LiveMirrors { below, unread: unread.into_iter().collect() };
+    let largest = plan.parts.iter().max_by_key(|part| (!part.changes_nothing(), part.loss.bytes))?;
+    Some(LivePlan { mirrors, notes: Vec::new(), ..largest.clone() })
+}
+
+/// Returns each note once, with the partitions that it is about.
+fn deletion_note_lines(plan: &CombinedPlan, label: &'static str) -> Vec<PlanLine> {
+    let mut all: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for part in &plan.parts {
+        for note in &part.notes {
+            all.entry(note).or_default().push(part.object());
+        }
+    }
+    let notes =
+        all.into_iter().map(|(note, names)| format!("{}: {note}", topic_list(names.iter().map(String::as_str))));
+    notes.chain(skipped_text(plan).map(|text| sentence(&text))).map(|text| line(label, Tone::Warn, text)).collect()
+}
+
+fn deletion_effects(plan: &CombinedPlan) -> Vec<PlanLine> {
+    let risks = deletion_risks(plan).into_iter().flat_map(|risk| plan_effects(&risk));
+    risks.map(|(label, text)| line(label, Tone::Plain, text)).chain(deletion_note_lines(plan, "Note")).collect()
+}
+
+fn deletion_brief_effect(plan: &CombinedPlan, loss: &LossAccount) -> Vec<PlanLine> {
+    let mut effect = deletion_changes(plan);
+    if effect.len() > MAX_TOPICS {
+        let rest = line("", Tone::Plain, format!("The details list all {} topics.", effect.len()));
+        effect.truncate(MAX_TOPICS - 1);
+        effect.push(rest);
+    }
+    effect.extend(account::brief_total_lines(loss, "Afterwards"));
+    let Some(risks) = deletion_risks(plan) else {
+        return effect;
+    };
+    let groups = ("Groups", Tone::Warn, admin::unchecked_groups(&risks));
+    for (label, tone, texts) in [groups, ("Mirrors", Tone::Danger, admin::mirror_risks(&risks.mirrors))] {
+        if !texts.is_empty() {
+            let sentences: Vec<_> = texts.iter().map(|text| with_period(text)).collect();
+            effect.push(line(label, tone, first_few(&sentences, 1)));
+        }
+    }
+    effect
 }

@@ -1,29 +1,38 @@
 //! The text of the free-space form and of the `cleanup` command.
+//!
+//! It also says how long the freed space lasts, and what slows its use.
 
-pub(crate) mod backup;
-pub(crate) mod compaction;
-pub(crate) mod lasting;
 pub(crate) mod list;
-pub(crate) mod live;
 pub(crate) mod offer;
 pub(crate) mod request;
 pub(crate) mod summary;
 
+use std::collections::BTreeMap;
+
+use self::list::needed_size_text;
+use self::offer::FreeLine;
+use super::confirm::class_label;
 use crate::format::argument::{parse_percent, share_of};
 use crate::log::UsageKind;
-use crate::plan::cleanup::{Alternative, AlternativeAction, Choices, DeletionCost, RowName, groups_text};
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{Alternative, AlternativeAction, Candidates, Choices, DeletionCost, RowName, groups_text};
 use crate::plan::retention::parse_retention_bytes;
+use crate::present::cleanup::offer::FreeOffer;
+use crate::present::cleanup::request::{BackupChoice, CleanupRequest, FreeWhat, RequestedCleanup};
+use crate::present::text::{self, bytes, duration, finding_sentence, plural, sentence};
+use crate::present::volumes::rough_duration;
 use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::Cleanup;
-
-use super::confirm::class_word;
-use crate::present::cleanup::offer::{FreeLine, FreeOffer};
-use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeWhat};
-use crate::present::text::{self, finding_sentence, sentence};
 use crate::terms::{CommandLine, shell};
 
 /// The form lists at most this many of the stale dirs that it keeps.
 const MAX_KEPT_NOTES: usize = 20;
+
+/// Recent growth says nothing about a longer time than this, in seconds.
+const MAX_LASTING_SECONDS: u64 = 86_400;
+
+/// Up to this many topics are named.
+const MAX_TOPICS: usize = 3;
 
 /// Returns a size that can be typed again: a whole number of the largest unit that leaves at least two digits.
 pub(crate) fn size(bytes: u64) -> String {
@@ -87,13 +96,13 @@ pub(crate) fn contents(line: &FreeLine) -> String {
         DeletionCost::Stray => "stray partition",
         _ if (1..all).contains(&marked) => return format!("{marked} of {all} segments"),
         DeletionCost::Uploaded => {
-            return text::plural(all as u64, "uploaded segment", "uploaded segments");
+            return plural(all as u64, "uploaded segment", "uploaded segments");
         }
         DeletionCost::PastRetention => {
-            return text::plural(all as u64, "expired segment", "expired segments");
+            return plural(all as u64, "expired segment", "expired segments");
         }
         DeletionCost::Records => {
-            return text::plural(all as u64, "oldest segment", "oldest segments");
+            return plural(all as u64, "oldest segment", "oldest segments");
         }
     };
     name.to_owned()
@@ -108,7 +117,7 @@ pub(crate) fn loses(line: &FreeLine) -> String {
         DeletionCost::Stray => "a replica that is not in the metadata".to_owned(),
         DeletionCost::PastRetention => "only records that retention would delete anyway".to_owned(),
         DeletionCost::Records if line.marked == 0 => "nothing while no segment is selected".to_owned(),
-        DeletionCost::Records => format!("{} of valid records", text::bytes(line.lost())),
+        DeletionCost::Records => format!("{} of valid records", bytes(line.lost())),
     }
 }
 
@@ -133,7 +142,7 @@ pub(crate) fn way(way: &Alternative) -> (String, String) {
         AlternativeAction::Shorten { topic, limits } => {
             let ms = limits.retention_ms.unwrap_or_default().unsigned_abs();
             (
-                format!("shorten the retention of {topic} to {}", text::duration(ms / 1000)),
+                format!("shorten the retention of {topic} to {}", duration(ms / 1000)),
                 CommandLine::cleanup()
                     .past_retention()
                     .name(shell::name_argument(topic))
@@ -171,9 +180,9 @@ pub(crate) fn startup_effect(line: &FreeLine) -> String {
 pub(crate) fn startup_needs(offer: &FreeOffer) -> String {
     format!(
         "needs about {} free and about {} to read {} (at an assumed {})",
-        text::bytes(offer.boot_free),
-        text::duration(offer.boot_seconds()),
-        text::bytes(offer.boot_reads),
+        bytes(offer.boot_free),
+        duration(offer.boot_seconds()),
+        bytes(offer.boot_reads),
         text::rate(offer.boot_rate),
     )
 }
@@ -183,47 +192,47 @@ pub(crate) fn startup_needs(offer: &FreeOffer) -> String {
 pub(crate) fn still_missing(offer: &FreeOffer, blocking: Option<u64>, freed: u64) -> Option<String> {
     let free = offer.space?.free.saturating_add(freed);
     let missing = blocking.map_or(offer.boot_free.saturating_sub(free), |needed| needed.saturating_sub(freed));
-    (missing > 0).then(|| format!("{} more must be freed before Kafka can start", text::bytes(missing)))
+    (missing > 0).then(|| format!("{} more must be freed before Kafka can start", bytes(missing)))
 }
 
 /// A note below the lines of the form, with the command that it suggests.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Note {
+pub(crate) struct CleanupNote {
     pub(crate) label: &'static str,
     pub(crate) text: String,
     pub(crate) command: Option<String>,
 }
 
-impl Note {
+impl CleanupNote {
     pub(crate) const WARNING: &str = "Warning";
     pub(crate) const STARTUP: &str = "Startup";
 }
 
 /// Returns the warnings of an offer, the other ways to free space, and the stale files that are kept.
-pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
-    let note = |label, text: String, command| Note { label, text, command };
-    let warnings = offer.notes.iter().map(|finding| note(Note::WARNING, finding_sentence(finding), None));
+pub(crate) fn notes(offer: &FreeOffer) -> Vec<CleanupNote> {
+    let note = |label, text: String, command| CleanupNote { label, text, command };
+    let warnings = offer.notes.iter().map(|finding| note(CleanupNote::WARNING, finding_sentence(finding), None));
     let costless = offer.costless.iter();
     let costless = costless.map(|remedy| note("Or", sentence(&remedy.text), Some(remedy.next.clone())));
     let ways = offer.ways.iter().map(|alternative| {
         let (what, command) = way(alternative);
-        let freed = text::bytes(alternative.freed);
+        let freed = bytes(alternative.freed);
         let risk = match alternative.act {
-            AlternativeAction::Move { .. } => class_word(None),
-            AlternativeAction::Shorten { .. } => class_word(Some(alternative.class)),
+            AlternativeAction::Move { .. } => class_label(None),
+            AlternativeAction::Shorten { .. } => class_label(Some(alternative.class)),
         };
         note("Or", format!("Free {freed}: {what} ({risk})."), Some(command))
     });
     let kept = offer.kept.iter().take(MAX_KEPT_NOTES).map(|kept| {
         let name = short_dir(&kept.dir_name);
-        let size = text::bytes(kept.allocated);
+        let size = bytes(kept.allocated);
         note("Kept", format!("{name} ({size}): {}", kept.why), None)
     });
     let more = (offer.kept.len() > MAX_KEPT_NOTES).then(|| {
         let text = format!("{} more dirs are kept.", offer.kept.len() - MAX_KEPT_NOTES);
         note("Kept", text, Some(CommandLine::cleanup().stale_files().to_string()))
     });
-    let startup = note(Note::STARTUP, format!("Kafka {}.", startup_needs(offer)), None);
+    let startup = note(CleanupNote::STARTUP, format!("Kafka {}.", startup_needs(offer)), None);
     let all = warnings.chain(costless).chain(ways).chain(kept).chain(more);
     all.chain([startup]).collect()
 }
@@ -235,21 +244,21 @@ fn base_command(request: &CleanupRequest, freed: Option<u64>) -> Builder<Cleanup
         CommandLine::cleanup().past_retention().each(names, |line, name| line.name(shell::name_argument(name)))
     };
     let line = match &request.ask {
-        CleanupAsk::Leftovers => line.stale_files(),
-        CleanupAsk::Strays => line.strays(),
-        CleanupAsk::PastRetention(topics) => past_retention(topics),
-        CleanupAsk::Shorten(of) => past_retention(&of.names).what_if(of.limits.to_string()),
-        CleanupAsk::Free(bytes) => line.free(*bytes),
-        CleanupAsk::Marked(_) => line.each(freed, Builder::<Cleanup>::free),
+        RequestedCleanup::Leftovers => line.stale_files(),
+        RequestedCleanup::Strays => line.strays(),
+        RequestedCleanup::PastRetention(topics) => past_retention(topics),
+        RequestedCleanup::Shorten(of) => past_retention(&of.names).what_if(of.limits.to_string()),
+        RequestedCleanup::Free(bytes) => line.free(*bytes),
+        RequestedCleanup::Marked(_) => line.each(freed, Builder::<Cleanup>::free),
     };
     line.each(&request.on, |line, dir| line.on(dir.display()))
-        .when(request.copies == Copies::None, |line| line.quarantine("none"))
+        .when(request.copies == BackupChoice::None, |line| line.quarantine("none"))
 }
 
 /// Returns the arguments of `krescue` for the same plan, with the rows that were selected by hand.
 pub(crate) fn cleanup_command(request: &CleanupRequest, choices: &Choices) -> Builder<Cleanup> {
     let mut rows = choices.rows.clone();
-    if let CleanupAsk::Marked(marked) = &request.ask {
+    if let RequestedCleanup::Marked(marked) = &request.ask {
         rows.extend(marked.iter().map(|mark| match mark.what {
             FreeWhat::Leftover(_) => RowName::Stale(mark.dir_name.clone()),
             FreeWhat::Segments(count) => RowName::Segments(mark.dir_name.clone(), count),
@@ -264,6 +273,70 @@ pub(crate) fn cleanup_command(request: &CleanupRequest, choices: &Choices) -> Bu
         .each(&choices.topic, Builder::<Cleanup>::from_topic)
         .each(choices.topics.keys().filter(|topic| choices.spares(topic)), Builder::<Cleanup>::except_topic)
         .each(rows, |line, row| line.select(row.to_string()))
+}
+
+/// Returns how long the volume lasts once it has gained `freed` bytes: `lasts about 40 min`.
+fn lasts_text(budget: &VolumeBudget, freed: u64) -> Option<String> {
+    Some(match budget.lasts(freed)? {
+        0..60 => "lasts less than a minute".to_owned(),
+        MAX_LASTING_SECONDS.. => "lasts more than a day".to_owned(),
+        seconds => format!("lasts about {}", rough_duration(seconds)),
+    })
+}
+
+/// Returns the remark after a step that frees `freed` bytes: ` (full again in about 40 min)`.
+pub(crate) fn refill_remark(budget: &VolumeBudget, freed: u64) -> Option<String> {
+    Some(match budget.lasts(freed)? {
+        0..60 => " (full again within a minute)".to_owned(),
+        MAX_LASTING_SECONDS.. => " (enough for more than a day)".to_owned(),
+        seconds => format!(" (full again in about {})", rough_duration(seconds)),
+    })
+}
+
+/// Says how long the volume lasts once it has gained `freed` bytes, and at which rate.
+pub(crate) fn lasts_sentence(budget: &VolumeBudget, freed: u64) -> Option<String> {
+    let rate = bytes(budget.bytes_per_second);
+    let lasts = lasts_text(budget, freed)?;
+    let topic = budget.growing_topic().map(|topic| format!(", and topic {topic} grew most"));
+    let then = if freed > 0 { " then" } else { "" };
+    Some(format!(
+        "Producers last wrote {rate}/s{}. At that rate the free space{then} {lasts}.",
+        topic.unwrap_or_default()
+    ))
+}
+
+/// Names the producers that fill the volume, of `topic` if one floods it.
+pub(crate) fn producers(topic: Option<&str>) -> String {
+    let topic = topic.map(|topic| format!(" of topic {topic}"));
+    format!("the producers{}", topic.unwrap_or_default())
+}
+
+/// Says how much time the topics keep that share the cost of the marked `lines`.
+pub(crate) fn shared_cost_text(list: &Candidates<'_>, lines: &[FreeLine]) -> Option<String> {
+    let growth = list.others.budget.ordinary.as_ref()?;
+    let mut newest = BTreeMap::new();
+    let losses = lines.iter().filter(|line| line.cost == DeletionCost::Records);
+    let starts: BTreeMap<_, _> = losses
+        .filter_map(|line| Some((&line.dir_name, line.pieces.get(line.marked.checked_sub(1)?)?.next_offset?)))
+        .collect();
+    for log in list.logs.iter().filter(|log| growth.kept.contains_key(&log.topic_partition.topic)) {
+        let start = starts.get(&log.dir_name);
+        for segment in log.segments.iter().take_while(|segment| Some(&segment.next_offset) <= start) {
+            let known = newest.entry(&log.topic_partition.topic).or_insert(segment.largest_timestamp);
+            *known = segment.largest_timestamp.max(*known);
+        }
+    }
+    let kept = newest.iter().take(MAX_TOPICS).filter_map(|(topic, time)| {
+        let before = *growth.kept.get(*topic)?;
+        let after = growth.at.0.abs_diff(time.0) / 1000;
+        Some(format!("{} of {topic} (now {})", duration(after), duration(before.max(after))))
+    });
+    let more = newest.len().checked_sub(MAX_TOPICS).filter(|count| *count > 0);
+    let more =
+        more.map(|count| format!("the same percentage of {}", plural(count as u64, "more topic", "more topics")));
+    let list = kept.chain(more).collect::<Vec<_>>().join(", ");
+    let size = growth.fit.as_ref().map(needed_size_text);
+    (!newest.is_empty()).then(|| format!("This keeps {list}. {}", size.unwrap_or_default()).trim_end().to_owned())
 }
 
 #[cfg(test)]

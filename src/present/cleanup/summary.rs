@@ -1,16 +1,26 @@
-//! The summary of a cleanup plan: its answer in one line, and its deletions grouped by kind.
+//! The summary of a cleanup plan: its answer in one line, its deletions grouped by kind, and its compactions.
 
 use std::collections::BTreeSet;
 
-use super::request::CleanupAsk;
+use super::request::RequestedCleanup;
 use super::short_dir;
+use crate::format::quantity::short_list;
 use crate::log::UsageKind;
-use crate::plan::Class;
-use crate::plan::cleanup::{CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, Obstacle, StaleFiles, StaleProof};
+use crate::plan::cleanup::{
+    CleanupChoice, CleanupPlan, Compaction, CompactionNeed, DeletionCost, FreeableLog, Remedy, RemedyAction,
+    SelectionObstacle, StaleFiles, StaleProof,
+};
 use crate::plan::loss::LossClaim;
-use crate::present::account::claim::{DELETED_BACKUP, UNRECOGNIZED_FILE};
-use crate::present::text::{bytes, plural};
-use crate::terms::{Order, shell};
+use crate::plan::{Class, RecoveryPlan};
+use crate::present::account::{DELETED_BACKUP, UNRECOGNIZED_FILE};
+use crate::present::text::{bytes, plural, with_period};
+use crate::terms::{Order, TopicPartition, shell};
+
+pub(crate) const COMPACTION_EXPLANATION: &str = "Each key keeps its newest record, as after Kafka's log cleaner.";
+
+pub(crate) const COMPACTION_RESULT: &str = "This plan removed only overwritten and aborted records.";
+
+const MAX_TOPICS: usize = 2;
 
 /// Deletions of one kind, added up over partitions.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -152,33 +162,86 @@ pub(crate) fn headline(freed: u64, claim: &LossClaim) -> String {
 }
 
 /// Returns the answer for a plan that deletes nothing. `has_exceptions` says that something was left out or is unknown.
-pub(crate) fn empty_headline(ask: &CleanupAsk, has_exceptions: bool) -> &'static str {
+pub(crate) fn empty_headline(ask: &RequestedCleanup, has_exceptions: bool) -> &'static str {
     match ask {
         _ if has_exceptions => "This plan deletes nothing, because nothing is proved safe to delete. See below.",
-        CleanupAsk::Leftovers => "Nothing to delete: there are no stale files.",
-        CleanupAsk::Strays => "Nothing to delete: there are no stray partitions.",
-        CleanupAsk::PastRetention(_) | CleanupAsk::Shorten(_) => {
+        RequestedCleanup::Leftovers => "Nothing to delete: there are no stale files.",
+        RequestedCleanup::Strays => "Nothing to delete: there are no stray partitions.",
+        RequestedCleanup::PastRetention(_) | RequestedCleanup::Shorten(_) => {
             "Nothing to delete: krescue found no expired segment that it can delete safely."
         }
-        CleanupAsk::Free(_) | CleanupAsk::Marked(_) => "This plan deletes nothing.",
+        RequestedCleanup::Free(_) | RequestedCleanup::Marked(_) => "This plan deletes nothing.",
     }
 }
 
 /// Says why `size` bytes of a topic stay. The text follows a colon.
-pub(crate) fn obstacle_text(obstacle: Obstacle, topic: &str, size: u64) -> String {
+pub(crate) fn obstacle_text(obstacle: SelectionObstacle, topic: &str, size: u64) -> String {
     let why = match obstacle {
-        Obstacle::Active => &format!(
+        SelectionObstacle::Active => &format!(
             "is in active segments. To give up their records on a stopped broker, use {}",
             shell::quote_option("--from-topic", topic)
         ),
-        Obstacle::Unexpired => "is valid records, which --lossless keeps",
-        Obstacle::Protected => "is compacted or internal data, which krescue never deletes",
-        Obstacle::Tiered => "is not proved to be in tiered storage",
-        Obstacle::UnknownSettings => "has an unknown cleanup.policy",
-        Obstacle::Uncommitted => "is not known to be below the high watermark",
-        Obstacle::Unproved => "has unknown replicas, is in use or needs a recovery",
+        SelectionObstacle::Unexpired => "is valid records, which --lossless keeps",
+        SelectionObstacle::Protected => "is compacted or internal data, which krescue never deletes",
+        SelectionObstacle::Tiered => "is not proved to be in tiered storage",
+        SelectionObstacle::UnknownSettings => "has an unknown cleanup.policy",
+        SelectionObstacle::Uncommitted => "is not known to be below the high watermark",
+        SelectionObstacle::Unproved => "has unknown replicas, is in use or needs a recovery",
     };
     format!("{} of {topic} {why}.", bytes(size))
+}
+
+/// Names the partition that a plan compacts, or counts them.
+pub(crate) fn compacted_count_text(plan: &RecoveryPlan) -> String {
+    match plan.compactions()[..] {
+        [(_, only)] => only.dir_name.clone(),
+        ref all => plural(all.len() as u64, "partition", "partitions"),
+    }
+}
+
+/// Says what the compactions of a plan do, as a label and a sentence.
+pub(crate) fn compaction_effect(plan: &RecoveryPlan) -> (&'static str, String) {
+    let logs = plan.compactions();
+    let count = compacted_count_text(plan);
+    if logs.iter().all(|(_, log)| log.compaction_end().is_none()) {
+        return ("Finishes", format!("The interrupted compaction of {count}, with the records in the state dir."));
+    }
+    let partitions = logs.iter().filter_map(|(_, log)| log.topic_partition.as_ref());
+    let topics: BTreeSet<&str> = partitions.map(|partition| partition.topic.as_str()).collect();
+    let text = if logs.len() == 1 { count } else { format!("{count} of {}", short_list(topics, MAX_TOPICS)) };
+    ("Compacts", with_period(&text))
+}
+
+/// Returns what a row loses, and what follows from it.
+pub(super) fn compaction_details(partition: &TopicPartition, compaction: &Compaction) -> (String, String) {
+    if compaction.rewrites.is_empty() {
+        return ("nothing".to_owned(), format!("the records of {partition} are back from the state dir"));
+    }
+    let records = plural(compaction.removed_records, "overwritten or aborted record", "overwritten or aborted records");
+    let loses = format!("{records} of {partition}, which Kafka's cleaner would remove too");
+    (loses, "each key has its newest value, and the log end offset stays".to_owned())
+}
+
+/// Says why the `unselected` compactions do not make up for a shortfall. The text follows a colon.
+pub(crate) fn unselected_compactions_text(unselected: &[&Remedy], is_allowed: bool) -> Option<String> {
+    let easiest = unselected.iter().min_by_key(|way| way.lacks())?;
+    let RemedyAction::Compact { partition, compaction, lacks, .. } = &easiest.action else {
+        return None;
+    };
+    if !is_allowed {
+        let freed = bytes(unselected.iter().map(|way| way.freed).sum());
+        return Some(format!("compacting would free {freed} or more, but that needs --also compaction."));
+    }
+    if *lacks == 0 {
+        return None;
+    }
+    Some(format!(
+        "compacting {partition} would free {}, but the records that stay need {} more on this volume, or {} in a state \
+         dir on another disk (--state-dir DIR).",
+        bytes(easiest.freed),
+        bytes(*lacks),
+        bytes(CompactionNeed::of(&compaction.rewrites).staged)
+    ))
 }
 
 #[cfg(test)]

@@ -1,27 +1,190 @@
-//! What an offline plan changes apart from its loss account, in a few labelled lines.
+//! Describes what an offline plan changes, apart from its loss account.
+//!
+//! One sentence sums up the plan before and after it is applied, and a few labelled lines give its effects. Salvages,
+//! repairs of the metadata log and evacuations each have their own words.
 
+use std::collections::HashSet;
 use std::path::Path;
 
-use super::salvage::{repairs_text, salvaged};
-use super::{has_work, is_changed, metadata, misses_clean_marker, summary};
+use super::{has_steps, has_work, is_changed, misses_clean_marker};
 use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::{HandOver, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
+use crate::plan::evacuation::Evacuation;
+use crate::plan::metadata::MetadataMethod;
+use crate::plan::salvage::{RangeRepair, Salvage};
+use crate::plan::{Class, DirRepair, HandOver, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
 use crate::present::balance::move_text;
-use crate::present::cleanup::compaction;
-use crate::present::cleanup::short_dir;
+use crate::present::cleanup::{short_dir, summary};
 use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
-use crate::present::loss::{MAX_NAMES, names_text};
+use crate::present::partition_text::{MAX_NAMES, names_text};
 use crate::present::plan_line::{PlanLine, Tone, first_few, line};
 use crate::present::recovery;
-use crate::present::text::{self, plural, with_period};
-use crate::terms::Order;
+use crate::present::text::{self, bytes, plural, sentence, with_period};
+use crate::terms::{CommandLine, Order};
 
+/// Returns what a plan would do, or why it does nothing.
+pub(crate) fn headline(plan: &RecoveryPlan, hash: &str) -> String {
+    if !has_work(plan) {
+        return nothing_to_do(plan);
+    }
+    let effect = MainEffect::of(plan);
+    format!("Plan {} will {} {}.", short_hash(hash), effect.verb, effect.object)
+}
+
+/// Returns what a plan does, as a command.
+fn intent(plan: &RecoveryPlan) -> String {
+    let effect = MainEffect::of(plan);
+    sentence(&format!("{} {}", effect.verb, effect.object))
+}
+
+/// Returns what a cleanup has freed, without a final period.
+pub(crate) fn freed_text(planned: u64, measured: Option<u64>) -> String {
+    /// The file system's own bookkeeping explains a difference of this many bytes.
+    const TOLERANCE: u64 = 64 << 10;
+    match measured {
+        None => format!("Freed about {}", bytes(planned)),
+        Some(freed) if planned.saturating_sub(freed) <= TOLERANCE + planned / 10 => {
+            // Anything beyond the plan was freed by the file system or by another program.
+            format!("Freed {}", bytes(freed.min(planned)))
+        }
+        Some(freed) => format!(
+            "Freed only {} of the planned {}. New writes, a snapshot, a link or an open file took the rest",
+            bytes(freed),
+            bytes(planned)
+        ),
+    }
+}
+
+/// Returns what an apply did that ran to its end. `freed` is what the job measured.
+pub(crate) fn result(plan: &RecoveryPlan, freed: Option<u64>) -> String {
+    if plan.act == PlanKind::CleanUp && plan.undoes.is_none() {
+        return with_period(&freed_text(PlanSummary::of(plan).freed_bytes, freed));
+    }
+    let effect = MainEffect::of(plan);
+    format!("{} {}.", effect.past, effect.object)
+}
+
+/// The main effect of a plan, as the parts of a sentence.
+struct MainEffect {
+    verb: &'static str,
+    past: &'static str,
+    object: String,
+}
+
+impl MainEffect {
+    fn of(plan: &RecoveryPlan) -> Self {
+        let effect = |verb, past, object| Self { verb, past, object };
+        let changed = plan.partitions().filter(|log| is_changed(log));
+        let names: Vec<&str> = changed.map(|log| log.dir_name.as_str()).collect();
+        let partitions = names_text(&names);
+        if let Some(undone) = &plan.undoes {
+            let what = if names.is_empty() { "the log dirs" } else { &partitions };
+            let object = format!("{what} to the state before plan {}", short_hash(undone));
+            return effect("restore", "Restored", object);
+        }
+        if !has_steps(plan) {
+            let object = "only the checkpoints and shutdown markers".to_owned();
+            return effect("update", "Updated", object);
+        }
+        let target = plan.partitions().find_map(|log| match &log.verdict {
+            Verdict::Truncate(cut) => Some(format!(" to {}", cut.asked.label())),
+            Verdict::Move(relocation) => Some(format!(" to {}", relocation.to.display())),
+            _ => None,
+        });
+        let target = target.unwrap_or_default();
+        match plan.act {
+            PlanKind::Recover => effect("recover", "Recovered", partitions),
+            PlanKind::Salvage => effect("salvage", "Salvaged", partitions),
+            PlanKind::Truncate => effect("truncate", "Truncated", partitions + &target),
+            PlanKind::Move if let Some(evacuation) = plan.evacuation() => {
+                effect("copy", "Copied", evacuation_object(evacuation))
+            }
+            PlanKind::Move if plan.is_balance() => effect("move", "Moved", partitions),
+            PlanKind::Move => effect("move", "Moved", partitions + &target),
+            PlanKind::CleanUp => effect("free", "Freed", bytes(PlanSummary::of(plan).freed_bytes)),
+            PlanKind::Metadata(method) => {
+                let (verb, past, object) = metadata_effect(plan, method);
+                effect(verb, past, object)
+            }
+            PlanKind::Mend if plan.accepts_losses() => {
+                let object = "the loss that has already happened".to_owned();
+                effect("accept", "Accepted", object)
+            }
+            PlanKind::Mend => {
+                let entries: usize = plan.log_dirs.iter().map(|dir| dir.mends.len()).sum();
+                let files = plural(entries as u64, "entry of a log dir", "entries of the log dirs");
+                let object = match (names.is_empty(), entries) {
+                    (true, _) => files,
+                    (false, 0) => partitions,
+                    (false, _) => format!("{partitions}, and {files}"),
+                };
+                effect("repair", "Repaired", object)
+            }
+        }
+    }
+}
+
+fn nothing_to_do(plan: &RecoveryPlan) -> String {
+    let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.findings);
+    let mut findings = of_dirs.chain(plan.partitions().flat_map(|log| &log.findings));
+    if let Some(finding) = findings.find(|finding| finding.code == FindingCode::NoEffect) {
+        return finding.text.clone();
+    }
+    let text = match plan.act {
+        _ if plan.undoes.is_some() => "Nothing to undo.",
+        PlanKind::Recover if PlanSummary::of(plan).left() > 0 => "The plan changes nothing.",
+        PlanKind::Recover => "Nothing to recover.",
+        PlanKind::Salvage if salvage_loses_records(plan) => {
+            "Records are missing, and this salvage cannot bring them back."
+        }
+        PlanKind::Salvage => &format!(
+            "Nothing to salvage: no damaged range was found. A torn tail is left to {}.",
+            CommandLine::recover()
+        ),
+        PlanKind::Truncate => "Nothing to truncate.",
+        PlanKind::Move if plan.evacuation().is_some() => "Nothing to copy: every partition has its copy.",
+        PlanKind::Move => "Nothing to move: the partition is already in that log dir.",
+        PlanKind::CleanUp => "Nothing to delete.",
+        PlanKind::Mend => "There is nothing that krescue can repair.",
+        PlanKind::Metadata(_) => "The metadata log needs no repair.",
+    };
+    text.to_owned()
+}
+
+/// Returns a sentence for each reason why partitions stay unchanged.
+pub(crate) fn unresolved(plan: &RecoveryPlan) -> Vec<String> {
+    let names = |matches: fn(&Verdict) -> bool| {
+        let logs = plan.partitions().filter(|log| matches(&log.verdict));
+        // A partition can be in two log dirs.
+        let mut seen = HashSet::new();
+        let names: Vec<&str> = logs.map(|log| log.dir_name.as_str()).filter(|name| seen.insert(*name)).collect();
+        (!names.is_empty()).then(|| names_text(&names))
+    };
+    let undecided = names(|verdict| matches!(verdict, Verdict::Ask(ask) if !ask.accepted))
+        .map(|names| format!("krescue leaves {names} unchanged until you choose a repair."));
+    let refused = names(|verdict| matches!(verdict, Verdict::Refused { .. })).map(|names| match plan.act {
+        PlanKind::Recover => format!("Kafka cannot load {names}, and this plan does not fix that."),
+        _ if plan.evacuation().is_some() => format!("This plan does not copy {names}."),
+        _ => format!("krescue cannot change {names} safely."),
+    });
+    let unreadable = names(|verdict| matches!(verdict, Verdict::Unreadable { .. }))
+        .map(|names| format!("krescue could not read {names}."));
+    [undecided, refused, unreadable].into_iter().flatten().collect()
+}
+
+/// Returns the log end offset of the partition that `plan` truncates, as a sentence.
+pub(crate) fn new_log_end(plan: &RecoveryPlan) -> Option<String> {
+    let log = plan.partitions().find(|log| matches!(log.verdict, Verdict::Truncate(_)))?;
+    let end = text::offset(log.log_end_offset?);
+    Some(with_period(&format!("The log end offset of {} is now {end}", log.dir_name)))
+}
+
+/// Returns what a plan changes, in a few labelled lines.
 pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let row = |label, text: String| vec![line(label, Tone::Plain, text)];
     match plan.act {
-        _ if !has_work(plan) => row("Changes", summary::nothing_to_do(plan)),
+        _ if !has_work(plan) => row("Changes", nothing_to_do(plan)),
         _ if plan.undoes.is_some() => undo(plan),
         PlanKind::CleanUp => cleanup(plan),
         PlanKind::Mend if plan.accepts_losses() => {
@@ -29,7 +192,7 @@ pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
         }
         PlanKind::Mend => row("Fixes", fixes(plan)),
         PlanKind::Metadata(_) => metadata_repair(plan),
-        PlanKind::Move if let Some(evacuation) = plan.evacuation() => super::evacuation::effect(evacuation),
+        PlanKind::Move if let Some(evacuation) = plan.evacuation() => evacuation_effect(evacuation),
         PlanKind::Move => row("Moves", moves(plan)),
         PlanKind::Recover | PlanKind::Truncate | PlanKind::Salvage => {
             let roundings = plan.partitions().filter_map(rounding);
@@ -43,14 +206,14 @@ fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let names = names_where(plan, |log| !log.is_outside());
     let names: Vec<String> = names.into_iter().map(short_dir).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let freed = text::bytes(PlanSummary::of(plan).freed_bytes);
+    let freed = bytes(PlanSummary::of(plan).freed_bytes);
     let freed = match names.as_slice() {
         [] => with_period(&freed),
         names => format!("{freed} in {}.", names_text(names)),
     };
     let mut lines = vec![line("Frees", Tone::Good, freed)];
     if plan.has_compaction() {
-        let (label, text) = compaction::effect(plan);
+        let (label, text) = summary::compaction_effect(plan);
         lines.push(line(label, Tone::Plain, text));
     }
     if plan.has_move() {
@@ -74,8 +237,8 @@ fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
 }
 
 fn metadata_repair(plan: &RecoveryPlan) -> Vec<PlanLine> {
-    let mut lines = vec![line("Repairs", Tone::Plain, summary::intent(plan))];
-    if let count @ 1.. = metadata::restored_strays(plan) {
+    let mut lines = vec![line("Repairs", Tone::Plain, intent(plan))];
+    if let count @ 1.. = restored_strays(plan) {
         let strays = plural(count, "stray partition", "stray partitions");
         lines.push(line("Restores", Tone::Good, with_period(&strays)));
     }
@@ -137,7 +300,7 @@ fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
     let trimmed = names_where(plan, |log| is_recovered(log) && shortens(log));
     let rebuilt = names_where(plan, |log| is_recovered(log) && !shortens(log));
     let salvages: Vec<_> =
-        salvaged(plan).map(|(log, salvage)| format!("{}: {}", log.dir_name, repairs_text(salvage))).collect();
+        salvaged(plan).map(|(log, salvage)| format!("{}: {}", log.dir_name, salvage_repairs_text(salvage))).collect();
     let mut sentences = Vec::new();
     if !salvages.is_empty() {
         sentences.push(first_few(&salvages, MAX_NAMES));
@@ -191,7 +354,7 @@ fn fixes(plan: &RecoveryPlan) -> String {
     let of_dirs = plan.log_dirs.iter().flat_map(|dir| {
         let label = dir_label(plan, &dir.path);
         let fixes = dir.mends.iter();
-        fixes.map(move |fix| format!("{label}: {} ({}).", recovery::mend(fix), fix.reason()))
+        fixes.map(move |fix| format!("{label}: {} ({}).", recovery::repair(fix), fix.reason()))
     });
     let of_partitions = plan.partitions().filter(|log| is_changed(log)).flat_map(|log| {
         let name = &log.dir_name;
@@ -234,7 +397,7 @@ pub(super) fn next_startup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let unmarked = dirs.filter(|dir| misses_clean_marker(plan, dir));
     let unmarked: Vec<_> = unmarked.map(|dir| dir_label(plan, &dir.path)).collect();
     let reread = reread_bytes(plan);
-    let size = text::bytes(reread);
+    let size = bytes(reread);
     let (tone, text) = if !unmarked.is_empty() {
         let dirs = unmarked.join(" or ");
         let others = if reread == 0 { String::new() } else { format!(", and {size} of the others") };
@@ -276,4 +439,132 @@ fn names_where(plan: &RecoveryPlan, matches: impl Fn(&PartitionPlan) -> bool) ->
     let logs = plan.partitions();
     let logs = logs.filter(|log| !log.steps.is_empty() && matches(log));
     logs.map(|log| log.dir_name.as_str()).collect()
+}
+
+/// Returns the partitions that a plan salvages.
+pub(crate) fn salvaged(plan: &RecoveryPlan) -> impl Iterator<Item = (&PartitionPlan, &Salvage)> {
+    plan.partitions().filter_map(|log| Some((log, log.verdict.salvage()?)))
+}
+
+/// Checks whether records stay lost after the salvages of a plan.
+pub(crate) fn salvage_loses_records(plan: &RecoveryPlan) -> bool {
+    let mut findings = plan.partitions().flat_map(|log| &log.findings);
+    plan.act == PlanKind::Salvage && findings.any(|finding| finding.code == FindingCode::SegmentMissing)
+        || salvaged(plan).any(|(_, salvage)| salvage.lost_records() > 0)
+}
+
+/// Checks whether a salvage of the plan aborts a transaction whose outcome is unknown.
+pub(super) fn salvage_hides_records(plan: &RecoveryPlan) -> bool {
+    let mut markers = salvaged(plan).flat_map(|(_, salvage)| salvage.markers());
+    markers.any(|marker| marker.hidden_records.is_some())
+}
+
+/// Says what the repairs of a salvage do, as a sentence: `Corrects 1 batch and drops 2 damaged ranges.`
+pub(crate) fn salvage_repairs_text(salvage: &Salvage) -> String {
+    let mut copied = 0;
+    let mut corrected = 0;
+    let mut dropped = 0;
+    let mut markers = 0;
+    for range in &salvage.ranges {
+        match &range.repair {
+            RangeRepair::Copy { .. } => copied += 1,
+            RangeRepair::Correct { .. } => corrected += 1,
+            RangeRepair::Drop { markers: restored } => {
+                dropped += 1;
+                markers += restored.len() as u64;
+            }
+        }
+    }
+    let parts = [
+        ("copies", copied, "range from a replica", "ranges from a replica"),
+        ("corrects", corrected, "corrupt batch", "corrupt batches"),
+        ("drops", dropped, "damaged range", "damaged ranges"),
+        ("restores", markers, "transaction marker", "transaction markers"),
+    ];
+    let parts = parts.into_iter().filter(|(_, count, ..)| *count > 0);
+    let parts: Vec<_> = parts.map(|(verb, count, one, many)| format!("{verb} {}", plural(count, one, many))).collect();
+    if salvage.rewrites.is_empty() {
+        return "Lists the aborted transactions in the transaction index again.".to_owned();
+    } else if parts.is_empty() {
+        return "Rewrites a segment that has bad sectors.".to_owned();
+    }
+    sentence(&parts.join(", "))
+}
+
+/// Returns the verb of a repair of the metadata log, its past tense, and its object.
+fn metadata_effect(plan: &RecoveryPlan, method: MetadataMethod) -> (&'static str, &'static str, String) {
+    let (verb, past, object) = match method {
+        MetadataMethod::RemoveFiles => ("remove", "Removed", "the damaged files of the metadata log"),
+        MetadataMethod::Refetch => {
+            ("replace", "Replaced", "this node's copy of the metadata log with the quorum leader's")
+        }
+        MetadataMethod::Copy => ("replace", "Replaced", "the metadata log with another node's copy"),
+        MetadataMethod::Merge | MetadataMethod::MergeWithLoss => {
+            ("merge", "Merged", "the valid records of the metadata log into a new snapshot")
+        }
+        MetadataMethod::Rebuild => ("rebuild", "Rebuilt", "the metadata log from the partition dirs"),
+        MetadataMethod::SingleVoter => ("rewrite", "Rewrote", "the metadata log for a quorum of only this node"),
+        MetadataMethod::RestoreStrays => {
+            let strays = plural(restored_strays(plan), "stray partition", "stray partitions");
+            return ("restore", "Restored", strays);
+        }
+    };
+    (verb, past, object.to_owned())
+}
+
+/// Counts the `-stray` dirs that `plan` renames back.
+fn restored_strays(plan: &RecoveryPlan) -> u64 {
+    let repairs = plan.log_dirs.iter().flat_map(|dir| &dir.mends);
+    repairs.filter(|repair| repair.name().ends_with("-stray")).count() as u64
+}
+
+/// Returns the label, the tone and the explanation of a method's risk. `harmless` labels one that loses nothing.
+pub(crate) fn metadata_risk(method: MetadataMethod, harmless: &'static str) -> (&'static str, Tone, &'static str) {
+    match method.class() {
+        Class::C => (
+            "METADATA LOSS",
+            Tone::Danger,
+            "Settings and access rules may be lost. The plan deletes no record of a topic.",
+        ),
+        Class::A | Class::B => (harmless, Tone::Good, "Only the metadata log and the names of stray dirs change."),
+    }
+}
+
+/// Returns what an evacuation copies, as the object of a sentence.
+fn evacuation_object(plan: Evacuation<'_>) -> String {
+    let count = plural(plan.copies().count() as u64, "partition", "partitions");
+    format!("{count} off {}", plan.source.path.display())
+}
+
+fn evacuation_effect(plan: Evacuation<'_>) -> Vec<PlanLine> {
+    let moves = || {
+        plan.copies().filter_map(|(log, _)| match &log.verdict {
+            Verdict::Move(relocation) => Some(relocation),
+            _ => None,
+        })
+    };
+    let mut sentences = Vec::new();
+    for target in plan.targets() {
+        let here = || moves().filter(|moved| moved.to == target);
+        let count = here().count() as u64;
+        let size = here().map(|moved| moved.bytes).sum();
+        let count = (count > 0).then(|| plural(count, "partition", "partitions"));
+        sentences.extend(count.map(|count| format!("{count} ({}) to {}.", bytes(size), target.display())));
+    }
+    let sole = moves().filter(|moved| moved.last_copy).count();
+    if sole > 0 && sole < moves().count() {
+        sentences.push(format!("The {sole} without another in-sync replica come first."));
+    }
+    let salvage = "If bytes of a segment cannot be read, a second plan salvages the copy and shows what is lost.";
+    let mut lines =
+        vec![line("Copies", Tone::Plain, sentences.join(" ")), line("Bad sectors", Tone::Plain, salvage.to_owned())];
+    let emptied = plan.others.iter().flat_map(|dir| &dir.mends);
+    let emptied = emptied.filter(|repair| matches!(repair, DirRepair::RenameDir { .. }));
+    if let count @ 1.. = emptied.count() as u64 {
+        let copies = plural(count, "empty partition", "empty partitions");
+        let text = format!("{copies} that Kafka created when the disk failed.");
+        lines.push(line("Replaces", Tone::Plain, text));
+    }
+    lines.push(line("Afterwards", Tone::Warn, plan.config.to_owned()));
+    lines
 }

@@ -1,24 +1,16 @@
 //! Describes an offline plan and the result of applying it.
 
-pub(crate) mod brief;
-pub(crate) mod compare;
-pub(crate) mod decision;
-pub(super) mod details;
 pub(crate) mod effect;
-mod evacuation;
-pub(crate) mod metadata;
-pub(crate) mod options;
 pub(crate) mod partition;
+pub(crate) mod repair_options;
 pub(crate) mod review;
-pub(crate) mod salvage;
-pub(crate) mod summary;
 
 use crate::plan::{HandOver, LogDirPlan, PartitionPlan, RecoveryPlan, Verdict};
 use crate::terms::{Offset, Order};
 
 /// The state of a partition in relation to its plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PartitionState {
+pub(crate) enum PartitionPlanState {
     /// The plan has not been applied.
     Planned,
     /// The partition is in its planned final state.
@@ -27,7 +19,7 @@ pub(crate) enum PartitionState {
     Unfinished,
 }
 
-impl PartitionState {
+impl PartitionPlanState {
     /// Returns the state of a partition after `--apply` found nothing to apply.
     pub(crate) fn without_job(log: &PartitionPlan) -> Self {
         if log.verdict.reaches_end() { Self::Finished } else { Self::Unfinished }
@@ -37,9 +29,9 @@ impl PartitionState {
 /// Returns the log start offset and the log end offset of a partition.
 ///
 /// A plan has the offsets of the final state, so they are unknown for a partition that does not get there.
-pub(crate) fn known_ends(log: &PartitionPlan, reached: PartitionState) -> [Option<Offset>; 2] {
+pub(crate) fn known_ends(log: &PartitionPlan, reached: PartitionPlanState) -> [Option<Offset>; 2] {
     let is_undecided = matches!(&log.verdict, Verdict::Ask(ask) if !ask.accepted);
-    let is_unfinished = reached == PartitionState::Unfinished && log.verdict != Verdict::Nothing;
+    let is_unfinished = reached == PartitionPlanState::Unfinished && log.verdict != Verdict::Nothing;
     if is_undecided || is_unfinished { [None, None] } else { [log.log_start_offset, log.log_end_offset] }
 }
 

@@ -1,10 +1,10 @@
 //! Describes what a plan does to one partition.
 
-use super::decision::cut_of;
-use super::salvage::repairs_text;
-use super::{PartitionState, known_ends};
+use super::effect::salvage_repairs_text;
+use super::repair_options::cut_of;
+use super::{PartitionPlanState, known_ends};
 use crate::log::UsageKind;
-use crate::plan::cleanup::{Deletion, DeletionCost};
+use crate::plan::cleanup::{DeletionCost, DeletionTotals};
 use crate::plan::{LossDecision, OnLoss, PartitionPlan, PlanKind, Step, StepAction, Verdict};
 use crate::present::account::count_text;
 use crate::present::text::{self, bytes, plural, with_period};
@@ -42,7 +42,7 @@ pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
                 size => format!("will be moved to {to}. {} will be copied and verified.", bytes(size)),
             };
         }
-        Verdict::Salvage(salvage) => format!("will be salvaged. {}", repairs_text(salvage)),
+        Verdict::Salvage(salvage) => format!("will be salvaged. {}", salvage_repairs_text(salvage)),
         Verdict::Ask(ask) => repair_text(log, ask),
         Verdict::Refused { cause } if act == PlanKind::Recover => {
             return with_period(&format!("stays unchanged, because Kafka cannot load it: {cause}"));
@@ -54,7 +54,7 @@ pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
         Verdict::Skipped { why } => return with_period(&format!("is skipped: {why}")),
     };
     let is_refetched = matches!(&log.verdict, Verdict::Ask(ask) if ask.decided == OnLoss::SetAside);
-    match known_ends(log, PartitionState::Planned) {
+    match known_ends(log, PartitionPlanState::Planned) {
         [_, Some(end)] if !is_refetched => {
             format!("{what} The log end offset will be {}.", text::offset(end))
         }
@@ -78,7 +78,7 @@ fn repair_text(log: &PartitionPlan, ask: &LossDecision) -> String {
     }
 }
 
-fn deletion_text(deletion: &Deletion) -> String {
+fn deletion_text(deletion: &DeletionTotals) -> String {
     let segments = plural(deletion.deleted_segments, "segment", "segments");
     let what = match deletion.cost {
         DeletionCost::Leftover(UsageKind::Foreign) => "files that are not Kafka's".to_owned(),

@@ -1,24 +1,42 @@
-//! The title, risk, loss, effect and backup of an offline plan, as parts of its review.
+//! The review of an offline plan: its title, risk, loss, effect and backup.
+//!
+//! The brief form says what the plan does, what that loses, and whether it can be undone. The details have the whole
+//! review, every entry of the loss account, each partition, and every file operation.
 
+use std::collections::{BTreeSet, HashSet};
 use std::path::Path;
 
-use super::effect::{caveats, effect, next_startup, remains};
-use super::{has_work, metadata};
-use crate::log::UsageKind;
-use crate::plan::cleanup::DeletionCost;
-use crate::plan::loss::{Cause, LossAccount, LossClaim, LossEvidence, RecordState};
-use crate::plan::{
-    BackupFit, Class, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, SpaceLimit, Step, TruncationTarget, Verdict,
-    WayBack,
+use super::effect::{
+    caveats, dir_label, effect, next_startup, remaining_problem, remains, reread_bytes, rounding, shortens,
 };
-use crate::present::account::claim;
-use crate::present::cleanup::compaction;
+use super::{changed_partitions, effect, has_work};
+use crate::log::{FindingCode, UsageKind};
+use crate::plan::cleanup::DeletionCost;
+use crate::plan::loss::{
+    LossAccount, LossCause, LossClaim, LossEntry, LossEvidence, OtherCopies, RecordState, Unchecked,
+};
+use crate::plan::{
+    BackupFit, Class, HandOver, LogDirPlan, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, SpaceLimit, Step,
+    TruncationTarget, Verdict, WayBack,
+};
+use crate::present::cleanup::summary;
 use crate::present::command_line::short_hash;
-use crate::present::confirm::{PlanSummary, class_word};
-use crate::present::loss::{decision, partitions};
+use crate::present::confirm::{PlanSummary, class_label};
+use crate::present::partition_text::{decision, names_text, partition_count};
 use crate::present::plan_line::{PlanLine, Tone, line};
-use crate::present::review::Risk;
-use crate::present::{account, text};
+use crate::present::review::{BriefReview, ReviewContext, Risk};
+use crate::present::route::limits_title;
+use crate::present::text::{self, bytes, plural, sentence, with_period};
+use crate::present::{account, recovery};
+
+const MOVED: &str = "The original is removed only once the partition is complete in its new log dir.";
+
+const NO_BACKUP: &str = "None. The plan cannot be undone.";
+
+/// From this size on, a cleanup says how long its backup takes.
+const SLOW_BACKUP: u64 = 1 << 30;
+
+const MAX_NAMES_LEN: usize = 60;
 
 /// Returns the review as a table. The loss comes first, so that it is visible on a small screen.
 pub(in crate::present) fn rows(
@@ -33,7 +51,7 @@ pub(in crate::present) fn rows(
 /// Returns the loss account, and says so if the plan itself deletes no record.
 pub(in crate::present) fn loss_lines(plan: &RecoveryPlan, loss: &LossAccount) -> Vec<PlanLine> {
     let mut lines = account::lines(loss);
-    let deletes_nothing = loss.of_cause(Cause::Plan).next().is_none();
+    let deletes_nothing = loss.of_cause(LossCause::Plan).next().is_none();
     if deletes_nothing && has_work(plan) && plan.undoes.is_none() && !plan.accepts_losses() {
         let only_overwritten = line("Deletes", Tone::Good, "Only overwritten and aborted records.");
         lines.insert(0, if plan.has_compaction() { only_overwritten } else { no_record_deleted() });
@@ -41,12 +59,12 @@ pub(in crate::present) fn loss_lines(plan: &RecoveryPlan, loss: &LossAccount) ->
     lines
 }
 
-pub(super) fn no_record_deleted() -> PlanLine {
+fn no_record_deleted() -> PlanLine {
     line("Deletes", Tone::Good, "No record.")
 }
 
 /// Returns what is still wrong afterwards. The command line prints the findings behind these lines instead.
-pub(super) fn remaining(plan: &RecoveryPlan) -> Vec<PlanLine> {
+fn remaining(plan: &RecoveryPlan) -> Vec<PlanLine> {
     caveats(plan).into_iter().chain(remains(plan)).collect()
 }
 
@@ -59,7 +77,7 @@ pub(crate) fn title(plan: &RecoveryPlan) -> String {
     let selected: Vec<_> = plan.partitions().filter(|log| !is_skipped(log)).collect();
     let object = match selected.as_slice() {
         [one] => one.dir_name.clone(),
-        all => partitions(all.len()),
+        all => partition_count(all.len()),
     };
     match (plan.act, selected.as_slice()) {
         (PlanKind::Recover, _) => {
@@ -80,7 +98,7 @@ pub(crate) fn title(plan: &RecoveryPlan) -> String {
         (PlanKind::Truncate, _) => format!("Truncate {object}"),
         (PlanKind::CleanUp, _) => {
             let freed = PlanSummary::of(plan).freed_bytes;
-            format!("Free {} of disk space", text::bytes(freed))
+            format!("Free {} of disk space", bytes(freed))
         }
         (PlanKind::Mend, _) if plan.accepts_losses() => "Accept the loss".to_owned(),
         (PlanKind::Mend, _) => "Fix startup problems".to_owned(),
@@ -95,17 +113,17 @@ pub(crate) fn title(plan: &RecoveryPlan) -> String {
 pub(in crate::present) fn risk(plan: &RecoveryPlan, loss: &LossAccount) -> Risk {
     let class = plan.class();
     let any = |matches: fn(&PartitionPlan) -> bool| plan.partitions().any(matches);
-    let deleted = || loss.of_cause(Cause::Plan);
+    let deleted = || loss.of_cause(LossCause::Plan);
     let claim = LossEvidence::of_offline(plan, loss).claim();
-    let like_kafka = class_word(Some(Class::B));
-    let good = |explanation| (claim::label(&claim), Tone::Good, explanation);
-    let data_loss = |explanation| (class_word(Some(Class::C)), Tone::Danger, explanation);
+    let like_kafka = class_label(Some(Class::B));
+    let good = |explanation| (account::claim_label(&claim), Tone::Good, explanation);
+    let data_loss = |explanation| (class_label(Some(Class::C)), Tone::Danger, explanation);
     let (label, tone, explanation) = match (class, plan.act) {
         _ if !has_work(plan) => ("No changes", Tone::Good, "The plan changes nothing."),
         _ if plan.undoes.is_some() => ("Restores files", Tone::Warn, "The files come from the backup."),
         _ if plan.accepts_losses() => data_loss("The records are gone already. Starting the broker makes that final."),
         (None, _) => good("Only checkpoints and shutdown markers change."),
-        (_, PlanKind::Metadata(method)) => metadata::risk(method, claim::label(&claim)),
+        (_, PlanKind::Metadata(method)) => effect::metadata_risk(method, account::claim_label(&claim)),
         _ if plan.evacuation().is_some() => good("The source is only read."),
         (Some(Class::C), PlanKind::Move) => ONLY_COPY,
         (_, PlanKind::Move) => good(MOVED),
@@ -134,7 +152,7 @@ pub(in crate::present) fn risk(plan: &RecoveryPlan, loss: &LossAccount) -> Risk 
         {
             data_loss("The damaged records are dropped. Every valid batch is kept.")
         }
-        (Some(Class::C), PlanKind::Salvage) if super::salvage::hides_records(plan) => data_loss(
+        (Some(Class::C), PlanKind::Salvage) if effect::salvage_hides_records(plan) => data_loss(
             "It aborts a transaction that may have been committed. Consumers with read_committed skip its records.",
         ),
         (Some(Class::C), _) => data_loss("Valid records are deleted from this broker."),
@@ -142,7 +160,7 @@ pub(in crate::present) fn risk(plan: &RecoveryPlan, loss: &LossAccount) -> Risk 
     let is_forward = has_work(plan) && plan.undoes.is_none();
     Risk {
         label,
-        not_checked: if is_forward { claim::not_checked_line(&claim) } else { None },
+        not_checked: if is_forward { account::not_checked_line(&claim) } else { None },
         tone,
         class: class.or(plan.undoes.as_ref().map(|_| Class::A)),
         explanation: Some(explanation),
@@ -152,7 +170,6 @@ pub(in crate::present) fn risk(plan: &RecoveryPlan, loss: &LossAccount) -> Risk 
 /// The label, the tone and the explanation of a risk.
 type RiskText = (&'static str, Tone, &'static str);
 
-const MOVED: &str = "The original is removed only once the partition is complete in its new log dir.";
 pub(in crate::present) const ONLY_COPY: RiskText =
     ("Moves the only copy", Tone::Warn, "No record is deleted, but no other replica is known to be in sync.");
 const DROPS_REPLICA: RiskText = (
@@ -163,8 +180,8 @@ const DROPS_REPLICA: RiskText = (
 
 /// Returns the risk of the worst thing that a cleanup does.
 fn cleanup_risk(plan: &RecoveryPlan, claim: &LossClaim) -> RiskText {
-    let [like_kafka, loss] = [Class::B, Class::C].map(|class| class_word(Some(class)));
-    let good = |explanation| (claim::label(claim), Tone::Good, explanation);
+    let [like_kafka, loss] = [Class::B, Class::C].map(|class| class_label(Some(class)));
+    let good = |explanation| (account::claim_label(claim), Tone::Good, explanation);
     let of_log = |log: &PartitionPlan| -> Option<(u8, RiskText)> {
         let cost = match &log.verdict {
             Verdict::Move(moved) if moved.last_copy => return Some((5, ONLY_COPY)),
@@ -174,10 +191,12 @@ fn cleanup_risk(plan: &RecoveryPlan, claim: &LossClaim) -> RiskText {
         };
         Some(match cost {
             _ if log.deletes_unrecognized() => {
-                (7, (claim::label(&LossClaim::DeletesUnrecognized), Tone::Danger, claim::UNRECOGNIZED_FILE))
+                (7, (account::claim_label(&LossClaim::DeletesUnrecognized), Tone::Danger, account::UNRECOGNIZED_FILE))
             }
-            _ if *claim == LossClaim::DeletesBackup => (3, (claim::label(claim), Tone::Warn, claim::DELETED_BACKUP)),
-            _ if log.is_compaction() => (4, (like_kafka, Tone::Warn, compaction::EXPLANATION)),
+            _ if *claim == LossClaim::DeletesBackup => {
+                (3, (account::claim_label(claim), Tone::Warn, account::DELETED_BACKUP))
+            }
+            _ if log.is_compaction() => (4, (like_kafka, Tone::Warn, summary::COMPACTION_EXPLANATION)),
             _ if log.drops_replica() => (6, DROPS_REPLICA),
             DeletionCost::Records | DeletionCost::Stray => {
                 (8, (loss, Tone::Danger, "Valid records are deleted from this broker."))
@@ -198,7 +217,7 @@ fn cleanup_risk(plan: &RecoveryPlan, claim: &LossClaim) -> RiskText {
     worst.map_or(good("Only checkpoints change."), |(_, risk)| risk)
 }
 
-pub(super) fn backup(plan: &RecoveryPlan, room: &[BackupFit]) -> Option<PlanLine> {
+fn backup(plan: &RecoveryPlan, room: &[BackupFit]) -> Option<PlanLine> {
     if !has_work(plan) {
         return None;
     }
@@ -218,7 +237,7 @@ pub(super) fn backup(plan: &RecoveryPlan, room: &[BackupFit]) -> Option<PlanLine
             let limits: Vec<_> = limits.into_iter().map(SpaceLimit::label).collect();
             (Tone::Warn, format!("In {}, if it fits. Not checked: {}.", dir.display(), limits.join(", ")))
         }
-        WayBack::NoRoom(dir, fit) => (Tone::Danger, format!("None is possible: {}.", no_room_text(dir, fit))),
+        WayBack::NoRoom(dir, fit) => (Tone::Danger, format!("None is possible: {}.", backup_limit_text(dir, fit))),
         WayBack::None if plan.class() == Some(Class::C) => (Tone::Danger, NO_BACKUP.to_owned()),
         WayBack::None => (Tone::Plain, NO_BACKUP.to_owned()),
     };
@@ -231,13 +250,13 @@ pub(crate) fn undo_first_text(first: &str) -> String {
 }
 
 /// Says which limit a backup in `dir` exceeds, in lower case and without a final period.
-pub(crate) fn no_room_text(dir: &Path, fit: BackupFit) -> String {
+pub(crate) fn backup_limit_text(dir: &Path, fit: BackupFit) -> String {
     format!(
         "a backup in {} needs {}, but {} allows only {} more",
         dir.display(),
-        text::bytes(fit.needed),
+        bytes(fit.needed),
         fit.room.limit.label(),
-        text::bytes(fit.room.bytes)
+        bytes(fit.room.bytes)
     )
 }
 
@@ -254,4 +273,323 @@ pub(in crate::present) fn backup_time(bytes: u64) -> String {
     text::duration(bytes.div_ceil(COPY_RATE))
 }
 
-const NO_BACKUP: &str = "None. The plan cannot be undone.";
+/// Returns what a dialog opens with: what the plan does, what that loses, and whether it can be undone.
+pub(in crate::present) fn brief(
+    plan: &RecoveryPlan,
+    loss: &LossAccount,
+    risk: Risk,
+    room: &[BackupFit],
+    context: &ReviewContext<'_>,
+) -> BriefReview {
+    let steps: usize = changed_partitions(plan).iter().map(|(_, log)| log.steps.len()).sum();
+    let fixes: usize = plan.log_dirs.iter().map(|dir| dir.mends.len()).sum();
+    let (own, other_losses) = own_loss(plan, loss);
+    let supervisor = if plan.beside_broker { None } else { context.supervisor };
+    let hold = supervisor.map(|supervisor| {
+        let text = format!("{} may start the broker. To prevent that, run: {}", supervisor.name, supervisor.hold);
+        line("", Tone::Warn, text)
+    });
+    let mut effect = brief_lines(plan, own, room);
+    effect.extend(risk.not_checked.clone());
+    if !context.later_limits.is_empty() {
+        let limits = limits_title(context.later_limits);
+        effect.push(line("Setting", Tone::Warn, format!("Once the broker answers, krescue will {limits} for good.")));
+    } else if context.tries_limits {
+        effect.push(line("Setting", Tone::Plain, "Unchanged."));
+    }
+    let operations = match (steps + fixes) as u64 {
+        0 => "Details".to_owned(),
+        count => plural(count, "file operation", "file operations"),
+    };
+    BriefReview {
+        title: context.undone_title.map_or_else(|| title(plan), |title| format!("Undo: {title}")),
+        risk,
+        effect,
+        notes: Vec::from_iter(hold),
+        fold: match other_losses {
+            None => operations,
+            Some(losses) => format!("{operations}, and {losses}"),
+        },
+    }
+}
+
+/// Returns what the preview of a truncation would delete, or why it cannot be applied.
+pub(crate) fn truncation_preview(plan: &RecoveryPlan, loss: &LossAccount) -> Result<Vec<PlanLine>, String> {
+    let mut all = plan.partitions();
+    let Some(log) = all.find(|log| !matches!(log.verdict, Verdict::Skipped { .. })) else {
+        return Err("This directory is not a partition that can be truncated.".to_owned());
+    };
+    let finding = |code| log.findings.iter().find(|finding| finding.code == code);
+    match &log.verdict {
+        Verdict::Truncate(_) => {}
+        Verdict::Refused { cause } | Verdict::Unreadable { cause } => {
+            let name = &log.dir_name;
+            return Err(with_period(&format!("Cannot truncate {name}: {cause}")));
+        }
+        _ => {
+            let reason = finding(FindingCode::NoEffect).map(|finding| finding.text.clone());
+            return Err(reason.unwrap_or_else(|| "Nothing would be deleted.".to_owned()));
+        }
+    }
+    let mut lines = account::record_lines(loss);
+    // The preview does not ask the other brokers, so the plan may say the opposite.
+    if loss.entries.iter().any(|entry| entry.other_copies == OtherCopies::Unknown) {
+        for line in lines.iter_mut().filter(|line| line.label == "Replicas") {
+            "The plan shows whether another replica has them.".clone_into(&mut line.text);
+            line.tone = Tone::Plain;
+        }
+    }
+    if lines.is_empty() {
+        lines.push(no_record_deleted());
+    }
+    lines.extend(rounding(log).map(|text| line("Rounded", Tone::Warn, text)));
+    Ok(lines)
+}
+
+/// Returns the part of `loss` that `plan` causes or makes final, and a phrase for the other losses.
+fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, Option<String>) {
+    // These plans decide about the whole broker. A new metadata log also sets the retention.
+    let owns_all = plan.accepts_losses()
+        || plan.undoes.is_some()
+        || plan.evacuation().is_some()
+        || matches!(plan.act, PlanKind::Metadata(_));
+    let partitions = plan.partitions().filter(|log| {
+        let is_cut = matches!(log.verdict, Verdict::Recover | Verdict::Truncate(_)) && shortens(log);
+        is_cut || decision(log).is_some()
+    });
+    let repaired: HashSet<&str> = partitions.map(|log| log.dir_name.as_str()).collect();
+    let is_own = |entry: &LossEntry| match entry.cause {
+        LossCause::Plan | LossCause::OtherBrokers => true,
+        _ => entry.is_data_loss() && (owns_all || repaired.contains(&*entry.partition)),
+    };
+    let (entries, others): (Vec<_>, Vec<_>) = loss.entries.iter().cloned().partition(is_own);
+    let mut unchecked = loss.unchecked.clone();
+    unchecked.retain(|check| owns_all || !matches!(check, Unchecked::LostWrites | Unchecked::LogEnds));
+    let others = others.iter().filter(|entry| entry.is_data_loss());
+    let names: BTreeSet<_> = others.map(|entry| entry.partition.as_str()).collect();
+    let names = Vec::from_iter(names);
+    let others = (!names.is_empty()).then(|| format!("a loss in {} from another cause", named(&names)));
+    (LossAccount { entries, unchecked, ..LossAccount::default() }, others)
+}
+
+fn brief_lines(plan: &RecoveryPlan, mut own: LossAccount, room: &[BackupFit]) -> Vec<PlanLine> {
+    let mut effect = effect(plan);
+    let is_forward = has_work(plan) && plan.undoes.is_none();
+    match plan.act {
+        PlanKind::Recover if is_forward => effect = Vec::from_iter(brief_repairs(plan)),
+        // The first line has the freed size, as the title has.
+        PlanKind::CleanUp if is_forward => {
+            let rest = effect.into_iter().skip(1);
+            effect = brief_removals(plan).into_iter().chain(rest).collect();
+        }
+        _ => {}
+    }
+    // The line of a cleanup has counted the expired segments.
+    own.entries.retain(|entry| entry.state != RecordState::Expired);
+    // One line comes before the loss, so that the loss is visible on a small screen.
+    let rest = effect.split_off(effect.len().min(1));
+    effect.extend(account::brief_lines(&own, "After the start"));
+    effect.extend(rest);
+    effect.extend(remaining(plan));
+    effect.extend(brief_backup(plan, room));
+    effect.extend(next_startup(plan).iter().filter_map(|line| brief_startup(plan, line)));
+    effect
+}
+
+fn brief_repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
+    let mut kinds = ["salvages", "truncates", "moves away", "keeps the damage in", "trims", "reindexes"]
+        .map(|verb| (verb, Vec::new()));
+    let [salvaged, truncated, moved, left, trimmed, reindexed] = &mut kinds;
+    for log in plan.partitions() {
+        let names = match decision(log) {
+            Some(OnLoss::Salvage) => &mut salvaged.1,
+            Some(OnLoss::SetAside) => &mut moved.1,
+            Some(OnLoss::Leave) => &mut left.1,
+            Some(_) => &mut truncated.1,
+            None if log.verdict != Verdict::Recover || log.steps.is_empty() => continue,
+            None if shortens(log) => &mut trimmed.1,
+            None => &mut reindexed.1,
+        };
+        names.push(log.dir_name.as_str());
+    }
+    let parts = kinds.iter().filter(|(_, names)| !names.is_empty());
+    let parts = parts.map(|(verb, names)| format!("{verb} {}", named(names)));
+    listed("Repairs", &parts.collect::<Vec<_>>())
+}
+
+fn brief_removals(plan: &RecoveryPlan) -> Option<PlanLine> {
+    let mut stale = 0;
+    let mut uploaded = 0;
+    let mut expired = 0;
+    let mut oldest = 0;
+    let mut replicas = 0;
+    let mut expiring = Vec::new();
+    let is_kafkas = |log: &&PartitionPlan| !log.is_outside();
+    for log in changed_partitions(plan).into_iter().map(|changed| changed.1).filter(is_kafkas) {
+        if let Verdict::Delete(deletion) = &log.verdict {
+            match deletion.cost {
+                // It has a line of its own.
+                _ if log.is_compaction() => {}
+                DeletionCost::Leftover(_) => stale += 1,
+                DeletionCost::Uploaded => uploaded += deletion.deleted_segments,
+                DeletionCost::PastRetention => {
+                    expired += deletion.deleted_segments;
+                    expiring.push(log.dir_name.as_str());
+                }
+                DeletionCost::Records => oldest += deletion.deleted_segments,
+                DeletionCost::Stray => replicas += 1,
+            }
+        }
+    }
+    let counted = [
+        (uploaded, "uploaded segment", "uploaded segments"),
+        (oldest, "oldest segment", "oldest segments"),
+        (replicas, "replica", "replicas"),
+    ];
+    let counted = counted.into_iter().filter(|count| count.0 > 0);
+    let counted = counted.map(|(count, one, many)| plural(count, one, many));
+    let stale = (stale > 0).then(|| format!("stale files of {}", partition_count(stale)));
+    let expired = (expired > 0).then(|| {
+        let segments = plural(expired, "expired segment", "expired segments");
+        format!("{segments} of {}", named(&expiring))
+    });
+    let parts: Vec<_> = stale.into_iter().chain(expired).chain(counted).collect();
+    listed("Removes", &parts)
+}
+
+/// Names the partitions, or counts them if their names would fill a line.
+fn named(names: &[&str]) -> String {
+    let text = names_text(names);
+    if names.len() > 1 && text.len() > MAX_NAMES_LEN { partition_count(names.len()) } else { text }
+}
+
+fn listed(label: &'static str, parts: &[String]) -> Option<PlanLine> {
+    (!parts.is_empty()).then(|| line(label, Tone::Plain, sentence(&parts.join(", "))))
+}
+
+pub(crate) fn brief_backup(plan: &RecoveryPlan, room: &[BackupFit]) -> Option<PlanLine> {
+    let full = backup(plan, room)?;
+    let is_slow = plan.act == PlanKind::CleanUp && PlanSummary::of(plan).quarantine_bytes >= SLOW_BACKUP;
+    if !matches!(plan.way_back(room), WayBack::Kept(_)) || is_slow {
+        return Some(full);
+    }
+    Some(line(full.label, full.tone, "Kept, for an undo."))
+}
+
+/// A recovery always has this line, because a key changes it.
+fn brief_startup(plan: &RecoveryPlan, full: &PlanLine) -> Option<PlanLine> {
+    let text = match (plan.hand_over, reread_bytes(plan)) {
+        _ if full.tone != Tone::Plain => full.text.clone(),
+        _ if plan.act != PlanKind::Recover => return None,
+        (_, size @ 1..) => format!("Kafka rereads {}.", bytes(size)),
+        (HandOver::Clean, _) => "Kafka skips recovery.".to_owned(),
+        _ => full.text.clone(),
+    };
+    Some(line("Startup", full.tone, text))
+}
+
+/// Returns the whole review, every entry of the loss account, each partition, and every file operation.
+pub(in crate::present) fn details(
+    plan: &RecoveryPlan,
+    hash: &str,
+    loss: &LossAccount,
+    room: &[BackupFit],
+    context: &ReviewContext<'_>,
+) -> Vec<PlanLine> {
+    let remains = remaining(plan);
+    let mut entries = account::detail_lines(loss);
+    // The only loss of its cause is given once, with its own copies and groups.
+    let mut losses = loss_lines(plan, loss);
+    for cause in [LossCause::Plan, LossCause::AlreadyLost] {
+        let label = account::label(cause);
+        if loss.of_cause(cause).count() == 1
+            && let Some(short) = losses.iter_mut().find(|line| line.label == label)
+            && let Some(at) = entries.iter().position(|line| line.label == label)
+        {
+            *short = entries.remove(at);
+        }
+    }
+    let mut lines =
+        [losses, effect(plan), remains.clone(), Vec::from_iter(backup(plan, room)), next_startup(plan)].concat();
+    lines.push(line("", Tone::Plain, ""));
+    lines.extend(entries);
+    for (dir, log) in changed_partitions(plan) {
+        let place = format!("{} on {}", log.dir_name, dir_label(plan, &dir.path));
+        lines.push(line("Partition", Tone::Warn, place));
+        lines.extend(new_ends(log));
+        let steps = log.steps.iter().map(recovery::step);
+        lines.extend(steps.map(|text| line("", Tone::Plain, format!("  {text}"))));
+    }
+    for dir in &plan.log_dirs {
+        let operations = dir_operations(dir);
+        if !operations.is_empty() {
+            lines.push(line("Log dir", Tone::Warn, dir_label(plan, &dir.path)));
+        }
+        let operations = operations.into_iter();
+        lines.extend(operations.map(|text| line("", Tone::Plain, format!("  {text}"))));
+    }
+    let problems = plan.partitions().filter_map(remaining_problem);
+    lines.extend(problems.filter(|problem| !remains.contains(problem)));
+    if let Some(supervisor) = context.supervisor {
+        lines.push(line("Before", Tone::Plain, &supervisor.hold));
+        lines.push(line("After", Tone::Plain, &supervisor.release));
+    }
+    let node = context.node_id.map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
+    let identity = format!(
+        "{} for {node} on {}, Kafka {} ({})",
+        short_hash(hash),
+        context.host,
+        plan.kafka_version,
+        plan.version_source
+    );
+    lines.push(line("Plan", Tone::Plain, identity));
+    lines
+}
+
+/// Describes the new ends of a partition.
+fn new_ends(log: &PartitionPlan) -> Vec<PlanLine> {
+    let mut lines = Vec::new();
+    if let Verdict::Delete(deletion) = &log.verdict {
+        let freed = bytes(deletion.freed);
+        let what = if log.is_compaction() { "overwritten records".to_owned() } else { deletion.cost.label() };
+        let text = format!("Frees {freed} ({what}).");
+        lines.push(line("", Tone::Plain, text));
+        if deletion.deleted_segments > 0
+            && let Some(start) = log.log_start_offset
+        {
+            let text = format!("The log start offset becomes {}.", text::offset(start));
+            lines.push(line("", Tone::Plain, text));
+        }
+    } else if let Some(end) = log.log_end_offset
+        && shortens(log)
+    {
+        let text = format!("The log end offset will be {}.", text::offset(end));
+        lines.push(line("", Tone::Plain, text));
+    }
+    lines
+}
+
+/// Lists the changes to a log dir's own files.
+fn dir_operations(dir: &LogDirPlan) -> Vec<String> {
+    let fixes = dir.mends.iter();
+    let fixes = fixes.map(|fix| format!("{} ({})", recovery::repair(fix), fix.reason()));
+    let mut operations: Vec<_> = fixes.collect();
+    if let Some(undo) = &dir.undo {
+        let steps = undo.checkpoints.iter().chain(&undo.marker);
+        operations.extend(steps.chain(&undo.late).map(recovery::step));
+    }
+    let lowers = dir.lowered.as_ref().is_some_and(|lowered| {
+        lowered.recovery_points.is_some() || lowered.high_watermarks.is_some() || lowered.cleaner_offsets.is_some()
+    });
+    let others = [
+        (dir.empties_marker() && !dir.removes_marker, "empty the clean shutdown marker"),
+        (dir.removes_marker, "delete the clean shutdown marker"),
+        (lowers, "lower the checkpointed offsets"),
+        (dir.log_starts.is_some(), "update the log start offsets"),
+        (dir.recovery_points.is_some(), "update the recovery points"),
+        (dir.hand_over == HandOver::Clean, "write the clean shutdown marker"),
+    ];
+    let others = others.into_iter().filter(|(happens, _)| *happens);
+    operations.extend(others.map(|(_, text)| text.to_owned()));
+    operations
+}

@@ -1,26 +1,35 @@
-//! Why retention does not do what its settings suggest, and the steps that change it.
+//! Why retention or compaction does not do what its settings suggest, and the steps that change it.
+//!
+//! For a compacted partition, this says why it is large and what shrinks it.
 
 use std::fmt::Write as _;
 
-use super::compaction::CompactedLog;
-use super::limit_text::time_limit_text;
-use super::{day, roll_time, span};
-use crate::cluster::SettingsTable;
-use crate::plan::cleanup::{CleanerObstacle, DeleteDelay};
-use crate::plan::retention::compacted_size::{CompactedSize, advised_compaction_lag};
+use super::settings::{size_limit_text, time_limit_text};
+use super::{day, policy, roll_time, span};
+use crate::metadata::SettingsTable;
+use crate::plan::cleanup::{CleanerObstacle, DeleteDelay, RowName};
+use crate::plan::retention::compacted_size::{
+    CauseShare, CompactedPart, CompactedSize, IgnoredLimits, KeyBytes, PartBytes, SizeCause, advised_compaction_lag,
+};
+use crate::plan::retention::host::smaller_segment_bytes;
 use crate::plan::retention::surprise::{LateWrite, Surprise};
-use crate::plan::retention::{HostRetention, LogRetention, RetainedLog};
+use crate::plan::retention::{HostRetention, LogRetention, RetainedLog, is_internal};
 use crate::plan::{AdminRequest, RecordsTo};
-use crate::present::cleanup::live::cleaner_obstacle_text;
+use crate::present::cleanup::list::cleaner_obstacle_text;
 use crate::present::text;
 use crate::terms::{CommandLine, GlobalOptions, Offset, Timestamp, shell};
 
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;
 
+/// The glyphs of the three sections of a bar.
+pub(crate) const GLYPHS: [char; 3] = ['█', '▒', '░'];
+
+const TOMBSTONES: &str = "A tombstone stays for delete.retention.ms, and then until the cleaner's next run.";
+
 /// The cause of an unexpected verdict on a partition or of its size, with its steps in the order in which they are taken.
 #[derive(Debug, Clone)]
-pub(crate) struct Advice {
+pub(crate) struct RetentionAdvice {
     /// The name of the cause in JSON.
     pub(crate) name: &'static str,
     /// The bytes that the cause keeps, if it is about the size.
@@ -28,54 +37,10 @@ pub(crate) struct Advice {
     /// Whether a healthy partition usually has this cause.
     pub(crate) is_routine: bool,
     pub(crate) cause: String,
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<AdviceStep>,
 }
 
-/// One step that removes a cause.
-#[derive(Debug, Clone)]
-pub(crate) struct Step {
-    pub(crate) text: String,
-    pub(crate) change: Change,
-}
-
-/// The means of a step.
-#[derive(Debug, Clone)]
-pub(crate) enum Change {
-    /// krescue plans the change.
-    Plan(AdminRequest),
-    /// Kafka's own tool sets a config for good. krescue would remind the operator to restore it.
-    Setting { topic: String, assignment: String },
-    /// Another command of krescue takes the step.
-    Command(CommandLine),
-    /// The step has no command.
-    Manual,
-}
-
-impl Step {
-    pub(super) fn manual(text: impl Into<String>) -> Self {
-        Self { text: text.into(), change: Change::Manual }
-    }
-
-    pub(super) fn running(text: &str, line: CommandLine) -> Self {
-        Self { text: text.to_owned(), change: Change::Command(line) }
-    }
-
-    /// Returns the command. `options` is the program with its global options, and `client` has the options of Kafka's tools.
-    pub(crate) fn command(&self, options: &GlobalOptions, client: &str) -> Option<String> {
-        match &self.change {
-            Change::Plan(request) => Some(request.command_line().with(options).to_string()),
-            Change::Setting { topic, assignment } => Some(format!(
-                "kafka-configs.sh {client} --alter {} --add-config {}",
-                shell::quote_option("--topic", topic),
-                shell::quote(assignment)
-            )),
-            Change::Command(line) => Some(line.clone().with(options).to_string()),
-            Change::Manual => None,
-        }
-    }
-}
-
-impl Advice {
+impl RetentionAdvice {
     /// Returns the advice on a partition that was judged by its own limits, if its verdicts need one.
     pub(crate) fn of(
         log: &RetainedLog,
@@ -96,7 +61,7 @@ impl Advice {
             }
             Surprise::ActiveSegment => {
                 let (cause, roll) = active_segment(log, judged, now);
-                (cause, [with_room_for_copy(log, Vec::from_iter(roll)).into_iter().next(), None])
+                (cause, [with_space_for_copy(log, Vec::from_iter(roll)).into_iter().next(), None])
             }
         };
         Some(Self {
@@ -135,7 +100,51 @@ impl Advice {
     }
 }
 
-fn old_timestamps(log: &RetainedLog, write: LateWrite, now: Timestamp) -> Option<(String, Step)> {
+/// One step that removes a cause.
+#[derive(Debug, Clone)]
+pub(crate) struct AdviceStep {
+    pub(crate) text: String,
+    pub(crate) change: AdviceChange,
+}
+
+impl AdviceStep {
+    fn manual(text: impl Into<String>) -> Self {
+        Self { text: text.into(), change: AdviceChange::Manual }
+    }
+
+    fn running(text: &str, line: CommandLine) -> Self {
+        Self { text: text.to_owned(), change: AdviceChange::Command(line) }
+    }
+
+    /// Returns the command. `options` is the program with its global options, and `client` has the options of Kafka's tools.
+    pub(crate) fn command(&self, options: &GlobalOptions, client: &str) -> Option<String> {
+        match &self.change {
+            AdviceChange::Plan(request) => Some(request.command_line().with(options).to_string()),
+            AdviceChange::Setting { topic, assignment } => Some(format!(
+                "kafka-configs.sh {client} --alter {} --add-config {}",
+                shell::quote_option("--topic", topic),
+                shell::quote(assignment)
+            )),
+            AdviceChange::Command(line) => Some(line.clone().with(options).to_string()),
+            AdviceChange::Manual => None,
+        }
+    }
+}
+
+/// The means of a step.
+#[derive(Debug, Clone)]
+pub(crate) enum AdviceChange {
+    /// krescue plans the change.
+    Plan(AdminRequest),
+    /// Kafka's own tool sets a config for good. krescue would remind the operator to restore it.
+    Setting { topic: String, assignment: String },
+    /// Another command of krescue takes the step.
+    Command(CommandLine),
+    /// The step has no command.
+    Manual,
+}
+
+fn old_timestamps(log: &RetainedLog, write: LateWrite, now: Timestamp) -> Option<(String, AdviceStep)> {
     let segment = log.facts.segments.get(write.segment)?;
     let cause = format!(
         "New records have old timestamps: segment {} was written {}, but its newest record is dated {}. Kafka counts \
@@ -148,9 +157,9 @@ fn old_timestamps(log: &RetainedLog, write: LateWrite, now: Timestamp) -> Option
     let needed = delay.saturating_add(log.limits.retention_ms);
     let unit = if needed > DAY_MS { DAY_MS } else { HOUR_MS };
     let limit = needed.saturating_add(unit - 1) / unit * unit;
-    let step = Step {
+    let step = AdviceStep {
         text: format!("To keep them, raise retention.ms to {}.", span(Some(limit))),
-        change: Change::Plan(AdminRequest::Configs {
+        change: AdviceChange::Plan(AdminRequest::Configs {
             topic: log.facts.topic_partition.topic.clone(),
             set: vec![("retention.ms".to_owned(), limit.to_string())],
             reset: Vec::new(),
@@ -173,10 +182,10 @@ fn future_timestamp(log: &RetainedLog, index: usize) -> Option<String> {
     Some(cause)
 }
 
-fn delete_obstacle(log: &RetainedLog, before: Offset) -> Step {
-    Step {
+fn delete_obstacle(log: &RetainedLog, before: Offset) -> AdviceStep {
+    AdviceStep {
         text: format!("To unblock retention, delete the records before offset {}.", text::offset(before)),
-        change: Change::Plan(AdminRequest::DeleteRecords {
+        change: AdviceChange::Plan(AdminRequest::DeleteRecords {
             partition: log.facts.topic_partition.clone(),
             to: RecordsTo::Offset(before),
         }),
@@ -184,19 +193,19 @@ fn delete_obstacle(log: &RetainedLog, before: Offset) -> Step {
 }
 
 /// Returns the step that makes the broker stamp new records, unless it does so already.
-fn broker_time(log: &RetainedLog, settings: &SettingsTable) -> Option<Step> {
+fn broker_time(log: &RetainedLog, settings: &SettingsTable) -> Option<AdviceStep> {
     let topic = &log.facts.topic_partition.topic;
     let assignment = "message.timestamp.type=LogAppendTime".to_owned();
-    (!settings.uses_broker_time(topic)).then(|| Step {
+    (!settings.uses_broker_time(topic)).then(|| AdviceStep {
         text: format!(
             "To prevent it, set {assignment}. New records then get the broker's time, which consumers see too."
         ),
-        change: Change::Setting { topic: topic.clone(), assignment },
+        change: AdviceChange::Setting { topic: topic.clone(), assignment },
     })
 }
 
 /// Returns how much is in the active segment, and the step that rolls it if its age is known.
-pub(super) fn active_segment(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> (String, Option<Step>) {
+fn active_segment(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> (String, Option<AdviceStep>) {
     let active = log.facts.segments.last().map_or(0, |segment| segment.bytes);
     let share = match log.facts.bytes() - active {
         0 => "All data".to_owned(),
@@ -207,7 +216,7 @@ pub(super) fn active_segment(log: &RetainedLog, judged: &LogRetention, now: Time
     let Some(rolls_at) = judged.active_rolls_at else {
         return (cause, None);
     };
-    let append = |when: &str| Some(Step::manual(format!("To roll it, write a record to the partition{when}.")));
+    let append = |when: &str| Some(AdviceStep::manual(format!("To roll it, write a record to the partition{when}.")));
     if rolls_at <= now {
         cause.push_str(" The segment is old enough to roll, but that takes a new record.");
         return (cause, append(""));
@@ -221,13 +230,13 @@ pub(super) fn active_segment(log: &RetainedLog, judged: &LogRetention, now: Time
 }
 
 /// Returns `steps` that make the cleaner run, after the setting that its copy needs. Without room, it returns a warning.
-pub(super) fn with_room_for_copy(log: &RetainedLog, mut steps: Vec<Step>) -> Vec<Step> {
+fn with_space_for_copy(log: &RetainedLog, mut steps: Vec<AdviceStep>) -> Vec<AdviceStep> {
     // A topic that fills its volume has its settings in an advice of its own.
     if log.limits.evidence.cleaner_change.is_some() && log.limits.evidence.missing_without_delay == 0 {
-        steps.retain(|step| !matches!(step.change, Change::Setting { .. }));
+        steps.retain(|step| !matches!(step.change, AdviceChange::Setting { .. }));
     }
     if log.limits.evidence.missing_for_copy == 0
-        || !steps.iter().any(|step| matches!(step.change, Change::Setting { .. }))
+        || !steps.iter().any(|step| matches!(step.change, AdviceChange::Setting { .. }))
     {
         return steps;
     }
@@ -235,27 +244,274 @@ pub(super) fn with_room_for_copy(log: &RetainedLog, mut steps: Vec<Step>) -> Vec
     let missing = log.limits.evidence.missing_without_delay;
     if missing > 0 {
         let obstacle = CleanerObstacle::NoRoom { topic, missing, delay: DeleteDelay::Zero };
-        return vec![Step::manual(cleaner_obstacle_text(&obstacle))];
+        return vec![AdviceStep::manual(cleaner_obstacle_text(&obstacle))];
     }
-    let first = Step {
+    let first = AdviceStep {
         text: "First set file.delete.delay.ms=0, or the log cleaner's copy may fill the volume. Keep it until the cleaner \
                has finished."
             .to_owned(),
-        change: Change::Setting { topic, assignment: "file.delete.delay.ms=0".to_owned() },
+        change: AdviceChange::Setting { topic, assignment: "file.delete.delay.ms=0".to_owned() },
     };
     [first].into_iter().chain(steps).collect()
 }
 
 /// Returns the step that lowers `max.compaction.lag.ms`. `effect` begins a sentence that ends with "is older than" and the lag.
-pub(super) fn smaller_lag(log: &RetainedLog, effect: &str) -> Step {
+fn smaller_lag(log: &RetainedLog, effect: &str) -> AdviceStep {
     let lag = advised_compaction_lag(&log.limits);
     let assignment = format!("max.compaction.lag.ms={lag}");
-    Step {
+    AdviceStep {
         text: format!(
             "To compact sooner, set {assignment}. {effect} is older than {}. Each replica needs room for a copy of its \
              live records.",
             time_limit_text(lag)
         ),
-        change: Change::Setting { topic: log.facts.topic_partition.topic.clone(), assignment },
+        change: AdviceChange::Setting { topic: log.facts.topic_partition.topic.clone(), assignment },
     }
+}
+
+/// One section of a bar.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct BarSection {
+    pub(crate) name: &'static str,
+    pub(crate) bytes: u64,
+}
+
+impl BarSection {
+    pub(crate) fn label(self) -> String {
+        format!("{} {}", text::bytes(self.bytes), self.name)
+    }
+}
+
+/// Returns the cleaned, the dirty and the active part.
+pub(crate) fn part_sections(parts: PartBytes) -> [BarSection; 3] {
+    CompactedPart::ALL.map(|part| {
+        let name = match part {
+            CompactedPart::Cleaned => "cleaned",
+            CompactedPart::Dirty => "dirty",
+            CompactedPart::Active => "active",
+        };
+        BarSection { name, bytes: parts.get(part) }
+    })
+}
+
+/// Returns the live, the overwritten and the deleted records.
+pub(crate) fn key_sections(keys: KeyBytes) -> [BarSection; 3] {
+    [("live", keys.live), ("overwritten", keys.overwritten), ("deleted", keys.deleted)]
+        .map(|(name, bytes)| BarSection { name, bytes })
+}
+
+/// Returns how much compaction could free, and how much the three sections leave out if that is 1% or more.
+pub(crate) fn keys_summary(keys: KeyBytes) -> String {
+    let percent = |bytes| text::percent(bytes, keys.all()).unwrap_or(0);
+    let mut summary = match keys.removable() {
+        0 => "No overwritten or deleted record was found.".to_owned(),
+        bytes => format!("Compaction could free about {} ({}%).", text::bytes(bytes), percent(bytes)),
+    };
+    if keys.deleted > keys.live + keys.overwritten {
+        let _ = write!(summary, " {TOMBSTONES}");
+    }
+    if percent(keys.other) > 0 {
+        let size = text::bytes(keys.other);
+        let _ =
+            write!(summary, " {size} is not counted, such as transaction markers and all after an open transaction.");
+    }
+    summary
+}
+
+/// A compacted partition with everything that its explanation needs.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct CompactedLog<'a> {
+    pub(crate) host: &'a HostRetention,
+    pub(crate) log: &'a RetainedLog,
+    pub(crate) judged: &'a LogRetention,
+    pub(crate) size: &'a CompactedSize,
+}
+
+impl CompactedLog<'_> {
+    /// Returns the causes, the most important first. A limit that Kafka ignores comes last.
+    pub(crate) fn causes(&self) -> Vec<RetentionAdvice> {
+        let causes = self.size.causes.iter().map(|share| self.advice(share));
+        fills_volume(self.log).into_iter().chain(causes).chain(ignored_limits(self.log)).collect()
+    }
+
+    fn advice(&self, share: &CauseShare) -> RetentionAdvice {
+        let size = text::bytes(share.bytes);
+        let (mut cause, steps) = match share.cause {
+            SizeCause::NewKeys => self.new_keys(&size),
+            SizeCause::Cleaned => {
+                let cause = format!("The log cleaner has already compacted {size}.");
+                (
+                    cause,
+                    vec![AdviceStep::manual("That part shrinks only when newer records overwrite or delete its keys.")],
+                )
+            }
+            SizeCause::ActiveSegment => self.active_segment(share.bytes),
+            SizeCause::BelowDirtyRatio => self.below_dirty_ratio(&size),
+            SizeCause::Due => (format!("{size} is due for compaction."), vec![self.wait_for_cleaner()]),
+            SizeCause::PassedOver => (
+                format!("The log cleaner has skipped {size} that is due for compaction."),
+                vec![AdviceStep::manual(
+                    "Search log-cleaner.log for its error. It tries again after a restart of the broker.",
+                )],
+            ),
+            SizeCause::CompactionLag => {
+                let lag = time_limit_text(self.log.limits.min_compaction_lag_ms);
+                let cause = format!("{size} is too new to be compacted, because min.compaction.lag.ms is {lag}.");
+                (
+                    cause,
+                    vec![AdviceStep::manual(
+                        "Wait, or lower that setting if no consumer needs every value for so long.",
+                    )],
+                )
+            }
+            SizeCause::HighWatermark => (
+                format!("The log cleaner stops at the high watermark, so it cannot compact {size}."),
+                vec![AdviceStep::running("Find the replica that lags.", CommandLine::replicas().build())],
+            ),
+            SizeCause::OpenTransaction => self.open_transaction(&size),
+            SizeCause::CleanerOff => (
+                format!("The log cleaner is disabled, so {size} is not compacted."),
+                vec![AdviceStep::manual(
+                    "Stop the broker, and set log.cleaner.enable=true in server.properties. Before the start, preflight \
+                     checks the room for the cleaner's copy.",
+                )],
+            ),
+            SizeCause::CleanerDied => (
+                format!("A log cleaner thread has died, so {size} may never be compacted."),
+                vec![AdviceStep::running(
+                    "Restart the broker when it is safe to stop.",
+                    CommandLine::preflight().stop().build(),
+                )],
+            ),
+            SizeCause::CleanerGaveUp => (
+                format!("The log cleaner has given up on this partition, so {size} is not compacted."),
+                vec![AdviceStep::running(
+                    "Stop the broker, repair any corrupt batch, and start it again.",
+                    CommandLine::salvage().partition(&self.log.facts.topic_partition).build(),
+                )],
+            ),
+        };
+        if share.has_small_records() {
+            cause.push_str(" These records are small, so they may be tombstones that free much more.");
+        }
+        RetentionAdvice {
+            name: share.cause.name(),
+            bytes: Some(share.bytes),
+            is_routine: share.cause.is_routine() && !share.has_small_records(),
+            cause,
+            steps: with_space_for_copy(self.log, steps),
+        }
+    }
+
+    fn topic(&self) -> &str {
+        &self.log.facts.topic_partition.topic
+    }
+
+    fn new_keys(&self, size: &str) -> (String, Vec<AdviceStep>) {
+        let mut cause = format!("Most records have a key of their own, so compaction leaves {size}.");
+        let kept = self.log.limits.evidence.kept.filter(|kept| kept.has_mostly_new_keys());
+        if let Some(share) = kept.and_then(|kept| kept.of_offsets) {
+            let _ = write!(cause, " The cleaned part still holds about {:.0}% of its offsets.", share * 100.0);
+        }
+        let step = if is_internal(self.topic()) {
+            "Nothing shrinks live keys without loss. Enlarge the volume, or move the partition."
+        } else if self.log.limits.deletes() {
+            "Nothing shrinks live keys without loss. Enlarge the volume, move the partition, or lower its retention."
+        } else {
+            "Nothing shrinks live keys without loss. Enlarge the volume, move the partition, or let old keys expire with \
+             cleanup.policy=compact,delete."
+        };
+        (
+            cause,
+            vec![AdviceStep::manual(step), AdviceStep::manual(format!("They may be tombstones, too. {TOMBSTONES}"))],
+        )
+    }
+
+    fn active_segment(&self, bytes: u64) -> (String, Vec<AdviceStep>) {
+        let (cause, roll) = active_segment(self.log, self.judged, self.host.now);
+        // The active segments of Kafka's own topics matter only once they are large.
+        let roll = if is_internal(self.topic()) { None } else { roll };
+        let smaller = smaller_segment_bytes(bytes, self.log.config.min_segment_bytes).map(|smaller| {
+            let size = size_limit_text(i64::try_from(smaller).unwrap_or(i64::MAX));
+            AdviceStep {
+                text: format!("To keep at most {size} there, set segment.bytes={smaller}."),
+                change: AdviceChange::Setting {
+                    topic: self.topic().to_owned(),
+                    assignment: format!("segment.bytes={smaller}"),
+                },
+            }
+        });
+        (cause, smaller.into_iter().chain(roll).collect())
+    }
+
+    fn below_dirty_ratio(&self, size: &str) -> (String, Vec<AdviceStep>) {
+        let limits = &self.log.limits;
+        let cause = format!(
+            "The log cleaner leaves {size} dirty until the dirty ratio ({:.2}) exceeds min.cleanable.dirty.ratio ({:.2}).",
+            self.judged.dirty.map_or(0.0, |dirty| dirty.ratio),
+            limits.min_cleanable_dirty_ratio,
+        );
+        if limits.max_compaction_lag_ms <= advised_compaction_lag(limits) {
+            let lag = time_limit_text(limits.max_compaction_lag_ms);
+            let wait = format!("Wait. The cleaner also runs once a dirty record is {lag} old (max.compaction.lag.ms).");
+            return (cause, vec![AdviceStep::manual(wait)]);
+        }
+        (cause, vec![smaller_lag(self.log, "The cleaner then runs once a dirty record")])
+    }
+
+    fn wait_for_cleaner(&self) -> AdviceStep {
+        if self.host.is_served {
+            return AdviceStep::manual("Wait for the log cleaner. It needs free space for its copy of the segments.");
+        }
+        let facts = &self.log.facts;
+        let row = RowName::Compact(facts.topic_partition.to_string()).to_string();
+        AdviceStep::running(
+            "Start the broker. If its log cleaner has no room for a copy of the segments, compact them first.",
+            CommandLine::cleanup().select(row).on(&facts.log_dir).build(),
+        )
+    }
+
+    fn open_transaction(&self, size: &str) -> (String, Vec<AdviceStep>) {
+        let facts = &self.log.facts;
+        let cause = format!("An open transaction keeps the log cleaner from compacting {size}.");
+        let abort = facts.open_transaction.map(|open| {
+            let line = CommandLine::transactions().abort(&facts.topic_partition).start_offset(open.first_offset.0);
+            AdviceStep::running("If it hangs, abort it. krescue checks that with its coordinator first.", line.build())
+        });
+        (cause, abort.into_iter().collect())
+    }
+}
+
+/// Returns the settings that the route sets too, if the topic is going to fill its volume.
+fn fills_volume(log: &RetainedLog) -> Option<RetentionAdvice> {
+    let evidence = log.limits.evidence;
+    if evidence.missing_without_delay != 0 {
+        return None;
+    }
+    let assignments = evidence.cleaner_change?.assignments();
+    let step = AdviceStep {
+        text: format!("Set {}. Each key keeps its newest value.", assignments.join(", ")),
+        change: AdviceChange::Setting {
+            topic: log.facts.topic_partition.topic.clone(),
+            assignment: assignments.join(","),
+        },
+    };
+    let cause = "At the current rate, this topic and the log cleaner's copy of it will fill the volume.".to_owned();
+    Some(RetentionAdvice { name: "fills_volume", bytes: None, is_routine: false, cause, steps: vec![step] })
+}
+
+fn ignored_limits(log: &RetainedLog) -> Option<RetentionAdvice> {
+    let names = IgnoredLimits::of_topic(log).names();
+    if names.is_empty() {
+        return None;
+    }
+    let cause = format!(
+        "Kafka ignores this topic's {}, because its cleanup.policy is {}.",
+        names.join(" and "),
+        policy(log.limits.policy)
+    );
+    let step =
+        "Limits apply with cleanup.policy=compact,delete. Kafka then also deletes old keys that have no newer value.";
+    let steps = if is_internal(&log.facts.topic_partition.topic) { Vec::new() } else { vec![AdviceStep::manual(step)] };
+    Some(RetentionAdvice { name: "ignored_limit", bytes: None, is_routine: false, cause, steps })
 }

@@ -2,12 +2,12 @@
 
 use std::ops::AddAssign;
 
-use crate::plan::retention::{Amount, LogRetention, RetainedLog, RetentionReason, RetentionVerdict};
+use crate::plan::retention::{LogRetention, RetainedLog, RetentionReason, RetentionVerdict, SegmentAmount};
 
 /// What the map shows for a segment. Each segment has exactly one fate. Of those that retention gives, the most urgent sorts
 /// first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Fate {
+pub(crate) enum SegmentFate {
     /// The next retention check deletes the segment.
     Delete,
     /// The segment expires within 24 hours.
@@ -29,7 +29,7 @@ pub(crate) enum Fate {
     PlanCut,
 }
 
-impl Fate {
+impl SegmentFate {
     pub(crate) const ALL: [Self; 10] = [
         Self::Delete,
         Self::Soon,
@@ -65,27 +65,27 @@ impl Fate {
 
 /// The number of segments and the bytes of their `.log` files, by fate.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Tally {
-    amounts: [Amount; Fate::ALL.len()],
+pub(crate) struct FateTally {
+    amounts: [SegmentAmount; SegmentFate::ALL.len()],
     /// The partitions with a retention setting that is unknown.
     pub(crate) unknown_partitions: u64,
     /// The bytes to delete from partitions that lose no record, because those segments are before the log start offset.
     pub(crate) before_log_start: u64,
 }
 
-impl Tally {
+impl FateTally {
     pub(crate) fn of(log: &RetainedLog, judged: &LogRetention) -> Self {
         let mut tally = Self { unknown_partitions: u64::from(!log.limits.evidence.is_sufficient()), ..Self::default() };
         for (index, segment) in log.facts.segments.iter().enumerate() {
-            tally.add(Fate::of(judged, index), Amount { segments: 1, bytes: segment.bytes });
+            tally.add(SegmentFate::of(judged, index), SegmentAmount { segments: 1, bytes: segment.bytes });
         }
         if judged.log_start_offset <= log.facts.log_start_offset {
-            tally.before_log_start = tally.get(Fate::Delete).bytes;
+            tally.before_log_start = tally.get(SegmentFate::Delete).bytes;
         }
         tally
     }
 
-    pub(crate) fn add(&mut self, fate: Fate, more: Amount) {
+    pub(crate) fn add(&mut self, fate: SegmentFate, more: SegmentAmount) {
         if let Some(amount) = self.amounts.get_mut(fate as usize) {
             *amount += more;
         }
@@ -93,15 +93,15 @@ impl Tally {
 
     /// Returns the bytes of the records that retention deletes now. The verdict counts the same bytes.
     pub(crate) fn expired(&self) -> u64 {
-        self.get(Fate::Delete).bytes - self.before_log_start
+        self.get(SegmentFate::Delete).bytes - self.before_log_start
     }
 
-    pub(crate) fn get(&self, fate: Fate) -> Amount {
+    pub(crate) fn get(&self, fate: SegmentFate) -> SegmentAmount {
         self.amounts.get(fate as usize).copied().unwrap_or_default()
     }
 
-    pub(crate) fn all(&self) -> Amount {
-        let mut all = Amount::default();
+    pub(crate) fn all(&self) -> SegmentAmount {
+        let mut all = SegmentAmount::default();
         for amount in self.amounts {
             all += amount;
         }
@@ -111,11 +111,17 @@ impl Tally {
     /// Returns the key by which rows are ranked, highest first.
     pub(crate) fn urgency(&self) -> [u64; 5] {
         let bytes = |fate| self.get(fate).bytes;
-        [bytes(Fate::Delete), bytes(Fate::Blocked), bytes(Fate::Unknown), bytes(Fate::Soon), self.all().bytes]
+        [
+            bytes(SegmentFate::Delete),
+            bytes(SegmentFate::Blocked),
+            bytes(SegmentFate::Unknown),
+            bytes(SegmentFate::Soon),
+            self.all().bytes,
+        ]
     }
 }
 
-impl AddAssign<&Self> for Tally {
+impl AddAssign<&Self> for FateTally {
     fn add_assign(&mut self, other: &Self) {
         for (amount, other) in self.amounts.iter_mut().zip(other.amounts) {
             *amount += other;
@@ -125,7 +131,7 @@ impl AddAssign<&Self> for Tally {
     }
 }
 
-impl std::iter::Sum for Tally {
+impl std::iter::Sum for FateTally {
     fn sum<I: Iterator<Item = Self>>(parts: I) -> Self {
         let mut sum = Self::default();
         parts.for_each(|part| sum += &part);
@@ -134,17 +140,17 @@ impl std::iter::Sum for Tally {
 }
 
 /// Returns the name of a fate in the legend.
-pub(crate) fn fate_label(fate: Fate) -> &'static str {
+pub(crate) fn fate_label(fate: SegmentFate) -> &'static str {
     match fate {
-        Fate::Delete => "delete now",
-        Fate::Soon => "within 24 h",
-        Fate::Blocked => "blocked",
-        Fate::Unknown => "unknown",
-        Fate::Compact => "compact",
-        Fate::Keep => "keep",
-        Fate::Active => "active",
-        Fate::Damaged => "damaged",
-        Fate::StartCut => "delete at start",
-        Fate::PlanCut => "delete by plan",
+        SegmentFate::Delete => "delete now",
+        SegmentFate::Soon => "within 24 h",
+        SegmentFate::Blocked => "blocked",
+        SegmentFate::Unknown => "unknown",
+        SegmentFate::Compact => "compact",
+        SegmentFate::Keep => "keep",
+        SegmentFate::Active => "active",
+        SegmentFate::Damaged => "damaged",
+        SegmentFate::StartCut => "delete at start",
+        SegmentFate::PlanCut => "delete by plan",
     }
 }

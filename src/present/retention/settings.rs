@@ -3,10 +3,9 @@
 use std::fmt::Write as _;
 
 use super::UNKNOWN;
-use crate::cluster::{CleanupPolicy, EffectiveSetting, LeveledValue, LogConfigValue};
+use crate::metadata::{CleanupPolicy, EffectiveSetting, LeveledValue, LogConfigValue};
 use crate::plan::retention::compacted_size::IgnoredLimits;
 use crate::plan::retention::{FactSources, HighWatermark, PolicyEvidence, RetainedLog, RetentionLimits, TopicBudget};
-use crate::present::retention::limit_text::time_limit_text;
 use crate::present::text;
 use crate::terms::Timestamp;
 
@@ -177,4 +176,38 @@ pub(crate) fn setting_origin(of: &EffectiveSetting) -> String {
 /// Returns the level that set a value.
 pub(crate) fn source<T>(value: &LogConfigValue<T>) -> String {
     value.source.to_string()
+}
+
+/// Formats a retention time exactly, so that parsing it gives the same value.
+pub(crate) fn time_limit_text(ms: i64) -> String {
+    let units = [
+        (86_400_000, "day", "days"),
+        (3_600_000, "hour", "hours"),
+        (60_000, "minute", "minutes"),
+        (1000, "second", "seconds"),
+    ];
+    let Ok(ms) = u64::try_from(ms) else {
+        return "unlimited".to_owned();
+    };
+    match units.into_iter().find(|unit| ms > 0 && ms % unit.0 == 0) {
+        Some((unit, one, many)) => text::plural(ms / unit, one, many).replace(',', ""),
+        None => format!("{ms} ms"),
+    }
+}
+
+/// Formats a retention size exactly, so that parsing it gives the same value.
+pub(crate) fn size_limit_text(bytes: i64) -> String {
+    let units = [
+        (1 << 40, "TiB"),
+        (1 << 30, "GiB"),
+        (1_000_000_000, "GB"),
+        (1 << 20, "MiB"),
+        (1_000_000, "MB"),
+        (1 << 10, "KiB"),
+    ];
+    match units.into_iter().find(|unit| bytes > 0 && bytes % unit.0 == 0) {
+        Some((unit, name)) => format!("{} {name}", bytes / unit),
+        None if bytes < 0 => "unlimited".to_owned(),
+        None => format!("{bytes} B"),
+    }
 }

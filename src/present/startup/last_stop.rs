@@ -1,22 +1,31 @@
-//! Describes why a stopped broker stopped. Each text has its date, so it stays true however long it is on screen.
+//! Describes why a stopped broker stopped, and what could stop its next startup.
+//!
+//! Each text about the last stop has its date, so it stays true however long it is on screen. A failure of systemd
+//! itself comes with the step that ends it. Of the things that could kill a starting broker, the most likely is first.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use jiff::tz::TimeZone;
 
 use super::remedy::remedy;
-use crate::check::last_stop::FailureSeries;
-pub(crate) use crate::check::last_stop::LastStop;
+use crate::check::facts::FailureSeries;
 use crate::log::{FindingCode, Severity};
-use crate::observe::server_log::{CauseKind, LastRun, RunEnd};
-use crate::observe::{TimedPhase, UnitTimeout};
+use crate::observe::server_log::{ErrorCauseKind, LastRun, ProcessEnd, StartupEnd};
+use crate::observe::{DependencyFault, StartupAttempt, StartupHistory, TimedPhase, UnitTimeout};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
-use crate::present::text::{bytes, date_time, sentence};
-use crate::terms::rights;
-use crate::terms::{CommandLine, Placeholder, Timestamp};
+use crate::present::text::{self, bytes, date_time, duration, sentence};
+use crate::terms::{CommandLine, Placeholder, Timestamp, rights, shell};
+
+pub(crate) use crate::check::facts::LastStop;
 
 /// The characters of Kafka's error that a verdict quotes.
 const MAX_BRIEF_CHARS: usize = 160;
+
+/// The shortest timeout of systemd that is advised, in seconds.
+const MIN_TIMEOUT_S: u64 = 600;
+
+/// Startups whose durations differ by at most this percentage were killed by the same limit.
+const TOLERANCE_PERCENT: i64 = 25;
 
 /// What krescue sees now of the cause of a failure.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,8 +51,8 @@ impl LastStop {
         let at = date_time(run.at, zone);
         let (outcome, event) = event(node, run, &at);
         let (whole, short) = match &run.end {
-            RunEnd::Error(cause) => (format!("{event}: {cause}"), format!("{event}: {}", root_of(cause))),
-            RunEnd::Signal(_) | RunEnd::Silent | RunEnd::Clean => (event.clone(), event),
+            ProcessEnd::Error(cause) => (format!("{event}: {cause}"), format!("{event}: {}", root_of(cause))),
+            ProcessEnd::Signal(_) | ProcessEnd::Silent | ProcessEnd::Clean => (event.clone(), event),
         };
         let earlier = run.earlier_error.as_ref().and(run.error());
         let earlier = earlier.map(|error| sentence(&format!("the run before it failed: {}", root_of(error))));
@@ -56,7 +65,7 @@ impl LastStop {
             kind: ProblemKind::LastStop,
             ..Problem::new(code(run), StartupEffect::Nothing, &text).severity(Severity::Warning).next(next)
         });
-        let is_error = matches!(run.end, RunEnd::Error(_));
+        let is_error = matches!(run.end, ProcessEnd::Error(_));
         let is_outdated = matches!(now, CauseNow::Outdated(_));
         Self {
             at: (!is_outdated).then(|| run.at.rfc3339()),
@@ -67,9 +76,9 @@ impl LastStop {
             problem,
             brief: (!is_outdated).then(|| format!("{}{more}", sentence(&short))),
             exception: match &run.end {
-                RunEnd::Error(cause) => innermost_exception(&root_of(cause))
+                ProcessEnd::Error(cause) => innermost_exception(&root_of(cause))
                     .map(|exception| format!("Kafka failed: {}", sentence(exception))),
-                RunEnd::Signal(_) | RunEnd::Silent | RunEnd::Clean => None,
+                ProcessEnd::Signal(_) | ProcessEnd::Silent | ProcessEnd::Clean => None,
             },
             is_cause_gone: *now == CauseNow::Gone || *now == CauseNow::NoFailure && run.failed_startups > 1,
             series: FailureSeries {
@@ -142,16 +151,16 @@ impl LastStop {
 /// Returns the JSON value and the description of how `run` ended.
 fn event(node: &str, run: &LastRun, at: &str) -> (&'static str, String) {
     match (&run.end, run.failed_startups > 0) {
-        (RunEnd::Error(_), true) => ("startup_failed", format!("the last startup failed at {at}")),
-        (RunEnd::Error(_), false) => ("crashed", format!("the {node} exited with an error at {at}")),
-        (RunEnd::Signal(signal), true) => ("startup_stopped", format!("{signal} ended the last startup at {at}")),
-        (RunEnd::Signal(signal), false) => ("stopped", format!("{signal} stopped the {node} at {at}")),
-        (RunEnd::Clean, _) => ("stopped", format!("the {node} shut down cleanly at {at}")),
-        (RunEnd::Silent, true) => (
+        (ProcessEnd::Error(_), true) => ("startup_failed", format!("the last startup failed at {at}")),
+        (ProcessEnd::Error(_), false) => ("crashed", format!("the {node} exited with an error at {at}")),
+        (ProcessEnd::Signal(signal), true) => ("startup_stopped", format!("{signal} ended the last startup at {at}")),
+        (ProcessEnd::Signal(signal), false) => ("stopped", format!("{signal} stopped the {node} at {at}")),
+        (ProcessEnd::Clean, _) => ("stopped", format!("the {node} shut down cleanly at {at}")),
+        (ProcessEnd::Silent, true) => (
             "startup_killed",
             format!("the last startup ended without a message at {at} or later, as if it was killed"),
         ),
-        (RunEnd::Silent, false) => {
+        (ProcessEnd::Silent, false) => {
             ("killed", format!("the {node} ended without a message at {at} or later, as if it was killed"))
         }
     }
@@ -200,12 +209,12 @@ fn code(run: &LastRun) -> FindingCode {
     let Some(cause) = run.error() else {
         return FindingCode::HostAdvice;
     };
-    match CauseKind::of(cause) {
-        CauseKind::Heap => FindingCode::HeapLimit,
-        CauseKind::OpenFiles => FindingCode::OpenFilesLimit,
-        CauseKind::MapCount => FindingCode::MapCountLimit,
-        CauseKind::Config => FindingCode::ConfigInvalid,
-        CauseKind::Port | CauseKind::AgentPort => FindingCode::PortInUse,
+    match ErrorCauseKind::of(cause) {
+        ErrorCauseKind::Heap => FindingCode::HeapLimit,
+        ErrorCauseKind::OpenFiles => FindingCode::OpenFilesLimit,
+        ErrorCauseKind::MapCount => FindingCode::MapCountLimit,
+        ErrorCauseKind::Config => FindingCode::ConfigInvalid,
+        ErrorCauseKind::Port | ErrorCauseKind::AgentPort => FindingCode::PortInUse,
         _ => FindingCode::HostAdvice,
     }
 }
@@ -216,7 +225,7 @@ fn next(run: &LastRun, source: &str) -> String {
             .to_owned();
     };
     // The usual remedy for these kinds is a repair that the preflight rules have not found.
-    let is_checked = matches!(CauseKind::of(cause), CauseKind::Files | CauseKind::Access);
+    let is_checked = matches!(ErrorCauseKind::of(cause), ErrorCauseKind::Files | ErrorCauseKind::Access);
     match remedy(cause) {
         Some(remedy) if !is_checked => sentence(remedy),
         _ => format!("Fix the cause of this error. The whole error is in {source}."),
@@ -228,4 +237,220 @@ fn next(run: &LastRun, source: &str) -> String {
 pub(crate) fn remedy_then_start(problem: &Problem, start: Option<&str>) -> String {
     let command = start.map_or_else(|| ".".to_owned(), |start| format!(": {start}"));
     format!("{} When that is done, start the broker{command}", problem.finding.next)
+}
+
+fn unit_warning(kind: ProblemKind, code: FindingCode, text: String) -> Problem {
+    let problem = Problem::new(code, StartupEffect::Nothing, text);
+    Problem { kind, ..problem.severity(Severity::Warning) }
+}
+
+fn fatal_unit_problem(text: String) -> Problem {
+    Problem { kind: ProblemKind::Unit, ..Problem::new(FindingCode::HostAdvice, StartupEffect::Exits, text) }
+}
+
+/// Reports a missing `EnvironmentFile=`. `provider` is a unit that may create it during the start.
+pub(crate) fn missing_environment_file(unit: &str, file: &Path, provider: Option<&str>) -> Problem {
+    let file = shell::quote(file);
+    let name = shell::quote(unit);
+    let text = format!("The EnvironmentFile {file} of {unit} does not exist.");
+    match provider {
+        Some(other) => unit_warning(ProblemKind::Other("systemd_environment"), FindingCode::HostAdvice, text)
+            .next(format!("Restore it, unless {other} creates it.")),
+        None => fatal_unit_problem(text)
+            .next(format!("Restore {file}, or remove it from the unit: systemctl edit --full {name}")),
+    }
+}
+
+/// Reports the unit `other`, which `unit` requires.
+pub(crate) fn failed_dependency(unit: &str, other: &str, fault: DependencyFault) -> Problem {
+    let name = shell::quote(other);
+    let text = |state: &str| format!("The unit {unit} requires {other}, which {state}.");
+    let repair = format!("Fix the error in journalctl -u {name}, then run:");
+    match fault {
+        DependencyFault::NotLoaded => fatal_unit_problem(text("has no valid unit file"))
+            .next(format!("Restore {other}, or remove the dependency. Then run: systemctl daemon-reload")),
+        DependencyFault::Masked => fatal_unit_problem(text("is masked"))
+            .next(format!("If {other} may run again: systemctl unmask {name} && systemctl unmask --runtime {name}")),
+        DependencyFault::NotStarted => {
+            fatal_unit_problem(text("is not active")).next(format!("Start the dependency: systemctl start {name}"))
+        }
+        DependencyFault::Failed => fatal_unit_problem(text("failed to start"))
+            .next(format!("{repair} systemctl reset-failed {name} && systemctl start {name}")),
+        DependencyFault::MayFail => {
+            unit_warning(ProblemKind::Unit, FindingCode::HostAdvice, text("failed the last time"))
+                .next(format!("{repair} systemctl start {name}"))
+        }
+    }
+}
+
+/// Reports a reached start limit. It needs no step of its own, because the start command resets it.
+pub(crate) fn start_limit(unit: &str) -> Problem {
+    let text = format!("The unit {unit} has reached its start limit, so systemd no longer restarts it.");
+    unit_warning(ProblemKind::Other("systemd_start_limit"), FindingCode::HostAdvice, text)
+        .next(format!("Run systemctl reset-failed {} before the start.", shell::quote(unit)))
+}
+
+/// Reports a timeout of which only the unit's state is known.
+pub(crate) fn unexplained_timeout(unit: &str) -> Problem {
+    let text = format!("A timeout of systemd ended {unit}, and krescue cannot read in the journal which one.");
+    unit_warning(ProblemKind::LastStop, FindingCode::HostAdvice, text)
+        .next(format!("Run systemctl status {} as root, and fix what timed out.", shell::quote(unit)))
+}
+
+/// Reports the timeout that ended the last run of `unit`.
+pub(crate) fn timed_out(unit: &str, timeout: UnitTimeout, zone: &TimeZone) -> Problem {
+    let seconds = (timeout.waited_ms() + 500) / 1000;
+    let at = date_time(timeout.at, zone);
+    let waited = duration(seconds);
+    let name = shell::quote(unit);
+    let longer = MIN_TIMEOUT_S.max(seconds * 2);
+    match timeout.phase {
+        TimedPhase::StartPre => {
+            let text =
+                format!("The last start failed at {at}: an ExecStartPre command of {unit} timed out after {waited}.");
+            unit_warning(ProblemKind::LastStop, FindingCode::HostAdvice, text).next(format!(
+                "Fix what ExecStartPre waits for, or set TimeoutStartSec={longer} with systemctl edit {name}."
+            ))
+        }
+        TimedPhase::Stop => {
+            let text =
+                format!("The shutdown exceeded TimeoutStopSec after {waited}, so systemd killed the broker at {at}.");
+            unit_warning(ProblemKind::Unit, FindingCode::StopTooSlow, text).next(format!(
+                "Set TimeoutStopSec={longer} under [Service], so that the next stop is clean: systemctl edit {name}"
+            ))
+        }
+    }
+}
+
+/// Returns the kill risks that the earlier startups and the supervisor show.
+pub(crate) fn kill_risks(history: &StartupHistory) -> Vec<String> {
+    let supervision = &history.supervision;
+    let mut found = Vec::new();
+    found.extend(probe_risk(&history.failed, supervision.in_pod));
+    if let Some(last) = supervision.kills.last() {
+        let times = match supervision.kills.len() {
+            1 => "once".to_owned(),
+            more => format!("{more} times"),
+        };
+        let limit = if last.by_cgroup { "at its cgroup's limit" } else { "when the host's memory was full" };
+        found.push(format!(
+            "the kernel killed java for memory {times} since the host started, most recently pid {} {limit}",
+            last.pid
+        ));
+    }
+    if let Some(group) = &supervision.cgroup
+        && let Some(max) = group.memory_max
+    {
+        let now = group.memory_now.map_or_else(|| "an unknown share".to_owned(), bytes);
+        let kills = match group.oom_kills {
+            Some(0) | None => String::new(),
+            Some(kills) => format!(", {} so far", text::plural(kills, "kill", "kills")),
+        };
+        found.push(format!("the memory limit of its cgroup ({now} of {} used{kills})", bytes(max)));
+    }
+    if let Some(unit) = &supervision.unit {
+        if let Some((ms, key)) = unit.deadline() {
+            let limit = duration(ms / 1000);
+            found.push(format!("{key}={limit} of {}", unit.name));
+        }
+        if let (Some(burst), Some(ms)) = (unit.burst.filter(|burst| *burst > 0), unit.burst_ms) {
+            let restarts = match unit.restarts {
+                Some(0) | None => String::new(),
+                Some(restarts) => format!(", restarted {restarts} times so far"),
+            };
+            let span = duration(ms / 1000);
+            found.push(format!("systemd stops restarting {} after {burst} starts in {span}{restarts}", unit.name));
+        }
+    }
+    found
+}
+
+/// Detects a probe: each startup gets a signal after about the same time.
+fn probe_risk(failed: &[StartupAttempt], in_pod: bool) -> Option<String> {
+    let signaled =
+        failed.iter().filter(|attempt| matches!(&attempt.end, StartupEnd::Stopped { signal } if signal == "SIGTERM"));
+    let ages: Vec<i64> = signaled.filter_map(|attempt| attempt.lasted_ms).collect();
+    let min = *ages.iter().min()?;
+    let max = *ages.iter().max()?;
+    if ages.len() < 2 || (max - min) * 100 > max * TOLERANCE_PERCENT {
+        return None;
+    }
+    let who = if in_pod {
+        "a liveness or startup probe (the broker's port is closed until startup ends)"
+    } else {
+        "a probe or a supervisor"
+    };
+    let age = duration(u64::try_from(max / 1000).ok()?);
+    Some(format!("{who}: {} earlier startups got SIGTERM after about {age}", ages.len()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::observe::KernelKill;
+    use crate::observe::supervisor::systemd::UnitLimits;
+    use crate::observe::supervisor::{Cgroup, Supervision};
+
+    fn attempt(seconds: i64, end: StartupEnd) -> StartupAttempt {
+        StartupAttempt { began: None, lasted_ms: Some(seconds * 1000), logs: (1, 9), end, was_recovery: true }
+    }
+
+    fn stopped() -> StartupEnd {
+        StartupEnd::Stopped { signal: "SIGTERM".to_owned() }
+    }
+
+    #[test]
+    fn startups_that_get_a_signal_after_the_same_time_point_to_a_probe() {
+        let history = |failed: Vec<StartupAttempt>, in_pod| StartupHistory {
+            failed,
+            supervision: Supervision { in_pod, ..Supervision::default() },
+        };
+        let same = vec![attempt(300, stopped()), attempt(4, StartupEnd::Killed), attempt(310, stopped())];
+        assert_eq!(
+            kill_risks(&history(same.clone(), true)),
+            [
+                "a liveness or startup probe (the broker's port is closed until startup ends): 2 earlier startups got SIGTERM \
+                 after about 5 min 10 s"
+            ]
+        );
+        assert!(kill_risks(&history(same, false))[0].starts_with("a probe or a supervisor: 2 earlier"));
+        let other = vec![attempt(10, stopped()), attempt(310, stopped())];
+        assert_eq!(kill_risks(&history(other, true)), [""; 0]);
+        let killed = vec![attempt(9, StartupEnd::Killed), attempt(9, StartupEnd::Killed)];
+        assert_eq!(kill_risks(&history(killed, true)), [""; 0]);
+    }
+
+    #[test]
+    fn kernel_cgroup_and_unit_are_reported() {
+        let kill = |pid, by_cgroup| KernelKill { pid, at_s: 7, by_cgroup };
+        let history = StartupHistory {
+            failed: Vec::new(),
+            supervision: Supervision {
+                unit: Some(UnitLimits {
+                    name: "kafka.service".to_owned(),
+                    burst: Some(5),
+                    burst_ms: Some(10_000),
+                    restarts: Some(4),
+                    ..UnitLimits::default()
+                }),
+                cgroup: Some(Cgroup {
+                    path: "/a".to_owned(),
+                    memory_max: Some(4 << 30),
+                    memory_now: Some(3 << 30),
+                    oom_kills: Some(2),
+                }),
+                in_pod: false,
+                kills: vec![kill(7, false), kill(812, true)],
+                unseen: Vec::new(),
+            },
+        };
+        assert_eq!(
+            kill_risks(&history),
+            [
+                "the kernel killed java for memory 2 times since the host started, most recently pid 812 at its cgroup's limit",
+                "the memory limit of its cgroup (3.00 GiB of 4.00 GiB used, 2 kills so far)",
+                "systemd stops restarting kafka.service after 5 starts in 10 s, restarted 4 times so far",
+            ]
+        );
+    }
 }

@@ -1,9 +1,9 @@
 //! The result of watching a startup.
 
-use super::status::ended_by;
+use super::progress::ended_by;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::observe::KernelKill;
-use crate::observe::server_log::{BootEnd, BootEvent, BootProblem, LineTime, is_hang};
+use crate::observe::server_log::{LineTime, LoggedProblem, StartupEnd, StartupEvent, is_hang};
 use crate::plan::preflight::Problem;
 use crate::present::text::plural;
 use crate::terms::CommandLine;
@@ -32,7 +32,7 @@ pub(crate) enum AfterStart {
 
 /// The evidence that an outcome is based on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Evidence {
+pub(crate) enum StartupEvidence {
     /// The server log, together with the process.
     Log,
     /// The server log from a pipe, which can end before the process does.
@@ -51,12 +51,12 @@ pub(crate) enum Evidence {
 
 /// How a startup ended, and what to do next.
 #[derive(Debug)]
-pub(crate) struct Outcome {
-    pub(crate) end: BootEnd,
+pub(crate) struct StartupOutcome {
+    pub(crate) end: StartupEnd,
     pub(crate) after: AfterStart,
     /// The time of the last event that the outcome rests on, as the log has it.
     pub(crate) logged_at: Option<LineTime>,
-    pub(crate) evidence: Evidence,
+    pub(crate) evidence: StartupEvidence,
     pub(crate) kernel_kill: Option<KernelKill>,
     /// The number of events that lost data or left it unserved.
     pub(crate) losses: u64,
@@ -70,30 +70,30 @@ pub(crate) struct Outcome {
 }
 
 /// Checks whether `problem` takes something out of service and leaves its data on disk.
-pub(crate) fn is_outage(problem: &BootProblem) -> bool {
+pub(crate) fn is_outage(problem: &LoggedProblem) -> bool {
     matches!(
         problem.event,
-        BootEvent::Stray { .. }
-            | BootEvent::DirOffline { .. }
-            | BootEvent::MetadataNotApplied { .. }
-            | BootEvent::CleanerDead
+        StartupEvent::Stray { .. }
+            | StartupEvent::DirOffline { .. }
+            | StartupEvent::MetadataNotApplied { .. }
+            | StartupEvent::CleanerDead
     )
 }
 
-impl Outcome {
+impl StartupOutcome {
     /// Returns the value of the JSON field `outcome`.
     pub(crate) fn code(&self) -> &'static str {
         match (&self.end, &self.after) {
             (_, AfterStart::Serving) => "running",
-            (BootEnd::Up, AfterStart::Died { .. }) => "died_after_start",
-            (BootEnd::Up, AfterStart::Exited) => "exited_after_start",
-            (BootEnd::Up, AfterStart::SyncUnknown) => "up_sync_unknown",
-            (BootEnd::Up, AfterStart::Stopped { .. }) => "stopped_after_start",
-            (BootEnd::Up, AfterStart::Nothing | AfterStart::LogEnded) => "up",
-            (BootEnd::Died { cause }, _) if is_hang(cause) => "hung",
-            (BootEnd::Died { .. }, _) => "failed",
-            (BootEnd::Stopped { .. }, _) => "stopped",
-            (BootEnd::Killed, _) => "killed",
+            (StartupEnd::Up, AfterStart::Died { .. }) => "died_after_start",
+            (StartupEnd::Up, AfterStart::Exited) => "exited_after_start",
+            (StartupEnd::Up, AfterStart::SyncUnknown) => "up_sync_unknown",
+            (StartupEnd::Up, AfterStart::Stopped { .. }) => "stopped_after_start",
+            (StartupEnd::Up, AfterStart::Nothing | AfterStart::LogEnded) => "up",
+            (StartupEnd::Died { cause }, _) if is_hang(cause) => "hung",
+            (StartupEnd::Died { .. }, _) => "failed",
+            (StartupEnd::Stopped { .. }, _) => "stopped",
+            (StartupEnd::Killed, _) => "killed",
         }
     }
 
@@ -112,7 +112,7 @@ impl Outcome {
                 "the broker started, and the log does not show whether it is still running".to_owned()
             }
             AfterStart::Exited => "the broker started, but its process has exited since".to_owned(),
-            _ if let (BootEnd::Died { cause }, Evidence::Fragment) = (&self.end, self.evidence) => {
+            _ if let (StartupEnd::Died { cause }, StartupEvidence::Fragment) = (&self.end, self.evidence) => {
                 format!("Kafka reported an error, and the input shows no startup: {cause}")
             }
             AfterStart::Nothing | AfterStart::SyncUnknown => ended_by(&self.end, self.kernel_kill.as_ref()),
@@ -131,17 +131,17 @@ impl Outcome {
             format!("{what}: see the {problems} above")
         });
         let evidence = match (&self.end, self.evidence) {
-            (BootEnd::Up, Evidence::NoLog) => {
+            (StartupEnd::Up, StartupEvidence::NoLog) => {
                 Some("without its server log, it is unknown whether Kafka truncated any partition")
             }
-            (BootEnd::Killed, Evidence::Locks) => Some("no process holds the locks of the log dirs"),
-            (BootEnd::Killed, Evidence::FileOnly) => {
+            (StartupEnd::Killed, StartupEvidence::Locks) => Some("no process holds the locks of the log dirs"),
+            (StartupEnd::Killed, StartupEvidence::FileOnly) => {
                 Some("this is inferred from the log file alone, which is old and ends in the middle of the startup")
             }
-            (BootEnd::Killed, Evidence::PipeOnly) => Some(
+            (StartupEnd::Killed, StartupEvidence::PipeOnly) => Some(
                 "this is inferred from the end of the input: if the pipe broke or did not follow the log, the broker may still be starting",
             ),
-            (_, Evidence::Excerpt) => Some("the input has no timestamps, so it is unknown when this happened"),
+            (_, StartupEvidence::Excerpt) => Some("the input has no timestamps, so it is unknown when this happened"),
             _ => None,
         };
         let sync = (self.after == AfterStart::SyncUnknown).then_some(
@@ -161,8 +161,8 @@ impl Outcome {
     pub(crate) fn general_advice(&self) -> Option<(&'static str, CommandLine)> {
         match (&self.end, &self.after) {
             (_, AfterStart::Serving) => Some(("Check the broker on its host:", CommandLine::status().build())),
-            (BootEnd::Up, AfterStart::Nothing | AfterStart::LogEnded) if self.losses == 0 => None,
-            (BootEnd::Up, AfterStart::Nothing | AfterStart::LogEnded | AfterStart::SyncUnknown) => {
+            (StartupEnd::Up, AfterStart::Nothing | AfterStart::LogEnded) if self.losses == 0 => None,
+            (StartupEnd::Up, AfterStart::Nothing | AfterStart::LogEnded | AfterStart::SyncUnknown) => {
                 Some(("Check the replicas in the running cluster:", CommandLine::replicas().build()))
             }
             _ => Some(("Check the broker before you start it again:", CommandLine::preflight().build())),

@@ -1,6 +1,8 @@
 //! The remedies for failed startups. Kafka's and Java's exceptions often name neither the file nor the fix.
 
-use crate::observe::server_log::{Boot, BootEnd, BootEvent, BootProblem, CauseKind, LOADING_FAULT, Signature};
+use crate::observe::server_log::{
+    ErrorCauseKind, LOADING_FAULT, LoggedProblem, LoggedStartup, Signature, StartupEnd, StartupEvent,
+};
 
 const TRUNCATED_METADATA: &str = "Kafka truncated the metadata log, and topics created after that point may be lost. Kill the node now \
      (kill -9) and copy __cluster_metadata-0 with its *.deleted files: Kafka removes them after 60 seconds, or at the next \
@@ -12,23 +14,23 @@ pub(crate) fn remedy(text: &str) -> Option<&'static str> {
 }
 
 /// Returns what to do at once about damage to the metadata log; `None` for any other trouble.
-pub(crate) fn urgent(trouble: &BootProblem) -> Option<&'static str> {
+pub(crate) fn urgent(trouble: &LoggedProblem) -> Option<&'static str> {
     match &trouble.event {
-        BootEvent::MetadataNotApplied { what } if what.starts_with(LOADING_FAULT) => remedy(LOADING_FAULT),
+        StartupEvent::MetadataNotApplied { what } if what.starts_with(LOADING_FAULT) => remedy(LOADING_FAULT),
         event if event.truncates_metadata_log() && trouble.is_loss() => Some(TRUNCATED_METADATA),
         _ => None,
     }
 }
 
 /// Returns the remedy for a failed startup: by its fatal error, or without one by the last known problem.
-pub(crate) fn after(boot: &Boot) -> Option<&'static str> {
+pub(crate) fn after(boot: &LoggedStartup) -> Option<&'static str> {
     let metadata = || boot.troubles.iter().find_map(urgent);
-    if let Some(BootEnd::Died { cause }) = &boot.end {
+    if let Some(StartupEnd::Died { cause }) = &boot.end {
         return remedy(cause).or_else(metadata);
     }
     metadata().or_else(|| {
         boot.troubles.iter().rev().find_map(|trouble| match &trouble.event {
-            BootEvent::Error(text) if CauseKind::of(text) == CauseKind::Registration => remedy(text),
+            StartupEvent::Error(text) if ErrorCauseKind::of(text) == ErrorCauseKind::Registration => remedy(text),
             _ => remedy(trouble.cause.as_deref()?),
         })
     })

@@ -1,9 +1,9 @@
 //! Describes how to start a cluster whose brokers are all stopped: the newest replicas, the quorum and the startup order.
 
 use crate::format::quantity::short_list;
-use crate::plan::refill::{Refill, StartMethod};
+use crate::plan::cold_start::{Refill, StartMethod};
 use crate::plan::{ColdStartPlan, MetadataGap, NewestLog, QuorumOutlook, QuorumRepair, StartupSlot};
-use crate::present::metadata_check::ids_text;
+use crate::present::metadata::ids_text;
 use crate::present::text::{count, offset, plural};
 use crate::terms::{CommandLine, Placeholder, shell};
 

@@ -2,19 +2,18 @@
 
 use serde::Deserialize;
 
-use crate::check::label::Label;
+use crate::check::verdict::{Label, Urgency};
 use crate::plan::version_source::is_stored_guess;
 use crate::plan::{DownHost, HostVote, ReplicaEnd};
 use crate::present::findings::printable;
 use crate::present::text::{bytes, count, plural};
-use crate::present::urgency::Urgency;
 use crate::terms::{CommandLine, KafkaVersion};
 
 const UNKNOWN: &str = "unknown";
 
 /// The fields of a status line that the table needs. A line from another version of krescue may lack some.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Host {
+pub(crate) struct FleetHost {
     #[serde(rename = "host")]
     pub(crate) name: Option<String>,
     pub(crate) cluster_id: Option<String>,
@@ -54,7 +53,7 @@ struct Counts {
     warning: u64,
 }
 
-impl Host {
+impl FleetHost {
     /// Parses the JSON object of a status.
     pub(crate) fn parse(line: String) -> Result<Self, serde_json::Error> {
         let host: Self = serde_json::from_str(&line)?;
@@ -149,7 +148,7 @@ impl Host {
 }
 
 /// Says how many hosts need attention.
-pub(crate) fn headline(hosts: &[Host]) -> String {
+pub(crate) fn headline(hosts: &[FleetHost]) -> String {
     let all = plural(hosts.len() as u64, "host", "hosts");
     let unwell = hosts.iter().filter(|host| host.is_unwell()).count() as u64;
     match hosts.iter().filter(|host| host.needs_attention()).count() as u64 {

@@ -1,30 +1,36 @@
-//! The state of one broker, as `status` reports it. The field names of these structs are a contract of the JSON output.
+//! The state of one broker, as `status` reports it: as fields, and in a sentence or two.
+//!
+//! The field names of these structs are a contract of the JSON output.
 
 pub(crate) mod cold_start;
 pub(crate) mod fleet;
 pub(crate) mod prometheus;
-pub(crate) mod situation;
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use serde::Serialize;
 
 use super::controller::ControllerStatus;
 use super::findings::problem_text;
-use super::startup::summary::StatusBoot;
-use crate::check::verdict::StartVerdict;
+use super::startup::progress::StatusStartup;
+use crate::check::verdict::{Label, StartVerdict};
 use crate::format::file_name::DirName;
 use crate::log::{Damage, FindingCode, Severity};
+use crate::observe::container_engine::{PendingStart, StartPhase};
 use crate::plan::preflight::Problem;
-use crate::plan::{HostVote, LogDirPlan, PartitionPlan, ReplicaEnd, StopState};
-use crate::terms::KafkaVersion;
+use crate::plan::{HostVote, LogDirPlan, PartitionPlan, RecoveryPlan, ReplicaEnd, StopState};
+use crate::present::broker_verdict::failure_text;
+use crate::present::facts::BrokerRunState;
+use crate::present::text::{bytes, with_period};
+use crate::terms::{KafkaVersion, rights};
 
 /// How many problems [`PreflightCounts::worst`] lists.
 const MAX_WORST: usize = 5;
 
 /// The state of a broker and its log dirs. An unknown value is `None`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct Status {
+pub(crate) struct BrokerStatus {
     /// The most important fact, in one or two sentences.
     pub(crate) situation: String,
     /// `None` while the broker is running.
@@ -32,7 +38,7 @@ pub(crate) struct Status {
     pub(crate) verdict_text: Option<String>,
     /// The verdict in any state of the broker, for the metrics.
     #[serde(skip)]
-    pub(crate) label: crate::check::label::Label,
+    pub(crate) label: Label,
     /// The damage that earlier scans found and that is still on disk.
     pub(crate) damaged: Vec<KnownDamage>,
     pub(crate) logs: Option<u64>,
@@ -55,8 +61,8 @@ pub(crate) struct Status {
     pub(crate) booting: Option<bool>,
     /// What the broker's container does before Kafka runs in it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) container_state: Option<crate::observe::container_engine::StartPhase>,
-    pub(crate) boot: Option<StatusBoot>,
+    pub(crate) container_state: Option<StartPhase>,
+    pub(crate) boot: Option<StatusStartup>,
     /// What could not be checked, and why.
     pub(crate) not_seen: Vec<String>,
     pub(crate) metadata: Option<StatusMetadata>,
@@ -173,15 +179,6 @@ pub(crate) struct StatusLogDir {
     pub(crate) cause: Option<String>,
 }
 
-/// Whether a log dir has the marker of a clean shutdown.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum ShutdownState {
-    Clean,
-    Unclean,
-    Unreadable,
-}
-
 impl StatusLogDir {
     /// Adds up the partitions of a log dir.
     pub(crate) fn of(dir: &LogDirPlan, version: KafkaVersion) -> Self {
@@ -208,6 +205,15 @@ impl StatusLogDir {
     }
 }
 
+/// Whether a log dir has the marker of a clean shutdown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ShutdownState {
+    Clean,
+    Unclean,
+    Unreadable,
+}
+
 /// Returns the number of partitions in `dir` and their size. No text or screen counts the metadata log as a partition.
 pub(crate) fn shown_totals(dir: &LogDirPlan) -> (u64, u64) {
     let logs = dir.partitions.iter();
@@ -218,4 +224,75 @@ pub(crate) fn shown_totals(dir: &LogDirPlan) -> (u64, u64) {
 /// Returns the size of a partition's `.log` files.
 pub(crate) fn segment_bytes(log: &PartitionPlan) -> u64 {
     log.segments.iter().map(|segment| segment.bytes).sum()
+}
+
+/// Describes whether the broker is running and, if it is stopped, how much startup will scan. `listing` has the names and sizes
+/// of the log dirs, and `unreadable` those that this user cannot read completely.
+pub(crate) fn state_text(presence: &BrokerRunState, listing: &RecoveryPlan, unreadable: &[PathBuf]) -> String {
+    match (presence, unreadable.first()) {
+        (BrokerRunState::Running { pid: Some(pid) }, _) => format!("The broker is running (pid {pid})."),
+        (BrokerRunState::Running { pid: None }, _) => {
+            "A log dir is locked, so the broker or a krescue job is running.".to_owned()
+        }
+        (_, Some(dir)) => format!(
+            "The state is unknown, because this user cannot read all of {}. {}",
+            dir.display(),
+            rights::access_advice()
+        ),
+        (BrokerRunState::Unknown { why }, None) => {
+            with_period(&format!("It is unknown whether the broker is running: {why}"))
+        }
+        (BrokerRunState::Down, None) => stopped_text(listing),
+    }
+}
+
+/// Describes a broker that is neither stopped nor running.
+pub(crate) fn pending_text(start: &PendingStart) -> String {
+    let name = &start.container;
+    match start.phase {
+        StartPhase::EntryScript => {
+            format!("The container {name} is running its entry script. Kafka has not started yet.")
+        }
+        StartPhase::Restarting => {
+            format!("The container {name} has exited, and {} is about to restart it.", start.engine.name())
+        }
+    }
+}
+
+fn stopped_text(listing: &RecoveryPlan) -> String {
+    if listing.log_dirs.is_empty() {
+        return "The broker is stopped, and none of its log dirs can be used.".to_owned();
+    }
+    // Log dirs that were only formatted look like those of a crash.
+    let is_metadata = |log: &PartitionPlan| DirName::parse(&log.dir_name).is_cluster_metadata();
+    if listing.partitions().all(is_metadata) {
+        return "The broker is stopped, and has no partitions of topics.".to_owned();
+    }
+    let dirs = || listing.log_dirs.iter();
+    let history = if dirs().any(|dir| dir.stop == StopState::Unclean && !dir.partitions.is_empty()) {
+        " after an unclean shutdown"
+    } else if dirs().any(|dir| dir.is_recovered(listing.kafka_version)) {
+        ", and was recovered by krescue"
+    } else {
+        " after a clean shutdown"
+    };
+    let scan = match listing.partitions().map(|log| log.scan_bytes).sum() {
+        0 => String::new(),
+        total => format!(" Startup will scan about {}.", bytes(total)),
+    };
+    format!("The broker is stopped{history}.{scan}")
+}
+
+/// Describes the first problem of the preflight rules that loses data or prevents startup, or else the first fatal problem
+/// among `others`. `node` is what the stopped node is called.
+pub(crate) fn failure(node: &str, by_rules: &[Problem], others: &[Problem]) -> Option<String> {
+    let serious = by_rules.iter().find(|problem| problem.finding.severity >= Severity::Loss);
+    let fatal = || others.iter().find(|problem| problem.finding.severity == Severity::Fatal);
+    let problem = serious.or_else(fatal)?;
+    let outcome = match problem.finding.severity {
+        Severity::Fatal => failure_text(problem),
+        _ if problem.finding.survives_startup() => "some of its records are damaged",
+        _ => "Kafka would lose data",
+    };
+    Some(format!("The {node} is stopped, and {outcome}. {}", with_period(&problem_text(problem))))
 }

@@ -2,27 +2,27 @@
 
 use std::fmt::Write as _;
 
-use super::{ShutdownState, Status};
-use crate::check::label::Label;
+use super::{BrokerStatus, ShutdownState};
+use crate::check::verdict::Label;
 use crate::plan::volumes::Pressure;
-use crate::present::crash_cost::CrashCost;
-use crate::present::facts::Presence;
+use crate::present::facts::BrokerRunState;
+use crate::present::prescan::CrashCost;
 use crate::terms::Timestamp;
 use crate::terms::printable::printable;
 
 /// The broker that the metrics describe, and when they were taken.
 #[derive(Debug)]
-pub(crate) struct Subject<'a> {
+pub(crate) struct MetricsSubject<'a> {
     pub(crate) node_id: Option<i32>,
     pub(crate) cluster_id: Option<&'a str>,
-    pub(crate) presence: Presence,
+    pub(crate) presence: BrokerRunState,
     pub(crate) now: Timestamp,
     pub(crate) crash_costs: Vec<CrashCost>,
     pub(crate) volumes: Vec<Pressure>,
 }
 
 /// Returns the metrics in the Prometheus text format.
-pub(crate) fn metrics(status: &Status, subject: &Subject<'_>) -> String {
+pub(crate) fn metrics(status: &BrokerStatus, subject: &MetricsSubject<'_>) -> String {
     let mut gauges = Gauges {
         labels: format!(
             "node_id=\"{}\",cluster_id=\"{}\"",
@@ -32,9 +32,9 @@ pub(crate) fn metrics(status: &Status, subject: &Subject<'_>) -> String {
         text: String::new(),
     };
     let running = match subject.presence {
-        Presence::Running { .. } => Some(true),
-        Presence::Down => Some(false),
-        Presence::Unknown { .. } => None,
+        BrokerRunState::Running { .. } => Some(true),
+        BrokerRunState::Down => Some(false),
+        BrokerRunState::Unknown { .. } => None,
     };
     gauges.add("broker_running", "Whether a broker is running on the log dirs.", running);
     // The label of the verdict has one name for HEALTHY and UNKNOWN.
@@ -92,7 +92,7 @@ pub(crate) fn metrics(status: &Status, subject: &Subject<'_>) -> String {
     gauges.text
 }
 
-fn add_saved_scans(gauges: &mut Gauges, subject: &Subject<'_>) {
+fn add_saved_scans(gauges: &mut Gauges, subject: &MetricsSubject<'_>) {
     let dirs = subject.crash_costs.iter().map(|cost| (label("dir", &cost.dir.to_string_lossy()), cost));
     gauges.add_labeled(
         "prescan_unscanned_bytes",
@@ -125,7 +125,7 @@ fn add_projections(gauges: &mut Gauges, volumes: &[Pressure]) {
     add("volume_capacity_bytes", "The usage at which the volume is full.", |volume| Some(volume.forecast.capacity));
 }
 
-fn add_startup(gauges: &mut Gauges, status: &Status) {
+fn add_startup(gauges: &mut Gauges, status: &BrokerStatus) {
     gauges.add("broker_booting", "Whether the broker is starting and does not accept clients yet.", status.booting);
     let Some(startup) = &status.boot else { return };
     for (name, help, value) in [

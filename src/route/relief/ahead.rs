@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
-use super::{Planner, Relief, Volume, is_at_risk, is_in_danger};
+use super::{Planner, ReliefSteps, Volume, is_at_risk, is_in_danger};
 use crate::check::outline::Hint;
 use crate::plan::budget::{MIN_ROOT_RESERVE, VolumeBudget};
 use crate::plan::cleanup::{Candidates, Choices, Remedy, RemedyAction, VolumeGoal, VolumePart};
-use crate::plan::volumes::{Heading, Horizon, RESCUE_SECONDS, ReplicaMove};
+use crate::plan::volumes::{Heading, Horizon, RESCUE_SECONDS, VolumeMove};
 use crate::route::step::{Stage, need};
-use crate::route::{ClusterChange, Space, Step, Unread, VolumeCleanup, producers, room};
+use crate::route::{ClusterChange, RouteStep, SpaceOptions, Unread, VolumeCleanup, free_space, producers};
 use crate::terms::{Offset, Order, TopicPartition};
 
 /// A shorter `segment.ms` is worth a hint if it saves one part in this many of a volume.
@@ -18,7 +18,11 @@ const SAVING_DIVISOR: u64 = 100;
 const MAX_SAVINGS: usize = 2;
 
 /// Plans the rescue of a stopped broker's volumes for the time after `steps`, and passes the planner to `result`.
-fn rescue_after<T>(space: Space<'_>, steps: &[Step], result: impl FnOnce(Planner<'_>) -> T) -> Stage<Option<T>> {
+fn rescue_after<T>(
+    space: SpaceOptions<'_>,
+    steps: &[RouteStep],
+    result: impl FnOnce(Planner<'_>) -> T,
+) -> Stage<Option<T>> {
     if !space.budgets.iter().any(is_in_danger) {
         return ControlFlow::Continue(None);
     }
@@ -38,8 +42,8 @@ fn rescue_after<T>(space: Space<'_>, steps: &[Step], result: impl FnOnce(Planner
 /// Returns the bytes to select from `list` so that the volume of `dir` lasts the 12 hours, if the lossless ways that
 /// can follow `steps` are not enough.
 pub(in crate::route) fn least_deletion(
-    space: Space<'_>,
-    steps: &[Step],
+    space: SpaceOptions<'_>,
+    steps: &[RouteStep],
     dir: &Path,
     list: &Candidates<'_>,
     choices: Choices,
@@ -53,20 +57,21 @@ pub(in crate::route) fn least_deletion(
 /// Returns the limits and the quota that the running cluster should get now, if the broker starts after `steps`.
 ///
 /// The leaders then keep less for it to fetch, and they can count what a limit deletes.
-pub(in crate::route) fn steps_before_start(space: Space<'_>, steps: &[Step]) -> Stage<Vec<Step>> {
+pub(in crate::route) fn steps_before_start(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Stage<Vec<RouteStep>> {
     let has_flood = space.budgets.iter().any(|budget| budget.growing_topic().is_some() && is_in_danger(budget));
-    let is_done = steps.iter().any(|step| matches!(step, Step::Relieve(_) | Step::SlowProducers { .. }));
+    let is_done = steps.iter().any(|step| matches!(step, RouteStep::Relieve(_) | RouteStep::SlowProducers { .. }));
     if !has_flood || is_done || !need(space.cluster, || Unread::Cluster)?.answers {
         return ControlFlow::Continue(Vec::new());
     }
-    let Relief { harmless, losses, .. } = rescue_after(space, steps, |planner| planner.relief)?.unwrap_or_default();
+    let ReliefSteps { harmless, losses, .. } =
+        rescue_after(space, steps, |planner| planner.relief)?.unwrap_or_default();
     // The answer about a file may spare the records, and the check after a move knows where the flood goes.
-    if !harmless.is_empty() || steps.iter().any(Step::moves_growth) {
+    if !harmless.is_empty() || steps.iter().any(RouteStep::moves_growth) {
         return ControlFlow::Continue(Vec::new());
     }
-    let mut added: Vec<Step> = losses.into_iter().map(Step::Relieve).collect();
+    let mut added: Vec<RouteStep> = losses.into_iter().map(RouteStep::Relieve).collect();
     for budget in space.budgets {
-        if let Some(quota) = producers::before_start(space, budget, room::gain_of(budget, steps))? {
+        if let Some(quota) = producers::before_start(space, budget, free_space::gain_of(budget, steps))? {
             added.push(quota);
             break;
         }
@@ -75,40 +80,41 @@ pub(in crate::route) fn steps_before_start(space: Space<'_>, steps: &[Step]) -> 
 }
 
 /// Adds the files, the quota, the limits and the moves that a stopped broker needs once it runs.
-pub(in crate::route) fn add_steps_after_start(space: Space<'_>, steps: &mut Vec<Step>) -> Stage {
+pub(in crate::route) fn add_steps_after_start(space: SpaceOptions<'_>, steps: &mut Vec<RouteStep>) -> Stage {
     let relief = rescue_after(space, steps, |planner| planner.relief)?.unwrap_or_default();
-    let is_slowed = steps.iter().any(|step| matches!(step, Step::SlowProducers { .. }))
+    let is_slowed = steps.iter().any(|step| matches!(step, RouteStep::SlowProducers { .. }))
         || space.cluster.is_some_and(|cluster| cluster.quota.is_some());
     if !is_slowed {
         let mut budgets = space.budgets.iter();
-        let quota = budgets.find_map(|budget| producers::after_start(space, budget, room::gain_of(budget, steps)));
+        let quota =
+            budgets.find_map(|budget| producers::after_start(space, budget, free_space::gain_of(budget, steps)));
         steps.extend(quota);
     }
-    if !space.choices.pending.is_empty() && !steps.iter().any(|step| matches!(step, Step::SendLimits(_))) {
-        steps.push(Step::SendLimits(space.choices.pending.clone()));
+    if !space.choices.pending.is_empty() && !steps.iter().any(|step| matches!(step, RouteStep::SendLimits(_))) {
+        steps.push(RouteStep::SendLimits(space.choices.pending.clone()));
     }
     steps.extend(relief.harmless);
     steps.extend(space.budgets.iter().filter(|budget| is_in_danger(budget)).find_map(keep_compacted));
-    let limited: BTreeSet<String> = steps.iter().flat_map(Step::limits).map(|limit| limit.topic).collect();
-    let is_new = |step: &Step| step.limits().iter().all(|limit| !limited.contains(&limit.topic));
-    steps.extend(relief.losses.into_iter().map(Step::Relieve).filter(is_new));
-    steps.extend(relief.moves.into_iter().map(Step::Relieve));
-    if steps.iter().any(|step| matches!(step, Step::SlowProducers { .. })) {
-        steps.push(Step::LiftQuota);
+    let limited: BTreeSet<String> = steps.iter().flat_map(RouteStep::limits).map(|limit| limit.topic).collect();
+    let is_new = |step: &RouteStep| step.limits().iter().all(|limit| !limited.contains(&limit.topic));
+    steps.extend(relief.losses.into_iter().map(RouteStep::Relieve).filter(is_new));
+    steps.extend(relief.moves.into_iter().map(RouteStep::Relieve));
+    if steps.iter().any(|step| matches!(step, RouteStep::SlowProducers { .. })) {
+        steps.push(RouteStep::LiftQuota);
     }
     ControlFlow::Continue(())
 }
 
 /// Returns the settings for a compacted topic that would fill the volume again.
-fn keep_compacted(budget: &VolumeBudget) -> Option<Step> {
+fn keep_compacted(budget: &VolumeBudget) -> Option<RouteStep> {
     let pressure = budget.pressure.as_ref().filter(|pressure| !pressure.is_served)?;
     let topic = pressure.fastest()?.cause.topic()?;
     let action = RemedyAction::KeepCompacted { topic: topic.to_owned(), change: pressure.cleaner_change(topic)? };
-    Some(Step::Relieve(ClusterChange { dir: budget.dirs.first()?.clone(), remedy: Remedy::new(action, 0) }))
+    Some(RouteStep::Relieve(ClusterChange { dir: budget.dirs.first()?.clone(), remedy: Remedy::new(action, 0) }))
 }
 
 /// Returns the files on each volume that are not Kafka's, and that `steps` leave. No topic pays for their space.
-fn other_files(space: Space<'_>, steps: &[Step]) -> Stage<Vec<(PathBuf, Vec<Remedy>)>> {
+fn other_files(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Stage<Vec<(PathBuf, Vec<Remedy>)>> {
     if space.cleanups.is_none() && (space.broker.is_running || space.failed_listing().is_some()) {
         return ControlFlow::Continue(Vec::new());
     }
@@ -116,7 +122,7 @@ fn other_files(space: Space<'_>, steps: &[Step]) -> Stage<Vec<(PathBuf, Vec<Reme
     let goals = dirs.map(|dir| VolumeGoal { dir: dir.clone(), bytes: 0, topic: None });
     let cleanups = need(space.cleanups, || Unread::Cleanups(goals.collect()))?;
     let is_left = |way: &&Remedy| {
-        let deletes_it = |step: &Step| matches!(step, Step::AskAboutFiles { files, .. } if files == *way);
+        let deletes_it = |step: &RouteStep| matches!(step, RouteStep::AskAboutFiles { files, .. } if files == *way);
         matches!(way.action, RemedyAction::Files { .. }) && !steps.iter().any(deletes_it)
     };
     let of_volume =
@@ -129,8 +135,9 @@ fn needs_look(budget: &VolumeBudget) -> bool {
 }
 
 /// Returns a log dir of each volume, and where that volume is heading after `steps`.
-pub(crate) fn headings(space: Space<'_>, steps: &[Step]) -> Vec<(PathBuf, Heading)> {
-    let changes_volumes = |step: &Step| matches!(step, Step::Cleanup(_) | Step::Relieve(_) | Step::SendLimits(_));
+pub(crate) fn headings(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Vec<(PathBuf, Heading)> {
+    let changes_volumes =
+        |step: &RouteStep| matches!(step, RouteStep::Cleanup(_) | RouteStep::Relieve(_) | RouteStep::SendLimits(_));
     if !space.budgets.iter().any(needs_look) && !steps.iter().any(changes_volumes) {
         return Vec::new();
     }
@@ -142,11 +149,11 @@ pub(crate) fn headings(space: Space<'_>, steps: &[Step]) -> Vec<(PathBuf, Headin
 }
 
 /// Returns what an expert would try on the volumes that need a look.
-pub(crate) fn hints(space: Space<'_>, steps: &[Step]) -> Vec<Hint> {
+pub(crate) fn hints(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Vec<Hint> {
     let mut hints = Vec::new();
     let mut savings = Vec::new();
-    let limited: BTreeSet<String> = steps.iter().flat_map(Step::limits).map(|limit| limit.topic).collect();
-    let has_cleanup = steps.iter().any(|step| matches!(step, Step::Cleanup(_)));
+    let limited: BTreeSet<String> = steps.iter().flat_map(RouteStep::limits).map(|limit| limit.topic).collect();
+    let has_cleanup = steps.iter().any(|step| matches!(step, RouteStep::Cleanup(_)));
     for budget in space.budgets.iter().filter(|budget| needs_look(budget)) {
         let lacking = budget.startup.saturating_sub(budget.free).saturating_add(budget.repairs);
         if has_cleanup
@@ -170,13 +177,13 @@ pub(crate) fn hints(space: Space<'_>, steps: &[Step]) -> Vec<Hint> {
 
 impl<'a> Planner<'a> {
     /// Returns a planner whose layout has the expected effects of `steps`.
-    fn after(space: Space<'a>, steps: &[Step], horizon: Horizon) -> Self {
+    fn after(space: SpaceOptions<'a>, steps: &[RouteStep], horizon: Horizon) -> Self {
         let mut planner = Self::new(space, horizon);
         for step in steps {
             match step {
-                Step::Cleanup(volumes) => volumes.iter().for_each(|cleanup| planner.clean_up(cleanup)),
-                Step::AskAboutFiles { dir, files, .. } if !files.is_unrecognized() => planner.apply(dir, files),
-                Step::Relieve(ClusterChange { dir, remedy }) => planner.apply(dir, remedy),
+                RouteStep::Cleanup(volumes) => volumes.iter().for_each(|cleanup| planner.clean_up(cleanup)),
+                RouteStep::AskAboutFiles { dir, files, .. } if !files.is_unrecognized() => planner.apply(dir, files),
+                RouteStep::Relieve(ClusterChange { dir, remedy }) => planner.apply(dir, remedy),
                 _ => {}
             }
         }
@@ -213,7 +220,7 @@ impl<'a> Planner<'a> {
         };
         let moves = moves
             .into_iter()
-            .filter_map(|(partition, to)| Some(ReplicaMove { partition: partition.clone(), to: self.index_of(to)? }));
+            .filter_map(|(partition, to)| Some(VolumeMove { partition: partition.clone(), to: self.index_of(to)? }));
         self.layout.apply_moves(&moves.collect::<Vec<_>>());
     }
 
@@ -228,8 +235,8 @@ impl<'a> Planner<'a> {
     }
 
     /// Adds the `moves` that a stopped broker makes once it runs.
-    pub(super) fn add_later_moves(&mut self, volume: Volume<'a>, moves: &[ReplicaMove]) {
-        for ReplicaMove { partition, to } in moves {
+    pub(super) fn add_later_moves(&mut self, volume: Volume<'a>, moves: &[VolumeMove]) {
+        for VolumeMove { partition, to } in moves {
             let destination = self.volumes.get(*to).and_then(|other| other.budget.dirs.first());
             if let Some((from, to)) = volume.budget.dirs.first().cloned().zip(destination.cloned()) {
                 let action = RemedyAction::Move { partition: partition.clone(), from, to, catch_up: 0 };

@@ -1,7 +1,7 @@
 //! Relieves volumes that would fill: for the 12 hours of a rescue, or for good as capacity advice.
 //!
-//! The planner works on a [`Layout`], which has the usage of all volumes until its [`Horizon`]. It takes the fullest
-//! volume first, and applies each remedy to the layout before it chooses the next one:
+//! The planner works on a [`VolumeLayout`], which has the usage of all volumes until its [`Horizon`]. It takes the
+//! fullest volume first, and applies each remedy to the layout before it chooses the next one:
 //!
 //! 1. Remedies that lose nothing, such as deleting a heap dump.
 //! 2. Moves, if they are enough.
@@ -11,16 +11,23 @@
 //! 6. For capacity, a larger volume.
 
 pub(super) mod ahead;
-mod losses;
 
-use super::{Attempt, ClusterChange, Space, Step};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{ClusterChange, RouteAttempt, RouteStep, SpaceOptions};
 use crate::check::step::SpaceStep;
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList, RollEffect};
-use crate::plan::volumes::{
-    Cause, Change, Horizon, Layout, NEARLY_FULL, Pressure, Projection, RESCUE_SECONDS, ReplicaMove, WEEK_SECONDS,
-    move_limit, size_for,
+use crate::plan::cleanup::{
+    Candidates, Choices, CleanupChoice, DeletionCost, GroupCommits, Marks, Remedy, RemedyAction, RemedyList,
+    RollEffect, Selection, VolumeRemedies,
 };
+use crate::plan::volumes::{
+    Horizon, NEARLY_FULL, Pressure, Projection, RESCUE_SECONDS, UsageCause, VolumeChange, VolumeLayout, VolumeMove,
+    WEEK_SECONDS, move_limit, size_for,
+};
+use crate::route::{copy_seconds, free_space};
+use crate::terms::Order;
 
 /// A volume with less than one part in this many free is taken to be full.
 const FULL_DIVISOR: u64 = 400;
@@ -33,14 +40,23 @@ const REPEAT_SECONDS: u64 = RESCUE_SECONDS / 2;
 /// A file that may be needed is worth a question if it is enough, or has one part in this many of the volume.
 pub(super) const QUESTION_DIVISOR: u64 = 5;
 
-/// Checks whether a volume needs a look: it raises the alarm, or its history shows that it will within a week.
+/// A deletion is sized for this many seconds, because the writes of the next hours are only estimated.
+const DELETION_SECONDS: u64 = RESCUE_SECONDS + 600;
+/// A rescue deletes at most one part in this many of a volume. Beyond that, a shorter retention loses less.
+const MAX_DELETED_DIVISOR: u64 = 2;
+/// The least deletion is found to within one part in this many.
+const PRECISION_DIVISOR: u64 = 64;
+/// This many of the topics that lose most are each checked for whether their loss helps.
+const MAX_CHECKED_TOPICS: usize = 8;
+
+/// Checks whether a volume needs attention: it raises the alarm, or its history shows that it will within a week.
 pub(crate) fn is_at_risk(pressure: &Pressure) -> bool {
     pressure.is_tight() || reaches(pressure, NEARLY_FULL)
 }
 
 /// Returns the volumes that are at risk. If there is one, it adds those that fill at the lasting rates, which a pause
 /// or a quota can hide, so that one fix covers them all.
-pub(super) fn volumes_to_fix(space: Space<'_>) -> Vec<&VolumeBudget> {
+pub(super) fn volumes_to_fix(space: SpaceOptions<'_>) -> Vec<&VolumeBudget> {
     let mut pressures = space.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
     if !pressures.any(|pressure| is_at_risk(pressure) || pressure.quota_age.is_some()) {
         return Vec::new();
@@ -67,9 +83,9 @@ pub(super) fn full_at(budget: &VolumeBudget) -> u64 {
 }
 
 /// Returns the volumes as they would be without the quota, with the limits that are set or wait to be set.
-pub(super) fn layout(space: Space<'_>, horizon: Horizon) -> Layout {
+pub(super) fn layout(space: SpaceOptions<'_>, horizon: Horizon) -> VolumeLayout {
     let pressures = space.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
-    let mut layout = Layout::of(pressures.map(|pressure| &*pressure.projection));
+    let mut layout = VolumeLayout::of(pressures.map(|pressure| &*pressure.projection));
     layout.horizon = horizon;
     for topic in space.budgets.iter().filter_map(VolumeBudget::topic) {
         layout.add_flood(topic);
@@ -89,19 +105,19 @@ pub(super) fn layout(space: Space<'_>, horizon: Horizon) -> Layout {
 
 /// The steps after which all volumes fit, by their kind.
 #[derive(Default)]
-pub(super) struct Relief {
+pub(super) struct ReliefSteps {
     /// The steps that lose no record, apart from the moves.
-    harmless: Vec<Step>,
+    harmless: Vec<RouteStep>,
     /// The limits, and the deletions of records.
     losses: Vec<ClusterChange>,
     moves: Vec<ClusterChange>,
     /// What only the operator or Kafka can do about the rest.
-    rest: Vec<Step>,
+    rest: Vec<RouteStep>,
 }
 
-impl Relief {
+impl ReliefSteps {
     /// Returns the steps for the served volumes that have a list of remedies.
-    pub(super) fn while_served(space: Space<'_>, lists: &[RemedyList], horizon: Horizon) -> Vec<Step> {
+    pub(super) fn while_served(space: SpaceOptions<'_>, lists: &[RemedyList], horizon: Horizon) -> Vec<RouteStep> {
         let mut planner = Planner::new(space, horizon);
         for list in lists.iter().filter(|list| list.broker.is_some()) {
             let is_open = |budget: &VolumeBudget| list.open_dirs.iter().any(|dir| budget.holds(dir));
@@ -116,12 +132,12 @@ impl Relief {
         volumes.retain(|volume| volume.list.is_some());
         planner.plan(volumes);
         let Self { harmless, losses, moves, rest } = planner.relief;
-        harmless.into_iter().chain(losses.into_iter().chain(moves).map(Step::Relieve)).chain(rest).collect()
+        harmless.into_iter().chain(losses.into_iter().chain(moves).map(RouteStep::Relieve)).chain(rest).collect()
     }
 
     fn has(&self, remedy: &Remedy) -> bool {
         let is_harmless =
-            self.harmless.iter().any(|step| matches!(step, Step::Relieve(change) if change.remedy == *remedy));
+            self.harmless.iter().any(|step| matches!(step, RouteStep::Relieve(change) if change.remedy == *remedy));
         is_harmless || self.losses.iter().any(|change| change.remedy == *remedy)
     }
 }
@@ -155,8 +171,8 @@ impl<'a> Volume<'a> {
         &self.pressure.projection
     }
 
-    /// Checks whether a limit makes it last, as far as the history of its writes shows. That is a limit of the last day,
-    /// or that of a flood, which another host may have set.
+    /// Checks whether a limit makes it last, as far as the history of its writes shows. That is a limit of the last
+    /// day, or that of a flood, which another host may have set.
     ///
     /// That limit has left it nearly full, so the first minutes of any other writes would ask for more.
     fn is_held_by_limit(&self) -> bool {
@@ -179,15 +195,16 @@ fn is_in_danger(budget: &VolumeBudget) -> bool {
     pressure.is_tight() || budget.missing() > 0 || is_held_back
 }
 
+/// Chooses the remedies for one volume after the other, and applies each to its layout.
 struct Planner<'a> {
-    space: Space<'a>,
-    layout: Layout,
+    space: SpaceOptions<'a>,
+    layout: VolumeLayout,
     volumes: Vec<Volume<'a>>,
-    relief: Relief,
+    relief: ReliefSteps,
 }
 
 impl<'a> Planner<'a> {
-    fn new(space: Space<'a>, horizon: Horizon) -> Self {
+    fn new(space: SpaceOptions<'a>, horizon: Horizon) -> Self {
         let known = space.budgets.iter().filter_map(|budget| Some((budget, budget.pressure.as_ref()?)));
         let volumes: Vec<_> = known
             .enumerate()
@@ -201,7 +218,7 @@ impl<'a> Planner<'a> {
         if horizon != Horizon::Lasting || !volumes.iter().any(|volume| volume.pressure.is_soon_full()) {
             layout.end_paused_floods();
         }
-        Self { space, layout, volumes, relief: Relief::default() }
+        Self { space, layout, volumes, relief: ReliefSteps::default() }
     }
 
     fn is_rescue(&self) -> bool {
@@ -214,7 +231,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the peak that the best moves leave.
     fn peak_after_moves(&self, volume: Volume<'_>) -> u64 {
-        self.layout.relief(volume.index, &Change::default()).peak
+        self.layout.relief(volume.index, &VolumeChange::default()).peak
     }
 
     /// Returns the highest peak that needs no further remedy.
@@ -261,7 +278,7 @@ impl<'a> Planner<'a> {
             self.ask_about_file_in_use(volume);
             self.limit_topics(volume);
         }
-        let relief = self.layout.relief(volume.index, &Change::default());
+        let relief = self.layout.relief(volume.index, &VolumeChange::default());
         self.add_moves(volume, &relief.moves);
         if !needs_loss || relief.peak <= enough {
             return;
@@ -279,18 +296,18 @@ impl<'a> Planner<'a> {
 
     /// Takes the remedies that lose nothing, apart from moves. Returns whether they free the `excess` bytes.
     fn take_harmless(&mut self, volume: Volume<'a>, mut excess: u64) -> bool {
-        if self.space.attempts.contains_key(&Attempt::Remedy) {
+        if self.space.attempts.contains_key(&RouteAttempt::Remedy) {
             return false;
         }
         let filling = volume.pressure.fastest().and_then(|share| share.cause.topic());
         if let Some(remedy) = volume.rows().find(|row| row.bounds_growth() && row.topic() == filling) {
-            self.relief.harmless.push(Step::Relieve(volume.change(remedy.clone())));
+            self.relief.harmless.push(RouteStep::Relieve(volume.change(remedy.clone())));
             return true;
         }
         for remedy in volume.rows().filter(|remedy| remedy.is_harmless() && !remedy.is_move()) {
             if excess > 0 && remedy.freed >= volume.budget.least_step().min(excess) {
                 self.layout.free(volume.index, remedy.freed);
-                self.relief.harmless.push(Step::Relieve(volume.change(remedy.clone())));
+                self.relief.harmless.push(RouteStep::Relieve(volume.change(remedy.clone())));
                 excess = excess.saturating_sub(remedy.freed);
             }
         }
@@ -302,7 +319,7 @@ impl<'a> Planner<'a> {
         let mut growing = volume.pressure.shares.iter().filter(|share| share.bytes_per_s > 0);
         let is_notable = |next_hour: u64| next_hour.saturating_mul(WEEK_SECONDS / 3600) > volume.budget.headroom();
         let file = growing.find_map(|share| match &share.cause {
-            Cause::File(path) if is_notable(share.next_hour) => Some(path.clone()),
+            UsageCause::File(path) if is_notable(share.next_hour) => Some(path.clone()),
             _ => None,
         });
         if let Some((path, list)) = file.zip(volume.list) {
@@ -313,7 +330,7 @@ impl<'a> Planner<'a> {
     }
 
     fn ask_about_file(&mut self, volume: Volume<'a>, excess: u64) {
-        if self.space.attempts.contains_key(&Attempt::Remedy) {
+        if self.space.attempts.contains_key(&RouteAttempt::Remedy) {
             return;
         }
         let all: u64 = volume.rows().filter(|remedy| remedy.may_be_needed()).map(|remedy| remedy.freed).sum();
@@ -323,7 +340,7 @@ impl<'a> Planner<'a> {
             && remedy.freed >= least
         {
             self.layout.free(volume.index, all);
-            self.relief.harmless.push(Step::Relieve(volume.change(remedy.clone())));
+            self.relief.harmless.push(RouteStep::Relieve(volume.change(remedy.clone())));
         }
     }
 
@@ -337,7 +354,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    fn add_moves(&mut self, volume: Volume<'a>, moves: &[ReplicaMove]) {
+    fn add_moves(&mut self, volume: Volume<'a>, moves: &[VolumeMove]) {
         let Some(list) = volume.list else {
             return self.add_later_moves(volume, moves);
         };
@@ -345,7 +362,7 @@ impl<'a> Planner<'a> {
             return;
         }
         self.layout.apply_moves(moves);
-        for ReplicaMove { partition, to } in moves {
+        for VolumeMove { partition, to } in moves {
             let destination = self.volumes.get(*to).map(|volume| volume.budget);
             let Some(to) = destination.and_then(|budget| list.open_dirs.iter().find(|dir| budget.holds(dir))) else {
                 continue;
@@ -380,14 +397,14 @@ impl<'a> Planner<'a> {
             return false;
         };
         let moves = planned.iter().filter_map(|planned| {
-            Some(ReplicaMove { partition: planned.partition.clone(), to: self.index_of(&planned.to)? })
+            Some(VolumeMove { partition: planned.partition.clone(), to: self.index_of(&planned.to)? })
         });
         let moves: Vec<_> = moves.collect();
         let mut balanced = self.layout.clone();
         balanced.apply_moves(&moves);
         let peaks = balanced.peaks();
         let stays_below = |index: usize, bytes: u64| peaks.get(index).is_some_and(|peak| *peak <= bytes);
-        let fits = |planned: &ReplicaMove| stays_below(planned.to, move_limit(self.layout.part(planned.to, 100)));
+        let fits = |planned: &VolumeMove| stays_below(planned.to, move_limit(self.layout.part(planned.to, 100)));
         if !stays_below(volume.index, self.enough(volume)) || !moves.iter().all(fits) {
             return false;
         }
@@ -400,7 +417,8 @@ impl<'a> Planner<'a> {
         self.relief.rest.push(step.into());
     }
 
-    /// A rescue has not ended before its limit, its deletion or its move has freed the space, or while the rates are unknown.
+    /// A rescue has not ended before its limit, its deletion or its move has freed the space, or while the rates are
+    /// unknown.
     fn await_rescue(&mut self, volume: Volume<'a>) {
         if !volume.pressure.is_tight() {
             return;
@@ -447,7 +465,7 @@ impl<'a> Planner<'a> {
         // A compaction that may free nothing loses nothing either, so it is worth a try before a larger volume.
         let may_shrink = |row: &&Remedy| matches!(row.action, RemedyAction::Roll { effect: RollEffect::MayShrink, .. });
         if let Some(roll) = volume.rows().filter(may_shrink).find(|row| !self.relief.has(row)) {
-            self.relief.rest.push(Step::Relieve(volume.change(roll.clone())));
+            self.relief.rest.push(RouteStep::Relieve(volume.change(roll.clone())));
         }
         let dir = list.dir.clone();
         let amount = list.target;
@@ -460,4 +478,217 @@ impl<'a> Planner<'a> {
         };
         self.wait(step);
     }
+
+    /// Limits the topic that floods the volume. As capacity advice, it then shortens all large topics if it must.
+    fn limit_topics(&mut self, volume: Volume<'a>) {
+        let mut tolerated = self.enough(volume);
+        if self.peak_after_moves(volume) <= tolerated {
+            return;
+        }
+        if let Some(topic) = self.flood_on(volume) {
+            if !self.limit_flood(volume, &topic) {
+                return;
+            }
+            tolerated = self.layout.part(volume.index, FILLS_PERCENT);
+        }
+        // A second cut needs more than a new estimate as its reason.
+        if volume.pressure.limit_age.is_some() {
+            tolerated = volume.budget.total;
+        }
+        if !self.is_rescue() && self.peak_after_moves(volume) > tolerated {
+            self.shorten_large_topics(volume);
+        }
+    }
+
+    /// Returns the only topic that may lose records. A rescue limits it only while its flood continues.
+    fn flood_on(&self, volume: Volume<'a>) -> Option<String> {
+        let topic = self.layout.flood_on(volume.index).or_else(|| Some(volume.projection().limited_flood()?.0))?;
+        let continues = self.space.budgets.iter().any(|budget| budget.growing_topic() == Some(topic));
+        (continues || !self.is_rescue()).then(|| topic.to_owned())
+    }
+
+    /// Returns whether the flood has a size limit afterwards.
+    fn limit_flood(&mut self, volume: Volume<'a>, topic: &str) -> bool {
+        // The flood's own limit is judged once it has acted. No other topic pays for a spared one.
+        let choices = self.space.choices;
+        if choices.is_pending(topic) || choices.spared.contains(topic) || volume.budget.limit_due_in().is_some() {
+            return false;
+        }
+        if self.is_rescue() {
+            // The flood would fill the volume during a long move, so the limit must hold without it.
+            let time_left = volume.pressure.full_in().unwrap_or(RESCUE_SECONDS);
+            self.layout.forbid_moves(volume.index, |bytes| copy_seconds(bytes) > time_left);
+        }
+        let limit = self.layout.size_limit(volume.index, topic);
+        let untried = if self.space.attempts.contains_key(&RouteAttempt::SizeLimit) { None } else { limit };
+        let Some(limit) = untried else {
+            // Retention and compaction reach an active segment only once it is closed.
+            let roll = volume.rows().find(|remedy| remedy.is_roll() && remedy.topic() == Some(topic));
+            let new = roll.filter(|remedy| !self.relief.has(remedy));
+            self.relief.losses.extend(new.map(|remedy| volume.change(remedy.clone())));
+            return roll.is_none() && self.layout.has_size_limit(topic);
+        };
+        self.layout.set_limits(&limit.change());
+        let freed = volume.projection().deleted_by(&limit.change());
+        // The limit applies to all volumes, and this one was found with the earlier one in effect.
+        self.relief.losses.retain(|earlier| earlier.remedy.topic() != Some(topic));
+        self.relief.losses.push(loss(volume, RemedyAction::Retention(limit), freed));
+        true
+    }
+
+    /// Checks whether the topics may pay for the volume's growth. They do not for a move, or for growth without a name.
+    fn is_filled_by_topics(&self, volume: Volume<'a>) -> bool {
+        let cause = volume.pressure.fastest().map(|share| &share.cause);
+        !matches!(cause, Some(UsageCause::Move | UsageCause::Unexplained))
+            && !volume.awaits_catch_up()
+            && self.space.choices.pending.is_empty()
+    }
+
+    /// Deletes the oldest records that a served volume cannot keep for the 12 hours.
+    fn delete_records(&mut self, volume: Volume<'a>) {
+        let Some(list) = volume.list else { return };
+        if !self.is_filled_by_topics(volume) || self.space.attempts.contains_key(&RouteAttempt::DeleteRecords) {
+            return;
+        }
+        let mut logs = list.deletable.clone();
+        logs.retain(|log| !self.layout.is_moved(&log.topic_partition));
+        let budget = VolumeBudget { ordinary: volume.pressure.ordinary_growth(), ..volume.budget.clone() };
+        let unread = GroupCommits::default();
+        let candidates = Candidates {
+            stale: &[],
+            logs: &logs,
+            uploaded: &BTreeSet::new(),
+            groups: self.space.cluster.and_then(|cluster| cluster.commits.as_ref()).unwrap_or(&unread),
+            others: &VolumeRemedies { budget, ..VolumeRemedies::default() },
+        };
+        let choices = free_space::with_records(
+            &candidates,
+            &Choices { topics: self.space.choices.topics(), ..Choices::default() },
+        );
+        let Some((bytes, choices)) = self.least_deletion(volume, &candidates, choices) else { return };
+        let selection = candidates.select(bytes, &choices, &Marks::default());
+        let mut cuts = Vec::new();
+        for (log, (count, cost)) in selection.plan.segments() {
+            if cost == DeletionCost::Records
+                && let Some(log) = logs.get(log)
+            {
+                let newest = log.segments.iter().take(count).next_back();
+                cuts.extend(newest.map(|segment| (log.topic_partition.clone(), segment.next_offset)));
+            }
+        }
+        if cuts.is_empty() {
+            let wait =
+                SpaceStep::AwaitFreeing { dir: list.dir.clone(), bytes: selection.gain, within_ms: list.pending_ms };
+            return self.wait(wait);
+        }
+        self.relief.losses.push(loss(volume, RemedyAction::DeleteRecords(cuts), selection.gain));
+    }
+
+    /// Returns the fewest bytes to select from `list` so that the volume lasts the 12 hours, and the choices for that.
+    /// Returns `None` if it needs no deletion, or if none is enough.
+    fn least_deletion(
+        &self,
+        volume: Volume<'a>,
+        list: &Candidates<'_>,
+        mut choices: Choices,
+    ) -> Option<(u64, Choices)> {
+        if self.flood_on(volume).is_some() {
+            return None;
+        }
+        let lasts = |bytes: u64, choices: &Choices, seconds: u64| {
+            let mut layout = self.layout.clone();
+            layout.horizon = Horizon::Rescue(seconds);
+            let selection = list.select(bytes, choices, &Marks::default());
+            for deleted in free_space::deleted_segments(list, &selection) {
+                layout.delete_oldest(volume.index, &deleted.dir, deleted.count, deleted.bytes);
+            }
+            layout.delete_stale(volume.index, free_space::stale_bytes(list, &selection));
+            layout.peaks().get(volume.index).is_some_and(|peak| *peak <= self.enough(volume))
+        };
+        let is_repeated = list.logs.iter().any(|log| volume.pressure.is_restrained(&log.topic_partition.topic));
+        // A deletion would take most of the history of a volume that is still half empty, and gain little time.
+        let is_half_empty = volume.budget.used() < volume.budget.total / 2;
+        let can_wait = volume.list.is_some() && (is_repeated || is_half_empty);
+        let seconds = if can_wait { REPEAT_SECONDS } else { RESCUE_SECONDS };
+        let mut too_few = 0;
+        let mut enough = volume.budget.total / MAX_DELETED_DIVISOR;
+        if lasts(0, &choices, seconds) || !lasts(enough, &choices, DELETION_SECONDS) {
+            return None;
+        }
+        // What Kafka is about to delete may be enough, as after an earlier deletion.
+        let given_up = list.select(u64::MAX, &Choices { is_lossless: true, ..Choices::default() }, &Marks::default());
+        let awaits_effect = is_repeated && volume.list.is_some_and(|list| list.pending > 0);
+        if awaits_effect || lasts(given_up.gain, &choices, seconds) {
+            return Some((given_up.gain, choices));
+        }
+        // A topic at its size limit has not grown, and would soon fill the space again.
+        let mut sparing = choices.clone();
+        sparing
+            .topics
+            .extend(volume.projection().topics_at_size_limit().into_iter().map(|topic| (topic.to_owned(), false)));
+        if sparing != choices && lasts(enough / 4, &sparing, DELETION_SECONDS) {
+            choices = sparing;
+        }
+        while enough - too_few > (enough / PRECISION_DIVISOR).max(1) {
+            let middle = u64::midpoint(too_few, enough);
+            if lasts(middle, &choices, DELETION_SECONDS) {
+                enough = middle;
+            } else {
+                too_few = middle;
+            }
+        }
+        // A topic with a short retention loses in vain what Kafka would delete within those hours anyway.
+        let selection = list.select(enough, &choices, &Marks::default());
+        enough = selection.gain;
+        for (topic, bytes) in lost_by_topic(list, &selection).into_iter().take(MAX_CHECKED_TOPICS) {
+            let mut sparing = choices.clone();
+            sparing.topics.insert(topic.to_owned(), false);
+            if lasts(enough - bytes, &sparing, DELETION_SECONDS) {
+                (enough, choices) = (enough - bytes, sparing);
+            }
+        }
+        Some((enough, choices))
+    }
+
+    fn shorten_large_topics(&mut self, volume: Volume<'a>) {
+        if !self.is_filled_by_topics(volume) || self.space.attempts.contains_key(&RouteAttempt::Fit) {
+            return;
+        }
+        let Some(mut fit) = self.layout.fit(volume.index, &self.space.choices.topics(), None) else { return };
+        if !fit.is_proportionate {
+            return;
+        }
+        self.layout.set_limits(&fit.change());
+        // One plan shortens the topics of all volumes.
+        let mut first = volume;
+        if let Some(at) = self.relief.losses.iter().position(|change| change.remedy.fit().is_some())
+            && let ClusterChange { dir, remedy: Remedy { action: RemedyAction::Fit(mut earlier), .. } } =
+                self.relief.losses.remove(at)
+        {
+            earlier.merge(fit);
+            fit = earlier;
+            first = self.volumes.iter().copied().find(|other| other.budget.holds(&dir)).unwrap_or(volume);
+        }
+        let freed = first.projection().deleted_by(&fit.change());
+        self.relief.losses.push(loss(first, RemedyAction::Fit(fit), freed));
+    }
+}
+
+/// Returns the bytes of valid records that each topic loses, the most first.
+fn lost_by_topic<'l>(list: &Candidates<'l>, selection: &Selection) -> Vec<(&'l str, u64)> {
+    let mut topics: BTreeMap<&str, u64> = BTreeMap::new();
+    for choice in &selection.plan.choices {
+        if let CleanupChoice::Segments { log, cost: DeletionCost::Records, freed, .. } = choice
+            && let Some(log) = list.logs.get(*log)
+        {
+            *topics.entry(&log.topic_partition.topic).or_default() += freed;
+        }
+    }
+    let mut topics = Vec::from_iter(topics);
+    topics.order_by_key(|(_, bytes)| Reverse(*bytes));
+    topics
+}
+
+fn loss(volume: Volume<'_>, action: RemedyAction, freed: u64) -> ClusterChange {
+    volume.change(Remedy { within_ms: Some(volume.budget.retention_delay_s() * 1000), ..Remedy::new(action, freed) })
 }

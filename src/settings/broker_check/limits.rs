@@ -1,8 +1,8 @@
 //! Checks the limits that are not in the definition of a key: those between keys, and those that a component checks when it
 //! starts.
 
-use super::config::Config;
-use super::roles::Role;
+use super::CheckedConfig;
+use super::roles::NodeRole;
 use super::value::{is_host, split_list};
 use crate::format::java;
 
@@ -34,7 +34,7 @@ const MINIMUMS: [(&str, i64); 4] =
 const BROKER_MINIMUMS: [(&str, i64); 3] =
     [("log.flush.interval.ms", 0), ("initial.broker.registration.timeout.ms", 1), ("server.max.startup.time.ms", 1)];
 
-pub(super) fn check(config: &mut Config) {
+pub(super) fn check(config: &mut CheckedConfig) {
     for (key, min) in MINIMUMS {
         at_least(config, key, min);
     }
@@ -47,11 +47,11 @@ pub(super) fn check(config: &mut Config) {
     sockets(config);
     connection_overrides(config);
     named_values(config);
-    let role = Role::of(config);
-    if role.is_some_and(|role| role != Role::ZooKeeperBroker) {
+    let role = NodeRole::of(config);
+    if role.is_some_and(|role| role != NodeRole::ZooKeeperBroker) {
         at_most(config, "metadata.log.segment.min.bytes", "metadata.log.segment.bytes");
     }
-    if role.is_some_and(Role::is_broker) {
+    if role.is_some_and(NodeRole::is_broker) {
         for (key, min) in BROKER_MINIMUMS {
             at_least(config, key, min);
         }
@@ -65,20 +65,20 @@ pub(super) fn check(config: &mut Config) {
     }
 }
 
-fn at_least(config: &mut Config, key: &str, min: i64) {
+fn at_least(config: &mut CheckedConfig, key: &str, min: i64) {
     if config.number(key).is_some_and(|number| number < min) {
         config.expect(key, &format!("at least {min}"));
     }
 }
 
-fn at_most(config: &mut Config, lower: &str, upper: &str) -> Option<()> {
+fn at_most(config: &mut CheckedConfig, lower: &str, upper: &str) -> Option<()> {
     if config.number(lower)? > config.number(upper)? {
         conflict(config, lower, "must not be greater than", upper);
     }
     Some(())
 }
 
-fn less_than(config: &mut Config, lower: &str, upper: &str) -> Option<()> {
+fn less_than(config: &mut CheckedConfig, lower: &str, upper: &str) -> Option<()> {
     if config.number(lower)? >= config.number(upper)? {
         conflict(config, lower, "must be less than", upper);
     }
@@ -86,13 +86,13 @@ fn less_than(config: &mut Config, lower: &str, upper: &str) -> Option<()> {
 }
 
 /// Rejects the one of two keys that is set, or the first.
-fn conflict(config: &mut Config, first: &str, relation: &str, second: &str) {
+fn conflict(config: &mut CheckedConfig, first: &str, relation: &str, second: &str) {
     let text = format!("{} {relation} {}.", config.describe(first), config.describe(second));
     let key = if config.is_set(first) { first } else { second };
     config.reject(key, text, "Change one of the two.");
 }
 
-fn groups(config: &mut Config) {
+fn groups(config: &mut CheckedConfig) {
     for group in ["group.consumer", "group.share", "group.streams"] {
         for name in GROUP_SETTINGS {
             let key = format!("{group}.{name}");
@@ -121,20 +121,20 @@ fn groups(config: &mut Config) {
 }
 
 /// Returns the key that sets the retention time, and that time in milliseconds.
-fn retention_time(config: &Config) -> Option<(&'static str, i64)> {
+fn retention_time(config: &CheckedConfig) -> Option<(&'static str, i64)> {
     let finer = [("log.retention.ms", 1), ("log.retention.minutes", 60_000)];
     let set = finer.into_iter().find(|(key, _)| config.is_set(key));
     let (key, unit) = set.unwrap_or(("log.retention.hours", 3_600_000));
     Some((key, config.number(key)?.saturating_mul(unit)))
 }
 
-fn retention(config: &mut Config) {
+fn retention(config: &mut CheckedConfig) {
     if let Some((key, 0)) = retention_time(config) {
         config.expect(key, "at least 1, or -1 for no limit");
     }
 }
 
-fn cleaner_buffer(config: &mut Config) -> Option<()> {
+fn cleaner_buffer(config: &mut CheckedConfig) -> Option<()> {
     let buffer = "log.cleaner.dedupe.buffer.size";
     let threads = "log.cleaner.threads";
     if config.number(buffer)?.checked_div(config.number(threads)?)? <= 1 << 20 {
@@ -143,7 +143,7 @@ fn cleaner_buffer(config: &mut Config) -> Option<()> {
     Some(())
 }
 
-fn sockets(config: &mut Config) {
+fn sockets(config: &mut CheckedConfig) {
     if config.number("queued.max.request.bytes").is_some_and(|bytes| bytes > 0) {
         at_most(config, "socket.request.max.bytes", "queued.max.request.bytes");
     }
@@ -157,7 +157,7 @@ fn sockets(config: &mut Config) {
     }
 }
 
-fn connection_overrides(config: &mut Config) -> Option<()> {
+fn connection_overrides(config: &mut CheckedConfig) -> Option<()> {
     let key = "max.connections.per.ip.overrides";
     let text = config.text(key)?;
     let is_valid = |entry: &str| {
@@ -173,7 +173,7 @@ fn connection_overrides(config: &mut Config) -> Option<()> {
 }
 
 /// Checks the keys whose values select a variant that the definition does not list.
-fn named_values(config: &mut Config) {
+fn named_values(config: &mut CheckedConfig) {
     let codecs = ["offsets.topic.compression.codec", "share.coordinator.state.topic.compression.codec"];
     for key in codecs {
         if config.number(key).is_some_and(|id| !(0..=4).contains(&id)) {
@@ -186,7 +186,7 @@ fn named_values(config: &mut Config) {
     }
 }
 
-fn tiered_storage(config: &mut Config) {
+fn tiered_storage(config: &mut CheckedConfig) {
     if !config.is_set("remote.log.storage.manager.class.name") {
         config.require("remote.log.storage.manager.class.name", "Tiered storage needs it.");
     }

@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::Path;
 
-use super::ConfigIssueKind;
-use super::config::Config;
-use super::roles::{MIGRATION, Role, VOTERS, id_key};
+use super::roles::{MIGRATION, NodeRole, VOTERS, id_key};
 use super::value::{parse_voter, split_address};
+use super::{CheckedConfig, ConfigIssueKind};
 
 const LISTENERS: &str = "listeners";
 const ADVERTISED: &str = "advertised.listeners";
@@ -44,7 +43,7 @@ impl Listener {
 
 /// The listener settings, each of which is valid by itself.
 struct Network {
-    role: Role,
+    role: NodeRole,
     bound: Vec<Listener>,
     /// The entries of `advertised.listeners`, if it is set.
     advertised: Option<Vec<Listener>>,
@@ -54,7 +53,7 @@ struct Network {
     protocols: BTreeMap<String, String>,
 }
 
-pub(super) fn check(config: &mut Config) {
+pub(super) fn check(config: &mut CheckedConfig) {
     let Some(network) = Network::parse(config) else {
         return;
     };
@@ -68,12 +67,12 @@ pub(super) fn check(config: &mut Config) {
 }
 
 impl Network {
-    fn parse(config: &mut Config) -> Option<Self> {
+    fn parse(config: &mut CheckedConfig) -> Option<Self> {
         let bound = parse_listeners(config, LISTENERS);
         let advertised = parse_listeners(config, ADVERTISED);
         let protocols = parse_protocols(config);
         let mut network = Self {
-            role: Role::of(config)?,
+            role: NodeRole::of(config)?,
             bound: bound?,
             advertised: config.is_set(ADVERTISED).then_some(advertised?),
             controller_names: controller_names(config)?,
@@ -95,16 +94,16 @@ impl Network {
         Some(network)
     }
 
-    fn needs_controllers(&self, config: &Config) -> bool {
-        self.role != Role::ZooKeeperBroker || config.is_enabled(MIGRATION)
+    fn needs_controllers(&self, config: &CheckedConfig) -> bool {
+        self.role != NodeRole::ZooKeeperBroker || config.is_enabled(MIGRATION)
     }
 
     /// Without a protocol map, and without a secured listener, the controller listeners are PLAINTEXT.
-    fn add_default_protocols(&mut self, config: &mut Config) -> Option<()> {
+    fn add_default_protocols(&mut self, config: &mut CheckedConfig) -> Option<()> {
         let is_secured = |name: &String| name != "PLAINTEXT" && PROTOCOLS.contains(&name.as_str());
         let names = self.bound.iter().map(|listener| &listener.name);
         let any_secured = names.chain(&self.controller_names).any(is_secured);
-        if self.role != Role::ZooKeeperBroker && !config.is_set(PROTOCOL_MAP) && !any_secured {
+        if self.role != NodeRole::ZooKeeperBroker && !config.is_set(PROTOCOL_MAP) && !any_secured {
             let names = self.controller_names.iter();
             let distinct: BTreeSet<&String> = names.clone().collect();
             if distinct.len() < names.len() && config.release.is_at_least(4, 1) {
@@ -134,7 +133,7 @@ impl Network {
     }
 
     /// Checks `listener.name.NAME.KEY` and `listener.name.NAME.MECHANISM.KEY` of each listener, and its key stores.
-    fn check_prefixed_keys(&self, config: &mut Config) {
+    fn check_prefixed_keys(&self, config: &mut CheckedConfig) {
         let keys = config.release.keys();
         for listener in &self.bound {
             let prefix = format!("listener.name.{}.", listener.name.to_lowercase());
@@ -151,7 +150,7 @@ impl Network {
         }
     }
 
-    fn check_early_start(&self, config: &mut Config) {
+    fn check_early_start(&self, config: &mut CheckedConfig) {
         let names = config.list("early.start.listeners").unwrap_or_default();
         if !names.iter().all(|name| self.is_bound(name)) {
             config.expect("early.start.listeners", "names of listeners, in upper case");
@@ -159,7 +158,7 @@ impl Network {
     }
 
     /// Returns `None` if it is not clear which listeners are the controller's.
-    fn check_controller_listeners(&self, config: &mut Config) -> Option<()> {
+    fn check_controller_listeners(&self, config: &mut CheckedConfig) -> Option<()> {
         let names = &self.controller_names;
         let bound = names.iter().filter(|name| self.is_bound(name)).count();
         let has_protocol = |name: &String| self.protocols.contains_key(&name.to_uppercase());
@@ -167,16 +166,16 @@ impl Network {
         let listeners = config.describe(LISTENERS);
         let expected = match self.role {
             _ if !self.needs_controllers(config) && !names.is_empty() => "no value in ZooKeeper mode".to_owned(),
-            Role::Broker if bound > 0 => {
+            NodeRole::Broker if bound > 0 => {
                 format!("no name from {listeners} on a node without the controller role")
             }
-            Role::Broker if !names.iter().all(has_protocol) => {
+            NodeRole::Broker if !names.iter().all(has_protocol) => {
                 format!("names from {}", config.describe(PROTOCOL_MAP))
             }
-            Role::Controller | Role::Combined if bound < names.len() => {
+            NodeRole::Controller | NodeRole::Combined if bound < names.len() => {
                 format!("names from {listeners}, in upper case")
             }
-            Role::Controller if !self.bound.iter().all(|listener| self.is_controller(listener)) || has_repeats => {
+            NodeRole::Controller if !self.bound.iter().all(|listener| self.is_controller(listener)) || has_repeats => {
                 format!("all names of {listeners} on a node without the broker role")
             }
             _ => return Some(()),
@@ -185,11 +184,11 @@ impl Network {
         None
     }
 
-    fn check_advertised(&self, config: &mut Config) {
+    fn check_advertised(&self, config: &mut CheckedConfig) {
         let (key, announced) = self.announced();
         let advertised = || self.advertised.iter().flatten();
-        let is_before_3_9 = !config.release.is_at_least(3, 9) && self.role != Role::ZooKeeperBroker;
-        if is_before_3_9 && self.role == Role::Controller && self.advertised.is_some() {
+        let is_before_3_9 = !config.release.is_at_least(3, 9) && self.role != NodeRole::ZooKeeperBroker;
+        if is_before_3_9 && self.role == NodeRole::Controller && self.advertised.is_some() {
             config.expect(key, "no value on a node without the broker role before release 3.9");
         } else if is_before_3_9 && advertised().any(|listener| self.is_controller(listener)) {
             config.expect(key, "no controller listener before release 3.9");
@@ -203,7 +202,7 @@ impl Network {
         }
     }
 
-    fn check_inter_broker(&self, config: &mut Config) -> Option<()> {
+    fn check_inter_broker(&self, config: &mut CheckedConfig) -> Option<()> {
         let is_named = config.is_set(INTER_BROKER_NAME);
         if is_named && config.is_set(INTER_BROKER_PROTOCOL) {
             let text = format!("{INTER_BROKER_NAME} and {INTER_BROKER_PROTOCOL} are both set. Kafka allows only one.");
@@ -231,7 +230,7 @@ impl Network {
         }
         if config.is_set(CONTROL_PLANE) && !config.release.is_at_least(4, 0) {
             let control_plane = config.text(CONTROL_PLANE)?.to_uppercase();
-            if self.role != Role::ZooKeeperBroker {
+            if self.role != NodeRole::ZooKeeperBroker {
                 config.expect(CONTROL_PLANE, "no such setting in KRaft mode");
             } else if control_plane == name || !is_announced(&control_plane) {
                 config.expect(CONTROL_PLANE, "an advertised listener other than the inter-broker one");
@@ -241,7 +240,7 @@ impl Network {
     }
 
     /// Reports a voter that does not listen where the quorum looks for it. A proxy could make that work.
-    fn check_own_voter_port(&self, config: &mut Config) -> Option<()> {
+    fn check_own_voter_port(&self, config: &mut CheckedConfig) -> Option<()> {
         let id = config.number(id_key(config))?;
         let voters = config.list(VOTERS)?;
         let mut voters = voters.iter().filter_map(|voter| parse_voter(voter));
@@ -260,7 +259,7 @@ impl Network {
     }
 }
 
-fn parse_listeners(config: &mut Config, key: &str) -> Option<Vec<Listener>> {
+fn parse_listeners(config: &mut CheckedConfig, key: &str) -> Option<Vec<Listener>> {
     let entries = config.list(key)?;
     let listeners: Option<Vec<_>> = entries.iter().map(|entry| Listener::parse(entry)).collect();
     let Some(listeners) = listeners else {
@@ -282,7 +281,7 @@ fn parse_listeners(config: &mut Config, key: &str) -> Option<Vec<Listener>> {
     Some(listeners)
 }
 
-fn parse_protocols(config: &mut Config) -> Option<BTreeMap<String, String>> {
+fn parse_protocols(config: &mut CheckedConfig) -> Option<BTreeMap<String, String>> {
     let text = config.text(PROTOCOL_MAP)?.to_uppercase();
     // Java's `split` drops empty entries at the end only.
     let entries = super::value::split_list(text.trim_end_matches([',', ' ', '\t']));
@@ -299,7 +298,7 @@ fn parse_protocols(config: &mut Config) -> Option<BTreeMap<String, String>> {
     protocols
 }
 
-fn controller_names(config: &Config) -> Option<Vec<String>> {
+fn controller_names(config: &CheckedConfig) -> Option<Vec<String>> {
     if config.release.is_at_least(4, 1) {
         return config.list(CONTROLLER_NAMES);
     }
@@ -310,12 +309,12 @@ fn controller_names(config: &Config) -> Option<Vec<String>> {
 }
 
 /// Returns `key` with the listener's prefix if that is set, else `key`.
-fn for_listener(config: &Config, prefix: &str, key: &str) -> String {
+fn for_listener(config: &CheckedConfig, prefix: &str, key: &str) -> String {
     let prefixed = format!("{prefix}{key}");
     if config.is_set(&prefixed) { prefixed } else { key.to_owned() }
 }
 
-fn check_store(config: &mut Config, prefix: &str, key: &str) -> Option<()> {
+fn check_store(config: &mut CheckedConfig, prefix: &str, key: &str) -> Option<()> {
     let key = for_listener(config, prefix, key);
     let path = config.text(&key)?;
     let path = Path::new(&path);
@@ -327,7 +326,7 @@ fn check_store(config: &mut Config, prefix: &str, key: &str) -> Option<()> {
     Some(())
 }
 
-fn check_mechanism(config: &mut Config, listener: &str) -> Option<()> {
+fn check_mechanism(config: &mut CheckedConfig, listener: &str) -> Option<()> {
     const MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
     let prefix = format!("listener.name.{}.", listener.to_lowercase());
     let enabled = for_listener(config, &prefix, "sasl.enabled.mechanisms");

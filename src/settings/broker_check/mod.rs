@@ -1,27 +1,30 @@
 //! Checks a broker's static configuration the way a starting broker does.
 //!
-//! `format::config_table` has the keys of each Kafka release. [`config`] parses each value by its type and range. The other modules
-//! check what Kafka checks afterwards. They skip a key whose value was rejected or is unknown, so one mistake gives one issue.
+//! `format::config_table` has the keys of each Kafka release. Config providers are resolved as far as krescue can know
+//! their values, and [`value`] parses each value by its type and range. The other modules check what Kafka checks
+//! afterwards. They skip a key whose value was rejected or is unknown, so one mistake gives one issue.
 
-mod config;
 mod limits;
 mod listeners;
 mod plugins;
-mod provider;
 mod roles;
-mod text;
 mod value;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::RefUnwindSafe;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use self::config::Config;
-pub(crate) use self::text::visible;
+use self::value::{is_plain, likely_mistake};
 use super::SettingsError;
-use crate::format::config_table::Release;
+use crate::format::config_table::{Key, Release, Type};
+use crate::format::harmless::may_hold_secret;
+use crate::format::java;
 use crate::format::properties::Properties;
-use crate::terms::KafkaVersion;
+use crate::settings::provider::{self, OnHost, PlaceholderError, Providers, replace};
+use crate::terms::{KafkaVersion, Order};
+
+pub(crate) use value::visible;
 
 /// How sure it is that an issue stops the broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,7 +41,7 @@ pub enum ConfigIssueKind {
 /// Where a setting is made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum ConfigOrigin {
+pub enum SettingLocation {
     /// The setting is on this line of the file, counted from 1.
     Line(usize),
     /// The setting is an `--override` of the broker's command line.
@@ -56,7 +59,7 @@ pub struct ConfigIssue {
     /// The key to correct; empty if a line cannot be parsed.
     pub key: String,
     /// Where the key is set.
-    pub origin: ConfigOrigin,
+    pub origin: SettingLocation,
     /// The message that names the key and why Kafka rejects it.
     pub text: String,
     /// What to do about it.
@@ -99,7 +102,7 @@ impl std::fmt::Debug for ConfigCheck {
 impl ConfigCheck {
     /// Takes the bytes of a `server.properties` and the `--override` values of the broker's command line.
     pub fn new(bytes: &[u8], overrides: Vec<(String, String)>) -> Self {
-        let (file, malformed_line) = super::properties::parse_leniently(bytes);
+        let (file, malformed_line) = super::input::parse_leniently(bytes);
         Self { file, malformed_line, overrides, ..Self::default() }
     }
 
@@ -110,7 +113,7 @@ impl ConfigCheck {
         overrides: Vec<(String, String)>,
         mut jar_dirs: Vec<PathBuf>,
     ) -> Result<Self, SettingsError> {
-        let bytes = super::properties::read_existing(path)?;
+        let bytes = super::input::read_existing(path)?;
         let homes = path.ancestors().skip(2).take(2);
         jar_dirs.extend(homes.map(|home| home.join("libs")));
         jar_dirs.dedup();
@@ -141,7 +144,7 @@ impl ConfigCheck {
             return vec![malformed_escape(line)];
         }
         let release = Release::nearest(version);
-        let mut config = Config::parse(release, &self.file, &self.overrides, self.files.clone());
+        let mut config = CheckedConfig::parse(release, &self.file, &self.overrides, self.files.clone());
         let mistyped = config.mistyped().clone();
         if !self.is_partial {
             roles::check(&mut config, version);
@@ -200,8 +203,250 @@ fn malformed_escape(line: usize) -> ConfigIssue {
     ConfigIssue {
         kind: ConfigIssueKind::Rejected,
         key: String::new(),
-        origin: ConfigOrigin::Line(line),
+        origin: SettingLocation::Line(line),
         text: "The line has \\u without four hex digits after it, so Java cannot load the file.".to_owned(),
         next: "Write each backslash of the value twice.".to_owned(),
     }
+}
+
+/// One setting of the file or the command line.
+#[derive(Clone)]
+struct Setting {
+    /// The value as it is written. Only this is ever shown: what a provider returns may be a secret.
+    written: String,
+    /// The value that Kafka parses; `None` if it is unknown or was rejected.
+    value: Option<String>,
+    origin: SettingLocation,
+}
+
+/// A configuration that is being checked for one release.
+struct CheckedConfig {
+    release: &'static Release,
+    files: BrokerFiles,
+    settings: BTreeMap<String, Setting>,
+    /// The keys whose values cannot be parsed as their type.
+    mistyped: BTreeSet<String>,
+    issues: Vec<ConfigIssue>,
+}
+
+impl CheckedConfig {
+    /// Takes the last value of each key, and checks each value that the release knows.
+    fn parse(release: &'static Release, file: &Properties, overrides: &[(String, String)], files: BrokerFiles) -> Self {
+        let in_file = file.entries.iter().map(|entry| {
+            let origin = match entry.line {
+                0 => SettingLocation::Nowhere,
+                line => SettingLocation::Line(line),
+            };
+            (entry.key.as_str(), (entry.value.as_str(), origin))
+        });
+        let overrides = overrides.iter();
+        let overrides = overrides.map(|(key, value)| (key.as_str(), (value.as_str(), SettingLocation::Override)));
+        let written: BTreeMap<_, _> = in_file.chain(overrides).collect();
+        let mut config =
+            Self { release, files, settings: BTreeMap::new(), mistyped: BTreeSet::new(), issues: Vec::new() };
+        for (key, (text, origin)) in &written {
+            let resolved = resolve(text, &|key| Some(written.get(key)?.0), &|path| config.files.on_host(path));
+            config.add(key, text, *origin, resolved);
+        }
+        for (name, key) in release.keys() {
+            config.check_value(name, key);
+        }
+        config
+    }
+
+    fn add(&mut self, key: &str, written: &str, origin: SettingLocation, resolved: Result<String, UnresolvedValue>) {
+        // Java's `trim` removes control characters too, but no Unicode spaces.
+        let trim = |text: &str| text.trim_matches(|character| character <= ' ').to_owned();
+        // A unit's command line may name variables that systemd replaces.
+        let has_variable = origin == SettingLocation::Override && written.contains(['$', '%']);
+        let value = if has_variable { None } else { resolved.as_deref().ok().map(trim) };
+        let is_unknown = value.is_none();
+        let setting = Setting { written: trim(written), value, origin };
+        self.settings.insert(key.to_owned(), setting);
+        let kind = self.release.keys().get(key).map(|key| key.kind);
+        if let Err(UnresolvedValue::MissingFile(path)) = resolved {
+            let name = visible(key);
+            let path = visible(&path);
+            let text = format!("{name} takes its value from {path}, which does not exist.");
+            self.reject(key, text, "Restore that file, or correct the path.");
+        } else if is_unknown && kind.is_some_and(|kind| kind != Type::Password) {
+            let text = format!("{key} was not checked: the broker fills in its value at startup.");
+            let next = "Make sure that the variable or the config provider has a valid value.";
+            self.report(ConfigIssueKind::Unverified, key, text, next);
+        } else if kind.is_none() {
+            self.check_spelling(key);
+        }
+    }
+
+    /// Reports a key that looks like a known one, but that Kafka ignores because of a hidden character.
+    fn check_spelling(&mut self, key: &str) {
+        let plain: String = key.chars().filter(|character| is_plain(*character)).collect();
+        if self.release.keys().contains_key(plain.as_str()) {
+            let text = format!(
+                "Kafka ignores this setting of {plain}: the key has a character that an editor may not show (\"{}\").",
+                visible(key)
+            );
+            let next = "Type the line again, and save the file without a byte order mark.";
+            self.report(ConfigIssueKind::Suspicious, key, text, next);
+        }
+    }
+
+    /// Checks the setting `name`, if it has a value, as a value of `key`.
+    fn check_value(&mut self, name: &str, key: &Key) {
+        let value = self.settings.get(name).and_then(|setting| setting.value.as_deref());
+        if let Some(Err(mismatch)) = value.map(|value| value::check(key, value)) {
+            if mismatch.is_mistyped {
+                self.mistyped.insert(name.to_owned());
+            }
+            self.expect(name, &mismatch.expected);
+        }
+    }
+
+    /// Returns whether the file or the command line sets `key`.
+    fn is_set(&self, key: &str) -> bool {
+        self.settings.contains_key(key)
+    }
+
+    /// Returns the keys that are set and start with `prefix`.
+    fn keys_with_prefix(&self, prefix: &str) -> Vec<String> {
+        let keys = self.settings.keys();
+        keys.filter(|key| key.starts_with(prefix)).cloned().collect()
+    }
+
+    /// Returns the value or the default of `key`, which is empty if there is neither. Returns `None` if the value is unknown or
+    /// was rejected.
+    fn text(&self, key: &str) -> Option<String> {
+        if let Some(setting) = self.settings.get(key) {
+            return setting.value.clone();
+        }
+        let default = self.release.keys().get(key).and_then(|key| key.default);
+        Some(default.unwrap_or_default().to_owned())
+    }
+
+    /// Returns the value or the default of a key that the release knows, as a number.
+    fn number(&self, key: &str) -> Option<i64> {
+        self.release.keys().get(key)?;
+        java::parse_i64(&self.text(key)?)
+    }
+
+    /// Returns whether a key that the release knows is `true`.
+    fn is_enabled(&self, key: &str) -> bool {
+        let value = self.text(key).and_then(|text| value::parse_boolean(&text));
+        self.release.keys().contains_key(key) && value == Some(true)
+    }
+
+    /// Returns the entries of a list that are not empty.
+    fn list(&self, key: &str) -> Option<Vec<String>> {
+        let text = self.text(key)?;
+        let mut entries: Vec<String> = Vec::new();
+        // From 4.2 on Kafka drops repeated entries of the lists that it validates.
+        let definition = self.release.keys().get(key);
+        let drops_repeats =
+            self.release.is_at_least(4, 2) && definition.is_some_and(|key| key.rule("no-empty-entry").is_some());
+        for entry in value::split_list(&text) {
+            let is_dropped = drops_repeats && entries.iter().any(|of| of == entry);
+            if !entry.is_empty() && !is_dropped {
+                entries.push(entry.to_owned());
+            }
+        }
+        Some(entries)
+    }
+
+    /// Returns the key with its value, for a message: `KEY="VALUE"`, `KEY (default VALUE)`, or the key alone.
+    fn describe(&self, key: &str) -> String {
+        let name = visible(key);
+        match self.settings.get(key) {
+            Some(setting) if may_hold_secret(&setting.written) => name,
+            Some(setting) => format!("{name}=\"{}\"", visible(&setting.written)),
+            None => match self.text(key).filter(|default| !default.is_empty()) {
+                Some(default) => format!("{name} (default {default})"),
+                None => name,
+            },
+        }
+    }
+
+    /// Rejects the value of `key` because it is not `expected`.
+    fn expect(&mut self, key: &str, expected: &str) {
+        let text = format!("{} is invalid: Kafka expects {expected}.", self.describe(key));
+        let written = self.settings.get(key).map(|setting| setting.written.as_str());
+        let next = written.and_then(likely_mistake);
+        self.reject(key, text, next.unwrap_or("Correct the value."));
+    }
+
+    /// Reports that `key` must be set.
+    fn require(&mut self, key: &str, why: &str) {
+        let text = format!("{key} is not set. {why}");
+        self.reject(key, text, &format!("Add {key} to the configuration."));
+    }
+
+    /// Reports that Kafka does not start because of `key`. Later checks skip the key.
+    fn reject(&mut self, key: &str, text: String, next: &str) {
+        self.report(ConfigIssueKind::Rejected, key, text, next);
+        self.forget(key);
+    }
+
+    /// Makes the value of `key` unknown, so that later checks skip it.
+    fn forget(&mut self, key: &str) {
+        let missing = || Setting { written: String::new(), value: None, origin: SettingLocation::Nowhere };
+        let setting = self.settings.entry(key.to_owned());
+        setting.or_insert_with(missing).value = None;
+    }
+
+    fn report(&mut self, kind: ConfigIssueKind, key: &str, text: String, next: &str) {
+        let origin = self.settings.get(key).map(|setting| setting.origin);
+        self.issues.push(ConfigIssue {
+            kind,
+            key: key.to_owned(),
+            origin: origin.unwrap_or(SettingLocation::Nowhere),
+            text,
+            next: next.to_owned(),
+        });
+    }
+
+    fn mistyped(&self) -> &BTreeSet<String> {
+        &self.mistyped
+    }
+
+    /// Returns the issues, the worst first and then in the order of the file.
+    fn into_issues(mut self) -> Vec<ConfigIssue> {
+        self.issues.order_by_key(|issue| {
+            let line = match issue.origin {
+                SettingLocation::Line(line) => line,
+                SettingLocation::Override | SettingLocation::Nowhere => usize::MAX,
+            };
+            (std::cmp::Reverse(issue.kind), line)
+        });
+        self.issues
+    }
+}
+
+/// Why a value with a placeholder has no result.
+#[derive(Debug)]
+enum UnresolvedValue {
+    /// Only the broker can know the value: it comes from its environment, a plug-in or a file that krescue cannot read.
+    Unknown,
+    /// The file does not exist, which ends the startup.
+    MissingFile(String),
+}
+
+/// Returns `value` with its placeholders replaced. `setting` returns the other settings of the configuration.
+///
+/// As in Kafka, a placeholder stays as it is if its provider is not declared or does not have the key.
+fn resolve<'a>(
+    value: &str,
+    setting: &dyn Fn(&str) -> Option<&'a str>,
+    on_host: OnHost<'_>,
+) -> Result<String, UnresolvedValue> {
+    let providers = Providers {
+        setting: &|key| setting(key).map(str::to_owned),
+        variable: &|_| None,
+        cwd: None,
+        read: &|path| provider::read(&on_host(path)),
+    };
+    replace(value, |name, address| match providers.look_up(name, address) {
+        Ok(found) => Ok(Some(found)),
+        Err(PlaceholderError::Undeclared | PlaceholderError::MissingKey { .. }) => Ok(None),
+        Err(PlaceholderError::MissingFile(path)) => Err(UnresolvedValue::MissingFile(path)),
+        Err(PlaceholderError::Plugin(_) | PlaceholderError::OutOfReach(_)) => Err(UnresolvedValue::Unknown),
+    })
 }

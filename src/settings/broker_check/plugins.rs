@@ -4,10 +4,9 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
-use super::ConfigIssueKind;
-use super::config::Config;
-use super::roles::Role;
+use super::roles::NodeRole;
 use super::value::is_class_name;
+use super::{CheckedConfig, ConfigIssueKind};
 use crate::format::config_table::Type;
 
 const AUTHORIZER: &str = "authorizer.class.name";
@@ -29,7 +28,7 @@ const CLASS_NAMES: [&str; 7] = [
 /// The bytes at the end of a jar that are searched for a class. A jar lists its files there.
 const JAR_TAIL: u64 = 4 << 20;
 
-pub(super) fn check(config: &mut Config, jar_dirs: &[PathBuf]) {
+pub(super) fn check(config: &mut CheckedConfig, jar_dirs: &[PathBuf]) {
     zookeeper_authorizer(config);
     let known = config.release.keys();
     let mut keys = config.keys_with_prefix("");
@@ -52,13 +51,13 @@ pub(super) fn check(config: &mut Config, jar_dirs: &[PathBuf]) {
 }
 
 /// Rejects the authorizer of ZooKeeper mode on a KRaft node that has no ZooKeeper to connect it to.
-fn zookeeper_authorizer(config: &mut Config) {
+fn zookeeper_authorizer(config: &mut CheckedConfig) {
     let is = |key: &str, value: &str| config.text(key).is_some_and(|text| text == value);
     if is(AUTHORIZER, ZOOKEEPER_AUTHORIZER)
         && is("zookeeper.connect", "")
         && is("authorizer.zookeeper.url", "")
         && config.release.has_plugin(ZOOKEEPER_AUTHORIZER)
-        && Role::of(config).is_some_and(|role| role != Role::ZooKeeperBroker)
+        && NodeRole::of(config).is_some_and(|role| role != NodeRole::ZooKeeperBroker)
     {
         let text = format!("{} needs ZooKeeper, but this node is in KRaft mode.", config.describe(AUTHORIZER));
         config.reject(AUTHORIZER, text, USE_KRAFT_AUTHORIZER);
@@ -66,7 +65,7 @@ fn zookeeper_authorizer(config: &mut Config) {
 }
 
 /// Reports a class that was not found. The broker's class path may have more jars, so this is never certain.
-fn report_missing(config: &mut Config, key: &str, class: &str) {
+fn report_missing(config: &mut CheckedConfig, key: &str, class: &str) {
     let is_of_kafka = class.starts_with("kafka.") || class.starts_with("org.apache.kafka.");
     let (kind, found) = if is_of_kafka || !class.contains('.') {
         (ConfigIssueKind::Suspicious, format!("that Kafka {} does not have", config.release))

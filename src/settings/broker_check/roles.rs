@@ -1,8 +1,7 @@
 //! Checks the node's mode, roles and id, and the voters of its quorum.
 
-use super::ConfigIssueKind;
-use super::config::Config;
 use super::value::parse_voter;
+use super::{CheckedConfig, ConfigIssueKind};
 use crate::terms::KafkaVersion;
 
 pub(super) const ROLES: &str = "process.roles";
@@ -13,16 +12,16 @@ const ZOOKEEPER: &str = "zookeeper.connect";
 
 /// What a node does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Role {
+pub(super) enum NodeRole {
     ZooKeeperBroker,
     Broker,
     Controller,
     Combined,
 }
 
-impl Role {
+impl NodeRole {
     /// Returns the role; `None` if `process.roles` is unknown or was rejected.
-    pub(super) fn of(config: &Config) -> Option<Self> {
+    pub(super) fn of(config: &CheckedConfig) -> Option<Self> {
         let roles = config.list(ROLES)?;
         let has = |role: &str| roles.iter().any(|of| of == role);
         Some(match (has("broker"), has("controller")) {
@@ -42,7 +41,7 @@ impl Role {
     }
 }
 
-pub(super) fn check(config: &mut Config, version: KafkaVersion) {
+pub(super) fn check(config: &mut CheckedConfig, version: KafkaVersion) {
     mode(config);
     node_id(config);
     quorum(config, version);
@@ -50,12 +49,12 @@ pub(super) fn check(config: &mut Config, version: KafkaVersion) {
     features_of_mode(config);
 }
 
-fn mode(config: &mut Config) -> Option<()> {
-    let role = Role::of(config)?;
+fn mode(config: &mut CheckedConfig) -> Option<()> {
+    let role = NodeRole::of(config)?;
     let roles = config.list(ROLES)?;
     let has_zookeeper = config.is_set(ZOOKEEPER);
-    if role != Role::ZooKeeperBroker {
-        if roles.len() > 1 + usize::from(role == Role::Combined) {
+    if role != NodeRole::ZooKeeperBroker {
+        if roles.len() > 1 + usize::from(role == NodeRole::Combined) {
             config.expect(ROLES, "each role only once");
         } else if config.is_enabled(MIGRATION) && !has_zookeeper {
             config.require(ZOOKEEPER, "A migration from ZooKeeper needs it.");
@@ -82,14 +81,14 @@ fn mode(config: &mut Config) -> Option<()> {
 }
 
 /// Returns the key that holds the node's id. Each of the two stands in for the other.
-pub(super) fn id_key(config: &Config) -> &'static str {
+pub(super) fn id_key(config: &CheckedConfig) -> &'static str {
     if !config.is_set("node.id") && config.is_set("broker.id") { "broker.id" } else { "node.id" }
 }
 
-fn node_id(config: &mut Config) -> Option<()> {
+fn node_id(config: &mut CheckedConfig) -> Option<()> {
     let key = id_key(config);
-    let role = Role::of(config)?;
-    if !config.is_set(key) && role != Role::ZooKeeperBroker {
+    let role = NodeRole::of(config)?;
+    if !config.is_set(key) && role != NodeRole::ZooKeeperBroker {
         config.require(key, "Kafka needs it in KRaft mode. meta.properties in a log dir has the id.");
     }
     let id = config.number(key)?;
@@ -97,7 +96,7 @@ fn node_id(config: &mut Config) -> Option<()> {
         let expected = format!("the same value as {}", config.describe(key));
         config.expect("broker.id", &expected);
     }
-    let generates_id = role == Role::ZooKeeperBroker && config.is_enabled("broker.id.generation.enable");
+    let generates_id = role == NodeRole::ZooKeeperBroker && config.is_enabled("broker.id.generation.enable");
     let min = if generates_id && !config.is_enabled(MIGRATION) { -1 } else { 0 };
     if id < min {
         config.expect(key, &format!("at least {min}"));
@@ -108,12 +107,12 @@ fn node_id(config: &mut Config) -> Option<()> {
     Some(())
 }
 
-fn quorum(config: &mut Config, version: KafkaVersion) -> Option<()> {
-    let role = Role::of(config)?;
-    if role == Role::ZooKeeperBroker && !config.is_enabled(MIGRATION) {
+fn quorum(config: &mut CheckedConfig, version: KafkaVersion) -> Option<()> {
+    let role = NodeRole::of(config)?;
+    if role == NodeRole::ZooKeeperBroker && !config.is_enabled(MIGRATION) {
         return None;
     }
-    if role == Role::Broker && config.is_enabled("controller.quorum.auto.join.enable") {
+    if role == NodeRole::Broker && config.is_enabled("controller.quorum.auto.join.enable") {
         config.expect("controller.quorum.auto.join.enable", "false on a node without the controller role");
     }
     let voters = config.list(VOTERS)?;
@@ -130,9 +129,9 @@ fn quorum(config: &mut Config, version: KafkaVersion) -> Option<()> {
     let mut ids = voters.iter().filter_map(|voter| parse_voter(voter));
     let is_voter = ids.any(|(voter, _)| i64::from(voter) == id);
     let mistake = match role {
-        Role::Controller | Role::Combined if !is_voter => "has the controller role, but is not",
+        NodeRole::Controller | NodeRole::Combined if !is_voter => "has the controller role, but is not",
         // The sample broker of Kafka 2.8 is a voter.
-        Role::Broker if is_voter && version.major >= 3 => "lacks the controller role, but is",
+        NodeRole::Broker if is_voter && version.major >= 3 => "lacks the controller role, but is",
         _ => return None,
     };
     let text = format!("The node with {} {mistake} one of {}.", config.describe(key), config.describe(VOTERS));
@@ -141,11 +140,11 @@ fn quorum(config: &mut Config, version: KafkaVersion) -> Option<()> {
 }
 
 /// Checks the settings of Kafka 3 that work in only one of the two modes.
-fn features_of_mode(config: &mut Config) -> Option<()> {
+fn features_of_mode(config: &mut CheckedConfig) -> Option<()> {
     const PROTOCOL: &str = "inter.broker.protocol.version";
     const REBALANCE: &str = "group.coordinator.rebalance.protocols";
     config.release.keys().get(PROTOCOL)?;
-    if Role::of(config)? != Role::ZooKeeperBroker {
+    if NodeRole::of(config)? != NodeRole::ZooKeeperBroker {
         let version = config.text(PROTOCOL)?;
         if version.starts_with(['0', '1', '2']) || version == "3.0-IV0" {
             config.expect(PROTOCOL, "at least 3.0 in KRaft mode");
@@ -157,13 +156,13 @@ fn features_of_mode(config: &mut Config) -> Option<()> {
     Some(())
 }
 
-fn log_dirs(config: &mut Config) -> Option<()> {
+fn log_dirs(config: &mut CheckedConfig) -> Option<()> {
     let key = if config.is_set("log.dirs") { "log.dirs" } else { "log.dir" };
     let dirs = config.list(key)?;
     if dirs.is_empty() {
         config.expect(key, "at least one directory");
     }
-    if !Role::of(config)?.is_broker() {
+    if !NodeRole::of(config)?.is_broker() {
         return None;
     }
     let paths: std::collections::BTreeSet<_> = dirs.iter().map(std::path::Path::new).collect();

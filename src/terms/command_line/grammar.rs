@@ -4,22 +4,22 @@
 
 use std::marker::PhantomData;
 
-use super::{Builder, CommandLine, GlobalOptions, Word};
+use super::{Builder, CommandLine, CommandWord, GlobalOptions};
 
 /// Defines the method that adds a flag, an option with its value, or a positional argument.
 macro_rules! method {
     ($method:ident $flag:literal) => {
         pub(crate) fn $method(self) -> Self {
-            self.followed_by([Word::flag($flag)])
+            self.followed_by([CommandWord::flag($flag)])
         }
     };
     ($method:ident $flag:literal [$example:literal]) => {
-        pub(crate) fn $method(self, value: impl Into<Word>) -> Self {
-            self.followed_by(Word::option($flag, value.into()))
+        pub(crate) fn $method(self, value: impl Into<CommandWord>) -> Self {
+            self.followed_by(CommandWord::option($flag, value.into()))
         }
     };
     ($method:ident [$example:literal]) => {
-        pub(crate) fn $method(self, value: impl Into<Word>) -> Self {
+        pub(crate) fn $method(self, value: impl Into<CommandWord>) -> Self {
             self.followed_by([value.into()])
         }
     };
@@ -145,7 +145,7 @@ impl Builder<MetadataPlan> {
     /// Adds the one flag that only `metadata repair` has among the subcommands of this builder.
     pub(crate) fn refetch(self) -> Self {
         debug_assert_eq!(self.0.subcommand, Subcommand::MetadataRepair);
-        self.followed_by([Word::flag("--refetch")])
+        self.followed_by([CommandWord::flag("--refetch")])
     }
 }
 

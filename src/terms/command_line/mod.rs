@@ -1,20 +1,20 @@
 //! A krescue command that is printed for the operator to run.
 //!
-//! `CommandLine::preflight().fix()` prints as `krescue preflight --fix`. Each subcommand has a [`Builder`] with only its
-//! own flags, so a misspelled or misplaced flag does not compile. [`grammar`] lists them, and a test in `cli` parses
-//! every entry with the real argument parser.
+//! `CommandLine::preflight().fix()` prints as `krescue preflight --fix`. Each subcommand has a [`Builder`] with only
+//! its own flags, so a misspelled or misplaced flag does not compile. [`grammar`] lists them, and a test in `cli`
+//! parses every entry with the real argument parser.
 
 pub(crate) mod grammar;
-mod word;
 
 use std::fmt::{self, Display};
 use std::marker::PhantomData;
+use std::path::{self, Path, PathBuf};
 use std::sync::OnceLock;
 
-pub(crate) use grammar::Subcommand;
-pub(crate) use word::{Placeholder, Word};
-
 use super::shell;
+use crate::terms::{KafkaVersion, LeaderEpoch, Offset, TopicPartition};
+
+pub(crate) use grammar::Subcommand;
 
 static PROGRAM: OnceLock<String> = OnceLock::new();
 
@@ -27,15 +27,25 @@ fn program() -> &'static str {
 pub(crate) struct CommandLine {
     options: GlobalOptions,
     subcommand: Subcommand,
-    arguments: Vec<Word>,
+    arguments: Vec<CommandWord>,
 }
 
 /// The options before the subcommand, which name the broker and its cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct GlobalOptions(Vec<Word>);
+pub(crate) struct GlobalOptions(Vec<CommandWord>);
 
 impl GlobalOptions {
     pub(crate) const NONE: Self = Self(Vec::new());
+
+    /// Returns the options as unquoted words.
+    pub(crate) fn arguments(&self) -> Vec<String> {
+        self.0.iter().cloned().map(CommandWord::into_plain).collect()
+    }
+
+    fn followed_by(mut self, words: impl IntoIterator<Item = CommandWord>) -> Self {
+        self.0.extend(words);
+        self
+    }
 }
 
 /// A command that can still take the arguments of its subcommand, which `S` names.
@@ -54,36 +64,36 @@ impl CommandLine {
 
     pub(crate) fn apply(self) -> Self {
         debug_assert!(self.subcommand.makes_plan(), "{self}");
-        self.followed_by([Word::flag("--apply")])
+        self.followed_by([CommandWord::flag("--apply")])
     }
 
     /// Applies the stored plan `hash` without a question.
     pub(crate) fn apply_hash(self, hash: &str) -> Self {
-        self.apply().followed_by(Word::option("--yes", hash.into()))
+        self.apply().followed_by(CommandWord::option("--yes", hash.into()))
     }
 
     /// Marks a change of topic settings as one that stays, if `is_lasting`.
     pub(crate) fn lasting(self, is_lasting: bool) -> Self {
-        self.followed_by(is_lasting.then(|| Word::flag("--keep")))
+        self.followed_by(is_lasting.then(|| CommandWord::flag("--keep")))
     }
 
-    pub(crate) fn quarantine(self, place: impl Into<Word>) -> Self {
+    pub(crate) fn quarantine(self, place: impl Into<CommandWord>) -> Self {
         debug_assert!(self.subcommand.takes_quarantine(), "{self}");
-        self.followed_by(Word::option("--quarantine", place.into()))
+        self.followed_by(CommandWord::option("--quarantine", place.into()))
     }
 
     pub(crate) fn help(self) -> Self {
-        self.followed_by([Word::flag("--help")])
+        self.followed_by([CommandWord::flag("--help")])
     }
 
     /// Returns the words after `krescue`, unquoted, as JSON has them.
     pub(crate) fn arguments(&self) -> Vec<String> {
-        self.words().map(Word::into_plain).collect()
+        self.words().map(CommandWord::into_plain).collect()
     }
 
     /// Returns the words after `krescue`, quoted.
     pub(crate) fn arguments_text(&self) -> String {
-        let words: Vec<String> = self.words().map(Word::into_quoted).collect();
+        let words: Vec<String> = self.words().map(CommandWord::into_quoted).collect();
         words.join(" ")
     }
 
@@ -93,12 +103,12 @@ impl CommandLine {
         quoted.fold(program().to_owned(), |line, word| line + " " + &word)
     }
 
-    fn words(&self) -> impl Iterator<Item = Word> {
-        let name = self.subcommand.name().split_whitespace().map(Word::flag);
+    fn words(&self) -> impl Iterator<Item = CommandWord> {
+        let name = self.subcommand.name().split_whitespace().map(CommandWord::flag);
         self.options.0.iter().cloned().chain(name).chain(self.arguments.iter().cloned())
     }
 
-    fn followed_by(mut self, words: impl IntoIterator<Item = Word>) -> Self {
+    fn followed_by(mut self, words: impl IntoIterator<Item = CommandWord>) -> Self {
         self.arguments.extend(words);
         self
     }
@@ -114,18 +124,6 @@ impl Display for CommandLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(program())?;
         self.words().try_for_each(|word| write!(f, " {}", word.into_quoted()))
-    }
-}
-
-impl GlobalOptions {
-    /// Returns the options as unquoted words.
-    pub(crate) fn arguments(&self) -> Vec<String> {
-        self.0.iter().cloned().map(Word::into_plain).collect()
-    }
-
-    fn followed_by(mut self, words: impl IntoIterator<Item = Word>) -> Self {
-        self.0.extend(words);
-        self
     }
 }
 
@@ -148,7 +146,7 @@ impl<S> Builder<S> {
         values.into_iter().fold(self, add)
     }
 
-    fn followed_by(self, words: impl IntoIterator<Item = Word>) -> Self {
+    fn followed_by(self, words: impl IntoIterator<Item = CommandWord>) -> Self {
         Self(self.0.followed_by(words), PhantomData)
     }
 }
@@ -164,6 +162,113 @@ impl<S> Display for Builder<S> {
         self.0.fmt(f)
     }
 }
+
+/// A word as krescue receives it, and as it is written for a shell.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct CommandWord {
+    plain: String,
+    quoted: String,
+}
+
+/// A value that the operator has to fill in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Placeholder {
+    Address,
+    Alias,
+    Code,
+    Dir,
+    Dirs,
+    Epoch,
+    File,
+    Files,
+    Number,
+    Partition,
+    Size,
+    Topic,
+    TopicPartition,
+    /// Prints nothing, in a sentence that only names the option.
+    Omitted,
+}
+
+impl CommandWord {
+    /// Returns `KEY=VALUE`, with each side quoted by itself so that a placeholder stays outside the quotes.
+    pub(crate) fn pair(key: impl Into<Self>, value: impl Into<Self>) -> Self {
+        let key = key.into();
+        let value = value.into();
+        Self { plain: format!("{}={}", key.plain, value.plain), quoted: format!("{}={}", key.quoted, value.quoted) }
+    }
+
+    fn flag(name: &'static str) -> Self {
+        Self { plain: name.to_owned(), quoted: name.to_owned() }
+    }
+
+    /// Returns an option and its value. A value that looks like an option is joined to the name.
+    fn option(name: &'static str, value: Self) -> Vec<Self> {
+        if value.quoted.is_empty() {
+            vec![Self::flag(name)]
+        } else if value.plain.starts_with('-') && value.plain != "-" {
+            vec![format!("{name}={}", value.plain).into()]
+        } else {
+            vec![Self::flag(name), value]
+        }
+    }
+
+    fn into_plain(self) -> String {
+        self.plain
+    }
+
+    fn into_quoted(self) -> String {
+        self.quoted
+    }
+}
+
+impl From<Placeholder> for CommandWord {
+    fn from(placeholder: Placeholder) -> Self {
+        Self::flag(match placeholder {
+            Placeholder::Address => "HOST:PORT",
+            Placeholder::Alias => "ALIAS",
+            Placeholder::Code => "CODE",
+            Placeholder::Dir => "DIR",
+            Placeholder::Dirs => "DIR,DIR",
+            Placeholder::Epoch => "EPOCH",
+            Placeholder::File => "FILE",
+            Placeholder::Files => "FILE...",
+            Placeholder::Number => "N",
+            Placeholder::Partition => "PARTITION",
+            Placeholder::Size => "SIZE",
+            Placeholder::Topic => "TOPIC",
+            Placeholder::TopicPartition => "TOPIC-N",
+            Placeholder::Omitted => "",
+        })
+    }
+}
+
+impl From<&Path> for CommandWord {
+    fn from(path: &Path) -> Self {
+        let path = shell::path_argument(path);
+        Self { plain: path.display().to_string(), quoted: shell::quote(path) }
+    }
+}
+
+impl From<&PathBuf> for CommandWord {
+    fn from(path: &PathBuf) -> Self {
+        path.as_path().into()
+    }
+}
+
+/// Lets each type be a word by its `Display`.
+macro_rules! displayed {
+    ($($type:ty),*) => {$(
+        impl From<$type> for CommandWord {
+            fn from(value: $type) -> Self {
+                let plain = value.to_string();
+                Self { quoted: shell::quote(&plain), plain }
+            }
+        }
+    )*};
+}
+
+displayed!(&str, String, &String, path::Display<'_>, &TopicPartition, Offset, LeaderEpoch, KafkaVersion, i32, i64, u64);
 
 #[cfg(test)]
 mod tests {
@@ -188,7 +293,7 @@ mod tests {
 
     #[test]
     fn placeholders_are_not_quoted() {
-        let line = CommandLine::mirror().cluster(Word::pair("a b", Placeholder::Address));
+        let line = CommandLine::mirror().cluster(CommandWord::pair("a b", Placeholder::Address));
         assert_eq!(line.to_string(), "krescue mirror --cluster 'a b'=HOST:PORT");
         assert_eq!(CommandLine::status().merge(Placeholder::Omitted).to_string(), "krescue status --merge");
     }

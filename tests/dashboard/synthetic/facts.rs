@@ -2,16 +2,16 @@
 
 use std::path::PathBuf;
 
-use crate::dashboard::panes::recovery::state::detail::{BytesView, Field};
+use crate::dashboard::panes::recovery::state::detail::{BytesView, DecodedField};
 use crate::engine::{DirProgress, Phase, Progress};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{
-    CheckpointEntry, Content, EvidenceSource, FileOwner, HandOver, LogConfig, LogDirPlan, LossDecision, LossReason,
-    OnLoss, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, ReplicaEvidence, SavedFile, SegmentSummary, Step,
-    StepAction, StopState, Verdict,
+    CheckpointEntry, EvidenceSource, FileOwner, HandOver, LogDirPlan, LossDecision, LossReason, OnLoss, PartitionPlan,
+    PlanKind, Quarantine, RecoveryConfig, RecoveryPlan, ReplicaEvidence, SavedFile, SegmentSummary, Step, StepAction,
+    StepContent, StopState, Verdict,
 };
 use crate::present::facts::{
-    BackupFacts, BrokerChoice, BrokerFacts, LogDirFacts, PartitionFacts, Presence, Supervisor,
+    BackupFacts, BrokerChoice, BrokerFacts, BrokerRunState, LogDirOverview, PartitionOverview, SupervisorOverview,
 };
 use crate::terms::{KafkaVersion, Offset, Position, Timestamp, TopicPartition};
 
@@ -45,8 +45,8 @@ pub(super) fn broker() -> BrokerFacts {
         version_source: "jar beside kafka.service".to_owned(),
         is_version_guessed: false,
         config: Some(PathBuf::from("/etc/kafka/server.properties")),
-        presence: Presence::Down,
-        supervisor: Some(Supervisor {
+        presence: BrokerRunState::Down,
+        supervisor: Some(SupervisorOverview {
             name: "kafka.service".to_owned(),
             hold: "systemctl mask --runtime kafka.service".to_owned(),
             release: "systemctl unmask --runtime kafka.service".to_owned(),
@@ -70,8 +70,8 @@ pub(super) fn choices() -> Vec<BrokerChoice> {
     ]
 }
 
-pub(super) fn listing(stop: StopState) -> Vec<LogDirFacts> {
-    let facts = |index: usize, path: &PathBuf| LogDirFacts {
+pub(super) fn listing(stop: StopState) -> Vec<LogDirOverview> {
+    let facts = |index: usize, path: &PathBuf| LogDirOverview {
         path: path.clone(),
         stop: Some(stop),
         why: match stop {
@@ -82,7 +82,7 @@ pub(super) fn listing(stop: StopState) -> Vec<LogDirFacts> {
         partitions: LOGS
             .iter()
             .filter(|log| log.1 == index)
-            .map(|log| PartitionFacts {
+            .map(|log| PartitionOverview {
                 dir_name: log.0.to_owned(),
                 segments: log.2,
                 bytes: log.3,
@@ -172,7 +172,7 @@ fn segments(name: &str, count: u64, bytes: u64) -> Vec<SegmentSummary> {
 
 fn rebuild(base: &str) -> Vec<Step> {
     let write = |file: String, len: usize| {
-        let action = StepAction::Write { content: Content::new(vec![0; len]), replaces: Some(10 << 20) };
+        let action = StepAction::Write { content: StepContent::new(vec![0; len]), replaces: Some(10 << 20) };
         step(&file, action, Quarantine::Regenerable, "rebuilt from the log")
     };
     vec![write(format!("{base}.index"), 192), write(format!("{base}.timeindex"), 300)]
@@ -193,7 +193,7 @@ fn partition(log: &(&str, usize, u64, u64, u64)) -> PartitionPlan {
         log_end_offset: Some(Offset(4_010)),
         recovery_point: Some(Offset(3_100)),
         high_watermark: Some(Offset(4_000)),
-        config: LogConfig::default(),
+        config: RecoveryConfig::default(),
         scan_bytes: reads,
         stamps: vec![],
     };
@@ -372,7 +372,7 @@ pub(super) fn progress(phase: Phase, done: [u64; 2], steps: (u64, u64)) -> Progr
 pub(super) fn bytes() -> BytesView {
     let mut bytes: Vec<u8> = (0..96_u8).collect();
     bytes[16..28].copy_from_slice(&[0, 0, 0, 0, 0, 0, 0x04, 0xb1, 0, 0, 0x04, 0x73]);
-    let field = |name, value: &str, wrong: Option<&str>| Field {
+    let field = |name, value: &str, wrong: Option<&str>| DecodedField {
         name,
         value: value.to_owned(),
         wrong: wrong.map(str::to_owned),

@@ -2,23 +2,21 @@
 
 use std::sync::Arc;
 
-pub(super) use super::facts::*;
 use super::session::Session;
 use crate::check::report::{BrokerState, Stage};
 use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::START_SOURCES;
 use crate::check::{CheckFacts, judge};
 use crate::dashboard::event::Event;
-use crate::dashboard::state::advice::Advice;
-use crate::dashboard::state::advice::PlanFacts;
+use crate::dashboard::state::advice::{BrokerAdvice, PlanFacts};
 use crate::dashboard::state::plan_request::PlanRequest;
-use crate::plan::loss::{Holders, LossAccount, Outlook};
-use crate::plan::preflight::CheckSources;
-use crate::plan::preflight::Problem;
-use crate::plan::{BackupFit, Headroom, PlanKind, RecoveryPlan, SpaceLimit, StopState};
-use crate::present::offline::compare::damaged;
-use crate::present::offline::options::PartitionRepairs;
+use crate::plan::loss::{Holders, LossAccount, LossOutlook};
+use crate::plan::preflight::{CheckSources, Problem};
+use crate::plan::{BackupFit, BackupHeadroom, PlanKind, RecoveryPlan, SpaceLimit, StopState};
+use crate::present::offline::repair_options::{PartitionRepairs, damaged};
 use crate::route::Planned;
+
+pub(super) use super::facts::*;
 
 pub(super) fn planned(plan: RecoveryPlan) -> Event {
     Event::Planned {
@@ -61,7 +59,7 @@ pub(super) fn end_check_with_repairs(session: &mut Session, scan: RecoveryPlan, 
         by_rules: session.state.world.logs.report().unwrap().problems.clone(),
         sources: CheckSources::read(START_SOURCES),
         scan: Some(Arc::clone(&scan)),
-        loss: LossAccount::of_plan(&scan, Outlook::StartNow, &|_| Holders::default()),
+        loss: LossAccount::of_plan(&scan, LossOutlook::StartNow, &|_| Holders::default()),
         ..CheckFacts::default()
     };
     session.event(Event::Report(Arc::new(judge(&facts, None)), None));
@@ -81,8 +79,14 @@ pub(super) fn end_check_with_repairs(session: &mut Session, scan: RecoveryPlan, 
     });
     facts.stage = Stage::Complete;
     let report = judge(&facts, None).with_next(Some(step.clone()));
-    let advice =
-        Advice { step, planned: Planned::Nothing, can_open: is_recovery, repairs, is_recovery, at: session.state.now };
+    let advice = BrokerAdvice {
+        step,
+        planned: Planned::Nothing,
+        can_open: is_recovery,
+        repairs,
+        is_recovery,
+        at: session.state.now,
+    };
     session.event(Event::Report(Arc::new(report), Some(Arc::new(advice))));
 }
 
@@ -93,7 +97,7 @@ pub(super) fn end_running_check(session: &mut Session) {
     let at = session.state.now;
     let report = judge(&facts, None).with_next(Some(step.clone()));
     let advice =
-        Advice { step, planned: Planned::Nothing, can_open: false, repairs: Vec::new(), is_recovery: false, at };
+        BrokerAdvice { step, planned: Planned::Nothing, can_open: false, repairs: Vec::new(), is_recovery: false, at };
     session.event(Event::Report(Arc::new(report), Some(Arc::new(advice))));
 }
 
@@ -108,7 +112,7 @@ pub(super) fn with_plan(plan: RecoveryPlan) -> Session {
     let mut session = listed();
     let is_recovery = plan.act == PlanKind::Recover && plan.undoes.is_none();
     check(&mut session, if is_recovery { plan.clone() } else { plan_of_nothing() });
-    let room = Headroom { limit: SpaceLimit::Volume, bytes: 1 << 40, is_measured: true };
+    let room = BackupHeadroom { limit: SpaceLimit::Volume, bytes: 1 << 40, is_measured: true };
     let facts = PlanFacts { backup: vec![BackupFit { needed: 1 << 20, room }], ..PlanFacts::of_plan(HASH, &plan) };
     session.event(Event::PlanFacts(Arc::new(facts)));
     session.event(planned(plan));

@@ -8,7 +8,7 @@ use crate::dashboard::state::work::WorkKind;
 use crate::engine::{DirProgress, JobEvent, JobOutcome, Progress};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{OnLoss, RecoveryPlan, Verdict};
-use crate::present::facts::Presence;
+use crate::present::facts::BrokerRunState;
 use crate::terms::Offset;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
@@ -139,7 +139,7 @@ fn a_read_only_session_never_asks() {
 fn a_running_broker_refuses_a_recovery_and_allows_a_scan() {
     let mut session = Session::new();
     let mut broker = broker();
-    broker.presence = Presence::Running { pid: Some(812) };
+    broker.presence = BrokerRunState::Running { pid: Some(812) };
     session.event(Event::Opened(Box::new(broker)));
     session.event(Event::Listed(listing(crate::plan::StopState::Unclean)));
     session.take();

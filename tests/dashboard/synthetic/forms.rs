@@ -3,11 +3,17 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use crossterm::event::KeyCode;
+
+use super::fixtures::*;
+use super::screen_state::is_confirming;
+use super::screens::keep;
+use super::session::Session;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::submission::{FormResult, Submission};
-use crate::dashboard::kit::prompt::PROMPT_GUARD_MS;
+use crate::dashboard::kit::input::PROMPT_GUARD_MS;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::work::WorkKind;
@@ -15,15 +21,9 @@ use crate::disk::RealStorage;
 use crate::engine::{Phase, PlanSpec, TruncationSpec, plan_here};
 use crate::format::file_name::DirName;
 use crate::plan::loss::Holders;
-use crate::plan::{PlanKind, RecoveryPlan, Repair, ReplicaEvidence, StopState};
-use crate::present::facts::Presence;
-use crate::present::offline::compare::{OPTIONS, compare, damaged};
-use crossterm::event::KeyCode;
-
-use super::fixtures::*;
-use super::screen_state::is_confirming;
-use super::screens::keep;
-use super::session::Session;
+use crate::plan::{DirRepair, PlanKind, RecoveryPlan, ReplicaEvidence, StopState};
+use crate::present::facts::BrokerRunState;
+use crate::present::offline::repair_options::{OPTIONS, compare, damaged};
 
 /// A session over the crashed demo broker, in which payments-1 has a corrupt batch at offset 333.
 struct FormSession {
@@ -154,8 +154,8 @@ fn an_unavailable_repair_shows_its_whole_reason_and_cannot_be_chosen() {
     assert_eq!(host.session.take_acts(), []);
 }
 
-fn rename() -> Repair {
-    Repair::RenameDir {
+fn rename() -> DirRepair {
+    DirRepair::RenameDir {
         name: "orders-0.bak".to_owned(),
         to: "orders-0".to_owned(),
         reason: "Kafka cannot parse the name".to_owned(),
@@ -217,7 +217,7 @@ fn the_preview_of_an_earlier_offset_is_ignored() {
 fn a_running_broker_is_explained_with_the_alternatives() {
     let mut session = listed();
     let mut broker = broker();
-    broker.presence = Presence::Running { pid: Some(812) };
+    broker.presence = BrokerRunState::Running { pid: Some(812) };
     session.event(Event::Opened(Box::new(broker)));
     let cause = "The broker is running (pid 812). krescue changes its files only while it is stopped.";
     session.type_keys("R");
@@ -236,7 +236,7 @@ fn a_broker_that_starts_during_the_confirmation_stops_the_apply() {
     let mut session = with_plan(plan_of_indexes());
     session.type_keys(":plan\nw");
     let mut broker = broker();
-    broker.presence = Presence::Running { pid: None };
+    broker.presence = BrokerRunState::Running { pid: None };
     session.event(Event::Opened(Box::new(broker)));
     session.later(PROMPT_GUARD_MS);
     session.take();

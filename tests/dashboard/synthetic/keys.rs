@@ -1,20 +1,20 @@
 //! One key has one meaning, and paging skips no text.
 
+use crossterm::event::KeyCode;
+use ratatui::style::Color;
+
+use super::fixtures::{broker, kept, listed, listing, plan, plan_like_kafka, plan_of_indexes, with_plan};
+use super::session::Session;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::command::help::COMMANDS;
 use crate::dashboard::forms::command::parse::parse;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::kit::prompt::PROMPT_GUARD_MS;
+use crate::dashboard::kit::input::PROMPT_GUARD_MS;
 use crate::dashboard::kit::view::Theme;
 use crate::plan::StopState;
-use crate::present::facts::Presence;
-use crossterm::event::KeyCode;
-use ratatui::style::Color;
-
-use super::fixtures::{broker, kept, listed, listing, plan, plan_like_kafka, plan_of_indexes, with_plan};
-use super::session::Session;
+use crate::present::facts::BrokerRunState;
 
 #[test]
 fn the_keys_of_levels_and_commands_are_the_same_in_every_pane() {
@@ -144,8 +144,8 @@ fn y_on_a_plan_leads_to_its_confirmation_and_never_skips_it() {
 
 #[test]
 fn actions_that_cannot_apply_are_hidden() {
-    for presence in [Presence::Down, Presence::Running { pid: Some(7) }] {
-        let is_stopped = presence == Presence::Down;
+    for presence in [BrokerRunState::Down, BrokerRunState::Running { pid: Some(7) }] {
+        let is_stopped = presence == BrokerRunState::Down;
         let mut session = listed();
         let mut broker = broker();
         broker.presence = presence;

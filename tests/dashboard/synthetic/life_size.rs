@@ -12,20 +12,20 @@ use super::session::{Session, look, setup};
 use super::{replicas, volumes};
 use crate::check::health::HEALTH_SOURCES;
 use crate::check::health::diagnosis::DiagnosisRun;
-use crate::cluster::LogConfig;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::event::Event;
 use crate::dashboard::kit::view::Theme;
 use crate::dashboard::screen::root::{Appearance, Charset};
 use crate::dashboard::state::sample::{HostSample, SampledDir};
 use crate::log::{Finding, FindingCode, Severity, UsageKind};
+use crate::metadata::LogConfig;
 use crate::observe::cluster::{InSyncIn, ReplicaRow};
 use crate::plan::StopState;
 use crate::plan::preflight::CheckSources;
 use crate::plan::retention::{CheckpointTimes, HighWatermark, RetainedLog, SegmentFacts};
 use crate::plan::sample::{LogDirSample, PartitionSample};
 use crate::plan::volumes::{LogUsage, VolumeReport};
-use crate::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence};
+use crate::present::facts::{BrokerFacts, BrokerRunState, LogDirOverview, PartitionOverview};
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Offset;
 
@@ -77,7 +77,7 @@ impl Broker {
     }
 
     fn open(&mut self) {
-        let running = BrokerFacts { node_id: Some(1), presence: Presence::Running { pid: Some(7) }, ..broker() };
+        let running = BrokerFacts { node_id: Some(1), presence: BrokerRunState::Running { pid: Some(7) }, ..broker() };
         self.session.event(Event::Opened(Box::new(running)));
         self.session.event(Event::Listed(self.listing()));
         let mut retention = facts();
@@ -97,15 +97,15 @@ impl Broker {
         self.logs.iter().filter(move |log| log.facts.log_dir == dirs()[dir])
     }
 
-    fn listing(&self) -> Vec<LogDirFacts> {
-        let partition = |log: &RetainedLog| PartitionFacts {
+    fn listing(&self) -> Vec<LogDirOverview> {
+        let partition = |log: &RetainedLog| PartitionOverview {
             dir_name: log.facts.dir_name.clone(),
             segments: log.facts.segments.len() as u64,
             bytes: log.facts.bytes(),
             boot_reads: None,
             findings: Vec::new(),
         };
-        let dir = |dir: usize| LogDirFacts {
+        let dir = |dir: usize| LogDirOverview {
             path: dirs()[dir].clone(),
             stop: Some(StopState::Unclean),
             why: String::new(),

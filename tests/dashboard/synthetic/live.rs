@@ -2,13 +2,18 @@
 
 use std::sync::Arc;
 
+use crossterm::event::KeyCode;
+
+use super::fixtures::{NOW, listed};
+use super::replicas::told;
+use super::screens::keep;
+use super::session::Session;
 use crate::client::{KafkaError, LogDirReport};
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::plan::admin_state::TemporaryChange;
-use crate::dashboard::forms::plan::admin_state::{ActiveChanges, CheckedPlan};
-use crate::dashboard::kit::prompt::PROMPT_GUARD_MS;
+use crate::dashboard::forms::plan::state::{ActiveChanges, CheckedChange, TemporaryChange};
+use crate::dashboard::kit::input::PROMPT_GUARD_MS;
 use crate::observe::cluster::BrokerVolume;
 use crate::plan::admin::freed::BrokerFreed;
 use crate::plan::{
@@ -17,14 +22,8 @@ use crate::plan::{
 };
 use crate::present::admin::ResultLine;
 use crate::present::admin::freeing::Freeing;
-use crate::present::facts::Presence;
+use crate::present::facts::BrokerRunState;
 use crate::terms::{Offset, Timestamp, TopicPartition};
-use crossterm::event::KeyCode;
-
-use super::fixtures::{NOW, listed};
-use super::replicas::told;
-use super::screens::keep;
-use super::session::Session;
 
 /// Retention of `orders` shortened to an hour: class B.
 fn shortened() -> LivePlan {
@@ -82,7 +81,7 @@ fn planned(session: &mut Session, plan: LivePlan) -> String {
     let hash = plan.hash();
     let command = plan.kafka_command("--bootstrap-server kafka-07:9092");
     let plan = AdminPlan { hash: hash.clone(), ..AdminPlan::from(plan) };
-    session.event(Event::ChangePlanned(Arc::new(CheckedPlan { plan, command, refusal: None })));
+    session.event(Event::ChangePlanned(Arc::new(CheckedChange { plan, command, refusal: None })));
     session.take();
     hash
 }
@@ -436,7 +435,7 @@ fn the_move_form_offers_the_other_online_log_dirs_of_that_broker_by_free_space()
     for (keys, to) in [("xm\n", "/large"), ("xmG\n", "/small"), (":move\n\n", "/large"), (":move to small\n", "/small")]
     {
         let mut session = told();
-        session.state.world.broker.as_mut().unwrap().presence = Presence::Running { pid: None };
+        session.state.world.broker.as_mut().unwrap().presence = BrokerRunState::Running { pid: None };
         session.event(Event::Cluster(Box::new(facts.clone())));
         session.type_keys("\n/orders-7\n");
         session.take();

@@ -5,17 +5,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use crate::dashboard::effect::Effect;
-use crate::dashboard::event::Event;
-use crate::dashboard::panes::mirror::columns::MirrorPage;
-use crate::dashboard::panes::mirror::state::MirrorRow;
-use crate::dashboard::panes::mirror::state::{Item, Section};
-use crate::disk::RealStorage;
-use crate::engine::{FactsRequest, read_cluster_facts};
-use crate::mirror::{Facts, FailoverPosition, FlowName, MirrorProperties, Thinning, known_flows};
-use crate::present::mirror::MirrorState;
-use crate::present::mirror::failover::{FailoverAction, FailoverRequest};
-use crate::terms::{Offset, Timestamp};
 use crossterm::event::KeyCode;
 use test_support::screen_text::shows_whole;
 
@@ -23,6 +12,14 @@ use super::fixtures::listed;
 use super::screens::keep;
 use super::session::Session;
 use super::sizes;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
+use crate::dashboard::panes::mirror::state::{MirrorItem, MirrorPage, MirrorRow, MirrorSection};
+use crate::disk::RealStorage;
+use crate::engine::{FactsRequest, read_cluster_facts};
+use crate::mirror::{FailoverPosition, FlowName, MirrorFacts, MirrorProperties, Thinning, known_flows};
+use crate::present::mirror::{FailoverAction, FailoverRequest, MirrorState};
+use crate::terms::{Offset, Timestamp};
 
 /// 94 s after the golden clusters were stopped.
 const READ_AT: Timestamp = Timestamp(1_796_047_300_000);
@@ -32,7 +29,7 @@ fn world() -> MirrorState {
     let packed = fs::read(golden.join("active-active-4.3.1.tar.zst")).unwrap();
     let folder = tempfile::tempdir().unwrap();
     crate::disk::unpack(&packed, folder.path()).unwrap();
-    let mut facts = Facts::default();
+    let mut facts = MirrorFacts::default();
     let text = fs::read(folder.path().join("mm2.properties")).unwrap();
     let properties = crate::format::properties::Properties::parse(&text).unwrap();
     facts.properties = Some(MirrorProperties::new("/etc/kafka/mm2.properties", &properties, &text));
@@ -120,11 +117,11 @@ fn rows_are_sorted_and_filtered_and_the_cursor_stays_on_its_row() {
     let again = |session: &mut Session| -> Vec<u64> {
         session.state.refresh();
         let Some(Ok(world)) = &session.state.world.mirror else { panic!("nothing was read") };
-        let read_again = |item: &Item| {
-            let Item::Group(0, index) = *item else { panic!("not a group of the flow: {item:?}") };
+        let read_again = |item: &MirrorItem| {
+            let MirrorItem::Group(0, index) = *item else { panic!("not a group of the flow: {item:?}") };
             world.flows[0].positions[index].read_again.unwrap_or(u64::MAX)
         };
-        session.state.view.mirror.rows(Section::Groups).0.iter().map(read_again).collect()
+        session.state.view.mirror.rows(MirrorSection::Groups).0.iter().map(read_again).collect()
     };
     let down = again(&mut session);
     assert!(down.is_sorted_by(|a, b| a >= b) && down.first() > down.last(), "{down:?}");
@@ -137,11 +134,11 @@ fn rows_are_sorted_and_filtered_and_the_cursor_stays_on_its_row() {
     let all = down.len();
     session.type_keys(&format!("/!^{}$\n", here.0));
     session.state.refresh();
-    assert!(session.state.view.mirror.rows(Section::Groups).0.len() < all);
+    assert!(session.state.view.mirror.rows(MirrorSection::Groups).0.len() < all);
     assert_ne!(selected(&mut session).0, here.0);
     session.press(KeyCode::Esc);
     session.state.refresh();
-    assert_eq!(session.state.view.mirror.rows(Section::Groups).0.len(), all);
+    assert_eq!(session.state.view.mirror.rows(MirrorSection::Groups).0.len(), all);
     session.type_keys(":sort nonsense\n");
     assert!(session.screen(200, 50).contains("There is no column named nonsense"));
 }

@@ -6,7 +6,7 @@ use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::StopState;
 use crate::plan::preflight::{Problem, StartupEffect};
-use crate::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence};
+use crate::present::facts::{BrokerFacts, BrokerRunState, LogDirOverview, PartitionOverview};
 use crate::terms::Timestamp;
 use crossterm::event::KeyCode;
 
@@ -22,12 +22,12 @@ use super::sizes;
 const CUT: &str = "2,809 records";
 
 /// Returns a listing as the engine makes it: the metadata log is there, but its segments are not counted.
-pub(super) fn with_metadata_log() -> Vec<LogDirFacts> {
+pub(super) fn with_metadata_log() -> Vec<LogDirOverview> {
     let mut dirs = listing(StopState::Unclean);
-    dirs[0].partitions.push(PartitionFacts {
+    dirs[0].partitions.push(PartitionOverview {
         dir_name: "__cluster_metadata-0".to_owned(),
         boot_reads: Some(0),
-        ..PartitionFacts::default()
+        ..PartitionOverview::default()
     });
     dirs
 }
@@ -143,7 +143,10 @@ fn the_broker_page_has_the_facts_of_the_host() {
 #[test]
 fn a_running_broker_that_was_not_scanned_names_the_key_that_scans() {
     let mut session = Session::new();
-    session.event(Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
+    session.event(Event::Opened(Box::new(BrokerFacts {
+        presence: BrokerRunState::Running { pid: Some(812) },
+        ..broker()
+    })));
     session.event(Event::Listed(listing(StopState::Unclean)));
     session.assert_readable("Press S to scan for damage.");
     session.type_keys("2");
@@ -212,7 +215,7 @@ fn every_view_fits_every_size_with_long_names() {
     let mut dirs = with_metadata_log();
     for name in ["x".repeat(249), "日本語".repeat(20)] {
         let dir_name = format!("{name}-0");
-        dirs[1].partitions.push(PartitionFacts { dir_name, ..PartitionFacts::default() });
+        dirs[1].partitions.push(PartitionOverview { dir_name, ..PartitionOverview::default() });
     }
     for keys in ["", "2", "2i", "2b", "2zG", "2/none\n"] {
         let mut session = with_plan(plan());

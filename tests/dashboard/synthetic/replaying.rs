@@ -3,9 +3,9 @@
 use crate::dashboard::action::PaneId;
 use crate::dashboard::event::Event;
 use crate::dashboard::screen::root::Charset;
-use crate::dashboard::state::{Setup, Subject};
+use crate::dashboard::state::{ScreenSource, Setup};
 use crate::demo::cluster_recording;
-use crate::observe::cluster::{Cause, InSyncIn};
+use crate::observe::cluster::{InSyncIn, LagCause};
 use crate::ops::recording::Recording;
 use crate::present::recording::{Fact, Recorded};
 use crate::present::replicas::facts::ClusterFacts;
@@ -53,7 +53,7 @@ fn a_follower_falls_behind_and_comes_back_in_the_recorded_cluster() {
     assert!(cuts.iter().all(|cut| [0, most].contains(cut)), "{cuts:?}");
     // Held back by a throttle, it comes nearer, with an end time.
     let throttled = looks.iter().flat_map(|look| &look.rows).filter(|row| {
-        row.causes.iter().any(|cause| matches!(cause, Cause::Throttled { .. }))
+        row.causes.iter().any(|cause| matches!(cause, LagCause::Throttled { .. }))
             && matches!(row.in_sync_in, InSyncIn::Seconds(_))
     });
     assert!(throttled.count() > 10);
@@ -68,8 +68,12 @@ fn a_follower_falls_behind_and_comes_back_in_the_recorded_cluster() {
 fn the_screen_shows_the_recorded_cluster_as_it_was_seen() {
     let recording = recording();
     let most = looks(&recording).into_iter().map(will_cut).max().unwrap();
-    let setup =
-        Setup { subject: Subject::Recording, host: recording.header.host.clone(), now: recording.header.at, ..setup() };
+    let setup = Setup {
+        subject: ScreenSource::Recording,
+        host: recording.header.host.clone(),
+        now: recording.header.at,
+        ..setup()
+    };
     let mut session = Session::with(setup, look(Charset::Unicode, true));
     session.type_keys("5");
     assert_eq!(session.state.view.pane, PaneId::Replicas);

@@ -3,29 +3,28 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::client::admin::quorum::QuorumReplica;
-use crate::dashboard::effect::Effect;
-use crate::dashboard::event::Event;
-use crate::dashboard::panes::replicas::state::stored::StoredReplicas;
-use crate::dashboard::panes::replicas::state::table::ReplicaScope;
-use crate::dashboard::screen::root::Charset;
-use crate::dashboard::state::{Setup, Subject};
-use crate::disk::RealStorage;
-use crate::observe::cluster::{Cause, InSyncIn, Quorum, ReplicaRow};
-use crate::ops::recording::Recording;
-use crate::plan::{TruncationCause, TruncationForecast};
-use crate::present::facts::{BrokerFacts, Presence};
-use crate::present::recording::{Fact, Recorded};
-use crate::present::replicas::cluster::truncation_summary;
-use crate::present::replicas::facts::{ClusterFacts, ReplicaForecast};
-use crate::present::replicas::truncation_note;
-use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 use crossterm::event::KeyCode;
 
 use super::fixtures::{NOW, broker, listed};
 use super::screens::keep;
 use super::session::{SIZES, Session, look, setup};
 use super::sizes;
+use crate::client::admin::quorum::QuorumReplica;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
+use crate::dashboard::panes::replicas::state::StoredReplicas;
+use crate::dashboard::panes::replicas::state::table::ReplicaListScope;
+use crate::dashboard::screen::root::Charset;
+use crate::dashboard::state::{ScreenSource, Setup};
+use crate::disk::RealStorage;
+use crate::observe::cluster::{InSyncIn, LagCause, Quorum, ReplicaRow};
+use crate::ops::recording::Recording;
+use crate::plan::{TruncationCause, TruncationForecast};
+use crate::present::facts::{BrokerFacts, BrokerRunState};
+use crate::present::recording::{Fact, Recorded};
+use crate::present::replicas::facts::{ClusterFacts, ReplicaForecast};
+use crate::present::replicas::{truncation_note, truncation_summary};
+use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 
 /// A replica in sync on `broker`, of a partition that broker 1 leads.
 pub(super) fn replica(topic: &str, partition: i32, broker: i32) -> ReplicaRow {
@@ -104,7 +103,7 @@ pub(super) fn facts() -> ClusterFacts {
                 (row.lag_ms, row.lag_ms_exact) = (Some(95_000), false);
                 row.in_sync_in = InSyncIn::Never;
                 row.records_per_s = Some(0.0);
-                row.causes = vec![Cause::Throttled { rate: 1_048_576 }, Cause::StandsStill { seconds: 95 }];
+                row.causes = vec![LagCause::Throttled { rate: 1_048_576 }, LagCause::StandsStill { seconds: 95 }];
             }
             3 => {
                 row.offline = true;
@@ -120,7 +119,7 @@ pub(super) fn facts() -> ClusterFacts {
                 row.records_per_s = None;
                 row.bytes_per_s = None;
                 row.in_sync_in = InSyncIn::Unknown;
-                row.causes = vec![Cause::BrokerGone];
+                row.causes = vec![LagCause::BrokerGone];
             }
             _ => {}
         }
@@ -200,7 +199,7 @@ fn without_broker(mut facts: ClusterFacts, id: i32) -> ClusterFacts {
         if row.broker == id {
             (row.log_end, row.bytes, row.lag_records, row.lag_bytes) = (None, None, None, None);
             (row.offline, row.in_sync_in) = (true, InSyncIn::Unknown);
-            row.causes = vec![Cause::BrokerGone];
+            row.causes = vec![LagCause::BrokerGone];
         }
     }
     facts
@@ -283,7 +282,7 @@ fn enter_lists_the_partitions_of_a_broker_and_esc_goes_back() {
 fn v_shows_this_broker_as_a_follower() {
     let mut session = told();
     session.type_keys("v");
-    assert_eq!(session.state.view.replicas.scope, ReplicaScope::Following);
+    assert_eq!(session.state.view.replicas.scope, ReplicaListScope::Following);
     keep("replicas-follower", &mut session);
     session.type_keys("v");
     session.assert_readable("This broker leads no replicated partition.");
@@ -356,7 +355,10 @@ fn a_replica_that_gives_no_answer_does_not_keep_its_last_rate() {
 #[test]
 fn a_running_broker_that_the_cluster_does_not_list_is_fenced_and_not_down() {
     let mut session = sampled(without_broker(healthy(2), 3));
-    session.event(Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
+    session.event(Event::Opened(Box::new(BrokerFacts {
+        presence: BrokerRunState::Running { pid: Some(812) },
+        ..broker()
+    })));
     let screen = session.screen(120, 32);
     assert!(words_of_line(&screen, "3 this").contains("fenced"));
     assert!(words_of_line(&screen, "orders-0").contains("fenced"));
@@ -509,7 +511,7 @@ fn the_estimate_of_the_recorded_catch_up_is_steady_and_close() {
     let catching_up: Vec<_> = samples.filter(|sample| sample.1).map(|sample| sample.0).collect();
     let begin = catching_up[0];
     let end = *catching_up.last().unwrap();
-    let setup = Setup { subject: Subject::Recording, now: recording.header.at, ..setup() };
+    let setup = Setup { subject: ScreenSource::Recording, now: recording.header.at, ..setup() };
     let mut session = Session::with(setup, look(Charset::Unicode, true));
     session.type_keys("5");
     let mut estimates = Vec::new();

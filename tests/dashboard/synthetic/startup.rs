@@ -1,35 +1,35 @@
 //! A starting broker on the dashboard: its log dirs, its recovery threads, its losses and how the startup ends.
 
-use crate::check::crash_loop::{OfflineReads, forecast_report};
-use crate::dashboard::effect::Effect;
-use crate::dashboard::event::Event;
-use crate::dashboard::verdict::HostVerdict;
-use crate::log::FindingCode;
-use crate::observe::boot::report::SourceReport;
-use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime};
-use crate::observe::supervisor::Supervision;
-use crate::observe::supervisor::systemd::UnitLimits;
-use crate::observe::{
-    Attempt, BootProgress, BootReport, BootSource, CatchUp, DirReport, History, TimeEstimate, WorkReport,
-};
-use crate::plan::StopState;
-use crate::plan::preflight::{Problem, StartupEffect};
-use crate::present::facts::{BrokerFacts, Presence};
-use crate::present::recording::{Fact, Recorded};
-use crate::present::urgency::Urgency;
-use crate::terms::{Offset, Timestamp};
-
 use super::fixtures::{NOW, begin_check, broker, dirs, listing};
 use super::recovery::with_metadata_log;
 use super::screen_state::{line_with, verdict};
 use super::screens::{keep, keep_at};
 use super::session::Session;
 use super::sizes;
+use crate::check::crash_loop::{OfflineReads, forecast_report};
+use crate::check::verdict::Urgency;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
+use crate::dashboard::verdict::HostVerdict;
+use crate::log::FindingCode;
+use crate::observe::server_log::{LineTime, LoggedProblem, StartupEnd, StartupEvent, StartupPhase};
+use crate::observe::startup::report::SourceReport;
+use crate::observe::supervisor::Supervision;
+use crate::observe::supervisor::systemd::UnitLimits;
+use crate::observe::{
+    CatchUp, DirReport, ProgressSource, RecoveryProgress, StartupAttempt, StartupHistory, StartupReport, TimeEstimate,
+    WorkReport,
+};
+use crate::plan::StopState;
+use crate::plan::preflight::{Problem, StartupEffect};
+use crate::present::facts::{BrokerFacts, BrokerRunState};
+use crate::present::recording::{Fact, Recorded};
+use crate::terms::{Offset, Timestamp};
 
 const KIB: u64 = 1024;
 
 fn running() -> BrokerFacts {
-    BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() }
+    BrokerFacts { presence: BrokerRunState::Running { pid: Some(812) }, ..broker() }
 }
 
 fn span(seconds: i64) -> TimeEstimate {
@@ -43,9 +43,9 @@ fn dir(index: usize, logs: (u64, u64), bytes: (u64, u64), seconds: i64) -> DirRe
         offline: false,
         logs_done: logs.0,
         logs_total: Some(logs.1),
-        logs_by: Some(BootSource::Log),
+        logs_by: Some(ProgressSource::Log),
         failed: 0,
-        progress: Some(BootProgress {
+        progress: Some(RecoveryProgress {
             bytes_done: bytes.0 * KIB,
             bytes_total: bytes.1 * KIB,
             bytes_per_s: Some(12 * KIB),
@@ -55,12 +55,12 @@ fn dir(index: usize, logs: (u64, u64), bytes: (u64, u64), seconds: i64) -> DirRe
     }
 }
 
-fn source(source: BootSource, ago: i64) -> SourceReport {
+fn source(source: ProgressSource, ago: i64) -> SourceReport {
     SourceReport { source, at: Some(Timestamp(NOW.0 - ago)), trouble: None, turned: 0 }
 }
 
 /// The middle of loading: three partitions are done and three are being recovered.
-fn middle() -> BootReport {
+fn middle() -> StartupReport {
     let work = |dir: usize, thread: usize, name: &str, base: i64, segments: (u64, u64), kib: (u64, u64)| WorkReport {
         dir,
         thread,
@@ -71,9 +71,9 @@ fn middle() -> BootReport {
         bytes_done: kib.0 * KIB,
         bytes_total: Some(kib.1 * KIB),
     };
-    BootReport {
+    StartupReport {
         at: NOW,
-        phase: BootPhase::Loading,
+        phase: StartupPhase::Loading,
         dirs: vec![dir(0, (2, 4), (320, 503), 18), dir(1, (1, 5), (70, 206), 36)],
         works: vec![
             work(0, 0, "payments-1", 1020, (2, 4), (150, 251)),
@@ -82,7 +82,7 @@ fn middle() -> BootReport {
         ],
         finished: vec![(0, "__consumer_offsets-0".to_owned()), (0, "audit-0".to_owned()), (1, "sessions-0".to_owned())],
         segments_done: 6,
-        progress: Some(BootProgress {
+        progress: Some(RecoveryProgress {
             bytes_done: 390 * KIB,
             bytes_total: 709 * KIB,
             bytes_per_s: Some(24 * KIB),
@@ -95,19 +95,19 @@ fn middle() -> BootReport {
         refused: 2,
         catch_up: None,
         first_pass: None,
-        bytes_by: Some(BootSource::Threads),
+        bytes_by: Some(ProgressSource::Threads),
         kernel_kill: None,
-        sources: vec![source(BootSource::Threads, 0), source(BootSource::Log, 3_000)],
+        sources: vec![source(ProgressSource::Threads, 0), source(ProgressSource::Log, 3_000)],
         end: None,
     }
 }
 
-fn trouble(event: BootEvent) -> BootProblem {
-    BootProblem { time: LineTime(NOW.0), event, cause: None, cut_bytes: None }
+fn trouble(event: StartupEvent) -> LoggedProblem {
+    LoggedProblem { time: LineTime(NOW.0), event, cause: None, cut_bytes: None }
 }
 
-fn cut(log: &str) -> BootProblem {
-    trouble(BootEvent::Cut {
+fn cut(log: &str) -> LoggedProblem {
+    trouble(StartupEvent::Cut {
         log: log.to_owned(),
         dir: dirs()[0].display().to_string(),
         base_offset: Offset(1020),
@@ -115,8 +115,8 @@ fn cut(log: &str) -> BootProblem {
     })
 }
 
-fn emptied() -> BootProblem {
-    trouble(BootEvent::Emptied {
+fn emptied() -> LoggedProblem {
+    trouble(StartupEvent::Emptied {
         log: "orders-2".to_owned(),
         dir: dirs()[1].display().to_string(),
         base_offset: Offset(4400),
@@ -132,9 +132,9 @@ fn booting() -> Session {
     session
 }
 
-fn with(report: BootReport) -> Session {
+fn with(report: StartupReport) -> Session {
     let mut session = booting();
-    session.event(Event::Boot(Box::new(BootReport { finished: Vec::new(), ..report })));
+    session.event(Event::Boot(Box::new(StartupReport { finished: Vec::new(), ..report })));
     session.later(9_000);
     session
 }
@@ -154,7 +154,7 @@ fn overview_of_a_starting_broker() {
 
 #[test]
 fn recovery_of_a_startup_that_loses_records() {
-    let mut session = with(BootReport { troubles: vec![cut("payments-1"), emptied()], ..middle() });
+    let mut session = with(StartupReport { troubles: vec![cut("payments-1"), emptied()], ..middle() });
     session.type_keys("2");
     keep("recovery-boot-loss", &mut session);
     assert_eq!(HostVerdict::of(&session.state).urgency, Urgency::Danger);
@@ -166,9 +166,10 @@ fn recovery_of_a_startup_that_loses_records() {
 
 #[test]
 fn recovery_of_a_startup_that_died() {
-    let end =
-        BootEnd::Died { cause: "Shutdown broker because all log dirs in /var/lib/kafka/data1 have failed".to_owned() };
-    let mut session = with(BootReport { phase: BootPhase::Ended, end: Some(end), ..middle() });
+    let end = StartupEnd::Died {
+        cause: "Shutdown broker because all log dirs in /var/lib/kafka/data1 have failed".to_owned(),
+    };
+    let mut session = with(StartupReport { phase: StartupPhase::Ended, end: Some(end), ..middle() });
     session.event(Event::Opened(Box::new(broker())));
     session.type_keys("2");
     assert!(verdict(&session).contains("all log dirs"), "{}", verdict(&session));
@@ -181,15 +182,15 @@ fn recovery_of_a_startup_that_died() {
 }
 
 /// The unit's timeout killed two earlier startups after 60 s.
-fn killed_twice() -> History {
-    let attempt = |began: i64| Attempt {
+fn killed_twice() -> StartupHistory {
+    let attempt = |began: i64| StartupAttempt {
         began: Some(LineTime(NOW.0 - began)),
         lasted_ms: Some(60_000),
         logs: (5, 9),
-        end: BootEnd::Killed,
+        end: StartupEnd::Killed,
         was_recovery: true,
     };
-    History {
+    StartupHistory {
         failed: vec![attempt(200_000), attempt(120_000)],
         supervision: Supervision {
             unit: Some(UnitLimits {
@@ -207,7 +208,7 @@ fn killed_twice() -> History {
 
 #[test]
 fn a_crash_loop_comes_before_all_else() {
-    let mut session = with(BootReport { history: Some(killed_twice()), ..middle() });
+    let mut session = with(StartupReport { history: Some(killed_twice()), ..middle() });
     keep("overview-crash-loop", &mut session);
     assert_eq!(HostVerdict::of(&session.state).urgency, Urgency::Danger);
     assert!(session.screen(80, 24).contains("CRASH LOOP"));
@@ -218,7 +219,7 @@ fn a_crash_loop_comes_before_all_else() {
 fn a_startup_that_will_be_killed_shows_the_limit_to_raise() {
     let mut history = killed_twice();
     history.failed.clear();
-    let mut session = with(BootReport { history: Some(history), ..middle() });
+    let mut session = with(StartupReport { history: Some(history), ..middle() });
     assert_eq!(HostVerdict::of(&session.state).urgency, Urgency::Danger);
     session.assert_readable("will be killed at 14:02:51 by TimeoutStartSec=1 min of kafka.service");
     session.type_keys("2b");
@@ -228,7 +229,7 @@ fn a_startup_that_will_be_killed_shows_the_limit_to_raise() {
 
 #[test]
 fn a_recording_that_begins_in_the_middle_says_the_same() {
-    let lost = BootReport { troubles: vec![emptied()], history: Some(killed_twice()), ..middle() };
+    let lost = StartupReport { troubles: vec![emptied()], history: Some(killed_twice()), ..middle() };
     let mut watched = with(lost);
     watched.take();
     watched.type_keys(":record /r/x.jsonl\n");
@@ -251,7 +252,7 @@ fn a_recording_that_begins_in_the_middle_says_the_same() {
 
 #[test]
 fn the_end_of_a_startup_lists_the_log_dirs_again() {
-    let mut session = with(BootReport { phase: BootPhase::Ended, end: Some(BootEnd::Up), ..middle() });
+    let mut session = with(StartupReport { phase: StartupPhase::Ended, end: Some(StartupEnd::Up), ..middle() });
     assert!(session.take_acts().contains(&Effect::List));
     assert_eq!(HostVerdict::of(&session.state).label, "CHECKING");
 }
@@ -274,7 +275,7 @@ fn a_report_moves_no_row_under_the_cursor() {
 #[test]
 fn a_startup_fits_every_size() {
     for keys in ["", "2", "2:payments-1\n"] {
-        let mut session = with(BootReport { troubles: vec![cut("payments-1"), emptied()], ..middle() });
+        let mut session = with(StartupReport { troubles: vec![cut("payments-1"), emptied()], ..middle() });
         session.type_keys(keys);
         for (width, height) in sizes(&[0, 1, 2, 39, 40, 59, 80, 104, 120, 200, 500], [0, 1, 9, 10, 16, 24, 32, 50, 120])
         {
@@ -287,16 +288,16 @@ fn a_startup_fits_every_size() {
 fn offline_is_advised_where_the_broker_waits_for_processors_and_not_for_its_disk() {
     let advice = |on_processor| {
         // 240 GB at 50 MB/s.
-        let progress = Some(BootProgress {
+        let progress = Some(RecoveryProgress {
             bytes_done: 60_000_000_000,
             bytes_total: 240_000_000_000,
             bytes_per_s: Some(50_000_000),
             left: Some(span(3600)),
             on_processor,
         });
-        let mut report = BootReport { progress, ..middle() };
+        let mut report = StartupReport { progress, ..middle() };
         report.dirs[0].progress = progress;
-        forecast_report(&report, &History::default(), OfflineReads::default()).advice.unwrap()
+        forecast_report(&report, &StartupHistory::default(), OfflineReads::default()).advice.unwrap()
     };
     let text = advice(true);
     assert!(text.contains("is faster: it takes about 11 min"), "{text}");
@@ -308,9 +309,9 @@ fn offline_is_advised_where_the_broker_waits_for_processors_and_not_for_its_disk
 
 #[test]
 fn a_broker_that_is_up_is_catching_up_until_it_is_in_sync() {
-    let up = |not_in_sync| BootReport {
-        phase: BootPhase::Ended,
-        end: Some(BootEnd::Up),
+    let up = |not_in_sync| StartupReport {
+        phase: StartupPhase::Ended,
+        end: Some(StartupEnd::Up),
         works: Vec::new(),
         catch_up: Some(CatchUp {
             fenced: Some(false),
@@ -332,12 +333,12 @@ fn a_broker_that_is_up_is_catching_up_until_it_is_in_sync() {
 
 #[test]
 fn a_truncated_metadata_log_shows_what_to_do_at_once() {
-    let deleted = trouble(BootEvent::SegmentsDeleted {
+    let deleted = trouble(StartupEvent::SegmentsDeleted {
         log: "__cluster_metadata-0".to_owned(),
         dir: dirs()[0].display().to_string(),
         segments: Vec::new(),
     });
-    let mut session = with(BootReport { troubles: vec![deleted], ..middle() });
+    let mut session = with(StartupReport { troubles: vec![deleted], ..middle() });
     session.type_keys("2");
     let screen = session.screen(200, 50);
     assert!(screen.contains("METADATA LOG DAMAGED"), "{screen}");
@@ -382,10 +383,10 @@ fn a_finished_startup_keeps_its_summary_and_nothing_waits() {
     session.event(Event::Opened(Box::new(running())));
     session.event(Event::Listed(with_metadata_log()));
     session.event(Event::Boot(Box::new(middle())));
-    session.event(Event::Boot(Box::new(BootReport {
+    session.event(Event::Boot(Box::new(StartupReport {
         at: Timestamp(NOW.0 + 50_000),
-        phase: BootPhase::Ended,
-        end: Some(BootEnd::Up),
+        phase: StartupPhase::Ended,
+        end: Some(StartupEnd::Up),
         works: Vec::new(),
         troubles: vec![emptied()],
         ..middle()

@@ -1,7 +1,7 @@
 //! The verdict on a follower whose lag does not shrink.
 
 use crate::dashboard::event::Event;
-use crate::observe::cluster::{Cause, InSyncIn};
+use crate::observe::cluster::{InSyncIn, LagCause};
 use crate::terms::Timestamp;
 
 use super::fixtures::NOW;
@@ -9,10 +9,10 @@ use super::replicas::facts;
 use super::screen_state::verdict;
 use super::verdict::running;
 
-const THROTTLED: Cause = Cause::Throttled { rate: 1 << 20 };
+const THROTTLED: LagCause = LagCause::Throttled { rate: 1 << 20 };
 
 /// Returns the verdict after the lag of this host's replica has grown for `seconds`.
-fn verdict_after(seconds: u32, causes: &[Cause]) -> String {
+fn verdict_after(seconds: u32, causes: &[LagCause]) -> String {
     let mut session = running();
     for second in 0..=seconds {
         let mut facts = facts();
@@ -41,7 +41,7 @@ fn a_lag_that_keeps_growing_is_not_called_catching_up() {
     for (causes, start) in [
         (vec![THROTTLED], "DEGRADED: Broker 3 does not catch up: a replication throttle"),
         (
-            vec![Cause::StandsStill { seconds: 60 }],
+            vec![LagCause::StandsStill { seconds: 60 }],
             "DEGRADED: Broker 3 does not catch up: the follower has fetched nothing",
         ),
         (vec![], "DEGRADED: The replicas here do not catch up."),

@@ -3,6 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::fixtures::{
+    HASH, NOW, begin_check, broker, crc, dirs, end_check, end_running_check, listed, listing, plan, plan_like_kafka,
+    plan_of_cuts, plan_of_indexes, plan_of_nothing, progress,
+};
+use super::screen_state::verdict;
+use super::screens::keep;
+use super::session::{Session, look, setup};
 use crate::check::health::HEALTH_SOURCES;
 use crate::check::health::diagnosis::DiagnosisRun;
 use crate::client::PartitionMetadata;
@@ -13,26 +20,17 @@ use crate::dashboard::screen::root::Charset;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::KilledJob;
-use crate::dashboard::state::{Setup, Subject};
+use crate::dashboard::state::{ScreenSource, Setup};
 use crate::dashboard::verdict::HostVerdict;
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::cluster::{ClusterSample, ReplicaMeter};
-use crate::plan::preflight::{CheckSource, CheckSources};
-use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
+use crate::plan::preflight::{CheckSource, CheckSources, Problem, ProblemKind, StartupEffect};
 use crate::plan::{PlanKind, RecoveryPlan, StopState};
-use crate::present::facts::{BrokerFacts, Presence};
+use crate::present::broker_verdict::disk_damage_text;
+use crate::present::facts::{BrokerFacts, BrokerRunState};
 use crate::present::replicas::facts::ClusterFacts;
-use crate::present::start_verdict::disk_damage_text;
 use crate::terms::TopicPartition;
-
-use super::fixtures::{
-    HASH, NOW, begin_check, broker, crc, dirs, end_check, end_running_check, listed, listing, plan, plan_like_kafka,
-    plan_of_cuts, plan_of_indexes, plan_of_nothing, progress,
-};
-use super::screen_state::verdict;
-use super::screens::keep;
-use super::session::{Session, look, setup};
 
 #[track_caller]
 fn assert_label(session: &Session, label: &str) {
@@ -65,13 +63,13 @@ fn find(session: &mut Session, partition: &str, finding: Finding) {
     session.event(Event::Work(JobEvent::Finding { log_dir, dir_name: Some(partition.to_owned()), finding }));
 }
 
-fn open(session: &mut Session, presence: Presence) {
+fn open(session: &mut Session, presence: BrokerRunState) {
     session.event(Event::Opened(Box::new(BrokerFacts { presence, ..broker() })));
 }
 
 pub(super) fn running() -> Session {
     let mut session = listed();
-    open(&mut session, Presence::Running { pid: Some(812) });
+    open(&mut session, BrokerRunState::Running { pid: Some(812) });
     session
 }
 
@@ -262,7 +260,7 @@ fn a_plan_beside_the_check_does_not_end_it() {
         plan: Arc::new(plan_of_indexes()),
         hash: HASH.to_owned(),
         request: PlanRequest {
-            scope: crate::dashboard::state::plan_request::Scope::Logs(vec![(log_dir, "audit-0".to_owned())]),
+            scope: crate::dashboard::state::plan_request::PlanScope::Logs(vec![(log_dir, "audit-0".to_owned())]),
             ..PlanRequest::default()
         },
         unstored: None,
@@ -349,8 +347,8 @@ fn a_killed_undo_outlasts_the_check() {
 #[test]
 fn the_all_clear_does_not_outlive_a_run_of_the_broker() {
     let mut session = checked(plan_of_nothing());
-    open(&mut session, Presence::Running { pid: Some(812) });
-    open(&mut session, Presence::Down);
+    open(&mut session, BrokerRunState::Running { pid: Some(812) });
+    open(&mut session, BrokerRunState::Down);
     assert_label(&session, "CHECKING");
 }
 
@@ -358,7 +356,7 @@ fn the_all_clear_does_not_outlive_a_run_of_the_broker() {
 fn an_unknown_presence_is_no_all_clear() {
     let mut session = checked(plan_of_nothing());
     let why = "cannot open .lock".to_owned();
-    open(&mut session, Presence::Unknown { why });
+    open(&mut session, BrokerRunState::Unknown { why });
     assert!(verdict(&session).starts_with("START WITH CARE: It is unknown whether the broker is running."));
 }
 
@@ -478,7 +476,7 @@ fn the_verdict_watches_the_cluster_in_every_pane() {
     let mut session = listed();
     assert!(session.take_acts().contains(&Effect::WatchCluster(true)));
     session.type_keys("2");
-    open(&mut session, Presence::Running { pid: None });
+    open(&mut session, BrokerRunState::Running { pid: None });
     assert!(!session.take_acts().contains(&Effect::WatchCluster(false)));
 }
 
@@ -523,14 +521,14 @@ fn a_broker_is_not_healthy_before_its_volumes_are_projected() {
 
 fn listed_with(setup: Setup, stop: StopState) -> Session {
     let mut session = Session::with(setup, look(Charset::Unicode, true));
-    open(&mut session, Presence::Down);
+    open(&mut session, BrokerRunState::Down);
     session.event(Event::Listed(listing(stop)));
     session
 }
 
 #[test]
 fn a_recording_is_judged_by_its_findings_and_is_never_safe_to_start() {
-    let mut session = listed_with(Setup { subject: Subject::Recording, ..setup() }, StopState::Unclean);
+    let mut session = listed_with(Setup { subject: ScreenSource::Recording, ..setup() }, StopState::Unclean);
     assert_eq!(verdict(&session), "START WITH CARE: A recording holds no complete check of the host.");
     find(&mut session, "payments-1", crc());
     assert_label(&session, "DO NOT START");

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::{Duration, UNIX_EPOCH};
 
-use krescue::testing::format::archive::{Node, entries};
+use krescue::testing::format::archive::{ArchiveNode, entries};
 use serde_json::Value;
 use tempfile::TempDir;
 use test_support::namespace::{is_inside, mount_tmpfs};
@@ -93,7 +93,7 @@ impl Broker {
     fn with_sole_node(self) -> Self {
         for entry in entries(&SOLE).map(Result::unwrap) {
             let path = self.path(&*entry.path);
-            let Node::File { length, parts } = entry.node else {
+            let ArchiveNode::File { length, parts } = entry.node else {
                 fs::create_dir_all(path).unwrap();
                 continue;
             };

@@ -8,24 +8,24 @@ use super::source::{SourceFile, all_files, read};
 /// The modules that may write a command as text.
 const EXCEPTIONS: &[&str] = &[
     // The help, and the hints of the parser about its own grammar.
-    "cli/args/guesses.rs",
+    "cli/args/parse.rs",
     "cli/help",
     // A constant or a function gives the sentence as a `&'static str`.
     "log/offset_gap.rs",
-    "present/replicas/mod.rs",
+    "present/replicas.rs",
     // The dashboard's state takes the sentence as a `&'static str`.
-    "dashboard/update/work/mod.rs",
+    "dashboard/update/work.rs",
     "dashboard/verdict/jobs.rs",
     "present/startup/remedy.rs",
-    "present/startup/status.rs",
+    "present/startup/progress.rs",
     // The operator typed the arguments.
-    "dashboard/run/query.rs",
+    "dashboard/run/requests.rs",
     // These name the command that wrote a file. They are not instructions.
-    "engine/planning/evacuation/targets.rs",
+    "engine/evacuation.rs",
     "present/status/prometheus.rs",
     // `krescue {version}` names a release.
-    "ops/recording/reader.rs",
-    "present/recording/mod.rs",
+    "ops/recording.rs",
+    "present/recording.rs",
 ];
 
 /// Returns a pattern for `krescue` before a subcommand, an option or an inserted value.

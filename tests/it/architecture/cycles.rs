@@ -1,6 +1,7 @@
 //! Finds import cycles among the modules of one layer.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use super::assert_none;
 use super::source::{ItemPath, SourceFile, all_files, expand};
@@ -22,6 +23,15 @@ fn named_paths(file: &SourceFile) -> Vec<ItemPath> {
     paths
 }
 
+/// Checks whether `path` is the import of a form by `forms/overlay.rs`, which the cycle check leaves out.
+///
+/// That file is the list of all forms, and each form opens itself as an entry of the list. If these imports counted, no
+/// form could have its state and its keys in one file.
+fn is_listed_form(file: &SourceFile, path: &ItemPath) -> bool {
+    file.path == Path::new("dashboard/forms/overlay.rs")
+        && path.starts_with(&["dashboard".to_owned(), "forms".to_owned()])
+}
+
 /// Returns the modules that use an item of another one that leads back to them.
 pub(super) fn in_cycles(files: &[SourceFile]) -> Vec<String> {
     let modules: BTreeSet<ItemPath> = files.iter().map(SourceFile::module).collect();
@@ -29,7 +39,10 @@ pub(super) fn in_cycles(files: &[SourceFile]) -> Vec<String> {
         let end = (1..=path.len()).rev().find(|&end| modules.contains(&path[..end]))?;
         (end < path.len()).then(|| path[..end].to_vec())
     };
-    let used = |file: &SourceFile| named_paths(file).into_iter().filter_map(owner).collect::<BTreeSet<_>>();
+    let used = |file: &SourceFile| {
+        let paths = named_paths(file).into_iter().filter(|path| !is_listed_form(file, path));
+        paths.filter_map(owner).collect::<BTreeSet<_>>()
+    };
     let graph: BTreeMap<_, _> = files.iter().map(|file| (file.module(), used(file))).collect();
     let is_in_cycle = |start: &&ItemPath| {
         let mut open: Vec<_> = graph[*start].iter().filter(|next| next != start).collect();

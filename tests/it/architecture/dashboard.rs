@@ -14,6 +14,25 @@ fn panes_forms_and_state_have_no_import_cycle() {
 }
 
 #[test]
+fn only_the_forms_that_the_overlay_lists_are_left_out_of_the_cycle_check() {
+    let files = [
+        SourceFile::new("dashboard/forms/overlay.rs", "use super::a::Form; use crate::dashboard::action::Item;"),
+        SourceFile::new("dashboard/forms/a.rs", "use super::overlay::Overlay;"),
+        SourceFile::new("dashboard/action.rs", "use super::forms::overlay::Overlay;"),
+    ];
+    assert_eq!(in_cycles(&files), ["dashboard::action", "dashboard::forms::overlay"]);
+}
+
+#[test]
+fn a_form_draws_only_in_its_view_unless_it_is_one_file() {
+    let draws = |path: &str| SourceFile::new(format!("dashboard/forms/{path}"), "").draws();
+    assert!(draws("truncate.rs"));
+    assert!(draws("plan/view.rs"));
+    assert!(!draws("plan/update.rs"));
+    assert!(!draws("overlay.rs"));
+}
+
+#[test]
 fn no_pane_or_form_uses_the_event_loop() {
     let is_loop = |path: &ItemPath| path.starts_with(&["dashboard".to_owned(), "run".to_owned()]);
     let files = without_event_loop().into_iter().filter(|file| file.paths().iter().any(is_loop));

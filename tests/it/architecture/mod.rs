@@ -16,7 +16,7 @@ use source::{SourceFile, all_files, expand, read};
 const UPPER_LAYERS: [&str; 5] = ["present", "host", "ops", "dashboard", "cli"];
 
 /// The only parts of `cli` that may use `dashboard`.
-const OPEN_THE_DASHBOARD: [&str; 3] = ["cli/command/dashboard.rs", "cli/command/demo", "cli/command/replay.rs"];
+const OPEN_THE_DASHBOARD: [&str; 3] = ["cli/command/dashboard.rs", "cli/command/demo.rs", "cli/command/replay.rs"];
 
 /// Returns each layer in the order of the table in `text`, with its "may use" cell split at the commas.
 fn layer_rows(text: &str) -> Vec<(String, Vec<String>)> {
@@ -134,7 +134,7 @@ fn a_forbidden_use_is_found_in_groups_and_through_reexports() {
         SourceFile::new("dashboard/run/a.rs", "use crate::{ops::{Context, Exit}, cli};"),
         SourceFile::new("dashboard/panes/a.rs", "use crate::ops::Context;"),
         SourceFile::new("ops/mod.rs", "use super::dashboard::State;"),
-        SourceFile::new("cli/command/demo/mod.rs", "pub use crate::dashboard::Shown;"),
+        SourceFile::new("cli/command/demo.rs", "pub use crate::dashboard::Shown;"),
         SourceFile::new("cli/b.rs", "fn f(_: crate::cli::command::demo::Shown) {}"),
         SourceFile::new("cli/c.rs", "use crate::app::State;"),
     ];
@@ -214,7 +214,7 @@ fn only_the_disk_layer_changes_files() {
     let change = r"\bfs::(write|copy|rename|remove_\w+|create_dir\w*|set_permissions|hard_link|symlink|l?chown)\b|\bFile::(create|options)|\b(OpenOptions|DirBuilder|tempfile_in)\b";
     let change = regex::Regex::new(change).unwrap();
     // These read /dev/kmsg, and count the requests to a demo's cluster.
-    let exempt = ["disk", "observe/kernel_records.rs", "client/recorded/mod.rs"];
+    let exempt = ["disk", "observe/kernel_records.rs", "client/recorded.rs"];
     let mut found = Vec::new();
     for file in all_files() {
         if !exempt.iter().any(|module| file.path.starts_with(module)) {

@@ -10,7 +10,7 @@ const NAMES: &str = "topic|remote|group|alias|host|mirror|source|target|user|pri
 
 /// The modules in which such a variable holds something else: a label, a file, a device, or a phrase to be typed.
 const OTHER_MEANING: [&str; 4] =
-    ["dashboard/panes/replicas/text/mod.rs", "host/pod/spec.rs", "plan/preflight/volumes.rs", "present/confirm.rs"];
+    ["dashboard/panes/replicas/text.rs", "host/pod/spec.rs", "plan/preflight/volumes.rs", "present/confirm.rs"];
 
 /// Returns each format string that starts with a name, followed by two words or more.
 fn led_by_a_name(files: &[SourceFile]) -> Vec<String> {

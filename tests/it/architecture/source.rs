@@ -47,7 +47,15 @@ impl SourceFile {
     /// Checks whether the file belongs to the part of the dashboard that knows the terminal.
     pub(super) fn draws(&self) -> bool {
         let module = self.module();
-        self.path.starts_with("dashboard/screen") || module.contains(&"view".to_owned()) && module[1] != "state"
+        let is_view = module.contains(&"view".to_owned()) && module[1] != "state";
+        self.path.starts_with("dashboard/screen") || is_view || self.is_one_file_form()
+    }
+
+    /// Checks whether the file holds a whole form: its state, its keys and its view.
+    fn is_one_file_form(&self) -> bool {
+        const SHARED_BY_FORMS: [&str; 5] = ["mod.rs", "overlay.rs", "stack.rs", "state.rs", "submission.rs"];
+        self.path.parent() == Some(Path::new("dashboard/forms"))
+            && !SHARED_BY_FORMS.iter().any(|name| self.path.ends_with(name))
     }
 
     /// Checks whether the file is a test module.

@@ -9,18 +9,18 @@ use super::source::{SourceFile, all_files};
 
 /// The modules that parse what Kafka, Java, the system or another tool wrote.
 const FOREIGN_TEXT: &[&str] = &[
-    "dashboard/kit/filter.rs",
+    "dashboard/kit/rows.rs",
     "disk/mount_history.rs",
     "format/harmless.rs",
     "format/text/hosts.rs",
     "mirror/connect_file",
-    "observe/boot/threads.rs",
+    "observe/startup/threads.rs",
     "observe/host.rs",
     "observe/kernel_log.rs",
     "observe/server_log",
     "observe/supervisor",
     "present/startup/remedy.rs",
-    "settings/topic_config/file.rs",
+    "settings/topic_config.rs",
 ];
 
 /// The modules that parse what the operator typed.

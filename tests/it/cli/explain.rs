@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use std::path::Path;
 
 use krescue::log::FindingCode;
-use krescue::testing::observe::server_log::BootEnd;
+use krescue::testing::observe::server_log::StartupEnd;
 use krescue::testing::ops::ErrorCode;
 use regex::Regex;
 use serde::de::DeserializeOwned;
@@ -54,7 +54,7 @@ fn literal_codes() -> BTreeSet<String> {
         ("check/health/diagnosis.rs", r#"const \w+: &str = "([a-z_]+)""#),
         ("cli/command/dump", r#"\.finding\(\s*"([a-z_]+)""#),
         ("present/startup/outcome.rs", r#"=> "([a-z_]+)","#),
-        ("present/startup/status.rs", r#"\w\(\s*"([a-z_]+)","#),
+        ("present/startup/progress.rs", r#"\w\(\s*"([a-z_]+)","#),
     ]
     .into_iter()
     .flat_map(|(path, pattern)| captures(pattern, &source(&src.join(path))))
@@ -64,7 +64,7 @@ fn literal_codes() -> BTreeSet<String> {
 #[test]
 fn the_catalog_has_exactly_the_codes_that_krescue_prints() {
     let mut printed = variant_names::<FindingCode>();
-    printed.extend(variant_names::<BootEnd>());
+    printed.extend(variant_names::<StartupEnd>());
     printed.extend(literal_codes());
     printed.extend(ErrorCode::ALL.iter().map(ToString::to_string));
 
@@ -88,8 +88,7 @@ fn the_catalog_has_exactly_the_codes_that_krescue_prints() {
 #[test]
 fn every_verdict_has_an_entry_in_each_spelling() {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let files =
-        ["check/label.rs", "check/verdict.rs", "plan/preflight/stop_verdict.rs", "plan/preflight/failed_disk.rs"];
+    let files = ["check/verdict.rs", "plan/preflight/stop_verdict.rs", "plan/preflight/failed_disk.rs"];
     let labels = files.iter().flat_map(|file| captures(r#""([A-Z]{2,}(?: [A-Z]+)*)[":]"#, &source(&src.join(file))));
     for label in labels {
         let dashed = label.to_lowercase().replace(' ', "-");

@@ -158,7 +158,7 @@ fn the_text_of_watch_matches_its_snapshots() {
 fn the_text_of_replay_matches_its_snapshot() {
     let tmp = tempfile::tempdir().unwrap();
     let mut file = fs::File::create(tmp.path().join("r.jsonl")).unwrap();
-    std::io::copy(&mut krescue::testing::demo::boot_recording(), &mut file).unwrap();
+    std::io::copy(&mut krescue::testing::demo::startup_recording(), &mut file).unwrap();
     let output = program(tmp.path()).env("TZ", "UTC").args(["replay", "r.jsonl"]).output();
     super::assert_snapshot("cli-replay", &finished(output.unwrap()).exits(0).out);
 }

@@ -8,9 +8,9 @@ use krescue::demo::write_crashed;
 use krescue::engine::PlanStore;
 use krescue::terms::{KafkaVersion, Timestamp};
 use krescue::testing::dashboard::{
-    Appearance, Charset, Event, PlanRequest, Root, Setup, State, Subject, Theme, handle,
+    Appearance, Charset, Event, PlanRequest, Root, ScreenSource, Setup, State, Theme, handle,
 };
-use krescue::testing::present::facts::{BrokerFacts, Presence};
+use krescue::testing::present::facts::{BrokerFacts, BrokerRunState};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use test_support::fixture::{SEGMENT, Tree};
@@ -104,7 +104,7 @@ fn without_version() -> State {
         forbidden: None,
         armed: true,
         now: NOW,
-        subject: Subject::Host,
+        subject: ScreenSource::Host,
     });
     let broker = BrokerFacts {
         node_id: Some(3),
@@ -113,7 +113,7 @@ fn without_version() -> State {
         version_source: String::new(),
         is_version_guessed: false,
         config: None,
-        presence: Presence::Down,
+        presence: BrokerRunState::Down,
         supervisor: None,
         flags: Vec::new(),
         metadata: Vec::new(),

@@ -134,11 +134,11 @@ fn the_full_disk_demo_is_full_and_has_reclaimable_stale_files() {
 
 #[test]
 fn the_recorded_startup_is_complete() {
-    use krescue::testing::observe::server_log::BootEnd;
+    use krescue::testing::observe::server_log::StartupEnd;
     use krescue::testing::present::recording::Fact;
 
     let recording =
-        krescue::testing::ops::recording::Recording::read(krescue::testing::demo::boot_recording(), "demo").unwrap();
+        krescue::testing::ops::recording::Recording::read(krescue::testing::demo::startup_recording(), "demo").unwrap();
     assert!(!recording.is_torn);
     let looks: Vec<_> = recording
         .facts
@@ -151,7 +151,7 @@ fn the_recorded_startup_is_complete() {
     let done: Vec<u64> = looks.iter().filter_map(|look| Some(look.progress?.bytes_done)).collect();
     assert!(done.is_sorted() && looks.len() > 5, "{done:?}");
     let last = looks.last().unwrap();
-    assert_eq!(last.end, Some(BootEnd::Up));
+    assert_eq!(last.end, Some(StartupEnd::Up));
     let progress = last.progress.unwrap();
     assert!(progress.bytes_total > 3_000_000_000);
     assert_eq!(progress.bytes_done, progress.bytes_total);

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use krescue::testing::observe::server_log::{BootEvent, LogLine, LogReader};
+use krescue::testing::observe::server_log::{LogLine, ServerLogReader, StartupEvent};
 use proptest::prelude::*;
 use test_support::sweep;
 
@@ -20,11 +20,11 @@ use super::server_log::logs;
 struct Sample {
     name: &'static str,
     events: Vec<Event>,
-    expected: Vec<(i64, BootEvent)>,
+    expected: Vec<(i64, StartupEvent)>,
 }
 
-fn read(bytes: &[u8]) -> Vec<(i64, BootEvent)> {
-    let mut reader = LogReader::new();
+fn read(bytes: &[u8]) -> Vec<(i64, StartupEvent)> {
+    let mut reader = ServerLogReader::new();
     let mut events = Vec::new();
     for piece in bytes.chunks(4093) {
         reader.feed(piece, |event| events.push(event));
@@ -156,7 +156,7 @@ fn every_form_of_a_time_is_read() {
         "20261130075111146",
         "1796025071146",
     ] {
-        let mut reader = LogReader::new();
+        let mut reader = ServerLogReader::new();
         reader.feed(format!("{time} INFO hello\n").as_bytes(), |_| {});
         assert_eq!(reader.last_time().map(|timestamp| timestamp.0), Some(1_796_025_071_146), "{time}");
     }
@@ -164,7 +164,7 @@ fn every_form_of_a_time_is_read() {
 
 #[test]
 fn a_time_of_day_keeps_rising_after_midnight() {
-    let mut reader = LogReader::new();
+    let mut reader = ServerLogReader::new();
     let times = ["23:59:59", "00:00:01"].map(|time| {
         reader.feed(format!("{time} INFO hello\n").as_bytes(), |_| {});
         reader.last_time().unwrap().0
@@ -207,7 +207,7 @@ proptest! {
             None => with_wrapper(&log, WRAPPERS[wrapper - PREFIXES.len()]),
         };
         // A collector's time may stand in for one that is not next to the level.
-        let events = |read: &[(i64, BootEvent)]| read.iter().map(|(_, event)| event.clone()).collect::<Vec<_>>();
+        let events = |read: &[(i64, StartupEvent)]| read.iter().map(|(_, event)| event.clone()).collect::<Vec<_>>();
         prop_assert_eq!(events(&read(&with_encoding(&log, ENCODINGS[encoding]))), events(&sample.expected));
     }
 }
@@ -215,7 +215,7 @@ proptest! {
 #[test]
 fn a_json_line_that_cannot_be_read_is_counted() {
     let whole = r#"{"@timestamp":"2026-01-01T00:00:00Z","level":"INFO","message":"hello"}"#;
-    let mut reader = LogReader::new();
+    let mut reader = ServerLogReader::new();
     reader.feed(format!("{whole}\n{{\"other\":1}}\n").as_bytes(), |_| {});
     assert_eq!(reader.cut_lines(), 0);
     let broken = format!("{}\n{}\n", &whole[..20], whole.replace(',', ";"));

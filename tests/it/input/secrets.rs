@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use krescue::testing::observe::server_log::{BootEvent, LogReader};
+use krescue::testing::observe::server_log::{ServerLogReader, StartupEvent};
 use serde_json::json;
 use test_support::host::Host;
 use test_support::metadata_log::{batch, compact, feature, segment};
@@ -15,12 +15,12 @@ const JAAS_ERROR: &str = "java.lang.IllegalArgumentException: Value not specifie
 
 /// Returns the exception that a reader finds in `log`.
 fn exception_in(log: &str) -> String {
-    let mut reader = LogReader::new();
+    let mut reader = ServerLogReader::new();
     let mut events = Vec::new();
     reader.feed(log.as_bytes(), |logged| events.push(logged.event));
     reader.finish(|logged| events.push(logged.event));
     match events.pop() {
-        Some(BootEvent::Cause(text)) => text,
+        Some(StartupEvent::Cause(text)) => text,
         other => panic!("{other:?}"),
     }
 }

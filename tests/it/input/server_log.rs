@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use krescue::testing::observe::server_log::{Boot, BootEnd, BootEvent, Boots, LogReader, TimedEvent};
+use krescue::testing::observe::server_log::{
+    LoggedStartup, LoggedStartups, ServerLogReader, StartupEnd, StartupEvent, TimedEvent,
+};
 use regex::Regex;
 use test_support::golden_archive::unpack;
 
@@ -21,7 +23,7 @@ pub(crate) fn logs() -> &'static BTreeMap<String, Vec<u8>> {
 
 /// Reads `bytes` in pieces of `piece` bytes.
 fn events(bytes: &[u8], piece: usize) -> Vec<TimedEvent> {
-    let mut reader = LogReader::new();
+    let mut reader = ServerLogReader::new();
     let mut events = Vec::new();
     for piece in bytes.chunks(piece) {
         reader.feed(piece, |event| events.push(event));
@@ -31,8 +33,8 @@ fn events(bytes: &[u8], piece: usize) -> Vec<TimedEvent> {
     events
 }
 
-fn boot(bytes: &[u8]) -> Boot {
-    let mut boots = Boots::default();
+fn boot(bytes: &[u8]) -> LoggedStartup {
+    let mut boots = LoggedStartups::default();
     for event in events(bytes, 4096) {
         boots.take(event);
     }
@@ -57,21 +59,21 @@ const SPELLED: [(&str, &str); 13] = [
     ("started", r"\] INFO \[KafkaRaftServer nodeId=\d+\] Kafka Server started"),
 ];
 
-fn kind(event: &BootEvent) -> &'static str {
+fn kind(event: &StartupEvent) -> &'static str {
     match event {
-        BootEvent::LoadingLogs => "loading",
-        BootEvent::DirUnclean { .. } => "unclean",
-        BootEvent::DirClean { .. } => "clean",
-        BootEvent::DirEmpty { .. } => "empty",
-        BootEvent::SegmentBegun { .. } => "segment",
-        BootEvent::SnapshotWritten { .. } => "snapshot",
-        BootEvent::LogLoaded { .. } => "loaded",
-        BootEvent::LogFailed { .. } => "failed",
-        BootEvent::LogsLoaded { .. } => "all",
-        BootEvent::Cut { .. } => "cut",
-        BootEvent::InvalidMessages { .. } => "invalid",
-        BootEvent::EmptyTried { .. } => "emptied",
-        BootEvent::Started => "started",
+        StartupEvent::LoadingLogs => "loading",
+        StartupEvent::DirUnclean { .. } => "unclean",
+        StartupEvent::DirClean { .. } => "clean",
+        StartupEvent::DirEmpty { .. } => "empty",
+        StartupEvent::SegmentBegun { .. } => "segment",
+        StartupEvent::SnapshotWritten { .. } => "snapshot",
+        StartupEvent::LogLoaded { .. } => "loaded",
+        StartupEvent::LogFailed { .. } => "failed",
+        StartupEvent::LogsLoaded { .. } => "all",
+        StartupEvent::Cut { .. } => "cut",
+        StartupEvent::InvalidMessages { .. } => "invalid",
+        StartupEvent::EmptyTried { .. } => "emptied",
+        StartupEvent::Started => "started",
         _ => "",
     }
 }
@@ -135,7 +137,7 @@ fn successful_startups_report_their_data_loss() {
         if goes_on {
             assert_eq!(boot.end, None);
         } else {
-            assert_eq!(boot.end, Some(BootEnd::Up), "{name}");
+            assert_eq!(boot.end, Some(StartupEnd::Up), "{name}");
             assert_eq!(boot.version.as_deref(), Some(version));
         }
         let lost = boot.losses().count();
@@ -172,7 +174,7 @@ fn failed_startups_report_their_cause() {
     ] {
         for version in ["3.9.1", "4.4.0"] {
             let name = format!("{version}-fatal-{what}.log");
-            let Some(BootEnd::Died { cause: told }) = boot(&logs()[&name]).end else {
+            let Some(StartupEnd::Died { cause: told }) = boot(&logs()[&name]).end else {
                 panic!("{name} did not die");
             };
             assert!(told.contains(cause), "{name}: {told}");
@@ -181,7 +183,7 @@ fn failed_startups_report_their_cause() {
     for version in ["3.9.1", "4.4.0"] {
         let boot = boot(&logs()[&format!("{version}-controller-unreachable.log")]);
         let cause = "Shutting down because we were unable to register with the controller quorum.";
-        assert_eq!(boot.end, Some(BootEnd::Died { cause: cause.to_owned() }));
+        assert_eq!(boot.end, Some(StartupEnd::Died { cause: cause.to_owned() }));
     }
 }
 
@@ -190,7 +192,7 @@ fn a_signal_during_recovery_ends_the_startup() {
     for version in ["3.9.1", "4.4.0"] {
         let boot = boot(&logs()[&format!("{version}-sigterm-during-recovery.log")]);
         let signal = "SIGTERM".to_owned();
-        assert_eq!(boot.end, Some(BootEnd::Stopped { signal }));
+        assert_eq!(boot.end, Some(StartupEnd::Stopped { signal }));
         assert_eq!(boot.logs(), (0, 4));
         assert_eq!(boot.working.len(), 1, "one thread was in the middle of a log");
     }
@@ -200,21 +202,21 @@ fn a_signal_during_recovery_ends_the_startup() {
 fn interrupted_startups_are_counted() {
     let once = &logs()["4.4.0-crash-boot-1-thread.log"];
     let half = &once[..once.len() / 2];
-    let mut boots = Boots::default();
-    let mut reader = LogReader::new();
+    let mut boots = LoggedStartups::default();
+    let mut reader = ServerLogReader::new();
     for bytes in [half, half, once] {
         // A killed process leaves its last line unterminated.
         reader.feed(bytes, |event| boots.take(event));
         reader.feed(b"\n", |event| boots.take(event));
     }
     let ends: Vec<_> = boots.all().iter().map(|boot| boot.end.clone()).collect();
-    assert_eq!(ends, [Some(BootEnd::Killed), Some(BootEnd::Killed), Some(BootEnd::Up)]);
+    assert_eq!(ends, [Some(StartupEnd::Killed), Some(StartupEnd::Killed), Some(StartupEnd::Up)]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn unrelated_output_and_endless_lines_are_not_a_startup() {
-    let mut reader = LogReader::new();
+    let mut reader = ServerLogReader::new();
     let mut told = 0;
     let noise: Vec<u8> = (0..3_000_000_u32).map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8).collect();
     reader.feed(&noise, |_| told += 1);
@@ -228,8 +230,8 @@ fn unrelated_output_and_endless_lines_are_not_a_startup() {
 
 #[test]
 fn fatal_errors_minutes_apart_belong_to_two_processes() {
-    let mut reader = LogReader::new();
-    let mut boots = Boots::default();
+    let mut reader = ServerLogReader::new();
+    let mut boots = LoggedStartups::default();
     for time in ["11:19:01", "11:19:02", "11:21:03"] {
         let line = format!(
             "2026-12-30T{time}.127201755Z LogDirFailureHandler ERROR Shutdown broker because all log dirs in /k have failed\n"

@@ -11,7 +11,7 @@ use krescue::engine::{DraftPlan, EngineError, PlanSpec, Reading, start_plan};
 use krescue::log::FindingCode;
 use krescue::plan::{HandOver, LogDirPlan, OnLoss, PartitionPlan, StepAction, Verdict};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
-use krescue::testing::engine::BrokerActivity;
+use krescue::testing::engine::LogDirUse;
 use krescue::testing::plan::LossReason;
 use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
 use test_support::memory_t4::codes;
@@ -283,7 +283,7 @@ fn with_a_running_broker_a_partial_last_batch_is_no_finding_and_nothing_is_plann
     let tree = Tree::t4_unflushed();
     tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 100));
     let mut spec = spec(&tree, &["d1"]);
-    spec.beside = BrokerActivity::LiveBroker { bytes_per_second: Some(50 << 20) };
+    spec.beside = LogDirUse::LiveBroker { bytes_per_second: Some(50 << 20) };
     let made = plan(spec);
     let log = only(&made.plan.log_dirs[0]);
     assert_eq!(codes(log), []);

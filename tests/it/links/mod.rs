@@ -7,7 +7,7 @@ use std::fs;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use krescue::testing::disk::{Ownership, Piece, RealStorage, Storage as _};
+use krescue::testing::disk::{CopyRange, Ownership, RealStorage, Storage as _};
 use rustix::fs::{CWD, RenameFlags, XattrFlags, getxattr, renameat_with, setxattr};
 use test_support::host::Host;
 use test_support::namespace::needs_root;
@@ -181,7 +181,7 @@ fn a_copy_keeps_holes_but_overwrites_old_bytes_with_their_zeros() {
     assert!(fs::read(&to).unwrap() == bytes[8..]);
     assert!(fs::metadata(&to).unwrap().blocks() <= 2 * file.metadata().unwrap().blocks());
     fs::write(&to, "old bytes").unwrap();
-    let hole = Piece { from: 1 << 20, len: 4, to: 0 };
+    let hole = CopyRange { from: 1 << 20, len: 4, to: 0 };
     RealStorage.copy_into(&from, hole, &to).unwrap();
     assert_eq!(fs::read(&to).unwrap(), b"\0\0\0\0bytes");
     assert!(RealStorage.copy_range(&from, 9 << 20, 2 << 20, &to).is_err());

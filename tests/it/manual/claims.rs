@@ -212,7 +212,7 @@ fn help_leads_with_the_names_of_the_manual_and_the_older_names_work() {
 #[test]
 fn the_dashboard_has_exactly_the_listed_commands() {
     use krescue::testing::dashboard::complete;
-    use krescue::testing::dashboard::{Setup, State, Subject};
+    use krescue::testing::dashboard::{ScreenSource, Setup, State};
 
     let state = State::new(Setup {
         host: "kafka-01".to_owned(),
@@ -220,7 +220,7 @@ fn the_dashboard_has_exactly_the_listed_commands() {
         forbidden: None,
         armed: false,
         now: krescue::terms::Timestamp(0),
-        subject: Subject::Host,
+        subject: ScreenSource::Host,
     });
     let offered = complete("", &state);
     let offered: BTreeSet<&str> = offered.iter().map(String::as_str).collect();

@@ -7,11 +7,11 @@ use krescue::terms::{KafkaVersion, Offset, Timestamp};
 use krescue::testing::format::mirror_record::OffsetSync;
 use krescue::testing::format::properties::Properties;
 use krescue::testing::mirror::{
-    AclFact, Acls, CheckpointFact, ClusterFacts, ClusterMetadata, CommitFact, ConfigOrigin, ConfigValue, Content,
-    CopyFact, CopyProducer, ExcessFact, Facts, Flow, FlowName, FlowState, Folded, GroupFacts, InternalRecord,
-    InternalTopic, LintReport, LiveFacts, LogFacts, MirrorProperties, PositionFact, PositionNote, PositionSource,
-    ReplicationPolicy, SyncsFacts, Thinning, TopicMetadata, TransactionalIds, Translated, TranslationReason, checklist,
-    failover_positions, flow_status, flows_of_file, lint, translate, translations,
+    AclFact, Acls, CheckpointFact, CommitFact, ConfigValue, CopyFact, CopyProducer, ExcessFact, Flow, FlowConfigOrigin,
+    FlowName, FlowState, Folded, GroupFacts, InternalRecord, InternalTopic, InternalTopicContent, LintReport,
+    LiveFacts, MirrorClusterFacts, MirrorClusterMetadata, MirrorFacts, MirrorLogFacts, MirrorProperties, PositionFact,
+    PositionNote, PositionSource, ReplicationPolicy, SyncsFacts, Thinning, TopicMetadata, TransactionalIds, Translated,
+    TranslationReason, checklist, failover_positions, flow_status, flows_of_file, lint, translate, translations,
 };
 
 const NEW: KafkaVersion = KafkaVersion::new(4, 3, 1);
@@ -22,15 +22,15 @@ fn flow_with(ends: (&str, &str), keys: &[(&str, &str)], version: KafkaVersion) -
     let value = |text: &str| ConfigValue { value: text.to_owned(), line: None };
     let config = keys.iter().map(|(key, text)| ((*key).to_owned(), value(text))).collect();
     let name = FlowName::new(ends.0, ends.1);
-    Flow::new(name, FlowState::Active, ConfigOrigin::Defaults, config, version)
+    Flow::new(name, FlowState::Active, FlowConfigOrigin::Defaults, config, version)
 }
 
 fn flow() -> Flow {
     flow_with(("primary", "secondary"), &[], NEW)
 }
 
-fn log((start, end): (i64, i64)) -> LogFacts {
-    LogFacts {
+fn log((start, end): (i64, i64)) -> MirrorLogFacts {
+    MirrorLogFacts {
         host: "h".to_owned(),
         dir: String::new(),
         leader_epoch: None,
@@ -41,13 +41,13 @@ fn log((start, end): (i64, i64)) -> LogFacts {
     }
 }
 
-fn holding(topic: InternalTopic, folded: Folded) -> LogFacts {
-    let mut content = Content::new(topic, Thinning::default());
+fn holding(topic: InternalTopic, folded: Folded) -> MirrorLogFacts {
+    let mut content = InternalTopicContent::new(topic, Thinning::default());
     content.folded = folded;
-    LogFacts { content: Some(content), ..log((0, 1)) }
+    MirrorLogFacts { content: Some(content), ..log((0, 1)) }
 }
 
-fn syncs(pairs: &[(i64, i64)], thinning: Thinning) -> LogFacts {
+fn syncs(pairs: &[(i64, i64)], thinning: Thinning) -> MirrorLogFacts {
     let mut syncs = SyncsFacts::new(thinning);
     for (at, (upstream, downstream)) in (0..).zip(pairs) {
         let sync =
@@ -59,11 +59,11 @@ fn syncs(pairs: &[(i64, i64)], thinning: Thinning) -> LogFacts {
 }
 
 /// Returns both clusters with the offsets of the topic and of its copy, MirrorMaker 2's position and its offset syncs.
-fn facts((from, to): ((i64, i64), (i64, i64)), position: Option<i64>, pairs: &[(i64, i64)]) -> Facts {
-    let mut source = ClusterFacts::default();
+fn facts((from, to): ((i64, i64), (i64, i64)), position: Option<i64>, pairs: &[(i64, i64)]) -> MirrorFacts {
+    let mut source = MirrorClusterFacts::default();
     source.put(TOPIC, 0, log(from));
     source.put("mm2-offset-syncs.secondary.internal", 0, syncs(pairs, Thinning::default()));
-    let mut target = ClusterFacts::default();
+    let mut target = MirrorClusterFacts::default();
     target.put(REMOTE, 0, log(to));
     if let Some(position) = position {
         let fact = PositionFact {
@@ -77,10 +77,13 @@ fn facts((from, to): ((i64, i64), (i64, i64)), position: Option<i64>, pairs: &[(
         target.put("mm2-offsets.primary.internal", 0, log);
     }
     let clusters = [("primary", source), ("secondary", target)];
-    Facts { clusters: clusters.map(|(alias, cluster)| (alias.to_owned(), cluster)).into(), ..Facts::default() }
+    MirrorFacts {
+        clusters: clusters.map(|(alias, cluster)| (alias.to_owned(), cluster)).into(),
+        ..MirrorFacts::default()
+    }
 }
 
-fn cluster<'a>(facts: &'a mut Facts, alias: &str) -> &'a mut ClusterFacts {
+fn cluster<'a>(facts: &'a mut MirrorFacts, alias: &str) -> &'a mut MirrorClusterFacts {
     facts.clusters.get_mut(alias).unwrap()
 }
 
@@ -103,7 +106,7 @@ fn group(commits: &[(&str, i64)]) -> GroupFacts {
     }
 }
 
-fn put_group(facts: &mut Facts, alias: &str, name: &str, group: GroupFacts) {
+fn put_group(facts: &mut MirrorFacts, alias: &str, name: &str, group: GroupFacts) {
     let groups = &mut cluster(facts, alias).live_groups;
     groups.get_or_insert_default().insert(name.to_owned(), group);
 }
@@ -116,14 +119,14 @@ fn finding_text(report: &LintReport, code: &str) -> Option<String> {
 }
 
 #[track_caller]
-fn assert_finding(facts: &Facts, code: &str, words: &str) {
+fn assert_finding(facts: &MirrorFacts, code: &str, words: &str) {
     let report = lint(facts, &[flow()]);
     let text = finding_text(&report, code).unwrap_or_else(|| panic!("no {code}: {:?}", report.lints));
     assert!(text.contains(words), "{code}: {text}");
 }
 
 #[track_caller]
-fn assert_no_finding(facts: &Facts, codes: &[&str]) {
+fn assert_no_finding(facts: &MirrorFacts, codes: &[&str]) {
     let report = lint(facts, &[flow()]);
     for code in codes {
         assert_eq!(finding_text(&report, code), None, "{code}");
@@ -161,7 +164,7 @@ fn a_file_with_one_flow_makes_the_topics_that_were_seen() {
     facts.properties = Some(file);
     for alias in ["primary", "secondary"] {
         cluster(&mut facts, alias).metadata =
-            Some(ClusterMetadata { brokers: BTreeMap::from([(1, None)]), ..ClusterMetadata::default() });
+            Some(MirrorClusterMetadata { brokers: BTreeMap::from([(1, None)]), ..MirrorClusterMetadata::default() });
     }
     let report = lint(&facts, &flows);
     let factor = |lint: &krescue::testing::mirror::Lint| {
@@ -190,7 +193,7 @@ fn an_alias_with_the_separator_in_it_hides_cycles() {
     let properties = Properties::parse(text.as_bytes()).unwrap();
     let file = MirrorProperties::new("mm2.properties", &properties, text.as_bytes());
     let flows = flows_of_file(&file, NEW);
-    let facts = Facts { properties: Some(file), ..Facts::default() };
+    let facts = MirrorFacts { properties: Some(file), ..MirrorFacts::default() };
     let report = lint(&facts, &flows);
     assert!(report.lints.iter().any(|lint| lint.code == "E-ALIAS-SEP"), "{:?}", report.lints);
 }
@@ -415,7 +418,7 @@ fn who_could_write_before_and_cannot_after_is_named() {
     for (alias, rules) in [("primary", on_source), ("secondary", on_target)] {
         let cluster = cluster(&mut facts, alias);
         cluster.live = Some(LiveFacts { acls: Some(Acls::Rules(rules)), ..LiveFacts::default() });
-        cluster.metadata = Some(ClusterMetadata::default());
+        cluster.metadata = Some(MirrorClusterMetadata::default());
     }
     // The copied ACLs let no one write to the remote topic.
     assert_no_finding(&facts, &["W-ACL-WRITE", "I-NO-AUTHZ"]);
@@ -430,16 +433,16 @@ fn who_could_write_before_and_cannot_after_is_named() {
 fn heartbeats_show_the_path_to_a_third_cluster() {
     let flow = flow_with(("secondary", "tertiary"), &[], NEW);
     let with = |more: &[&str]| {
-        let mut third = ClusterFacts::default();
+        let mut third = MirrorClusterFacts::default();
         let topics = ["heartbeats", "secondary.heartbeats", "secondary.primary.heartbeats"];
         for topic in topics.iter().chain(more) {
             third.put(topic, 0, log((0, 1)));
         }
         third
     };
-    let hops = |third: ClusterFacts| {
+    let hops = |third: MirrorClusterFacts| {
         let clusters = BTreeMap::from([("tertiary".to_owned(), third)]);
-        let facts = Facts { clusters, ..Facts::default() };
+        let facts = MirrorFacts { clusters, ..MirrorFacts::default() };
         let hops = flow_status(&facts, &flow).hops;
         hops.into_iter().collect::<Vec<_>>()
     };
@@ -451,7 +454,7 @@ fn heartbeats_show_the_path_to_a_third_cluster() {
 
     // From a real run: the worker that wrote this copy of a copy ran from secondary to primary.
     let mut third = with(&[]);
-    let mut content = Content::new(InternalTopic::Heartbeats, Thinning::default());
+    let mut content = InternalTopicContent::new(InternalTopic::Heartbeats, Thinning::default());
     let hex = |text: &str| -> Vec<u8> {
         let digits = (0..text.len()).step_by(2);
         digits.map(|at| u8::from_str_radix(&text[at..at + 2], 16).unwrap()).collect()
@@ -469,7 +472,7 @@ fn heartbeats_show_the_path_to_a_third_cluster() {
     assert_eq!((beats[0].source.as_str(), beats[0].target.as_str()), ("secondary", "primary"));
     assert_eq!(beats[0].timestamp, Timestamp(1_700_000_000_000));
     // That heartbeat does not show that the flow to this cluster is running.
-    let facts = Facts { clusters: BTreeMap::from([("tertiary".to_owned(), third)]), ..Facts::default() };
+    let facts = MirrorFacts { clusters: BTreeMap::from([("tertiary".to_owned(), third)]), ..MirrorFacts::default() };
     let status = flow_status(&facts, &flow);
     assert_eq!((status.heartbeat, status.worker_heartbeat), (None, None));
 }
@@ -497,9 +500,9 @@ fn a_group_that_reads_nothing_that_is_copied_gets_no_checkpoint() {
     let mut facts = facts(((0, 10), (0, 10)), None, &[(9, 9)]);
     put_group(&mut facts, "primary", "g-out", group(&[("left.replica", 5)]));
     put_group(&mut facts, "primary", "g-in", group(&[(TOPIC, 5)]));
-    cluster(&mut facts, "primary").metadata = Some(ClusterMetadata {
+    cluster(&mut facts, "primary").metadata = Some(MirrorClusterMetadata {
         topics: BTreeMap::from([TOPIC, "left.replica"].map(|topic| (topic.to_owned(), TopicMetadata::default()))),
-        ..ClusterMetadata::default()
+        ..MirrorClusterMetadata::default()
     });
     for keys in [&[][..], &[("groups", "g-.*")]] {
         let flow = flow_with(("primary", "secondary"), keys, NEW);
@@ -514,7 +517,7 @@ fn a_group_that_reads_nothing_that_is_copied_gets_no_checkpoint() {
 }
 
 /// Returns the resume offset and the notes of a group with these commits on the source and on the target.
-fn resume_offset(mut facts: Facts, commit: i64, there: i64) -> (i64, Vec<PositionNote>) {
+fn resume_offset(mut facts: MirrorFacts, commit: i64, there: i64) -> (i64, Vec<PositionNote>) {
     put_group(&mut facts, "primary", "g", group(&[(TOPIC, commit)]));
     put_group(&mut facts, "secondary", "g", group(&[(REMOTE, there)]));
     let resume = failover_positions(&facts, &flow()).remove(0);

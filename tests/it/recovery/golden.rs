@@ -6,7 +6,7 @@ use krescue::plan::{OnLoss, PartitionPlan, Verdict};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 use krescue::testing::format::offset_checkpoint::OffsetCheckpoint;
 use krescue::testing::format::producer_snapshot;
-use krescue::testing::plan::{LogConfig, RecoveryInputs, StopState};
+use krescue::testing::plan::{RecoveryConfig, RecoveryInputs, StopState};
 use test_support::golden_archive::{Files, below, unpack};
 use test_support::memory_dir::MemoryDir;
 
@@ -59,7 +59,7 @@ pub(crate) fn case(files: &Files, name: &str, version: KafkaVersion) -> Case {
             recovery_point,
             log_start_offset,
             high_watermark: None,
-            config: LogConfig { segment_index_bytes: 16384, ..LogConfig::default() },
+            config: RecoveryConfig { segment_index_bytes: 16384, ..RecoveryConfig::default() },
             on_loss: OnLoss::LikeKafka,
             checkpoint_io_error: malformed,
             hand_over: krescue::plan::HandOver::None,

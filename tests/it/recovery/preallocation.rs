@@ -3,13 +3,13 @@
 use krescue::log::FindingCode;
 use krescue::plan::{OnLoss, StepAction, Verdict};
 use krescue::terms::{Offset, Position};
-use krescue::testing::plan::{LogConfig, RecoveryInputs, StopState};
+use krescue::testing::plan::{RecoveryConfig, RecoveryInputs, StopState};
 use test_support::fixture::{SEGMENT, segment};
 use test_support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4};
 
 fn preallocated(recovery_point: i64) -> RecoveryInputs {
     RecoveryInputs {
-        config: LogConfig { preallocate: true, segment_bytes: 1 << 20, ..LogConfig::default() },
+        config: RecoveryConfig { preallocate: true, segment_bytes: 1 << 20, ..RecoveryConfig::default() },
         ..inputs(recovery_point)
     }
 }

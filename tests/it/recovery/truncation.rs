@@ -11,7 +11,7 @@ use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, Timestamp, TopicPartitio
 use krescue::testing::engine::TruncationSpec;
 use krescue::testing::format::file_name::FileKind;
 use krescue::testing::plan::{
-    EvidenceSource, LogConfig, RecoveryInputs, ReplicaEvidence, StopState, Truncation, TruncationTarget,
+    EvidenceSource, RecoveryConfig, RecoveryInputs, ReplicaEvidence, StopState, Truncation, TruncationTarget,
 };
 use test_support::apply::{apply, contents, copy_tree, stored};
 use test_support::fixture::{BATCH, SEGMENT, TOPIC_ID, Tree, indexes, segment};
@@ -46,7 +46,7 @@ fn inputs(target: TruncationTarget) -> RecoveryInputs {
         recovery_point: Some(Offset(4000)),
         log_start_offset: None,
         high_watermark: Some(Offset(3005)),
-        config: LogConfig::default(),
+        config: RecoveryConfig::default(),
         on_loss: OnLoss::Ask,
         checkpoint_io_error: false,
         hand_over: krescue::plan::HandOver::Verify,

@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 use krescue::terms::Timestamp;
 use krescue::testing::cluster::{ConfigLevels, ConfigPhase, LogConfig};
 use krescue::testing::disk::RealStorage;
-use krescue::testing::engine::{BrokerActivity, RetentionSpec, read_retention};
+use krescue::testing::engine::{LogDirUse, RetentionSpec, read_retention};
 use krescue::testing::plan::retention::{
     BrokerRules, LogFacts, RetentionLimits, RetentionReason, RetentionVerdict, TimeSource, plan_retention,
 };
@@ -56,7 +56,7 @@ pub(super) fn read_alone(dir: &Path) -> Vec<LogFacts> {
     let spec = RetentionSpec {
         log_dirs: vec![dir.to_owned()],
         selection: None,
-        beside: BrokerActivity::Nobody,
+        beside: LogDirUse::Nobody,
         is_sole_in_sync: Arc::new(|_| true),
         is_compacted: Arc::new(|_| true),
         threads: None,

@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-use krescue::testing::disk::{DiskAction, DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealStorage, Storage};
+use krescue::testing::disk::{
+    CopyRange, DiskAction, DiskError, FileStat, ListedEntry, Ownership, ReadAt, RealStorage, Storage,
+};
 
 /// One call of a storage.
 #[derive(Debug, Clone)]
@@ -114,7 +116,7 @@ impl ReadAt for FaultyFile {
 }
 
 impl Storage for FaultyStorage {
-    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
         self.check(DiskAction::List, dir)?;
         RealStorage.list_sparing(dir, spares)
     }
@@ -160,7 +162,7 @@ impl Storage for FaultyStorage {
         }
     }
 
-    fn copy_into(&self, from: &Path, piece: Piece, to: &Path) -> Result<(), DiskError> {
+    fn copy_into(&self, from: &Path, piece: CopyRange, to: &Path) -> Result<(), DiskError> {
         self.check(DiskAction::Write, to)?;
         RealStorage.copy_into(from, piece, to)
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::Read as _;
 
-use krescue::testing::format::archive::{Node, entries};
+use krescue::testing::format::archive::{ArchiveNode, entries};
 
 /// Path inside the archive → bytes; a directory's path ends in a slash.
 pub type Files = BTreeMap<String, Vec<u8>>;
@@ -17,10 +17,10 @@ pub fn unpack(packed: &[u8]) -> Files {
         let entry = entry.unwrap();
         let path = entry.path.trim_start_matches("./").trim_end_matches('/').to_owned();
         match entry.node {
-            Node::Directory => {
+            ArchiveNode::Directory => {
                 files.insert(format!("{path}/"), Vec::new());
             }
-            Node::File { length, parts } => {
+            ArchiveNode::File { length, parts } => {
                 let mut bytes = vec![0; usize::try_from(length).unwrap()];
                 for (position, part) in parts {
                     let position = usize::try_from(position).unwrap();

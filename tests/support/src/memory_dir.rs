@@ -6,7 +6,7 @@ use krescue::plan::{PartitionPlan, Step, StepAction};
 use krescue::testing::log::{
     CutSearch, Feed, NextOffsetWalk, OffsetIndexSearch, ProducerReplay, SegmentParser, SegmentScanner, SplitWalk,
 };
-use krescue::testing::plan::recovery::{LogPart, Need, Recovery};
+use krescue::testing::plan::recovery::{Need, Recovery, SegmentLocation};
 use krescue::testing::plan::{DirEntry, EntryKind, FileStamp, RecoveryInputs};
 
 /// Names and bytes of a partition dir; `None` is a directory.
@@ -78,7 +78,7 @@ impl MemoryDir {
         }
     }
 
-    fn part(&self, log: &LogPart) -> &[u8] {
+    fn part(&self, log: &SegmentLocation) -> &[u8] {
         let start = usize::try_from(log.start).unwrap();
         let end = start + usize::try_from(log.len).unwrap();
         let bytes = self.files[&log.file].as_deref().unwrap();
@@ -106,7 +106,7 @@ impl MemoryDir {
                 self.put(step, content.bytes.as_deref().unwrap().to_vec(), *replaces);
             }
             StepAction::CopyPart { source, start, len, replaces } => {
-                let part = self.part(&LogPart { file: source.clone(), start: *start, len: *len });
+                let part = self.part(&SegmentLocation { file: source.clone(), start: *start, len: *len });
                 let part = part.to_vec();
                 self.put(step, part, *replaces);
             }

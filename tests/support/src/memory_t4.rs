@@ -7,7 +7,7 @@ use krescue::plan::{OnLoss, PartitionPlan};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 use krescue::testing::format::file_name::{FileKind, segment_file_name};
 use krescue::testing::format::producer_snapshot::{self, SnapshotEntry};
-use krescue::testing::plan::{LogConfig, RecoveryInputs, StopState};
+use krescue::testing::plan::{RecoveryConfig, RecoveryInputs, StopState};
 use krescue::testing::terms::{ProducerEpoch, ProducerId};
 
 use super::fixture::{TOPIC_ID, indexes, segment};
@@ -43,7 +43,7 @@ pub fn inputs(recovery_point: i64) -> RecoveryInputs {
         recovery_point: Some(Offset(recovery_point)),
         log_start_offset: None,
         high_watermark: Some(Offset(4000)),
-        config: LogConfig::default(),
+        config: RecoveryConfig::default(),
         on_loss: OnLoss::Ask,
         checkpoint_io_error: false,
         hand_over: krescue::plan::HandOver::Verify,

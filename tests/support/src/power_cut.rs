@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::SystemTime;
 
-use krescue::testing::disk::{DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealStorage, Storage};
+use krescue::testing::disk::{CopyRange, DiskError, FileStat, ListedEntry, Ownership, ReadAt, RealStorage, Storage};
 
 use super::apply::contents;
 use super::random::Random;
@@ -545,7 +545,7 @@ impl RecordingStorage {
 }
 
 impl Storage for RecordingStorage {
-    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
         RealStorage.list_sparing(dir, spares)
     }
 
@@ -568,7 +568,7 @@ impl Storage for RecordingStorage {
         )
     }
 
-    fn copy_into(&self, from: &Path, piece: Piece, to: &Path) -> Result<(), DiskError> {
+    fn copy_into(&self, from: &Path, piece: CopyRange, to: &Path) -> Result<(), DiskError> {
         self.record(
             || RealStorage.copy_into(from, piece, to),
             |recording| {

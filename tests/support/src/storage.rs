@@ -3,7 +3,9 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use krescue::testing::disk::{DiskAction, DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealStorage, Storage};
+use krescue::testing::disk::{
+    CopyRange, DiskAction, DiskError, FileStat, ListedEntry, Ownership, ReadAt, RealStorage, Storage,
+};
 
 /// Changes real files up to a limit, then fails every change, as after SIGKILL.
 ///
@@ -45,7 +47,7 @@ impl StoppingStorage {
 }
 
 impl Storage for StoppingStorage {
-    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+    fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
         RealStorage.list_sparing(dir, spares)
     }
 
@@ -75,11 +77,11 @@ impl Storage for StoppingStorage {
         RealStorage.copy_range(from, position, len, to)
     }
 
-    fn copy_into(&self, from: &Path, piece: Piece, to: &Path) -> Result<(), DiskError> {
+    fn copy_into(&self, from: &Path, piece: CopyRange, to: &Path) -> Result<(), DiskError> {
         let changed = self.change(to);
         if changed.is_err() && self.tears {
             let len = piece.len / 2;
-            RealStorage.copy_into(from, Piece { len, ..piece }, to)?;
+            RealStorage.copy_into(from, CopyRange { len, ..piece }, to)?;
         }
         changed?;
         RealStorage.copy_into(from, piece, to)

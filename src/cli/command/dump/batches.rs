@@ -1,18 +1,25 @@
-//! Dumps segments and KRaft metadata snapshots, batch by batch.
+//! Dumps segments and KRaft metadata snapshots, batch by batch and record by record.
+//!
+//! The row of a data record borrows the record and is written in pieces, because its text can take gigabytes.
 
-use super::record_row::RecordKind;
-use super::records;
-use super::report::{Report, Severity};
-use super::source::{Source, WINDOW, Window};
+use std::fmt::{self, Display, Write as _};
+
+use serde::ser::{Serialize, SerializeMap as _, Serializer};
+
+use super::input_output::{CachedRange, DumpReport, DumpSeverity, DumpedFile, WINDOW};
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::checksum::{crc32_append, crc32c_append};
-use crate::format::compression::DecompressError;
+use crate::format::compression::{Compression, DecompressError};
 use crate::format::control_record::decode_end_txn_marker;
-use crate::format::legacy_message::{LegacyError, LegacyHeader, MessageSet};
+use crate::format::legacy_message::{LegacyError, LegacyHeader, MessageRef, MessageSet};
+use crate::format::record::{Record, RecordError, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType};
+use crate::metadata::secrets::is_config_or_credential;
 use crate::ops::OpError;
-use crate::present::dump::Row;
-use crate::terms::{Offset, limits};
+use crate::present::dump::{DumpRow, write_text};
+use crate::present::records::decode::{Coordinator, base_row, control_row, metadata_row};
+use crate::terms::Offset;
+use crate::terms::limits::{self, DECOMPRESSED_BATCH, DUMPED_METADATA_RECORD};
 
 /// How deeply a segment is decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -23,17 +30,28 @@ pub enum DumpDepth {
     Records,
 }
 
+/// How record values are decoded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum RecordKind {
+    /// The values are application data, and are shown as they are.
+    Data,
+    /// The records are those of a coordinator.
+    Coordinator(Coordinator),
+    /// The values are KRaft metadata records.
+    Metadata,
+}
+
 /// Reports a segment that begins at `base_offset`, or a snapshot, whose records are of `kind`.
 pub(super) fn dump_batches(
-    source: &Source,
+    source: &DumpedFile,
     base_offset: Option<Offset>,
     kind: RecordKind,
     depth: DumpDepth,
-    report: &mut Report<'_>,
-) -> Result<Row, OpError> {
+    report: &mut DumpReport<'_>,
+) -> Result<DumpRow, OpError> {
     let mut walk = Walk { source, report, kind, depth, position: 0, next_offset: base_offset, batches: 0, records: 0 };
     walk.run()?;
-    Ok(Row::new("summary")
+    Ok(DumpRow::new("summary")
         .with("batches", walk.batches)
         .with("records", walk.records)
         .with("next_offset", walk.next_offset)
@@ -41,8 +59,8 @@ pub(super) fn dump_batches(
 }
 
 struct Walk<'a, 'b> {
-    source: &'a Source,
-    report: &'a mut Report<'b>,
+    source: &'a DumpedFile,
+    report: &'a mut DumpReport<'b>,
     kind: RecordKind,
     depth: DumpDepth,
     /// Where the next batch begins.
@@ -54,7 +72,7 @@ struct Walk<'a, 'b> {
 
 impl Walk<'_, '_> {
     fn run(&mut self) -> Result<(), OpError> {
-        let mut window = Window::default();
+        let mut window = CachedRange::default();
         loop {
             let head = window.get(self.source, self.position, HEADER_LEN)?;
             let left = self.source.len().saturating_sub(self.position);
@@ -83,11 +101,11 @@ impl Walk<'_, '_> {
         let header = if framed.size >= HEADER_LEN as u64 { BatchHeader::decode(bytes) } else { None };
         let Some(header) = header else {
             let text = format!("The batch has {} bytes, less than the 61 bytes of a header.", framed.size);
-            return self.finding("length_too_small", Severity::Loss, text);
+            return self.finding("length_too_small", DumpSeverity::Loss, text);
         };
         let computed = self.checksum(framed, bytes)?;
         self.report.row(
-            &Row::new("batch")
+            &DumpRow::new("batch")
                 .with("position", self.position)
                 .with("bytes", framed.size)
                 .with("base_offset", header.base_offset)
@@ -119,11 +137,11 @@ impl Walk<'_, '_> {
             && let Err(error) = decode_end_txn_marker(bytes)
         {
             let text = format!("{error}. Kafka would fail to start.");
-            self.finding("control_record_invalid", Severity::Fatal, text)?;
+            self.finding("control_record_invalid", DumpSeverity::Fatal, text)?;
         }
         if self.depth == DumpDepth::Records {
             let payload = bytes.get(HEADER_LEN..).unwrap_or_default();
-            records::dump_records(&header, payload, self.kind, self.position, self.report)?;
+            dump_records(&header, payload, self.kind, self.position, self.report)?;
         }
         Ok(())
     }
@@ -132,11 +150,11 @@ impl Walk<'_, '_> {
     fn message(&mut self, framed: Frame, bytes: &[u8]) -> Result<(), OpError> {
         let Some(header) = LegacyHeader::decode(bytes) else {
             let text = format!("The message has {} bytes, less than a header.", framed.size);
-            return self.finding("length_too_small", Severity::Loss, text);
+            return self.finding("length_too_small", DumpSeverity::Loss, text);
         };
         let computed = self.checksum(framed, bytes)?;
         self.report.row(
-            &Row::new("message")
+            &DumpRow::new("message")
                 .with("position", self.position)
                 .with("bytes", framed.size)
                 .with("last_offset", header.offset)
@@ -151,20 +169,20 @@ impl Walk<'_, '_> {
         if bytes.len() as u64 != framed.size {
             return self.too_long(framed);
         }
-        match MessageSet::decode(bytes, limits::DECOMPRESSED_BATCH.len()) {
+        match MessageSet::decode(bytes, DECOMPRESSED_BATCH.len()) {
             Ok(set) => {
                 for message in set.messages() {
                     self.records += 1;
                     if self.depth == DumpDepth::Records {
-                        records::dump_message(message, self.kind, self.report)?;
+                        dump_message(message, self.kind, self.report)?;
                     }
                 }
                 Ok(())
             }
             Err(error @ LegacyError::Decompress(DecompressError::TooLarge { .. })) => {
-                self.finding("batch_too_long", Severity::Warning, error.to_string())
+                self.finding("batch_too_long", DumpSeverity::Warning, error.to_string())
             }
-            Err(error) => self.finding("record_invalid", Severity::Warning, error.to_string()),
+            Err(error) => self.finding("record_invalid", DumpSeverity::Warning, error.to_string()),
         }
     }
 
@@ -199,7 +217,7 @@ impl Walk<'_, '_> {
                 "The batch is corrupt: its stored CRC is {stored:#010x}, but its bytes give \
                  {computed:#010x}. Kafka would truncate here if it recovers this segment."
             );
-            self.finding("crc_mismatch", Severity::Loss, text)?;
+            self.finding("crc_mismatch", DumpSeverity::Loss, text)?;
         }
         let goes_back = self.next_offset.is_some_and(|expected| first < expected);
         if goes_back || last < first {
@@ -207,7 +225,7 @@ impl Walk<'_, '_> {
                 "The batch has offsets {first} to {last}, but the next offset should be at least {}.",
                 self.next_offset.unwrap_or(first)
             );
-            self.finding("offsets_go_back", Severity::Warning, text)?;
+            self.finding("offsets_go_back", DumpSeverity::Warning, text)?;
         }
         self.next_offset = Some(last.plus(1));
         Ok(())
@@ -219,23 +237,23 @@ impl Walk<'_, '_> {
             return Ok(());
         }
         if self.source.first_non_zero(self.position)? == self.source.len() {
-            let row = Row::new("zeros").with("position", self.position);
+            let row = DumpRow::new("zeros").with("position", self.position);
             self.report.row(&row.with("bytes", left))?;
             let text = format!("The last batch is followed by {left} zero bytes.");
-            return self.finding("zero_tail", Severity::Warning, text);
+            return self.finding("zero_tail", DumpSeverity::Warning, text);
         }
         let (code, severity, text) = match end {
             FrameEnd::EndOfLog if left <= HEADER_UP_TO_MAGIC as u64 => {
                 let text = format!("The {left} bytes after the last batch are too few for a batch.");
-                ("torn_tail", Severity::Warning, text)
+                ("torn_tail", DumpSeverity::Warning, text)
             }
             FrameEnd::EndOfLog => {
                 let text = format!("The last batch is incomplete: the file ends after {left} of its bytes.");
-                ("torn_tail", Severity::Warning, text)
+                ("torn_tail", DumpSeverity::Warning, text)
             }
             FrameEnd::TooSmall { size } => {
                 let text = format!("The batch length {size} is invalid. The last {left} bytes cannot be decoded.");
-                ("length_too_small", Severity::Loss, text)
+                ("length_too_small", DumpSeverity::Loss, text)
             }
         };
         self.finding(code, severity, text)
@@ -247,16 +265,16 @@ impl Walk<'_, '_> {
             framed.size,
             limits::DUMPED_BATCH
         );
-        self.finding("batch_too_long", Severity::Warning, text)
+        self.finding("batch_too_long", DumpSeverity::Warning, text)
     }
 
-    fn finding(&mut self, code: &'static str, severity: Severity, text: String) -> Result<(), OpError> {
+    fn finding(&mut self, code: &'static str, severity: DumpSeverity, text: String) -> Result<(), OpError> {
         self.report.finding(code, severity, self.position, text)?;
         Ok(())
     }
 }
 
-fn codec_name(codec: Result<crate::format::compression::Compression, u8>) -> String {
+fn codec_name(codec: Result<Compression, u8>) -> String {
     codec.map_or_else(|id| format!("unknown-{id}"), |codec| codec.to_string())
 }
 
@@ -264,5 +282,200 @@ fn timestamp_type_name(kind: TimestampType) -> &'static str {
     match kind {
         TimestampType::CreateTime => "create",
         TimestampType::LogAppendTime => "append",
+    }
+}
+
+/// Reports the records of the batch at `position`.
+fn dump_records(
+    header: &BatchHeader,
+    payload: &[u8],
+    kind: RecordKind,
+    position: u64,
+    report: &mut DumpReport<'_>,
+) -> Result<(), OpError> {
+    let plain = match plain_records(header, payload, DECOMPRESSED_BATCH.len()) {
+        Ok(plain) => plain,
+        Err(error) => {
+            let code = match error {
+                RecordError::Decompress(DecompressError::TooLarge { .. }) => "batch_too_long",
+                _ => "record_invalid",
+            };
+            return Ok(report.finding(code, DumpSeverity::Warning, position, error.to_string())?);
+        }
+    };
+    let is_control = header.attributes.is_control();
+    for record in Records::new(header, &plain) {
+        let row = match record {
+            Err(error) => Err(error.to_string()),
+            Ok(record) if !is_control && !is_metadata(kind, &record) => {
+                let head = base_row("record", &record).with("sequence", record.sequence);
+                let headers = Some(Headers(|| record.headers()));
+                report.row(&RecordRow::new(head, record.key, record.value, headers, kind))?;
+                continue;
+            }
+            // The decoded fields take many times the size of the record.
+            Ok(record) if record.value.map_or(0, <[u8]>::len) > DUMPED_METADATA_RECORD.len() => {
+                let text = format!(
+                    "The record at offset {} is larger than the limit of {DUMPED_METADATA_RECORD}.",
+                    record.offset
+                );
+                report.finding("batch_too_long", DumpSeverity::Warning, position, text)?;
+                continue;
+            }
+            Ok(record) if is_control => control_row(&record),
+            Ok(record) => metadata_row(&record),
+        };
+        match row {
+            Ok(row) => report.row(&row)?,
+            Err(text) => report.finding("record_invalid", DumpSeverity::Warning, position, text)?,
+        }
+    }
+    Ok(())
+}
+
+/// A segment of the metadata log that was copied to another folder has the same name as one of a topic.
+fn is_metadata(kind: RecordKind, record: &Record<'_>) -> bool {
+    let has_only_value = record.key.is_none() && record.header_count() == 0;
+    kind == RecordKind::Metadata || has_only_value && record.value.is_some_and(is_config_or_credential)
+}
+
+/// Reports a message of magic 0 or 1.
+fn dump_message(message: MessageRef<'_>, kind: RecordKind, report: &mut DumpReport<'_>) -> Result<(), OpError> {
+    let head = DumpRow::new("record").with("offset", message.offset).with("timestamp", message.timestamp);
+    let headers = None::<Headers<fn() -> std::iter::Empty<_>>>;
+    Ok(report.row(&RecordRow::new(head, message.key, message.value, headers, kind))?)
+}
+
+/// A header's name, and its value unless that is null.
+type Header<'a> = (&'a [u8], Option<&'a [u8]>);
+
+/// The row of a data record.
+struct RecordRow<'a, H> {
+    /// The fields before the key.
+    head: DumpRow,
+    key: Option<&'a [u8]>,
+    value: Option<&'a [u8]>,
+    /// Whether `head` has the fields of the key and of the value. Only JSON then has their bytes too.
+    is_decoded: [bool; 2],
+    /// `None` for magic 0 and 1, which have no headers.
+    headers: Option<Headers<H>>,
+}
+
+impl<'a, H> RecordRow<'a, H> {
+    fn new(
+        mut head: DumpRow,
+        key: Option<&'a [u8]>,
+        value: Option<&'a [u8]>,
+        headers: Option<Headers<H>>,
+        kind: RecordKind,
+    ) -> Self {
+        let mut is_decoded = [false; 2];
+        if let RecordKind::Coordinator(coordinator) = kind
+            && let Some(record) = coordinator.decode(key, value)
+        {
+            is_decoded = [true, record.value.is_some()];
+            head = head.with("type", record.name);
+            for fields in std::iter::once(record.key).chain(record.value) {
+                head.append(fields);
+            }
+        }
+        Self { head, key, value, is_decoded, headers }
+    }
+
+    /// Returns the key and the value. One that is not UTF-8 has a name that ends in `_hex`.
+    fn fields(&self) -> [(&'static str, Field<'a>); 2] {
+        let named = |text, hex, bytes| match Field::of(bytes, "") {
+            field @ Field::Hex(..) => (hex, field),
+            field => (text, field),
+        };
+        [named("key", "key_hex", self.key), named("value", "value_hex", self.value)]
+    }
+}
+
+impl<'a, H: Fn() -> I, I: Iterator<Item = Header<'a>>> Display for RecordRow<'a, H> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.head.fmt(f)?;
+        for ((name, field), is_decoded) in self.fields().into_iter().zip(self.is_decoded) {
+            if !is_decoded {
+                write!(f, "  {name} {field}")?;
+            }
+        }
+        let Some(Headers(headers)) = &self.headers else {
+            return Ok(());
+        };
+        f.write_str("  headers [")?;
+        for (index, [name, value]) in headers().map(Field::of_header).enumerate() {
+            let comma = if index == 0 { "" } else { "," };
+            write!(f, "{comma}[{name},{value}]")?;
+        }
+        f.write_char(']')
+    }
+}
+
+impl<'a, H: Fn() -> I, I: Iterator<Item = Header<'a>>> Serialize for RecordRow<'a, H> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut map = serializer.serialize_map(None)?;
+        self.head.serialize_entries(&mut map)?;
+        for (name, field) in self.fields() {
+            map.serialize_entry(name, &field)?;
+        }
+        if let Some(headers) = &self.headers {
+            map.serialize_entry("headers", headers)?;
+        }
+        map.end()
+    }
+}
+
+/// A function that returns a record's headers.
+struct Headers<H>(H);
+
+impl<'a, H: Fn() -> I, I: Iterator<Item = Header<'a>>> Serialize for Headers<H> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.0().map(Field::of_header))
+    }
+}
+
+/// Bytes as they are shown.
+enum Field<'a> {
+    Null,
+    Text(&'a str),
+    /// Bytes that are not UTF-8, after a prefix.
+    Hex(&'static str, &'a [u8]),
+}
+
+impl<'a> Field<'a> {
+    fn of(bytes: Option<&'a [u8]>, hex_prefix: &'static str) -> Self {
+        bytes.map_or(Self::Null, |bytes| str::from_utf8(bytes).map_or(Self::Hex(hex_prefix, bytes), Self::Text))
+    }
+
+    fn of_header((name, value): Header<'a>) -> [Self; 2] {
+        [Self::of(Some(name), "0x"), Self::of(value, "0x")]
+    }
+}
+
+impl Display for Field<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Null => f.write_str("-"),
+            Self::Text(text) => write_text(f, text),
+            Self::Hex(prefix, bytes) => {
+                f.write_str(prefix)?;
+                let digit = |nibble: u8| char::from_digit(nibble.into(), 16).unwrap_or_default();
+                bytes.iter().try_for_each(|byte| {
+                    f.write_char(digit(byte >> 4))?;
+                    f.write_char(digit(byte & 0x0f))
+                })
+            }
+        }
+    }
+}
+
+impl Serialize for Field<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self::Null => serializer.serialize_none(),
+            Self::Text(text) => serializer.serialize_str(text),
+            Self::Hex(..) => serializer.collect_str(self),
+        }
     }
 }

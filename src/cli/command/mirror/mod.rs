@@ -1,15 +1,678 @@
 //! The `mirror` commands, which inspect MirrorMaker 2 and fail consumer groups over to its target cluster.
+//!
+//! - `flows` shows the state, topics and lag of each flow.
+//! - `lint` finds problems in the configuration and the state of MirrorMaker 2.
+//! - `translate` finds the offsets on the target that correspond to a group's commits on the source.
+//! - `failover` shows the records that a failover loses, and where each group resumes on the target. With `--set` or
+//!   `--restore`, it shows and applies a plan that changes offsets on the running target.
+//! - `promote` prints the checklist for switching clients to a flow's target, and back.
 
 pub(crate) mod args;
-mod failover;
-mod flows;
-mod json;
-mod lint;
-mod promote;
 mod report;
-mod run;
-mod set;
-mod sources;
-mod translate;
 
-pub(in crate::cli) use run::mirror;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write};
+use std::path::PathBuf;
+
+use self::args::{FailoverArgs, MirrorArgs, MirrorCommand, PromoteArgs, TranslateArgs};
+use self::report::{
+    FlowLine, MirrorLine, MirrorReport, MirroredPartitionLine, MirroredTopicLine, PositionLine, PromoteStepLine,
+    SkippedCheckLine, TranslationLine,
+};
+use crate::cli::admin_run::{AdminRun, Permanence};
+use crate::cli::command::dashboard;
+use crate::cli::output::{self, Align, Style, Table, dim, name_some};
+use crate::mirror::rate::FlowRate;
+use crate::mirror::{
+    FailoverPosition, Flow, FlowConfigOrigin, FlowState, FlowStatus, PartitionLag, PromoteStep, RESET_FROM_FILE,
+    Translation, TranslationReason, checklist, flow_status, lint_with_version,
+};
+use crate::ops::mirror::failover::{Failover, write_csv};
+use crate::ops::mirror::left_out::{unknown_groups_finding, unknown_topics_finding};
+use crate::ops::mirror::plan::{NOTHING_TO_SET, plan_matches};
+use crate::ops::mirror::sources::{self, FactsObject};
+use crate::ops::mirror::translate as ops;
+use crate::ops::{Context, Exit, OpError};
+use crate::plan::PlanFormat;
+use crate::present::mirror::{
+    self, FailoverAction, FailoverLoss, FindingLevel, MirrorFinding, UNKNOWN, age_or_unknown, count_or_unknown,
+    offset_or_unknown, purged, read_problems,
+};
+use crate::present::text::{capitalized, count, offset, plural, sentence};
+use crate::terms::{CommandLine, Offset, shell};
+
+pub(in crate::cli) fn mirror(context: &Context, args: &MirrorArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    if args.command.is_none() && !args.json && dashboard::has_terminal() {
+        return dashboard::show_mirror(context.clone(), args.sources.clone());
+    }
+    let mut known = sources::read(context, &args.sources)?;
+    if matches!(args.command, Some(MirrorCommand::Lint)) {
+        known.inspect_copies(context);
+    }
+    let report = MirrorReport::new(context, args, &known, out);
+    match &args.command {
+        None => flows(report, false),
+        Some(MirrorCommand::Flows(args)) => flows(report, args.partitions),
+        Some(MirrorCommand::Translate(args)) => translate(report, args),
+        Some(MirrorCommand::Failover(args)) => failover(report, args),
+        Some(MirrorCommand::Lint) => lint(report),
+        Some(MirrorCommand::Promote(args)) => promote(report, args),
+        Some(MirrorCommand::Facts) => {
+            serde_json::to_writer(&mut *out, &FactsObject::new(known.facts)).map_err(io::Error::from)?;
+            writeln!(out)?;
+            Ok(Exit::Ok)
+        }
+    }
+}
+
+/// Runs `mirror flows`. Without `all_partitions`, the text lists only partitions that need attention.
+fn flows(mut report: MirrorReport<'_>, all_partitions: bool) -> Result<Exit, OpError> {
+    let known = report.known;
+    let flows = known.flows.iter();
+    let all: Vec<_> = flows.map(|flow| (flow, flow_status(&known.facts, flow))).collect();
+    let rates = known.measure_rates();
+    let rate = |flow: &Flow| rates.iter().find(|measured| measured.0.name == flow.name).map(|measured| measured.1);
+    report.begin("mirror flows")?;
+    if report.json {
+        for (flow, status) in &all {
+            write_flow_lines(&mut report, flow, status, rate(flow))?;
+        }
+    } else {
+        for (flow, status) in &all {
+            write_flow_headline(&mut report, flow, status)?;
+            if let Some(trend) = rate(flow).map(|rate| rate.lint(flow, mirror::rate_text(&rate))) {
+                output::paragraph(report.out, 2, format!("{} {}", trend.text, trend.next))?;
+            }
+        }
+        if all.is_empty() {
+            writeln!(report.out, "No MirrorMaker 2 flows were found.")?;
+            output::next(report.out, "Pass the configuration with --mm2 FILE, and both clusters with --cluster.")?;
+        }
+        for (flow, status) in all.iter().filter(|(flow, _)| flow.state == FlowState::Active) {
+            report.section(&flow.name)?;
+            let fields = flow_fields(&report, flow, status);
+            report.fields(fields)?;
+            write_partitions(&mut report, status, all_partitions)?;
+        }
+    }
+    let findings = all.iter().filter_map(|(flow, status)| unknown_topics_finding(flow, status));
+    report.findings_and_sources(findings.collect())?;
+    if !all.is_empty() {
+        report.suggest("Check the configuration for problems:", &["lint"])?;
+    }
+    report.end()
+}
+
+fn write_flow_headline(report: &mut MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> io::Result<()> {
+    let style = match flow.state {
+        FlowState::Invalid => Style::Danger,
+        FlowState::Off | FlowState::HeartbeatOnly => Style::Plain,
+        FlowState::Active if status.has_failed() => Style::Danger,
+        FlowState::Active if FailoverLoss::of_flow(status) == FailoverLoss::Exactly(0) => Style::Good,
+        FlowState::Active => Style::Warning,
+    };
+    output::verdict::write(report.out, style, mirror::flow_headline(flow, status))?;
+    if let Some(text) = mirror::purged_text(flow, status) {
+        output::paragraph(report.out, 2, output::danger(text))?;
+    }
+    Ok(())
+}
+
+/// Returns the labelled facts of an active flow. Its version and settings are included if they are assumed.
+fn flow_fields(report: &MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> Vec<(&'static str, String)> {
+    let copied = format!(
+        "{} with {}",
+        plural(status.copied_topics() as u64, "topic", "topics"),
+        plural(status.partitions.len() as u64, "partition", "partitions")
+    );
+    let mut fields = vec![("Copies", copied)];
+    for (label, is_copied) in [("Does not copy", Some(false)), ("May not copy", None)] {
+        let topics = status.topics.iter().filter(|(_, topic)| topic.is_copied() == is_copied);
+        let topics = name_some(topics.map(|(topic, why)| format!("{topic} ({why})")), 5);
+        if !topics.is_empty() {
+            fields.push((label, topics));
+        }
+    }
+    let state = status.task_state().map_or(UNKNOWN, |task| task.state.as_str());
+    let max = flow.number("tasks.max", 1).map(|max| format!(" (tasks.max={max})"));
+    let caveat = if state == "RUNNING" { ". May be stale: a killed worker leaves it unchanged." } else { "" };
+    fields.push(("Last task state", format!("{state}{}{caveat}", max.unwrap_or_default())));
+    for task in status.tasks.iter().filter(|task| task.state == "FAILED") {
+        let number = task.task.map_or_default(|number| format!(" task {number}"));
+        let cause = task.cause.as_deref().unwrap_or("no cause was reported");
+        fields.push(("Failed", format!("{}{number}: {cause}", task.connector)));
+    }
+    fields.extend(mirror::last_activity(status, report.context.now));
+    if output::verbose() && !status.hops.is_empty() {
+        let hops = status.hops.iter();
+        let hops = hops.map(|(alias, count)| format!("{alias} ({})", plural(u64::from(*count), "hop", "hops")));
+        fields.push(("Heartbeats from", hops.collect::<Vec<_>>().join(", ")));
+    }
+    let source = report.known.version_source(flow);
+    if output::verbose() || !source.is_known() {
+        fields.push(("Version", mirror::version_text(flow.version, source)));
+    }
+    let settings = match &flow.origin {
+        FlowConfigOrigin::Defaults => "unknown, so defaults are assumed. Pass --mm2 FILE.".to_owned(),
+        _ if !output::verbose() => return fields,
+        FlowConfigOrigin::File(file) => file.clone(),
+        FlowConfigOrigin::Connectors { topic } => format!("{topic} on {}", flow.name.target),
+    };
+    fields.push(("Settings", settings));
+    fields
+}
+
+fn write_partitions(report: &mut MirrorReport<'_>, status: &FlowStatus, all: bool) -> io::Result<()> {
+    let now = report.context.now;
+    let is_shown = |lag: &&PartitionLag| all || lag.behind != Some(0) || purged(lag) > 0;
+    let lags: Vec<&PartitionLag> = status.partitions.iter().filter(is_shown).collect();
+    if lags.is_empty() {
+        return Ok(());
+    }
+    let mut table = Table::new(&[
+        ("PARTITION", Align::Left),
+        ("LAG", Align::Right),
+        ("NEWEST COPIED RECORD", Align::Right),
+        ("UNCOPIED RECORDS EXPIRE", Align::Left),
+    ])
+    .indented(2);
+    for lag in &lags {
+        table.row(vec![
+            format!("{}-{}", lag.topic, lag.partition),
+            count_or_unknown(lag.behind),
+            age_or_unknown(lag.newest_copied, now),
+            mirror::retention_deadline(lag, now),
+        ]);
+    }
+    writeln!(report.out)?;
+    table.write(report.out)?;
+    if all || output::verbose() {
+        write_offset_ranges(report, &lags)?;
+    }
+    Ok(())
+}
+
+fn write_offset_ranges(report: &mut MirrorReport<'_>, lags: &[&PartitionLag]) -> io::Result<()> {
+    let range = |ends: Option<(Offset, Offset)>| {
+        ends.map_or_else(|| UNKNOWN.to_owned(), |(start, end)| format!("{}..{}", offset(start), offset(end)))
+    };
+    let mut table = Table::new(&[
+        ("PARTITION", Align::Left),
+        ("OFFSETS", Align::Right),
+        ("COPIED TO", Align::Right),
+        ("HEADROOM", Align::Right),
+        ("TARGET TOPIC", Align::Left),
+        ("TARGET OFFSETS", Align::Right),
+    ])
+    .indented(2);
+    for lag in lags {
+        table.row(vec![
+            format!("{}-{}", lag.topic, lag.partition),
+            range(lag.source),
+            offset_or_unknown(lag.copied),
+            offset_or_unknown(lag.headroom.map(Offset)),
+            lag.remote_topic.as_deref().unwrap_or(UNKNOWN).to_owned(),
+            range(lag.target),
+        ]);
+    }
+    writeln!(report.out)?;
+    table.write(report.out)?;
+    let legend = "HEADROOM is how many offsets retention can delete before an uncopied one.";
+    output::paragraph(report.out, 2, dim(legend))
+}
+
+fn write_flow_lines(
+    report: &mut MirrorReport<'_>,
+    flow: &Flow,
+    status: &FlowStatus,
+    rate: Option<FlowRate>,
+) -> Result<(), OpError> {
+    let line = FlowLine::new(flow, status, rate, report.known.version_source(flow));
+    report.line(&MirrorLine::Flow(Box::new(line)))?;
+    if flow.state != FlowState::Active {
+        return Ok(());
+    }
+    for (topic, verdict) in &status.topics {
+        report.line(&MirrorLine::MirroredTopic(MirroredTopicLine {
+            flow: flow.name.to_string(),
+            topic: topic.clone(),
+            remote_topic: flow.remote_topic(topic),
+            copied: verdict.is_copied(),
+            why: verdict.to_string(),
+        }))?;
+    }
+    for lag in &status.partitions {
+        let line = MirroredPartitionLine::new(flow.name.to_string(), lag);
+        report.line(&MirrorLine::MirroredPartition(Box::new(line)))?;
+    }
+    Ok(())
+}
+
+/// Runs `mirror lint`.
+fn lint(mut report: MirrorReport<'_>) -> Result<Exit, OpError> {
+    let known = report.known;
+    let mut found = lint_with_version(&known.facts, &known.flows, known.version.is_some());
+    known.add_trends(&mut found.lints);
+    let mut findings: Vec<_> = found.lints.iter().map(MirrorFinding::of_lint).collect();
+    report.begin("mirror lint")?;
+    if report.json {
+        report.findings(findings)?;
+        for skipped in &found.silent {
+            report
+                .line(&MirrorLine::Silent(SkippedCheckLine { code: skipped.code, missing: skipped.missing.clone() }))?;
+        }
+        report.findings_and_sources(vec![])?;
+        return report.end();
+    }
+    findings.extend(read_problems(&known.facts));
+    let mut skipped: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for check in &found.silent {
+        skipped.entry(&check.missing).or_default().push(check.code);
+    }
+    let checks: BTreeSet<&str> = found.silent.iter().map(|check| check.code).collect();
+    write_lint_headline(&mut report, &findings, checks.len() as u64)?;
+    let total = findings.len();
+    findings.retain(|finding| output::verbose() || finding.severity != FindingLevel::Routine);
+    let hidden = (total - findings.len()) as u64;
+    report.findings(findings)?;
+    if !skipped.is_empty() {
+        report.section("Not read, so these checks were skipped")?;
+    }
+    for (missing, codes) in skipped {
+        let codes = dim(format!("[{}]", name_some(codes, 3)));
+        output::hanging(report.out, "  - ", format!("{missing} {codes}"))?;
+    }
+    report.print_sources()?;
+    if hidden > 0 {
+        let notes = plural(hidden, "harmless note is", "harmless notes are");
+        writeln!(report.out, "\n{notes} hidden. Use --verbose to see all.")?;
+    }
+    report.end()
+}
+
+fn write_lint_headline(report: &mut MirrorReport<'_>, findings: &[MirrorFinding], skipped: u64) -> io::Result<()> {
+    let count = |level| findings.iter().filter(|finding| finding.severity == level).count() as u64;
+    let errors = count(FindingLevel::Error);
+    let warnings = count(FindingLevel::Warning);
+    let warnings_text = plural(warnings, "warning", "warnings");
+    let (style, text) = match (errors, warnings, skipped) {
+        (0, 0, 0) => (Style::Good, "No problems found.".to_owned()),
+        (0, 0, _) => (Style::Plain, "No problems found by the checks that could run.".to_owned()),
+        (0, ..) => (Style::Warning, format!("Found no errors and {warnings_text}.")),
+        _ => {
+            let errors = plural(errors, "error", "errors");
+            (Style::Danger, format!("Found {errors} and {warnings_text}."))
+        }
+    };
+    output::verdict::write(report.out, style, text)?;
+    if skipped > 0 {
+        let checks = plural(skipped, "check was", "checks were");
+        writeln!(report.out, "{checks} skipped because data is missing.")?;
+    }
+    Ok(())
+}
+
+/// Runs `mirror translate`.
+fn translate(mut report: MirrorReport<'_>, args: &TranslateArgs) -> Result<Exit, OpError> {
+    let result = ops::translate(report.known, args.flow.as_ref(), args.group.as_deref())?;
+    report.begin("mirror translate")?;
+    let mut findings = vec![];
+    let mut first_flow = None;
+    for translated in result.flows {
+        if report.json {
+            for translation in &translated.translations {
+                let line = TranslationLine::new(translated.flow.name.to_string(), translation);
+                report.line(&MirrorLine::Translation(line))?;
+            }
+            report.findings(translated.findings)?;
+            continue;
+        }
+        findings.extend(translated.findings);
+        if !translated.translations.is_empty() {
+            if first_flow.is_some() {
+                writeln!(report.out)?;
+            }
+            first_flow.get_or_insert(translated.flow);
+            write_translations(&mut report, translated.flow, &translated.translations)?;
+        }
+    }
+    if !report.json && first_flow.is_none() {
+        writeln!(report.out, "{}", output::warning("No offsets were translated."))?;
+    }
+    findings.extend(result.group_findings);
+    report.findings_and_sources(findings)?;
+    if let Some(flow) = first_flow {
+        let name = flow.name.to_string();
+        let mut subcommand = vec!["failover", name.as_str()];
+        subcommand.extend(args.group.iter().flat_map(|group| ["--group", group.as_str()]));
+        report.suggest("See the best resume offsets for a failover:", &subcommand)?;
+    }
+    report.end()
+}
+
+fn write_translations(report: &mut MirrorReport<'_>, flow: &Flow, all: &[Translation]) -> io::Result<()> {
+    let translated = all.iter().filter(|translation| translation.downstream.is_some()).count();
+    let headline = format!(
+        "Translated {} of {} from {} to {}.",
+        count(translated as u64),
+        plural(all.len() as u64, "committed offset", "committed offsets"),
+        flow.name.source,
+        flow.name.target
+    );
+    writeln!(report.out, "{}\n", output::heading(headline))?;
+    let mut table = Table::new(&[
+        ("GROUP", Align::Left),
+        ("PARTITION", Align::Left),
+        ("COMMITTED", Align::Right),
+        ("TARGET TOPIC", Align::Left),
+        ("RESUME AT", Align::Right),
+        ("REPLAYED", Align::Right),
+    ])
+    .indented(2);
+    for translation in all {
+        table.row(vec![
+            translation.group.clone(),
+            format!("{}-{}", translation.topic, translation.partition),
+            offset(translation.upstream),
+            translation.remote_topic.as_deref().unwrap_or(UNKNOWN).to_owned(),
+            translation.downstream.map_or_else(|| "none".to_owned(), offset),
+            mirror::replayed(translation.read_again),
+        ]);
+        if output::verbose() || translation.downstream.is_none() || translation.why == TranslationReason::TakenOver {
+            table.under(format!("  {}", mirror::translation_reason(translation)));
+        }
+    }
+    table.write(report.out)?;
+    let failover = format!(
+        "Where RESUME AT is none, {} may still find an offset. Otherwise, reset the group on the target by time.",
+        CommandLine::mirror_failover()
+    );
+    let legend = [
+        Some("REPLAYED is how many records the group reads a second time."),
+        all.iter().any(|translation| translation.read_again.is_none()).then_some(mirror::REPLAYED_UNKNOWN),
+        (translated > 0).then_some(
+            "Clients that ask MirrorMaker 2 (RemoteClusterUtils) get the translated offsets once it writes its next checkpoint.",
+        ),
+        (translated < all.len()).then_some(&failover),
+    ];
+    legend.into_iter().flatten().try_for_each(|line| output::paragraph(report.out, 2, dim(line)))
+}
+
+/// Runs `mirror failover`.
+fn failover(mut report: MirrorReport<'_>, args: &FailoverArgs) -> Result<Exit, OpError> {
+    let context = report.context;
+    let known = report.known;
+    let failover = Failover::inspect(context, report.sources, known, &args.flow, &args.group)?;
+    if args.answers.stored().is_some() || args.restore {
+        return Ok(set_offsets(&mut report, &failover, args)?.unwrap_or(Exit::Ok));
+    }
+    report.begin("mirror failover")?;
+    if report.json {
+        write_failover_lines(&mut report, &failover)?;
+    } else {
+        write_failover_headline(&mut report, &failover)?;
+        write_uncopied(&mut report, &failover)?;
+        write_resume_offsets(&mut report, &failover)?;
+    }
+    let mut findings = vec![];
+    let mut files = BTreeMap::new();
+    if let Some(dir) = &args.csv {
+        files = write_csv(dir, &failover.positions)?;
+        findings.extend(failover.csv_finding());
+    }
+    findings.extend(failover.findings());
+    report.findings_and_sources(findings)?;
+    if !report.json && !files.is_empty() {
+        write_reset_commands(&mut report, &failover, &files)?;
+    }
+    if args.set || args.answers.apply {
+        if !report.json {
+            writeln!(report.out)?;
+        }
+        if let Some(exit) = set_offsets(&mut report, &failover, args)? {
+            return Ok(exit);
+        }
+    } else if args.csv.is_none() && failover.positions.iter().any(FailoverPosition::can_be_set) {
+        suggest_after_failover(&mut report, &failover, args)?;
+    }
+    report.end()
+}
+
+fn write_failover_headline(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Result<()> {
+    let flow = failover.flow;
+    let status = &failover.status;
+    let style = match FailoverLoss::of_flow(status) {
+        FailoverLoss::Exactly(0) => Style::Good,
+        FailoverLoss::Unknown => Style::Warning,
+        FailoverLoss::Exactly(_) | FailoverLoss::AtLeast(_) => Style::Danger,
+    };
+    output::verdict::write(report.out, style, mirror::failover_headline(flow, status))?;
+    let source = &flow.name.source;
+    if !report.known.facts.clusters.contains_key(source) {
+        let text = format!(
+            "To count them, add its log dirs: --cluster {source}=DIR[,DIR]",
+            source = shell::quote_display(&source)
+        );
+        output::paragraph(report.out, 0, text)?;
+    }
+    if let Some(text) = mirror::purged_text(flow, status) {
+        output::paragraph(report.out, 0, output::danger(text))?;
+    }
+    output::paragraph(report.out, 0, mirror::groups_headline(&failover.positions))
+}
+
+/// Prints when the flow last did something, and the partitions that have uncopied records.
+fn write_uncopied(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Result<()> {
+    let flow = failover.flow;
+    let status = &failover.status;
+    let now = report.context.now;
+    let lags = status.partitions.iter();
+    let records = lags.clone().filter(|lag| !flow.policy.is_heartbeats(&lag.topic));
+    let newest = records.filter_map(|lag| lag.newest_copied).max();
+    let mut fields = vec![("Newest copied record", age_or_unknown(newest, now))];
+    fields.extend(mirror::last_activity(status, now));
+    report.section("Replication")?;
+    report.fields(fields)?;
+    let mut table = Table::new(&[
+        ("PARTITION", Align::Left),
+        ("NOT COPIED", Align::Right),
+        ("NEWEST ON TARGET", Align::Right),
+        ("NEWEST ON SOURCE", Align::Right),
+    ])
+    .indented(2);
+    let lagging: Vec<_> = lags.filter(|lag| lag.behind != Some(0)).collect();
+    for lag in &lagging {
+        table.row(vec![
+            format!("{}-{}", lag.topic, lag.partition),
+            count_or_unknown(lag.behind),
+            age_or_unknown(lag.newest_copied, now),
+            age_or_unknown(lag.newest_written, now),
+        ]);
+    }
+    if !lagging.is_empty() {
+        writeln!(report.out)?;
+    }
+    table.write(report.out)
+}
+
+fn write_resume_offsets(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Result<()> {
+    if failover.positions.is_empty() {
+        return Ok(());
+    }
+    let mut columns = vec![
+        ("GROUP", Align::Left),
+        ("PARTITION", Align::Left),
+        ("RESUME AT", Align::Right),
+        ("REPLAYED", Align::Right),
+        ("SOURCE OFFSET", Align::Right),
+    ];
+    if output::verbose() {
+        columns.push(("BASED ON", Align::Left));
+    }
+    let mut table = Table::new(&columns).indented(2);
+    for position in &failover.positions {
+        let mut cells = vec![
+            position.group.clone(),
+            format!("{}-{}", position.remote_topic, position.partition),
+            position.position.map_or_else(|| output::warning("none").to_string(), offset),
+            mirror::replayed(position.read_again),
+            offset_or_unknown(position.upstream),
+        ];
+        if output::verbose() {
+            cells.push(position.source.map_or_default(|source| source.to_string()));
+        }
+        table.row(cells);
+        for note in &position.notes {
+            table.under(format!("  {}", output::warning(sentence(&note.to_string()))));
+        }
+    }
+    report.section(format!("Resume offsets on {}", failover.flow.name.target))?;
+    table.write(report.out)?;
+    let legend = "REPLAYED is how many records the group reads a second time.";
+    output::paragraph(report.out, 2, dim(legend))?;
+    if failover.positions.iter().any(|position| position.read_again.is_none()) {
+        output::paragraph(report.out, 2, dim(mirror::REPLAYED_UNKNOWN))?;
+    }
+    Ok(())
+}
+
+fn write_reset_commands(
+    report: &mut MirrorReport<'_>,
+    failover: &Failover<'_>,
+    files: &BTreeMap<&str, PathBuf>,
+) -> io::Result<()> {
+    let written = plural(files.len() as u64, "CSV file", "CSV files");
+    writeln!(report.out, "\nWrote {written}.")?;
+    output::next(report.out, "Stop MirrorMaker 2 and the groups' consumers, then set the offsets:")?;
+    for (group, file) in files {
+        let how = shell::quote_option("--from-file", file.display());
+        writeln!(report.out, "      {}", output::command(failover.reset_command(group, &how)))?;
+    }
+    Ok(())
+}
+
+fn suggest_after_failover(
+    report: &mut MirrorReport<'_>,
+    failover: &Failover<'_>,
+    args: &FailoverArgs,
+) -> io::Result<()> {
+    let flow = args.flow.to_string();
+    let mut subcommand = vec!["failover", flow.as_str()];
+    subcommand.extend(args.group.iter().flat_map(|group| ["--group", group.as_str()]));
+    let text = if failover.target_address().is_some() {
+        subcommand.push("--set");
+        "Stop MirrorMaker 2 and the groups' consumers, then plan to set the offsets:"
+    } else {
+        subcommand.extend(["--csv", "offsets"]);
+        "Write the offsets to files for kafka-consumer-groups.sh:"
+    };
+    report.suggest(text, &subcommand)
+}
+
+fn write_failover_lines(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> Result<(), OpError> {
+    let flow = failover.flow;
+    let line = FlowLine::new(flow, &failover.status, None, report.known.version_source(flow));
+    report.line(&MirrorLine::Flow(Box::new(line)))?;
+    for lag in &failover.status.partitions {
+        let line = MirroredPartitionLine::new(flow.name.to_string(), lag);
+        report.line(&MirrorLine::MirroredPartition(Box::new(line)))?;
+    }
+    for position in &failover.positions {
+        let line = PositionLine::new(flow.name.to_string(), position);
+        report.line(&MirrorLine::Position(Box::new(line)))?;
+    }
+    Ok(())
+}
+
+/// Shows the plan and applies it if it is confirmed. Returns `None` if there is nothing to change.
+fn set_offsets(
+    report: &mut MirrorReport<'_>,
+    failover: &Failover<'_>,
+    args: &FailoverArgs,
+) -> Result<Option<Exit>, OpError> {
+    let live = failover.connect()?;
+    let flow = args.flow.to_string();
+    let mut subcommand = vec!["failover", flow.as_str()];
+    subcommand.extend(args.group.iter().flat_map(|group| ["--group", group.as_str()]));
+    subcommand.push(if args.restore { "--restore" } else { "--set" });
+    let json = report.json;
+    let mut run = AdminRun {
+        permanence: Permanence::Temporary,
+        context: report.context,
+        live: &live,
+        answers: &args.answers,
+        json,
+        arguments: report.sources.arguments(&subcommand),
+        request: None,
+        out: &mut *report.out,
+        applied: None,
+    };
+    let request = if args.restore {
+        Some(FailoverAction::Restore)
+    } else {
+        args.set.then(|| FailoverAction::Set(args.group.clone()))
+    };
+    let stored = run.apply_stored(PlanFormat::Live, |plan| {
+        plan.live().is_some_and(|live| plan_matches(live, failover.flow, request.as_ref(), &args.group))
+    })?;
+    if stored.is_some() {
+        return Ok(stored);
+    }
+    let plan = if args.restore { failover.plan_restore()? } else { failover.plan_set()? };
+    let Some(plan) = plan else {
+        if !json {
+            writeln!(run.out, "{}", sentence(NOTHING_TO_SET))?;
+        }
+        return Ok(None);
+    };
+    run.show(&plan.into()).map(Some)
+}
+
+/// Runs `mirror promote`.
+fn promote(mut report: MirrorReport<'_>, args: &PromoteArgs) -> Result<Exit, OpError> {
+    let context = report.context;
+    let known = report.known;
+    let flow = known.flow(&args.flow)?;
+    let name = flow.name.to_string();
+    let write_offsets = report.sources.command(context, &["failover", &name, "--csv", "DIR"]);
+    let set_offsets = vec![write_offsets, RESET_FROM_FILE.to_owned()];
+    let steps = checklist(&known.facts, flow, context.now, set_offsets);
+    report.begin("mirror promote")?;
+    if !report.json {
+        let source = &flow.name.source;
+        let target = &flow.name.target;
+        let text = format!("Follow these steps in order to switch clients from {source} to {target}.");
+        output::paragraph(report.out, 0, output::heading(text))?;
+        writeln!(report.out, "This command only lists them and changes nothing.")?;
+    }
+    for (number, step) in (1..).zip(steps) {
+        if report.json {
+            report.line(&MirrorLine::PromoteStep(PromoteStepLine {
+                flow: name.clone(),
+                number,
+                title: step.title,
+                why: step.why,
+                facts: step.facts,
+                lines: step.lines,
+            }))?;
+        } else {
+            write_promote_step(&mut report, number, &step)?;
+        }
+    }
+    let findings =
+        [unknown_topics_finding(flow, &flow_status(&known.facts, flow)), unknown_groups_finding(known, flow)];
+    report.findings_and_sources(findings.into_iter().flatten().collect())?;
+    report.end()
+}
+
+fn write_promote_step(report: &mut MirrorReport<'_>, number: u32, step: &PromoteStep) -> io::Result<()> {
+    report.section(format!("{number}. {}", capitalized(step.title)))?;
+    output::paragraph(report.out, 3, sentence(&step.why))?;
+    for fact in &step.facts {
+        output::hanging(report.out, "   - ", fact)?;
+    }
+    for line in &step.lines {
+        writeln!(report.out, "       {}", output::command(line))?;
+    }
+    Ok(())
+}

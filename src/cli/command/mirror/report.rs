@@ -1,18 +1,26 @@
-//! The output that the `mirror` commands share: the first and last JSON line, the findings and the sources.
+//! The output that the `mirror` commands share: the findings, the sources and the JSON lines.
+//!
+//! The field names of the JSON lines must not change. An unknown value is `null`.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
+use serde::Serialize;
+
 use super::args::MirrorArgs;
-use super::json::{ClusterLine, MirrorLine, MirrorRunLine, MirrorSummaryLine, SourceLine};
 use crate::cli::output::{self, Align, Style, Table, dim, group_by, name_some};
 use crate::cli::report::time;
-use crate::mirror::ClusterFacts;
+use crate::mirror::rate::{FlowRate, LagTrend};
+use crate::mirror::{
+    FailoverPosition, Flow, FlowConfigOrigin, FlowState, FlowStatus, MirrorClusterFacts, PartitionLag, Translated,
+    Translation, TranslationReason, VersionSource,
+};
 use crate::ops::mirror::MirrorSources;
 use crate::ops::mirror::sources::MirrorInspection;
 use crate::ops::{Context, Exit, OpError};
-use crate::present::mirror::finding::{FindingLevel, MirrorFinding, read_problems};
+use crate::present::mirror::{FindingLevel, MirrorFinding, read_problems};
 use crate::present::text::{age, capitalized, count, finding_sentence};
-use crate::terms::Order;
+use crate::terms::{Offset, Order, Timestamp};
 
 /// Facts older than this, in ms, are shown with their age even without `--verbose`.
 const STALE_MS: i64 = 60_000;
@@ -189,7 +197,54 @@ impl<'a> MirrorReport<'a> {
     }
 }
 
-fn cluster_line(alias: &str, cluster: &ClusterFacts) -> ClusterLine {
+/// One JSON line of a `mirror` command.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub(crate) enum MirrorLine {
+    Run(MirrorRunLine),
+    Flow(Box<FlowLine>),
+    MirroredTopic(MirroredTopicLine),
+    MirroredPartition(Box<MirroredPartitionLine>),
+    Translation(TranslationLine),
+    Position(Box<PositionLine>),
+    Finding(MirrorFinding),
+    Silent(SkippedCheckLine),
+    PromoteStep(PromoteStepLine),
+    Summary(MirrorSummaryLine),
+}
+
+/// The first line, with the sources that were read.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct MirrorRunLine {
+    pub(crate) schema: u32,
+    pub(crate) krescue_version: &'static str,
+    pub(crate) command: &'static str,
+    pub(crate) now: String,
+    pub(crate) host: String,
+    /// The properties file.
+    pub(crate) mm2: Option<String>,
+    pub(crate) clusters: Vec<ClusterLine>,
+}
+
+/// A cluster that was read.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct ClusterLine {
+    pub(crate) alias: String,
+    pub(crate) cluster_id: Option<String>,
+    pub(crate) sources: Vec<SourceLine>,
+}
+
+/// The log dirs or the address that a cluster was read from.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct SourceLine {
+    pub(crate) host: String,
+    pub(crate) places: Vec<String>,
+    pub(crate) node_id: Option<i32>,
+    pub(crate) read_at: Option<String>,
+    pub(crate) live: bool,
+}
+
+fn cluster_line(alias: &str, cluster: &MirrorClusterFacts) -> ClusterLine {
     let sources = cluster.sources.iter().map(|source| SourceLine {
         host: source.host.clone(),
         places: source.places.clone(),
@@ -198,4 +253,301 @@ fn cluster_line(alias: &str, cluster: &ClusterFacts) -> ClusterLine {
         live: source.live,
     });
     ClusterLine { alias: alias.to_owned(), cluster_id: cluster.cluster_id.clone(), sources: sources.collect() }
+}
+
+/// The state and the totals of a flow.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct FlowLine {
+    pub(crate) flow: String,
+    pub(crate) source: String,
+    pub(crate) target: String,
+    /// `active`, `heartbeat_only`, `off`, `invalid`.
+    pub(crate) state: FlowState,
+    /// `file`, `connectors` or `defaults`.
+    pub(crate) settings: &'static str,
+    pub(crate) mm2_version: String,
+    pub(crate) mm2_version_source: String,
+    pub(crate) mm2_version_known: bool,
+    /// Topics that are copied.
+    pub(crate) topics: u64,
+    pub(crate) partitions: u64,
+    /// The total lag in records of the partitions whose lag is known.
+    pub(crate) behind: Option<u64>,
+    /// The number of partitions whose lag is unknown.
+    pub(crate) behind_unknown: u64,
+    pub(crate) last_sync: Option<String>,
+    pub(crate) last_checkpoint: Option<String>,
+    pub(crate) heartbeat: Option<String>,
+    pub(crate) task_state: Option<String>,
+    pub(crate) workers: Option<u64>,
+    /// The number of hops from each cluster whose heartbeats reach the target.
+    pub(crate) hops: BTreeMap<String, u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) lag_trend: Option<LagTrend>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) written_per_s: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) copied_per_s: Option<u64>,
+}
+
+impl FlowLine {
+    pub(crate) fn new(flow: &Flow, status: &FlowStatus, rate: Option<FlowRate>, source: VersionSource) -> Self {
+        let (behind, unknown) = status.behind();
+        let is_known = status.partitions.len() > unknown;
+        let rfc = |at: Option<Timestamp>| at.and_then(time);
+        Self {
+            flow: flow.name.to_string(),
+            source: flow.name.source.clone(),
+            target: flow.name.target.clone(),
+            state: flow.state,
+            settings: match flow.origin {
+                FlowConfigOrigin::File(_) => "file",
+                FlowConfigOrigin::Connectors { .. } => "connectors",
+                FlowConfigOrigin::Defaults => "defaults",
+            },
+            mm2_version: flow.version.to_string(),
+            mm2_version_source: source.to_string(),
+            mm2_version_known: source.is_known(),
+            topics: status.copied_topics() as u64,
+            partitions: status.partitions.len() as u64,
+            behind: is_known.then_some(behind),
+            behind_unknown: unknown as u64,
+            last_sync: rfc(status.last_sync),
+            last_checkpoint: rfc(status.last_checkpoint),
+            heartbeat: rfc(status.heartbeat),
+            task_state: status.task_state().map(|task| task.state.to_ascii_lowercase()),
+            workers: status.workers.map(|count| count as u64),
+            hops: status.hops.clone(),
+            lag_trend: rate.map(|rate| rate.trend()),
+            written_per_s: rate.map(|rate| rate.written_per_min.div_ceil(60)),
+            copied_per_s: rate.map(|rate| rate.copied_per_min.div_ceil(60)),
+        }
+    }
+}
+
+/// A topic of a flow's source.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct MirroredTopicLine {
+    pub(crate) flow: String,
+    pub(crate) topic: String,
+    pub(crate) remote_topic: Option<String>,
+    pub(crate) copied: Option<bool>,
+    pub(crate) why: String,
+}
+
+/// A partition that a flow copies.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct MirroredPartitionLine {
+    pub(crate) flow: String,
+    pub(crate) topic: String,
+    pub(crate) remote_topic: Option<String>,
+    pub(crate) partition: i32,
+    pub(crate) source_start_offset: Option<i64>,
+    pub(crate) source_end_offset: Option<i64>,
+    pub(crate) target_start_offset: Option<i64>,
+    pub(crate) target_end_offset: Option<i64>,
+    /// The last record that Connect knows to be copied.
+    pub(crate) position: Option<i64>,
+    pub(crate) last_sync_upstream: Option<i64>,
+    pub(crate) last_sync_downstream: Option<i64>,
+    /// The last copied offset, estimated from the log end offsets and the offset syncs.
+    pub(crate) copied_offset: Option<i64>,
+    pub(crate) behind: Option<u64>,
+    pub(crate) behind_at_most: Option<u64>,
+    pub(crate) headroom: Option<i64>,
+    /// Bytes that may be written until retention by size deletes the first record that is not copied.
+    pub(crate) headroom_bytes: Option<i64>,
+    /// When retention may delete the first record that is not copied, at the earliest.
+    pub(crate) overtaken_at: Option<String>,
+    /// The retention limit that applies first: `time` or `size`.
+    pub(crate) overtaken_by: Option<&'static str>,
+    /// Whether `overtaken_at` assumes Kafka's default for `retention.ms`.
+    pub(crate) overtaken_assumed: bool,
+    pub(crate) newest_copied: Option<String>,
+    pub(crate) newest_written: Option<String>,
+}
+
+impl MirroredPartitionLine {
+    pub(crate) fn new(flow: String, lag: &PartitionLag) -> Self {
+        let number = |offset: Option<Offset>| offset.map(|offset| offset.0);
+        let start = |ends: Option<(Offset, Offset)>| ends.map(|(start, _)| start.0);
+        let end = |ends: Option<(Offset, Offset)>| ends.map(|(_, end)| end.0);
+        Self {
+            flow,
+            topic: lag.topic.clone(),
+            remote_topic: lag.remote_topic.clone(),
+            partition: lag.partition,
+            source_start_offset: start(lag.source),
+            source_end_offset: end(lag.source),
+            target_start_offset: start(lag.target),
+            target_end_offset: end(lag.target),
+            position: number(lag.position),
+            last_sync_upstream: lag.last_sync.map(|pair| pair.upstream.0),
+            last_sync_downstream: lag.last_sync.map(|pair| pair.downstream.0),
+            copied_offset: number(lag.copied),
+            behind: lag.behind,
+            behind_at_most: lag.behind_at_most,
+            headroom: lag.headroom,
+            headroom_bytes: lag.retention.bytes,
+            overtaken_at: lag.retention.first().and_then(|(at, _)| time(at)),
+            overtaken_by: lag.retention.first().map(|(_, by)| by.label()),
+            overtaken_assumed: lag.retention.is_assumed(),
+            newest_copied: lag.newest_copied.and_then(time),
+            newest_written: lag.newest_written.and_then(time),
+        }
+    }
+}
+
+/// A commit and its translation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct TranslationLine {
+    pub(crate) flow: String,
+    pub(crate) group: String,
+    /// The topic's name on the source.
+    pub(crate) topic: String,
+    pub(crate) partition: i32,
+    /// The group's commit on the source.
+    pub(crate) upstream: i64,
+    /// What `RemoteClusterUtils` would return after MM2's next pass.
+    pub(crate) downstream: Option<i64>,
+    pub(crate) remote_topic: Option<String>,
+    pub(crate) committed_at: Option<String>,
+    /// `exact`, `behind_sync`, `checkpoint_stays`, `too_old`, `no_sync`, `syncs_unknown`, `not_emitted`,
+    /// `taken_over`.
+    pub(crate) why: &'static str,
+    /// The nearest retained offset sync, whether or not the translation uses it.
+    pub(crate) sync_upstream: Option<i64>,
+    pub(crate) sync_downstream: Option<i64>,
+    pub(crate) checkpoint_upstream: Option<i64>,
+    pub(crate) checkpoint_downstream: Option<i64>,
+    /// The maximum number of source offsets that the group reads again.
+    pub(crate) read_again: Option<u64>,
+}
+
+impl TranslationLine {
+    pub(crate) fn new(flow: String, translation: &Translation) -> Self {
+        let pair = match translation.translated {
+            Some(Translated::At { pair, .. } | Translated::TooOld { oldest: pair }) => Some(pair),
+            _ => None,
+        };
+        Self {
+            flow,
+            group: translation.group.clone(),
+            topic: translation.topic.clone(),
+            partition: translation.partition,
+            upstream: translation.upstream.0,
+            downstream: translation.downstream.map(|offset| offset.0),
+            remote_topic: translation.remote_topic.clone(),
+            committed_at: translation.committed_at.and_then(time),
+            why: why_code(translation.why),
+            sync_upstream: pair.map(|pair| pair.upstream.0),
+            sync_downstream: pair.map(|pair| pair.downstream.0),
+            checkpoint_upstream: translation.checkpoint.as_ref().map(|checkpoint| checkpoint.upstream.0),
+            checkpoint_downstream: translation.checkpoint.as_ref().map(|checkpoint| checkpoint.downstream.0),
+            read_again: translation.read_again,
+        }
+    }
+}
+
+fn why_code(why: TranslationReason) -> &'static str {
+    match why {
+        TranslationReason::Exact => "exact",
+        TranslationReason::BehindSync(_) => "behind_sync",
+        TranslationReason::CheckpointStays => "checkpoint_stays",
+        TranslationReason::TooOld => "too_old",
+        TranslationReason::NoSync => "no_sync",
+        TranslationReason::SyncsUnknown => "syncs_unknown",
+        TranslationReason::NotEmitted => "not_emitted",
+        TranslationReason::TakenOver => "taken_over",
+    }
+}
+
+/// Where a group resumes after a failover.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct PositionLine {
+    pub(crate) flow: String,
+    pub(crate) group: String,
+    pub(crate) topic: String,
+    pub(crate) remote_topic: String,
+    pub(crate) partition: i32,
+    pub(crate) upstream: Option<i64>,
+    pub(crate) committed_at: Option<String>,
+    pub(crate) target_commit: Option<i64>,
+    pub(crate) checkpoint: Option<i64>,
+    pub(crate) position: Option<i64>,
+    /// `target_commit`, `checkpoint`, `translation`, `all_syncs`.
+    pub(crate) told_by: Option<&'static str>,
+    pub(crate) read_again: Option<u64>,
+    /// `active`, `rewound`, `target_ahead`, `beyond_end`, `before_start`, `target_reset`, `filter_unknown`,
+    /// `not_on_target`.
+    pub(crate) notes: Vec<&'static str>,
+}
+
+impl PositionLine {
+    pub(crate) fn new(flow: String, position: &FailoverPosition) -> Self {
+        use crate::mirror::{PositionNote, PositionSource};
+        let number = |offset: Option<Offset>| offset.map(|offset| offset.0);
+        Self {
+            flow,
+            group: position.group.clone(),
+            topic: position.topic.clone(),
+            remote_topic: position.remote_topic.clone(),
+            partition: position.partition,
+            upstream: number(position.upstream),
+            committed_at: position.committed_at.and_then(time),
+            target_commit: number(position.target_commit),
+            checkpoint: number(position.checkpoint),
+            position: number(position.position),
+            told_by: position.source.map(|source| match source {
+                PositionSource::TargetCommit => "target_commit",
+                PositionSource::Checkpoint => "checkpoint",
+                PositionSource::Translation => "translation",
+                PositionSource::AllSyncs => "all_syncs",
+            }),
+            read_again: position.read_again,
+            notes: position
+                .notes
+                .iter()
+                .map(|note| match note {
+                    PositionNote::Active => "active",
+                    PositionNote::Rewound => "rewound",
+                    PositionNote::TargetAhead => "target_ahead",
+                    PositionNote::BeyondEnd => "beyond_end",
+                    PositionNote::BeforeStart => "before_start",
+                    PositionNote::TargetReset => "target_reset",
+                    PositionNote::FilterUnknown => "filter_unknown",
+                    PositionNote::NotOnTarget => "not_on_target",
+                })
+                .collect(),
+        }
+    }
+}
+
+/// A check that was skipped.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct SkippedCheckLine {
+    pub(crate) code: &'static str,
+    pub(crate) missing: String,
+}
+
+/// A step of a promotion.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct PromoteStepLine {
+    pub(crate) flow: String,
+    /// The step's number, starting at 1.
+    pub(crate) number: u32,
+    pub(crate) title: &'static str,
+    pub(crate) why: String,
+    pub(crate) facts: Vec<String>,
+    /// The commands or settings to enter.
+    pub(crate) lines: Vec<String>,
+}
+
+/// The last line.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct MirrorSummaryLine {
+    pub(crate) exit: u8,
+    pub(crate) findings: u64,
+    pub(crate) lines: u64,
+    pub(crate) cause: Option<String>,
 }

@@ -2,10 +2,9 @@
 
 use serde::Serialize;
 
-use super::advice::Explanation;
-use super::compaction::CompactionReport;
+use super::explanation::{CompactionReport, Explanation};
 use crate::cli::report::path;
-use crate::cluster::SettingsTable;
+use crate::metadata::SettingsTable;
 use crate::plan::retention::compacted_size::IgnoredLimits;
 use crate::plan::retention::{
     FactSources, HighWatermark, HostRetention, LogRetention, RetainedLog, RetentionReason, RetentionTotals,

@@ -1,24 +1,30 @@
 //! Parses and completes the `:` commands.
+//!
+//! Some take quoted words and the options of the command line. As there, the order of names and options is free.
 
 use std::path::PathBuf;
 
-use super::arguments::{TRUNCATION_TARGETS, hand_over, log, log_dir, plan_hash, target, truncation_target};
-use super::help::{COMMANDS, help_of};
-use super::with_options;
-use super::{help, options};
-use crate::dashboard::action::{Action, FormKind, Operation, PaneId, Target};
+use super::help::{self, COMMANDS, CommandHelp, help_of};
+use crate::dashboard::action::{Action, FormKind, Operation, OperationTarget, PaneId};
 use crate::dashboard::kit::{Direction, column_named, matching};
-use crate::dashboard::operation;
-use crate::dashboard::panes::mirror::columns::MirrorColumn;
-use crate::dashboard::panes::mirror::state::MirrorSort;
+use crate::dashboard::operation::{self, admin};
+use crate::dashboard::panes::mirror::state::{MirrorColumn, MirrorSort};
 use crate::dashboard::panes::recovery::state::column::LogColumn;
-use crate::dashboard::panes::replicas::state::column::ReplicaColumn;
-use crate::dashboard::panes::volumes::state::sort::VolumeColumn;
-use crate::dashboard::selection::find_log;
+use crate::dashboard::panes::replicas::state::table::ReplicaColumn;
+use crate::dashboard::panes::volumes::state::items::VolumeColumn;
+use crate::dashboard::query::{ReportCommand, ReportKind, RescueOrder, RescueSubject};
+use crate::dashboard::selection::{self, find_log};
 use crate::dashboard::state::State;
-use crate::plan::OnLoss;
+use crate::dashboard::state::logs::PartitionDir;
+use crate::dashboard::state::logs::row::{DirRow, LogId};
+use crate::plan::salvage::{SalvageChoices, parse_transaction};
+use crate::plan::{AdminRequest, ClusterRequest, HandOver, OnLoss, TruncationTarget, parse_partition};
 use crate::present::cleanup::parse_target;
-use crate::present::cleanup::request::{CleanupAsk, Copies};
+use crate::present::cleanup::request::{BackupChoice, RequestedCleanup};
+use crate::terms::{LeaderEpoch, Offset};
+
+/// The words that start a truncation target.
+const TRUNCATION_TARGETS: [&str; 5] = ["delete-from", "to-offset", "to-high-watermark", "to-last-stable", "to-epoch"];
 
 /// Returns the action of a command, or an error message.
 pub(crate) fn parse(line: &str, state: &State) -> Result<Action, String> {
@@ -28,14 +34,14 @@ pub(crate) fn parse(line: &str, state: &State) -> Result<Action, String> {
     if name == "filter" {
         return Ok(Action::SetFilter(rest.to_owned()));
     }
-    if let Some(action) = with_options::parse(line, state)? {
+    if let Some(action) = parse_with_options(line, state)? {
         return Ok(action);
     }
-    let words = rest.split_whitespace().filter(|word| !options::is_implied(word));
+    let words = rest.split_whitespace().filter(|word| !is_implied(word));
     let words: Vec<&str> = words.map(help::without_dashes).collect();
     action(name, rest, &words, state).map_err(|why| {
         let option = words.iter().find(|word| word.starts_with("--") && help_of(name).is_some());
-        option.map_or(why, |word| options::unknown_option(name, word))
+        option.map_or(why, |word| unknown_option(name, word))
     })
 }
 
@@ -54,29 +60,29 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("free", []) => free(None, None),
         ("free", [size]) => free(Some(parse_target(size)?), None),
         ("free", [size, dir]) => free(Some(parse_target(size)?), Some(log_dir(dir, state)?)),
-        ("cleanup", ["stale-files"]) => Action::Do(Operation::CleanUp(CleanupAsk::Leftovers)),
-        ("cleanup", ["strays"]) => Action::Do(Operation::CleanUp(CleanupAsk::Strays)),
+        ("cleanup", ["stale-files"]) => Action::Do(Operation::CleanUp(RequestedCleanup::Leftovers)),
+        ("cleanup", ["strays"]) => Action::Do(Operation::CleanUp(RequestedCleanup::Strays)),
         ("cleanup", ["past-retention", topics @ ..]) => {
             let topics = topics.iter().map(|topic| (*topic).to_owned()).collect();
-            Action::Do(Operation::CleanUp(CleanupAsk::PastRetention(topics)))
+            Action::Do(Operation::CleanUp(RequestedCleanup::PastRetention(topics)))
         }
-        ("shorten", []) => shorten(state, Copies::Kept)?,
-        ("shorten", ["no-copies"]) => shorten(state, Copies::None)?,
+        ("shorten", []) => shorten(state, BackupChoice::Kept)?,
+        ("shorten", ["no-copies"]) => shorten(state, BackupChoice::None)?,
         ("replicas", []) => Action::ShowPane(PaneId::Replicas),
         ("mirror", []) => Action::ShowPane(PaneId::Mirror),
         ("failover", []) => Action::Failover,
-        ("failover", words) => Action::Do(Operation::Failover(operation::failover::parse(words, state)?)),
+        ("failover", words) => Action::Do(Operation::Failover(admin::parse_failover(words, state)?)),
         ("log", []) => Action::ShowPane(PaneId::Log),
         ("scan", []) => Action::Do(Operation::Scan),
-        ("verify", []) => Action::Do(Operation::Verify(Target::All)),
-        ("verify", ["marked"]) => Action::Do(Operation::Verify(Target::Marked)),
+        ("verify", []) => Action::Do(Operation::Verify(OperationTarget::All)),
+        ("verify", ["marked"]) => Action::Do(Operation::Verify(OperationTarget::Marked)),
         ("verify", ["skipped"]) => Action::Do(Operation::VerifySkipped),
         ("verify", [of]) => Action::Do(Operation::Verify(target(of, state)?)),
         ("preflight", []) => Action::Do(Operation::Preflight),
-        ("recover", []) => Action::Do(Operation::Recover(Target::All)),
-        ("recover", ["marked"]) => Action::Do(Operation::Recover(Target::Marked)),
+        ("recover", []) => Action::Do(Operation::Recover(OperationTarget::All)),
+        ("recover", ["marked"]) => Action::Do(Operation::Recover(OperationTarget::Marked)),
         ("recover", [of]) => Action::Do(Operation::Recover(target(of, state)?)),
-        ("fix", []) | ("preflight", ["fix"]) => Action::Do(Operation::Mend),
+        ("fix", []) | ("preflight", ["fix"]) => Action::Do(Operation::Fix),
         ("metadata", []) => Action::Do(Operation::RepairMetadata),
         ("accept-loss", []) => Action::OpenForm(FormKind::AcceptLoss),
         ("evacuate", []) => Action::OpenForm(FormKind::Evacuate),
@@ -115,7 +121,7 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("actions", []) => Action::OpenActs,
         ("help", []) => Action::OpenHelp,
         ("quit", []) => Action::Quit,
-        (name, words) if let Some(request) = operation::admin::parse(name, words, state).transpose()? => {
+        (name, words) if let Some(request) = admin::parse(name, words, state).transpose()? => {
             Action::Do(Operation::Change(request.into()))
         }
         (name, []) if find_log(name, state).is_some() || is_topic(name, state) => Action::JumpTo(name.to_owned()),
@@ -211,10 +217,10 @@ pub fn complete(line: &str, state: &State) -> Vec<String> {
 }
 
 /// Returns the action that deletes by the previewed limits while the broker is stopped.
-fn shorten(state: &State, copies: Copies) -> Result<Action, String> {
+fn shorten(state: &State, copies: BackupChoice) -> Result<Action, String> {
     let tried = operation::rules::tried(state, copies);
     let tried = tried.ok_or("No retention limits are previewed. Press W to enter some.")?;
-    Ok(Action::Do(Operation::CleanUp(CleanupAsk::Shorten(tried))))
+    Ok(Action::Do(Operation::CleanUp(RequestedCleanup::Shorten(tried))))
 }
 
 fn free(target: Option<u64>, dir: Option<PathBuf>) -> Action {
@@ -290,4 +296,314 @@ fn sort(state: &State, name: &str, descending: Option<bool>) -> Result<Action, S
 
 fn decide(words: &[&str], on_loss: OnLoss, state: &State) -> Result<Action, String> {
     Ok(Action::Do(Operation::Decide(log(words, state)?, on_loss)))
+}
+
+/// The words after a command's name.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Arguments<'a> {
+    names: Vec<&'a str>,
+    /// Each option without its dashes, and its value if it takes one.
+    options: Vec<(&'a str, Option<&'a str>)>,
+}
+
+impl<'a> Arguments<'a> {
+    /// `known` lists the options of `command`, separated by spaces. One that takes a value ends in `=`.
+    fn parse(command: &str, known: &str, words: &'a [String]) -> Result<Self, String> {
+        let mut parsed = Self::default();
+        let mut words = words.iter().map(String::as_str);
+        while let Some(word) = words.next() {
+            let (name, value) = match word.strip_prefix("--") {
+                Some(rest) => rest.split_once('=').map_or((rest, None), |pair| (pair.0, Some(pair.1))),
+                None => (word, None),
+            };
+            let option = (known.split_whitespace()).find(|option| option.trim_end_matches('=') == name);
+            match option {
+                Some(option) if option.ends_with('=') => {
+                    let value = value.or_else(|| words.next().filter(|next_word| !next_word.starts_with("--")));
+                    let value = value.ok_or_else(|| format!("Type a value after --{name}."))?;
+                    parsed.options.push((name, Some(value)));
+                }
+                Some(_) if value.is_none() => parsed.options.push((name, None)),
+                _ if is_implied(word) => {}
+                _ if word == "--" => parsed.names.extend(words.by_ref()),
+                _ if word.starts_with("--") => return Err(unknown_option(command, word)),
+                _ => parsed.names.push(word),
+            }
+        }
+        Ok(parsed)
+    }
+
+    fn has(&self, option: &str) -> bool {
+        self.options.iter().any(|given| given.0 == option)
+    }
+
+    fn values(&self, option: &str) -> impl Iterator<Item = &'a str> {
+        let given = self.options.iter().filter(move |given_option| given_option.0 == option);
+        given.filter_map(|given_option| given_option.1)
+    }
+
+    fn value(&self, option: &str) -> Option<&'a str> {
+        self.values(option).last()
+    }
+
+    /// Returns the words as the command line takes them.
+    fn for_command_line(&self) -> impl Iterator<Item = String> {
+        let options = self.options.iter().map(|(name, value)| match value {
+            Some(value) => format!("--{name}={value}"),
+            None => format!("--{name}"),
+        });
+        let end = self.names.iter().any(|name| name.starts_with('-')).then_some("--");
+        let names = end.into_iter().chain(self.names.iter().copied());
+        options.chain(names.map(str::to_owned))
+    }
+}
+
+/// Returns the options of a command, as [`Arguments::parse`] takes them; `None` if it takes plain words.
+fn options_of(command: &str) -> Option<&'static str> {
+    Some(match command {
+        "records" | "jobs" | "explain" | "mouse" => "",
+        "quarantine" => "quarantine= rate=",
+        "elect" => "broker=",
+        "export" => "from-offset=",
+        "audit" => "plan=",
+        "preflight" => "stop grace= failed= fix",
+        "groups" => "group= reset",
+        "transactions" => "abort= start-offset=",
+        "salvage" => {
+            "from= bootstrap= bootstrap-server= no-other-copy transaction= keep-ambiguous drop-ambiguous accept-large-correction"
+        }
+        "evacuate" => "from= bootstrap= bootstrap-server= no-other-copy to=",
+        _ => return None,
+    })
+}
+
+/// Returns the action of a command that takes quoted words or options; `None` for any other command.
+fn parse_with_options(line: &str, state: &State) -> Result<Option<Action>, String> {
+    let plain = || line.split_whitespace().map(str::to_owned).collect();
+    let words: Vec<String> = shlex::split(line).unwrap_or_else(plain);
+    let Some((command, words)) = words.split_first() else {
+        return Ok(None);
+    };
+    if let Some(request) = admin::parse_keep(command, words, state) {
+        return Ok(Some(Action::Do(Operation::Change(request.into()))));
+    }
+    if let Some(partition) = admin::replica_to_move(command, words, state) {
+        return Ok(Some(Action::Do(Operation::AskMove(partition.to_string()))));
+    }
+    let Some(options) = options_of(command) else {
+        return Ok(None);
+    };
+    let given = Arguments::parse(command, options, words)?;
+    if command == "mouse" && given.names.is_empty() {
+        return Ok(Some(Action::ToggleMouse));
+    }
+    Ok(operation(command, given, state)?.map(Action::Do))
+}
+
+fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option<Operation>, String> {
+    match command {
+        "groups" => (given.options).extend(given.names.drain(..).map(|group| ("group", Some(group)))),
+        "quarantine" if given.names.is_empty() => given.names.push("ls"),
+        _ => {}
+    }
+    let partition = |words: &[&str]| {
+        let logs = &state.world.logs;
+        let row = logs.row(log(words, state)?);
+        let dir = row.and_then(|row| PartitionDir::of_row(logs, row));
+        dir.ok_or_else(|| "This partition no longer exists.".to_owned())
+    };
+    let report = |kind| Operation::Report(ReportCommand::new(kind, given.for_command_line()));
+    let names = given.names.as_slice();
+    let has_options = !given.options.is_empty();
+    Ok(Some(match (command, names) {
+        ("records", _) => {
+            let (name, place) = names.split_at(names.len().min(1));
+            Operation::Records(partition(name)?, place.join(" "))
+        }
+        ("export", _) => Operation::Export(partition(names)?, offset(given.value("from-offset").unwrap_or("0"))?),
+        ("audit", []) => report(ReportKind::Audit),
+        ("jobs", []) => report(ReportKind::Jobs),
+        ("quarantine", ["ls"]) => report(ReportKind::Quarantine),
+        ("quarantine", ["save", topic @ ..]) => {
+            let options = given.options.iter().map(|(name, value)| format!("--{name}={}", value.unwrap_or_default()));
+            Operation::SaveDeleted(options.chain(topic.iter().map(ToString::to_string)).collect())
+        }
+        ("preflight", _) if given.has("fix") => return Ok(None),
+        ("preflight", []) if given.has("stop") => report(ReportKind::SafeToStop),
+        ("preflight", []) if given.has("failed") => report(ReportKind::FailedDir),
+        ("explain", [_, ..]) => report(ReportKind::Explanation),
+        ("groups", _) if given.has("reset") => {
+            let groups = given.values("group").map(str::to_owned);
+            Operation::Change(ClusterRequest::ResetGroups(groups.collect()).into())
+        }
+        ("groups", _) => report(ReportKind::Groups),
+        ("transactions", _) => match (given.value("abort"), given.value("start-offset"), names) {
+            (None, None, _) => report(ReportKind::Transactions),
+            (Some(name), Some(start), []) | (Some(name), None, &[start]) => {
+                let abort =
+                    AdminRequest::AbortTransaction { partition: parse_partition(name)?, start_offset: offset(start)? };
+                Operation::Change(abort.into())
+            }
+            _ => return Ok(None),
+        },
+        ("elect", _) if has_options || !names.is_empty() => {
+            let partitions: Result<_, _> = names.iter().map(|name| parse_partition(name)).collect();
+            let broker = given.value("broker").map(broker_id).transpose()?;
+            Operation::Change(ClusterRequest::elect(partitions?, broker).into())
+        }
+        ("salvage", _) if has_options => rescue(RescueSubject::Partition(partition(names)?), &given)?,
+        ("evacuate", []) if !has_options => return Ok(None),
+        ("evacuate", [] | [_]) => {
+            let dir = match names.first() {
+                Some(name) => log_dir(name, state)?,
+                None => selection::selected_volume(state).ok_or("Name the log dir to evacuate.")?,
+            };
+            let targets = given.values("to").map(PathBuf::from).collect();
+            rescue(RescueSubject::LogDir(dir, targets), &given)?
+        }
+        _ => return Ok(None),
+    }))
+}
+
+fn broker_id(text: &str) -> Result<i32, &'static str> {
+    let id = text.parse().ok().filter(|id| *id >= 0);
+    id.ok_or("The broker id must be a whole number, 0 or more.")
+}
+
+fn offset(text: &str) -> Result<Offset, String> {
+    let number = text.replace(',', "").parse().ok().filter(|number| *number >= 0);
+    Ok(Offset(number.ok_or("The offset must be a whole number, 0 or more.")?))
+}
+
+fn rescue(subject: RescueSubject, given: &Arguments<'_>) -> Result<Operation, String> {
+    let transactions = given.values("transaction").map(parse_transaction);
+    let transactions: Result<_, _> = transactions.collect();
+    let bootstrap = given.value("bootstrap").or(given.value("bootstrap-server"));
+    Ok(Operation::Rescue(RescueOrder {
+        subject,
+        bootstrap: bootstrap.map(str::to_owned),
+        choices: SalvageChoices {
+            from: given.value("from").map(PathBuf::from),
+            no_other_copy: given.has("no-other-copy"),
+            accepts_large_correction: given.has("accept-large-correction"),
+            keeps_ambiguous: given.has("keep-ambiguous"),
+            drops_ambiguous: given.has("drop-ambiguous"),
+            transactions: transactions.map_err(|why| format!("--transaction: {why}."))?,
+        },
+    }))
+}
+
+/// Returns the log dir of this label or path.
+fn log_dir(name: &str, state: &State) -> Result<PathBuf, String> {
+    match target(name, state) {
+        Ok(OperationTarget::Dir(dir)) => state.world.logs.dirs.get(dir).map(|dir| dir.path.clone()),
+        _ => None,
+    }
+    .ok_or_else(|| format!("There is no log dir named {name}."))
+}
+
+/// Parses the new end of a partition. The `to-` is optional, and a number alone is an offset.
+pub(crate) fn truncation_target(words: &[&str]) -> Result<TruncationTarget, String> {
+    let invalid = |text: &str| format!("{text} is not a whole number of 0 or more.");
+    let offset = |text: &str| match text.replace([',', '_'], "").parse() {
+        Ok(value) if value >= 0 => Ok(TruncationTarget::Offset(Offset(value))),
+        _ => Err(invalid(text)),
+    };
+    let (first, rest) = words.split_first().unwrap_or((&"", &[]));
+    match (first.trim_start_matches("to-"), rest) {
+        ("high-watermark", []) => Ok(TruncationTarget::HighWatermark),
+        ("last-stable", []) => Ok(TruncationTarget::LastStable),
+        ("delete-from" | "offset", [text]) => offset(text),
+        ("epoch", [text]) => match text.parse() {
+            Ok(value) if value >= 0 => Ok(TruncationTarget::Epoch(LeaderEpoch(value))),
+            _ => Err(invalid(text)),
+        },
+        (_, []) if !first.starts_with(char::is_alphabetic) => offset(first),
+        _ => Err("Expected an offset, high-watermark, last-stable or epoch N.".to_owned()),
+    }
+}
+
+fn plan_hash(word: &str) -> Result<String, String> {
+    let is_hash = word.len() >= 8 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+    is_hash
+        .then(|| word.to_ascii_lowercase())
+        .ok_or_else(|| format!("{word} is not a plan hash of at least 8 hex digits."))
+}
+
+fn hand_over(word: &str) -> Result<HandOver, String> {
+    match word {
+        "none" => Ok(HandOver::None),
+        "verify" => Ok(HandOver::Verify),
+        "clean" => Ok(HandOver::Clean),
+        _ => Err(format!("{word} is not none, verify or clean.")),
+    }
+}
+
+fn target(name: &str, state: &State) -> Result<OperationTarget, String> {
+    let dirs = &state.world.logs.dirs;
+    let is_named = |dir: &DirRow| dir.label == name || dir.path.ends_with(name);
+    if let Some(dir) = dirs.iter().position(is_named)
+        && dirs.iter().filter(|dir| is_named(dir)).count() == 1
+    {
+        return Ok(OperationTarget::Dir(dir));
+    }
+    find_log(name, state)
+        .map(OperationTarget::Log)
+        .ok_or_else(|| format!("There is no log dir or partition named {name}."))
+}
+
+fn log(words: &[&str], state: &State) -> Result<LogId, String> {
+    match words {
+        [] => selection::selected_partition(state)
+            .or_else(|| if state.view.pane == PaneId::Overview { state.selected_log() } else { None })
+            .map(|row| row.id)
+            .ok_or_else(|| "No partition is selected. Type its name after the command.".to_owned()),
+        [name] => find_log(name, state).ok_or_else(|| format!("There is no partition named {name}.")),
+        _ => Err("Name only one partition.".to_owned()),
+    }
+}
+
+/// Checks for an option that changes nothing here, because every plan can be applied after its confirmation.
+fn is_implied(word: &str) -> bool {
+    matches!(word, "--apply" | "--execute")
+}
+
+fn unknown_option(command: &str, option: &str) -> String {
+    let usage = help_of(command).map_or_default(CommandHelp::usage);
+    format!("In the dashboard, {command} does not take {option}. {usage}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parsed(line: &str) -> Result<String, String> {
+        let words = shlex::split(line).unwrap();
+        let parsed = Arguments::parse("salvage", "from= no-other-copy", &words)?;
+        Ok(parsed.for_command_line().collect::<Vec<_>>().join(" "))
+    }
+
+    #[test]
+    fn the_order_and_the_spelling_of_options_are_free() {
+        for line in [
+            "t-0 --from /a=b --no-other-copy",
+            "--from=/a=b t-0 --no-other-copy --apply",
+            "from /a=b no-other-copy -- t-0",
+        ] {
+            assert_eq!(parsed(line).unwrap(), "--from=/a=b --no-other-copy t-0");
+        }
+    }
+
+    #[test]
+    fn an_option_is_never_taken_for_a_name_or_a_value_and_no_name_for_an_option() {
+        for (line, named) in [
+            ("t-0 --yes-to-all", "take --yes-to-all"),
+            ("t-0 --no-other-copy=false", "take --no-other-copy=false"),
+            ("t-0 --from --no-other-copy", "after --from"),
+            ("t-0 --from", "after --from"),
+        ] {
+            assert!(parsed(line).unwrap_err().contains(named), "{line}");
+        }
+        assert_eq!(parsed("-- --apply").unwrap(), "-- --apply");
+    }
 }

@@ -4,7 +4,7 @@ use tui_input::Input;
 
 /// The `:` command line.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct CommandLine {
+pub(crate) struct CommandInput {
     pub input: Input,
     /// The completions, as whole lines.
     pub candidates: Vec<String>,

@@ -3,12 +3,12 @@
 use tui_input::{Input, InputRequest};
 
 use super::parse;
-use super::state::CommandLine;
+use super::state::CommandInput;
 use crate::dashboard::action::Action;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::state::State;
 
-pub(crate) fn on_command(state: &mut State, mut line: CommandLine, action: &Action) {
+pub(crate) fn on_command(state: &mut State, mut line: CommandInput, action: &Action) {
     match action {
         Action::Enter => match parse::parse(line.input.value(), state) {
             Ok(action) => {
@@ -42,13 +42,13 @@ pub(crate) fn on_command(state: &mut State, mut line: CommandLine, action: &Acti
     }
 }
 
-fn suggest(line: &mut CommandLine, state: &State) {
+fn suggest(line: &mut CommandInput, state: &State) {
     (line.error, line.picked) = (None, None);
     line.candidates = parse::complete(line.input.value(), state);
 }
 
 /// Inserts the next completion and a space. After the only completion, the next word is suggested.
-fn complete(line: &mut CommandLine, step: isize, state: &State) {
+fn complete(line: &mut CommandInput, step: isize, state: &State) {
     let len = line.candidates.len().cast_signed();
     let index = match line.picked {
         _ if len == 0 => return,

@@ -4,17 +4,17 @@ use ratatui::text::Span;
 use tui_input::Input;
 
 use super::help::help_of;
-use super::state::CommandLine;
-use crate::dashboard::kit::view::drawn::Target;
-use crate::dashboard::kit::view::{Anchor, CANCEL, Dialog, KeyHint, Theme, input_spans, row_mark};
+use super::state::CommandInput;
+use crate::dashboard::kit::view::drawn::ClickTarget;
+use crate::dashboard::kit::view::{CANCEL, Dialog, DialogPlacement, KeyHint, Theme, input_spans, row_mark};
 use crate::dashboard::state::State;
 use crate::dashboard::update::common;
 
 const NAME_WIDTH: usize = 16;
 
-pub(crate) fn command(line: &CommandLine, theme: &Theme) -> Dialog {
+pub(crate) fn command(line: &CommandInput, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("Command", 0);
-    dialog.anchor = Anchor::Bottom;
+    dialog.anchor = DialogPlacement::Bottom;
     for (index, candidate) in line.candidates.iter().enumerate() {
         let (mark, style) = row_mark(line.picked == Some(index), theme);
         let name = Span::styled(format!("{candidate:NAME_WIDTH$}"), theme.title.patch(style));
@@ -25,7 +25,7 @@ pub(crate) fn command(line: &CommandLine, theme: &Theme) -> Dialog {
             }
             None => dialog.body.hanging(vec![mark], vec![name]),
         }
-        .clickable(Target::Row(index.cast_signed() - line.picked.map_or(-1, usize::cast_signed)));
+        .clickable(ClickTarget::Row(index.cast_signed() - line.picked.map_or(-1, usize::cast_signed)));
     }
     dialog.keep_visible = line.picked;
     let name = line.input.value().split_whitespace().next();
@@ -42,7 +42,7 @@ pub(crate) fn command(line: &CommandLine, theme: &Theme) -> Dialog {
 
 pub(crate) fn filter(input: &Input, state: &State, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new(format!("Filter {}", state.view.pane.title()), 0);
-    dialog.anchor = Anchor::Bottom;
+    dialog.anchor = DialogPlacement::Bottom;
     dialog.badge = Some(Span::raw("Regular expression, ! inverts"));
     let slash = Span::styled("/", theme.key);
     dialog.pinned.hanging(vec![slash], input_spans(input, theme));

@@ -7,24 +7,24 @@ use super::state::{ADD_RECORDS, AfterRead, FreeDialog, FreeFacts, FreeFocus, Fre
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::plan::request;
+use crate::dashboard::forms::plan::open;
 use crate::dashboard::forms::retention;
 use crate::dashboard::forms::submission::{CleanupSelection, Submission};
-use crate::dashboard::kit::{Field, cursor};
+use crate::dashboard::kit::{TextField, cursor};
 use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::row_of;
 use crate::dashboard::selection;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::view::Pending;
-use crate::dashboard::state::work::Work;
-use crate::dashboard::state::{State, Subject};
+use crate::dashboard::state::work::RunningWork;
+use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::update::common::notify;
 use crate::dashboard::verdict::HostVerdict;
 use crate::plan::ChangeRequest;
 use crate::plan::cleanup::Remedy;
 use crate::present::cleanup;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
-use crate::present::cleanup::request::Copies;
+use crate::present::cleanup::request::BackupChoice;
 
 /// Without an amount, the other ways to free space are worked out for one part in this many of the volume.
 const DEFAULT_SHARE: u64 = 10;
@@ -39,7 +39,7 @@ fn form(state: &mut State) -> Option<&mut FreeDialog> {
 /// Opens the form. Without `dir` it uses the selected volume, the one with marks, that of the selected partition, or else the fullest one.
 pub(crate) fn open(state: &mut State, target: Option<u64>, dir: Option<PathBuf>, effects: &mut Effects) {
     if let Some(refusal) = refusal(state) {
-        return notify(state, effects, Level::Warn, refusal);
+        return notify(state, effects, NoticeLevel::Warn, refusal);
     }
 
     let mut dialog = FreeDialog::new(PathBuf::new(), "");
@@ -57,10 +57,10 @@ pub(crate) fn open(state: &mut State, target: Option<u64>, dir: Option<PathBuf>,
 }
 
 fn refusal(state: &State) -> Option<&'static str> {
-    if state.setup.subject == Subject::Recording {
+    if state.setup.subject == ScreenSource::Recording {
         return Some("This is a recording, so there are no files to delete.");
     }
-    let is_applying = state.world.running().is_some_and(Work::is_apply);
+    let is_applying = state.world.running().is_some_and(RunningWork::is_apply);
     is_applying.then_some("A plan is being applied. Press F again when it has finished.")
 }
 
@@ -118,7 +118,7 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
     let share = space.map_or(0, |space| space.total / DEFAULT_SHARE);
     let target = dialog.target.unwrap_or(share.max(1));
     dialog.dir.clone_from(&dir);
-    dialog.stage = FreeStage::Looking;
+    dialog.stage = FreeStage::Reading;
     (dialog.candidates, dialog.live) = (None, None);
     dialog.lines.clear();
     dialog.ways.clear();
@@ -129,7 +129,7 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
 /// Takes the facts of the volume. With the ways of a running broker, no offer follows.
 pub(crate) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effects) {
     let step = state.world.logs.advice().and_then(|advice| advice.step.change()).cloned();
-    let Some(dialog) = form(state).filter(|dialog| dialog.stage == FreeStage::Looking && dialog.dir == facts.dir)
+    let Some(dialog) = form(state).filter(|dialog| dialog.stage == FreeStage::Reading && dialog.dir == facts.dir)
     else {
         return;
     };
@@ -146,7 +146,7 @@ pub(crate) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effect
 /// Takes the candidates, which arrive just before their offer.
 pub(crate) fn on_candidates(state: &mut State, candidates: Arc<CleanupCandidates>) {
     if let Some(dialog) = form(state)
-        && dialog.stage == FreeStage::Looking
+        && dialog.stage == FreeStage::Reading
         && dialog.dir == candidates.dir
     {
         dialog.candidates = Some(candidates);
@@ -167,7 +167,7 @@ pub(crate) fn on_alternatives(state: &mut State, complete: FreeOffer) {
 
 /// Takes the offer, if the form still waits for it.
 pub(crate) fn on_offer(state: &mut State, offer: Result<Arc<FreeOffer>, String>, effects: &mut Effects) {
-    let Some(dialog) = form(state).filter(|dialog| dialog.stage == FreeStage::Looking) else {
+    let Some(dialog) = form(state).filter(|dialog| dialog.stage == FreeStage::Reading) else {
         return;
     };
     match offer {
@@ -231,8 +231,8 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         (Action::Choose('-' | 'h'), FreeFocus::Volume) => next_volume(state, -1, effects),
         (Action::Choose(' ' | '+' | '-' | 'h' | 'l'), FreeFocus::Backup) | (Action::Choose('n'), _) => {
             dialog.backup = Some(match dialog.copies {
-                Copies::Kept => Copies::None,
-                Copies::None => Copies::Kept,
+                BackupChoice::Kept => BackupChoice::None,
+                BackupChoice::None => BackupChoice::Kept,
             });
             dialog.error = None;
         }
@@ -266,7 +266,7 @@ fn close(state: &mut State) {
 /// Moves the focus. Typing replaces the amount each time that the field gets it.
 fn set_focus(dialog: &mut FreeDialog, focus: FreeFocus) {
     if focus == FreeFocus::Amount && dialog.focus != focus {
-        dialog.amount = Field::proposed(dialog.amount.value());
+        dialog.amount = TextField::proposed(dialog.amount.value());
     }
     dialog.focus = focus;
 }
@@ -355,7 +355,7 @@ fn submit(state: &mut State, effects: &mut Effects) {
             state.view.dialogs.origin = state.view.overlays.pop();
             return match request {
                 ChangeRequest::Live(_) => state.follow_with(Action::Do(Operation::Change(request))),
-                several => request::plan_change(state, several, effects),
+                several => open::plan_change(state, several, effects),
             };
         }
         if live.selected().any(|way| way.fit().is_some()) {
@@ -366,7 +366,7 @@ fn submit(state: &mut State, effects: &mut Effects) {
     }
     let Some(offered) = offered.filter(|amount| target.is_none_or(|target| target == *amount)) else {
         dialog.next = AfterRead::Plan;
-        if dialog.stage != FreeStage::Looking && !dialog.dir.as_os_str().is_empty() {
+        if dialog.stage != FreeStage::Reading && !dialog.dir.as_os_str().is_empty() {
             let dir = dialog.dir.clone();
             read(state, dir, effects);
         }
@@ -387,10 +387,10 @@ fn submit(state: &mut State, effects: &mut Effects) {
         let request = dialog.request();
         let rows: Vec<_> = dialog.marked_ways().filter_map(Remedy::name).collect();
         if rows.is_empty() {
-            request::clean_up(state, request, effects);
+            open::clean_up(state, request, effects);
         } else {
             state.view.dialogs.origin = state.view.overlays.pop();
-            request::submit(state, Submission::Cleanup(CleanupSelection { request, rows }), effects);
+            open::submit(state, Submission::Cleanup(CleanupSelection { request, rows }), effects);
         }
     }
 }

@@ -2,26 +2,23 @@
 
 use std::sync::Arc;
 
-use super::admin_state::{CheckedPlan, TemporaryChange};
-use super::state::PlanDialog;
+use super::state::{CheckedChange, PlanDialog, TemporaryChange};
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::retention::text::tries_limits;
+use crate::dashboard::forms::retention::outcome::tries_limits;
 use crate::dashboard::forms::route::limits;
 use crate::dashboard::forms::state::DialogsView;
 use crate::dashboard::state::State;
 use crate::dashboard::state::world::ShownPlan;
 use crate::plan::loss::LossAccount;
 use crate::plan::{AdminPlan, BrokerResult, LivePlan, NothingFreed};
-use crate::present::account::brief;
-use crate::present::admin::ResultLine;
-use crate::present::admin::freeing::Freeing;
-use crate::present::admin::report::change_text;
-use crate::present::admin::{OutcomeKind, freed, result_lines};
+use crate::present::account;
+use crate::present::admin::freeing::{self, Freeing};
+use crate::present::admin::{OutcomeKind, ResultLine, change_text, result_lines};
 use crate::present::review::ReviewContext;
 
 impl State {
     /// Returns the plan of the dialog on top, if it changes the running cluster.
-    pub(crate) fn shown_change(&self) -> Option<Arc<CheckedPlan>> {
+    pub(crate) fn shown_change(&self) -> Option<Arc<CheckedChange>> {
         self.view.plan_dialog()?.change.clone()
     }
 
@@ -59,7 +56,7 @@ impl State {
 
     /// Summarizes what a change has freed so far.
     pub(crate) fn freed_summary(&self, freeing: &Freeing) -> String {
-        freed::summary(freeing, self.view.dialogs.results_of(freeing), self.now)
+        freeing::freed_summary(freeing, self.view.dialogs.results_of(freeing), self.now)
     }
 
     /// Returns the result of the plan in `dialog`, whose apply reported `done`.
@@ -81,7 +78,7 @@ impl State {
         let freeing = freeing.map(|freeing| (freeing, brokers.as_slice()));
         let mut lines = vec![(OutcomeKind::Act, "Changed", change_text(plan))];
         if !loss.entries.is_empty() {
-            lines.push((OutcomeKind::Act, "Records", brief::result_text(loss)));
+            lines.push((OutcomeKind::Act, "Records", account::brief_result_text(loss)));
         }
         let all = result_lines((plan, loss), done, freeing, self.now);
         lines.extend(all.into_iter().filter(|line| line.0 != OutcomeKind::Act));

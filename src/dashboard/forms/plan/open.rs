@@ -1,20 +1,110 @@
-//! Opens the plan dialog.
+//! Asks for a plan, and opens the plan dialog.
 
-use super::state::{PlanDialog, Review};
-use crate::dashboard::action::{Operation, Target};
+use super::state::{LiveWork, PlanDialog, Review};
+use crate::dashboard::action::{Operation, OperationTarget};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::recover::state::{RecoverForm, RecoverStage};
 use crate::dashboard::forms::shell_commands;
+use crate::dashboard::forms::stack;
+use crate::dashboard::forms::submission::Submission;
 use crate::dashboard::operation;
 use crate::dashboard::state::State;
 use crate::dashboard::state::advice::Refused;
-use crate::dashboard::state::notice::Level;
-use crate::dashboard::state::world::{BrokerActivity, ShownPlan};
-use crate::plan::PlanKind;
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
+use crate::dashboard::state::view::Pending;
+use crate::dashboard::state::world::{ActivityDuringRead, ShownPlan};
+use crate::dashboard::update::common::notify;
+use crate::plan::{ChangeRequest, HandOver, PlanKind};
+use crate::present::cleanup::request::CleanupRequest;
 use crate::present::review::PlanReview;
 use crate::present::text::with_period;
 
 pub(super) const ALREADY_APPLIED: &str = "This plan was already applied.";
+
+pub(crate) fn request_without_hand_over(scope: PlanScope) -> PlanRequest {
+    PlanRequest { scope, hand_over: HandOver::None, ..PlanRequest::default() }
+}
+
+/// Plans a cleanup. The form that asked for it stays open below the plan.
+pub(crate) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut Effects) {
+    state.view.pending = Pending::ShowPlan;
+    state.view.tell(NoticeLevel::Note, "Preparing the plan…", state.now);
+    let request = request_without_hand_over(PlanScope::Cleanup(request));
+    effects.push(Effect::Plan(request));
+}
+
+pub(crate) fn recovery_request(state: &State, scope: PlanScope) -> PlanRequest {
+    PlanRequest {
+        hand_over: match scope {
+            PlanScope::All => state.view.hand_over.0,
+            _ => state.view.hand_over.unless_clean(),
+        },
+        scope,
+        ..PlanRequest::default()
+    }
+}
+
+/// Checks whether the newest plan answers `request` and is not older than the newest scan.
+pub(crate) fn is_planned(state: &State, request: &PlanRequest) -> bool {
+    state.world.plan.as_ref().is_some_and(|shown| {
+        !shown.applied
+            && shown.beside == ActivityDuringRead::Nobody
+            && shown.request == *request
+            && state.world.logs.scanned_at() <= Some(shown.made)
+            && shown.plan.act == PlanKind::Recover
+            && state.view.dialogs.request_of(&shown.hash).is_none()
+            && state.view.dialogs.facts_of(shown).refusal().is_none()
+    })
+}
+
+pub(crate) fn plan(state: &mut State, request: PlanRequest, effects: &mut Effects) {
+    plan_for_form(state, Overlay::Planning, request, effects);
+}
+
+/// Requests a plan, and shows `form` until the plan is ready.
+pub(crate) fn plan_for_form(state: &mut State, form: Overlay, request: PlanRequest, effects: &mut Effects) {
+    state.view.pending = Pending::ShowPlan;
+    state.view.dialogs.progress = None;
+    stack::open(state, form);
+    send(state, request, effects);
+}
+
+pub(crate) fn send(state: &mut State, request: PlanRequest, effects: &mut Effects) {
+    let is_read_only = state.session.forbidden().is_some();
+    state.world.logs.on_requested(&request, is_read_only);
+    effects.push(Effect::Plan(request));
+}
+
+/// Starts the check of the batches that a recovery has skipped.
+pub(crate) fn verify_skipped(state: &mut State, effects: &mut Effects) {
+    send(state, PlanRequest { verifies: true, ..request_without_hand_over(PlanScope::Skipped) }, effects);
+}
+
+/// Waits for the plan that answers `wanted`.
+pub(crate) fn submit(state: &mut State, wanted: Submission, effects: &mut Effects) {
+    let form = RecoverForm { step: RecoverStage::Planning, ..RecoverForm::default() };
+    stack::open(state, Overlay::Recover(form));
+    stack::request(state, wanted, effects);
+}
+
+/// Requests the plan of a change, unless another request is in progress.
+pub(crate) fn plan_change(state: &mut State, request: impl Into<ChangeRequest>, effects: &mut Effects) {
+    match operation::admin::busy(state) {
+        Some(why) => notify(state, effects, NoticeLevel::Warn, &why),
+        None => ask_brokers(state, Effect::PlanChange(request.into()), effects),
+    }
+}
+
+/// Requests a plan with the effect that makes it.
+pub(crate) fn ask_brokers(state: &mut State, make: Effect, effects: &mut Effects) {
+    state.view.overlays.clear();
+    state.world.live_work = Some(LiveWork { what: "preparing a plan".to_owned(), since: state.now });
+    let text = "Asking the brokers for the effect of the change…";
+    state.view.tell(NoticeLevel::Note, text, state.now);
+    effects.push(make);
+}
 
 /// Opens the newest offline plan.
 pub(crate) fn open_offline(state: &mut State, effects: &mut Effects) {
@@ -27,7 +117,7 @@ pub(crate) fn open_offline(state: &mut State, effects: &mut Effects) {
         .with_copy(facts.copy.as_deref());
     let review = Review {
         is_recovery: shown.plan.act == PlanKind::Recover && shown.plan.undoes.is_none(),
-        ..Review::new(&content, &state.offline_review_context(shown), shell_commands::text::plan_command(state, shown))
+        ..Review::new(&content, &state.offline_review_context(shown), shell_commands::plan_command(state, shown))
     };
     let dialog = PlanDialog::new(shown.hash.clone(), None, offline_obstacle(state, shown));
     // A plan must not be shown over an older, frozen screen.
@@ -47,7 +137,7 @@ pub(super) fn open(state: &mut State, dialog: PlanDialog, review: Review, effect
     view.overlays.retain(|overlay| !overlay.is_plan() && !overlay.is_form());
     view.overlays.push(Overlay::Plan(dialog));
     view.dialogs.review = Some(review);
-    view.notice.take_if(|notice| notice.level == Level::Note);
+    view.notice.take_if(|notice| notice.level == NoticeLevel::Note);
     effects.push(Effect::DrainInput);
 }
 
@@ -64,10 +154,11 @@ pub(super) fn offline_obstacle(state: &State, shown: &ShownPlan) -> Option<Strin
     let cannot = |why: &String| with_period(&format!("This plan cannot be applied: {why}"));
     let because = |holds: bool, text: &str| holds.then(|| text.to_owned());
     // A cleanup of an offline log dir does not need the broker stopped.
-    let operation = if shown.plan.beside_broker { Operation::AskFree } else { Operation::Recover(Target::All) };
+    let operation =
+        if shown.plan.beside_broker { Operation::AskFree } else { Operation::Recover(OperationTarget::All) };
     let gate = || match &state.view.dialogs.facts_of(shown).gate {
         Some(answer) => answer.as_ref().err().map(Refused::text),
-        None if shown.beside == BrokerActivity::LiveBroker => {
+        None if shown.beside == ActivityDuringRead::LiveBroker => {
             Some("The broker was running when this plan was made. Make a new plan.".to_owned())
         }
         None if !shown.plan.needs_kafka_version() => None,

@@ -1,14 +1,16 @@
 //! The content of the plan dialog, for an offline plan and for a plan for the running cluster alike.
+//!
+//! For the running cluster, it also holds the request in progress and the temporary changes.
 
 use std::sync::Arc;
 
-use super::admin_state::CheckedPlan;
 use crate::dashboard::kit::Prompt;
-use crate::plan::LivePlan;
+use crate::plan::{AdminPlan, LiveAction, LivePlan};
 use crate::present::admin::ResultLine;
 use crate::present::confirm::Confirmation;
 use crate::present::plan_line::PlanLine;
 use crate::present::review::{BriefReview, PlanReview, ReviewContext};
+use crate::terms::Timestamp;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Review {
@@ -99,7 +101,7 @@ pub(crate) struct PlanDialog {
     /// The hash of the plan that is shown. No other plan can be confirmed here.
     pub(crate) hash: String,
     /// The plan, if it changes the running cluster.
-    pub(crate) change: Option<Arc<CheckedPlan>>,
+    pub(crate) change: Option<Arc<CheckedChange>>,
     /// The first line shown.
     pub(crate) scroll: usize,
     /// The confirmation, while it is open.
@@ -113,12 +115,57 @@ pub(crate) struct PlanDialog {
 }
 
 impl PlanDialog {
-    pub(crate) fn new(hash: String, change: Option<Arc<CheckedPlan>>, refused: Option<String>) -> Self {
+    pub(crate) fn new(hash: String, change: Option<Arc<CheckedChange>>, refused: Option<String>) -> Self {
         Self { hash, change, scroll: 0, prompt: None, refused, applied: false, outcome: None }
     }
 
     /// Returns the plan if it is one change to a topic, a quota or a log dir. Only then does the dialog show the result.
     pub(crate) fn live(&self) -> Option<&LivePlan> {
         Some(self.change.as_ref()?.plan.live()?)
+    }
+}
+
+/// A plan for the running cluster, with the gate's answer.
+#[derive(Debug)]
+pub(crate) struct CheckedChange {
+    pub(crate) plan: AdminPlan,
+    pub(crate) command: String,
+    pub(crate) refusal: Option<String>,
+}
+
+/// The changes to the running cluster whose old values are saved.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct ActiveChanges {
+    /// The oldest comes first.
+    pub(crate) all: Vec<TemporaryChange>,
+    /// Those that are meant to stay.
+    pub(crate) lasting: Vec<TemporaryChange>,
+    /// The changes in effect of each plan for several topics.
+    pub(crate) combined: Vec<Vec<LivePlan>>,
+}
+
+/// The request to the cluster that is in progress.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LiveWork {
+    /// The description of the request.
+    pub what: String,
+    pub since: Timestamp,
+}
+
+/// A temporary change to the running cluster whose old values are not restored yet.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct TemporaryChange {
+    /// The plan that made it.
+    pub plan: LivePlan,
+    pub since: Timestamp,
+}
+
+impl TemporaryChange {
+    /// Returns the topic whose settings it changed.
+    pub(crate) fn topic(&self) -> Option<&String> {
+        match &self.plan.act {
+            LiveAction::TopicConfigs { topic, .. } => Some(topic),
+            _ => None,
+        }
     }
 }

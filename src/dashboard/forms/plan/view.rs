@@ -20,7 +20,7 @@ use ratatui::text::Span;
 use super::state::{PlanDialog, Review, Unfolded};
 use crate::dashboard::forms::route::limits;
 use crate::dashboard::kit::Prompt;
-use crate::dashboard::kit::view::drawn::Target;
+use crate::dashboard::kit::view::drawn::ClickTarget;
 use crate::dashboard::kit::view::{
     BACK, CANCEL, CLOSE, Dialog, KeyHint, NEXT_STEP, Theme, add_aligned, add_labelled, input_spans,
 };
@@ -136,7 +136,7 @@ impl PlanView<'_> {
         body.blank();
         let mark = Span::styled(if is_unfolded { "▾ " } else { "▸ " }, theme.key);
         body.hanging(vec![mark], vec![Span::styled(text.fold.clone(), theme.text)]);
-        body.clickable(Target::Key(KeyCode::Char('d')));
+        body.clickable(ClickTarget::Key(KeyCode::Char('d')));
         match review.unfolded {
             Unfolded::Nothing => {}
             Unfolded::Details | Unfolded::DetailsOnly => {

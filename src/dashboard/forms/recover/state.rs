@@ -1,12 +1,12 @@
 //! The recovery form: a choice of repair for each damaged partition.
 
-use crate::dashboard::state::logs::partition_dir::PartitionDir;
+use crate::dashboard::state::logs::PartitionDir;
 use crate::plan::OnLoss;
-use crate::present::offline::options::{PartitionRepairs, Repair};
+use crate::present::offline::repair_options::{PartitionRepairs, RepairOption};
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RecoverForm {
-    pub(crate) step: Step,
+    pub(crate) step: RecoverStage,
     /// The partition whose options are shown first.
     pub(crate) first: Option<String>,
     pub(crate) follows: Follows,
@@ -14,7 +14,7 @@ pub(crate) struct RecoverForm {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) enum Step {
+pub(crate) enum RecoverStage {
     /// The scan of the host is not complete.
     #[default]
     Scanning,
@@ -35,7 +35,7 @@ pub(crate) struct RepairChoice {
 
 impl RepairChoice {
     /// Returns the selected option if it is available.
-    pub(crate) fn available(&self) -> Option<&Repair> {
+    pub(crate) fn available(&self) -> Option<&RepairOption> {
         let selected = self.repairs.options.get(self.selected);
         selected.filter(|repair| repair.outcome.is_ok())
     }

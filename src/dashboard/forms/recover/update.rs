@@ -1,25 +1,22 @@
 //! The steps of the recovery form: scan, a choice for each damaged partition, one plan.
 
-use super::state::{RecoverForm, RepairChoice, Step};
-use crate::dashboard::action::{Action, Operation, Target};
+use super::state::{RecoverForm, RecoverStage, RepairChoice};
+use crate::dashboard::action::{Action, Operation, OperationTarget};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::plan;
-use crate::dashboard::forms::plan::request;
-use crate::dashboard::forms::plan::request::submit;
+use crate::dashboard::forms::plan::open::{self, submit};
 use crate::dashboard::forms::stack::{current, explain, leave, open, replace, request, shift};
 use crate::dashboard::forms::submission::{FormResult, Submission};
 use crate::dashboard::operation;
 use crate::dashboard::panes::records;
 use crate::dashboard::state::State;
-use crate::dashboard::state::advice::Advice;
-use crate::dashboard::state::logs::partition_dir::PartitionDir;
-use crate::dashboard::state::plan_request::Scope;
-use crate::dashboard::state::world::{BrokerActivity, ShownPlan};
+use crate::dashboard::state::advice::BrokerAdvice;
+use crate::dashboard::state::logs::PartitionDir;
+use crate::dashboard::state::plan_request::PlanScope;
+use crate::dashboard::state::world::{ActivityDuringRead, ShownPlan};
 use crate::plan::OnLoss;
 use crate::present::confirm::PlanSummary;
-use crate::present::offline::compare::damaged;
-use crate::present::offline::options::PartitionRepairs;
+use crate::present::offline::repair_options::{PartitionRepairs, damaged};
 use crate::terms::Order;
 
 /// After this many milliseconds, what the check learned about the other replicas is too old to offer a refetch.
@@ -27,23 +24,23 @@ const MAX_EVIDENCE_AGE_MS: i64 = 60_000;
 
 /// Begins a recovery of the whole broker.
 pub(crate) fn start(state: &mut State, form: RecoverForm, effects: &mut Effects) {
-    if let Some(why) = operation::rules::refusal(state, &Operation::Recover(Target::All)) {
+    if let Some(why) = operation::rules::refusal(state, &Operation::Recover(OperationTarget::All)) {
         return explain(state, "Cannot recover now", vec![why]);
     }
-    let scan = request::recovery_request(state, Scope::All);
+    let scan = open::recovery_request(state, PlanScope::All);
     match state.world.logs.advice().cloned() {
         Some(advice) if !advice.repairs.is_empty() => choose_advised(state, form, &advice, effects),
-        _ if request::is_planned(state, &scan) => after_scan(state, form, effects),
-        _ => request::plan_for_form(state, Overlay::Recover(form), scan, effects),
+        _ if open::is_planned(state, &scan) => after_scan(state, form, effects),
+        _ => open::plan_for_form(state, Overlay::Recover(form), scan, effects),
     }
 }
 
 /// Continues with the newest plan. Returns `false` if the recovery form does not wait for it.
 pub(crate) fn on_scanned(state: &mut State, effects: &mut Effects) -> bool {
     match current(state).cloned() {
-        Some(Overlay::Recover(form)) if form.step == Step::Scanning => {
+        Some(Overlay::Recover(form)) if form.step == RecoverStage::Scanning => {
             // The plan may answer an earlier request that was cancelled too late.
-            let scan = request::recovery_request(state, Scope::All);
+            let scan = open::recovery_request(state, PlanScope::All);
             let newest = state.world.plan.as_ref();
             let has_options = state.world.logs.advice().is_some_and(|advice| !advice.repairs.is_empty());
             if newest.is_some_and(|shown| shown.request == scan) && !has_options {
@@ -62,13 +59,13 @@ fn after_scan(state: &mut State, form: RecoverForm, effects: &mut Effects) {
     let partitions: Vec<_> =
         damaged.map(|(dir, log, _)| PartitionDir { log_dir: dir.to_owned(), name: log.dir_name.clone() }).collect();
     if partitions.is_empty() {
-        return plan::open::open_offline(state, effects);
+        return open::open_offline(state, effects);
     }
     request_options(state, form, partitions, effects);
 }
 
 fn request_options(state: &mut State, mut form: RecoverForm, partitions: Vec<PartitionDir>, effects: &mut Effects) {
-    form.step = Step::Comparing;
+    form.step = RecoverStage::Comparing;
     open(state, Overlay::Recover(form));
     let hand_over = state.view.hand_over.unless_clean();
     let repairs = Submission::Repairs { partitions, hand_over };
@@ -76,7 +73,7 @@ fn request_options(state: &mut State, mut form: RecoverForm, partitions: Vec<Par
 }
 
 /// Shows the options that the check has compared.
-pub(crate) fn choose_advised(state: &mut State, form: RecoverForm, advice: &Advice, effects: &mut Effects) {
+pub(crate) fn choose_advised(state: &mut State, form: RecoverForm, advice: &BrokerAdvice, effects: &mut Effects) {
     let mut options = advice.repairs.iter().flat_map(|partition| &partition.options);
     let can_refetch = options.any(|repair| repair.decision == OnLoss::SetAside && repair.outcome.is_ok());
     if can_refetch && state.now.0.saturating_sub(advice.at.0) > MAX_EVIDENCE_AGE_MS {
@@ -94,13 +91,13 @@ fn choose(state: &mut State, mut form: RecoverForm, mut repairs: Vec<PartitionRe
     repairs.order_by_key(|partition| Some(&partition.dir_name) != form.first.as_ref());
     let choice = |repairs| RepairChoice { repairs, selected: 0 };
     form.choices = repairs.into_iter().map(choice).collect();
-    form.step = Step::Choosing(0);
+    form.step = RecoverStage::Choosing(0);
     open(state, Overlay::Recover(form));
     effects.push(Effect::DrainInput);
 }
 
 pub(crate) fn on_action(state: &mut State, mut form: RecoverForm, action: &Action, effects: &mut Effects) {
-    let (Step::Choosing(index), count) = (&mut form.step, form.choices.len()) else {
+    let (RecoverStage::Choosing(index), count) = (&mut form.step, form.choices.len()) else {
         return;
     };
     let Some(choice) = form.choices.get_mut(*index) else {
@@ -155,15 +152,15 @@ pub(crate) fn on_answer(
             state.view.dialogs.chosen_plan = Some((hash.clone(), request));
             state.world.plan = Some(ShownPlan {
                 sum: PlanSummary::of(&plan),
-                request: request::recovery_request(state, Scope::All),
+                request: open::recovery_request(state, PlanScope::All),
                 plan,
                 hash,
                 made: state.now,
                 unstored,
-                beside: BrokerActivity::Nobody,
+                beside: ActivityDuringRead::Nobody,
                 applied: false,
             });
-            plan::open::open_offline(state, effects);
+            open::open_offline(state, effects);
         }
         _ => {}
     }

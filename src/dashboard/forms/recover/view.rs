@@ -11,13 +11,13 @@
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 
-use super::state::{RecoverForm, RepairChoice, Step};
-use crate::dashboard::kit::view::drawn::Target;
+use super::state::{RecoverForm, RecoverStage, RepairChoice};
+use crate::dashboard::kit::view::drawn::ClickTarget;
 use crate::dashboard::kit::view::{BACK, CANCEL, CHOOSE, Dialog, KeyHint, Prose, Theme, fit, gauge, row_mark};
 use crate::dashboard::state::State;
 use crate::plan::OnLoss;
 use crate::plan::loss::Count;
-use crate::present::offline::options::Repair;
+use crate::present::offline::repair_options::RepairOption;
 use crate::present::text;
 
 const TITLE: &str = "Recover the broker";
@@ -29,12 +29,12 @@ const MIN_WIDTH_OF_THREE_COLUMNS: u16 = 100;
 pub(crate) fn dialog(form: &RecoverForm, state: &State, theme: &Theme, screen: Rect) -> Dialog {
     let of_request = state.view.dialogs.progress;
     let (text, progress) = match form.step {
-        Step::Choosing(index) => return choice(form, index, theme, screen),
-        Step::Scanning => {
+        RecoverStage::Choosing(index) => return choice(form, index, theme, screen),
+        RecoverStage::Scanning => {
             ("Waiting for the check to finish. This dialog continues by itself.", scan_progress(state).or(of_request))
         }
-        Step::Comparing => ("Counting the records that each repair loses.", of_request),
-        Step::Planning => return planning(state, theme, screen),
+        RecoverStage::Comparing => ("Counting the records that each repair loses.", of_request),
+        RecoverStage::Planning => return planning(state, theme, screen),
     };
     waiting(TITLE, text, progress, theme, screen)
 }
@@ -137,17 +137,17 @@ fn add_option(body: &mut Prose, choice: &RepairChoice, position: usize, is_wide:
         row.extend(option.outcome.is_err().then(|| Span::styled("  Not available", theme.dim)));
         body.line(row);
     }
-    body.clickable(Target::row(position, choice.selected));
+    body.clickable(ClickTarget::row(position, choice.selected));
 }
 
-fn outcome(option: &Repair, theme: &Theme) -> Span<'static> {
+fn outcome(option: &RepairOption, theme: &Theme) -> Span<'static> {
     match &option.outcome {
         Ok(text) => Span::styled(text.clone(), theme.text),
         Err(why) => Span::styled(format!("Not available: {why}"), theme.warn),
     }
 }
 
-fn lost_text(option: &Repair) -> String {
+fn lost_text(option: &RepairOption) -> String {
     match option.lost() {
         _ if option.outcome.is_err() || option.decision == OnLoss::Ask => "-".to_owned(),
         Count::Exact(count) => text::count(count),

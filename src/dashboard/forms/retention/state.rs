@@ -1,15 +1,17 @@
-//! The fields of the retention form.
+//! The fields of the retention form, and the limits that are tried, as they were typed.
+//!
+//! People write a limit as `1d`, `36 hours`, `500MiB` or `unlimited`.
 
 use tui_input::{Input, InputRequest};
 
-use super::what_if::{WhatIfEdit, WhatIfExtent};
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::{Field, NameChoice, cursor, is_internal};
-use crate::dashboard::panes::segments::state::impact::Impact;
-use crate::plan::cleanup::{BackupPlace, BackupRoom};
-use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, WhatIfScope};
-use crate::present::cleanup::request::Copies;
-use crate::present::retention::limit_text::{size_limit_text, time_limit_text};
+use crate::dashboard::kit::{NameChoice, TextField, cursor, is_internal};
+use crate::dashboard::panes::segments::state::outlook::LimitsImpact;
+use crate::plan::cleanup::{BackupSize, BackupVolume};
+use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, WhatIfScope, parse_retention_bytes};
+use crate::plan::{parse_duration_ms, parse_partition};
+use crate::present::cleanup::request::BackupChoice;
+use crate::present::retention::settings::{size_limit_text, time_limit_text};
 use crate::terms::TopicPartition;
 
 /// The name of the widest scope. No topic has a space in its name.
@@ -17,6 +19,11 @@ const ALL_TOPICS: &str = "all topics";
 
 /// What separates the names of several topics.
 const SEPARATORS: [char; 2] = [',', ' '];
+
+/// Kafka's value for "no limit".
+const UNLIMITED: i64 = -1;
+/// A smaller number without a unit is refused: `7` is far more likely an unfinished `7d` than 7 milliseconds.
+const MIN_BARE_NUMBER: i64 = 1000;
 
 /// A row of the form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -65,11 +72,11 @@ impl CurrentLimit {
     }
 
     /// Proposes the current value in `field`, unless something was typed there.
-    fn propose(self, field: &mut Field, format: fn(i64) -> String) {
+    fn propose(self, field: &mut TextField, format: fn(i64) -> String) {
         if field.is_proposed() || field.value().is_empty() {
             *field = match self {
-                Self::Same(value) => Field::proposed(format(value)),
-                _ => Field::default(),
+                Self::Same(value) => TextField::proposed(format(value)),
+                _ => TextField::default(),
             };
         }
     }
@@ -79,7 +86,7 @@ impl CurrentLimit {
 #[derive(Debug, Clone)]
 pub(crate) struct RetentionForm {
     pub(crate) focus: FormRow,
-    pub(crate) scope_name: Field,
+    pub(crate) scope_name: TextField,
     /// The names that match the last one that is being typed.
     pub(crate) choice: NameChoice,
     /// The last valid scope.
@@ -87,14 +94,14 @@ pub(crate) struct RetentionForm {
     /// The topics that were named after that of `scope`.
     pub(crate) more_topics: Vec<String>,
     pub(crate) scope_error: Option<String>,
-    pub(crate) time: Field,
-    pub(crate) size: Field,
+    pub(crate) time: TextField,
+    pub(crate) size: TextField,
     pub(crate) current_time: CurrentLimit,
     pub(crate) current_size: CurrentLimit,
-    pub(crate) copies: Copies,
+    pub(crate) copies: BackupChoice,
     /// Whether the operator has set `copies`.
     is_backup_chosen: bool,
-    pub(crate) impact: Impact,
+    pub(crate) impact: LimitsImpact,
     pub(crate) status: FormStatus,
     /// The first paragraph shown, for a terminal that is too low for all of them.
     pub(crate) scroll: usize,
@@ -113,18 +120,18 @@ impl RetentionForm {
         };
         Self {
             focus: FormRow::Time,
-            scope_name: Field::proposed(scope_name(&scope)),
+            scope_name: TextField::proposed(scope_name(&scope)),
             choice: NameChoice::default(),
             scope,
             more_topics: Vec::new(),
             scope_error: None,
-            time: Field::default(),
-            size: Field::default(),
+            time: TextField::default(),
+            size: TextField::default(),
             current_time: CurrentLimit::Unknown,
             current_size: CurrentLimit::Unknown,
-            copies: Copies::Kept,
+            copies: BackupChoice::Kept,
             is_backup_chosen: false,
-            impact: Impact::default(),
+            impact: LimitsImpact::default(),
             status: FormStatus::Editing,
             scroll: 0,
             opened_from,
@@ -147,7 +154,7 @@ impl RetentionForm {
         self.scope_error = largest.is_none().then(|| "This broker has no topic.".to_owned());
         if let Some(anchor) = &self.anchor {
             self.scope = WhatIfScope::Topic(anchor.topic.clone());
-            self.scope_name = Field::proposed(scope_name(&self.scope));
+            self.scope_name = TextField::proposed(scope_name(&self.scope));
         }
     }
 
@@ -171,20 +178,20 @@ impl RetentionForm {
     }
 
     /// Compares what the limits delete with the space for its backup.
-    pub(crate) fn backup_room(&self, place: Option<&BackupPlace>) -> BackupRoom {
+    pub(crate) fn backup_room(&self, place: Option<&BackupVolume>) -> BackupSize {
         let space = place.map(|place| place.space_for(&self.impact.offline_dirs));
-        BackupRoom { bytes: self.impact.offline.on_disk, space }
+        BackupSize { bytes: self.impact.offline.on_disk, space }
     }
 
-    pub(crate) fn propose_backup(&mut self, place: Option<&BackupPlace>) {
+    pub(crate) fn propose_backup(&mut self, place: Option<&BackupVolume>) {
         if !self.is_backup_chosen {
-            self.copies = Copies::proposed_for(self.backup_room(place));
+            self.copies = BackupChoice::proposed_for(self.backup_room(place));
         }
     }
 
     /// Returns the typed limits. A proposed value is the current setting, so it is not tried.
     pub(crate) fn typed(&self) -> WhatIfEdit {
-        let input = |field: &Field| {
+        let input = |field: &TextField| {
             if field.is_proposed() { Input::default() } else { Input::new(field.value().to_owned()) }
         };
         WhatIfEdit { ms: input(&self.time), bytes: input(&self.size), reach: self.reach() }
@@ -232,7 +239,7 @@ impl RetentionForm {
         self.focus = all.get(next).copied().unwrap_or(FormRow::Time);
         self.choice = NameChoice::default();
         if self.scope_error.is_none() {
-            self.scope_name = Field::proposed(self.names().join(", "));
+            self.scope_name = TextField::proposed(self.names().join(", "));
         }
     }
 
@@ -251,7 +258,7 @@ impl RetentionForm {
             WhatIfExtent::Topic => WhatIfScope::Topic(anchor.topic.clone()),
             WhatIfExtent::Host => WhatIfScope::Host,
         };
-        self.scope_name = Field::proposed(scope_name(&self.scope));
+        self.scope_name = TextField::proposed(scope_name(&self.scope));
         self.scope_error = None;
         self.propose(host);
     }
@@ -293,8 +300,8 @@ impl RetentionForm {
                 if step.is_some() || request == InputRequest::InsertChar(' ') {
                     self.is_backup_chosen = true;
                     self.copies = match self.copies {
-                        Copies::Kept => Copies::None,
-                        Copies::None => Copies::Kept,
+                        BackupChoice::Kept => BackupChoice::None,
+                        BackupChoice::None => BackupChoice::Kept,
                     };
                 }
             }
@@ -331,7 +338,7 @@ impl RetentionForm {
     }
 
     fn type_scope(&mut self, text: &str) {
-        self.scope_name = Field::default();
+        self.scope_name = TextField::default();
         for character in text.chars() {
             self.scope_name.edit(InputRequest::InsertChar(character));
         }
@@ -341,7 +348,7 @@ impl RetentionForm {
     fn resolve_scope(&mut self, host: &HostRetention) {
         let name = self.scope_name.value().trim();
         let partitions = || host.logs.iter().map(|log| &log.facts.topic_partition);
-        let named = parse_partition(name);
+        let named = parse_partition(name).ok();
         self.scope_error = None;
         self.choice = choice_for(self.scope_name.value(), host);
         let mut seen = std::collections::BTreeSet::new();
@@ -409,7 +416,128 @@ pub(crate) fn scope_name(scope: &WhatIfScope) -> String {
     }
 }
 
-/// Parses a name such as `orders-2`.
-pub(crate) fn parse_partition(name: &str) -> Option<TopicPartition> {
-    crate::plan::parse_partition(name).ok()
+/// The partitions that tried limits apply to, relative to the selected row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum WhatIfExtent {
+    /// The selected partition, or the selected topic if the row is a topic.
+    #[default]
+    Partition,
+    /// All partitions of the selected topic.
+    Topic,
+    /// All partitions of the host.
+    Host,
+}
+
+impl WhatIfExtent {
+    /// Returns the next reach for a positive `step` and the previous one for a negative `step`. It wraps around.
+    #[must_use]
+    pub fn beside(self, step: isize) -> Self {
+        match (self, step.signum()) {
+            (_, 0) => self,
+            (Self::Partition, 1) | (Self::Host, -1) => Self::Topic,
+            (Self::Topic, 1) | (Self::Partition, _) => Self::Host,
+            _ => Self::Partition,
+        }
+    }
+}
+
+/// The limits that are tried.
+#[derive(Debug, Clone, Default)]
+pub struct WhatIfEdit {
+    /// `retention.ms` as typed. An empty value keeps the current setting.
+    pub ms: Input,
+    /// `retention.bytes` as typed. An empty value keeps the current setting.
+    pub bytes: Input,
+    /// The partitions that the limits apply to.
+    pub reach: WhatIfExtent,
+}
+
+impl WhatIfEdit {
+    /// Returns the parsed limits and the first error. An empty or invalid value keeps the current setting.
+    pub(crate) fn wish(&self) -> (WhatIf, Option<String>) {
+        let time = self.time();
+        let size = self.size();
+        let limits = WhatIf {
+            retention_ms: time.clone().unwrap_or_default(),
+            retention_bytes: size.clone().unwrap_or_default(),
+        };
+        (limits, time.err().or(size.err()))
+    }
+
+    pub(crate) fn time(&self) -> Result<Option<i64>, String> {
+        typed_text(&self.ms).map(parse_time_limit).transpose()
+    }
+
+    pub(crate) fn size(&self) -> Result<Option<i64>, String> {
+        typed_text(&self.bytes).map(parse_size_limit).transpose()
+    }
+}
+
+fn typed_text(input: &Input) -> Option<&str> {
+    Some(input.value().trim()).filter(|text| !text.is_empty())
+}
+
+/// Parses a retention time into milliseconds. Several parts add up, as in `1d 12h`.
+fn parse_time_limit(text: &str) -> Result<i64, String> {
+    let add_unit = |n| format!("Add a unit, as in {n}d or {n}h.");
+    without_unit(&text.to_ascii_lowercase(), add_unit).unwrap_or_else(|| {
+        parse_duration_ms(text).map_err(|_| "Not a time. Try 1d, 36h, 90 min or unlimited.".to_owned())
+    })
+}
+
+/// Parses a retention size into bytes.
+fn parse_size_limit(text: &str) -> Result<i64, String> {
+    let text = text.to_ascii_lowercase();
+    let add_unit = |n| format!("Add a unit, as in {n}MiB or {n}GiB.");
+    without_unit(&text, add_unit).unwrap_or_else(|| {
+        parse_retention_bytes(&text).map_err(|_| "Not a size. Try 500MiB, 20 GiB or unlimited.".to_owned())
+    })
+}
+
+/// Parses "unlimited" and plain numbers. Returns `None` for any other text.
+fn without_unit(text: &str, add_unit: impl Fn(i64) -> String) -> Option<Result<i64, String>> {
+    if ["-1", "unlimited", "no limit", "none", "forever", "infinite"].contains(&text) {
+        return Some(Ok(UNLIMITED));
+    }
+    match text.parse::<i64>().ok()? {
+        number @ 1..MIN_BARE_NUMBER => Some(Err(add_unit(number))),
+        number => (number >= 0).then_some(Ok(number)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ordinary_spellings_of_a_time_are_understood() {
+        for text in ["1d", "24h", "1 day", "1 Day", "1440 min", "86400000", "0.5d 12 hrs"] {
+            assert_eq!(parse_time_limit(text), Ok(86_400_000), "{text}");
+        }
+        assert_eq!(parse_time_limit("5m"), Ok(300_000));
+        assert_eq!(parse_time_limit("5ms"), Ok(5));
+        assert_eq!(parse_time_limit("2w"), Ok(1_209_600_000));
+        assert_eq!(parse_time_limit("unlimited"), Ok(-1));
+        for text in ["7", "d", "-2", "-1d", "1 month", "1d 5", "1.2.3h", "日", "99999999999999w"] {
+            assert!(parse_time_limit(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn ordinary_spellings_of_a_size_are_understood() {
+        for text in ["500MiB", "500 mib", "500M", "500Mi", "524288000"] {
+            assert_eq!(parse_size_limit(text), Ok(524_288_000), "{text}");
+        }
+        for text in ["500", "MiB", "-5", "5 days"] {
+            assert!(parse_size_limit(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_proposed_limit_parses_to_the_same_value() {
+        for value in [-1, 0, 7, 1500, 3_600_000, 734_003_200, 86_400_000_000, i64::MAX] {
+            assert_eq!(parse_time_limit(&time_limit_text(value)), Ok(value));
+            assert_eq!(parse_size_limit(&size_limit_text(value)), Ok(value));
+        }
+    }
 }

@@ -1,8 +1,7 @@
 //! Opens the retention form and handles its keys.
 
-use super::route::Obstacle;
-use super::state::{FormRow, FormStatus, RetentionForm, parse_partition};
-use super::what_if::WhatIfEdit;
+use super::outcome::RetentionObstacle;
+use super::state::{FormRow, FormStatus, RetentionForm, WhatIfEdit};
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
@@ -10,16 +9,17 @@ use crate::dashboard::forms::route::limits;
 use crate::dashboard::kit::is_internal;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::dashboard::panes::segments::text::no_facts;
-use crate::dashboard::panes::volumes::state::marks::Mark;
+use crate::dashboard::panes::volumes::state::MarkedItem;
 use crate::dashboard::panes::{segments, volumes};
 use crate::dashboard::selection;
 use crate::dashboard::state::State;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::view::Pending;
+use crate::plan::parse_partition;
 use crate::plan::retention::WhatIfScope;
-use crate::plan::volumes::Cause;
-use crate::present::cleanup::request::Copies;
-use crate::present::facts::Presence;
+use crate::plan::volumes::UsageCause;
+use crate::present::cleanup::request::BackupChoice;
+use crate::present::facts::BrokerRunState;
 use crate::terms::TopicPartition;
 
 /// The index of the form's last paragraph, at most.
@@ -29,11 +29,11 @@ const MAX_SCROLL: usize = 8;
 ///
 /// A selected `topic` comes before it. Without either, the form opens on the marked or the growing topic.
 pub(crate) fn open_form(state: &mut State, partition: Option<String>, topic: Option<String>, effects: &mut Effects) {
-    segments::reading::read(state, effects);
+    segments::update::read(state, effects);
     let facts = state.shown().retention.clone();
     if facts.is_none() && !state.view.segments.is_reading {
         let text = no_facts(state);
-        return state.view.tell(Level::Warn, text, state.now);
+        return state.view.tell(NoticeLevel::Warn, text, state.now);
     }
     let selected = partition.and_then(|name| partition_named(&name, facts.as_deref()));
     let topic = topic.or_else(|| proposed_topic(state, selected.is_some()));
@@ -65,7 +65,7 @@ pub(crate) fn open_form(state: &mut State, partition: Option<String>, topic: Opt
 fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
     let view = &state.view.volumes;
     let marks = view.marks_in(|_| true);
-    let marked = marks.iter().find_map(Mark::topic);
+    let marked = marks.iter().find_map(MarkedItem::topic);
     let chosen = match state.view.pane {
         PaneId::Volumes => marked.or(view.selected_topic()),
         _ if has_selection => None,
@@ -81,7 +81,7 @@ fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
     let (index, row) = rows.iter().enumerate().find(|row| row.1.facts.dir == dir)?;
     let pressure = volumes::text::pressure(state, row)?;
     let fastest = pressure.shares.iter().filter_map(|share| match &share.cause {
-        Cause::Topic(name) => Some(name.as_str()),
+        UsageCause::Topic(name) => Some(name.as_str()),
         _ => None,
     });
     // The sizes are known before the rates.
@@ -89,7 +89,7 @@ fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
     let fastest = fastest.chain(largest).find(|name| !is_internal(name));
     // Only a stopped broker can apply a limit to all topics. Its verdict blames a topic only if the space lasts under an hour.
     let is_urgent = pressure.is_nearly_full() || pressure.is_soon_full();
-    let needs_topic = is_urgent || world.presence() != Some(&Presence::Down);
+    let needs_topic = is_urgent || world.presence() != Some(&BrokerRunState::Down);
     let growing = pressure.flood().map(|flood| flood.0).or(fastest);
     if needs_topic { growing.map(str::to_owned) } else { None }
 }
@@ -98,13 +98,13 @@ fn partition_named(dir_name: &str, facts: Option<&RetentionFacts>) -> Option<Top
     let mut logs = facts.iter().flat_map(|facts| &facts.host.logs);
     match logs.find(|log| log.facts.dir_name == dir_name) {
         Some(log) => Some(log.facts.topic_partition.clone()),
-        None => parse_partition(dir_name),
+        None => parse_partition(dir_name).ok(),
     }
 }
 
 /// Proposes the selected row. A running broker can change only a whole topic, so then it proposes the row's topic.
 fn proposed_scope(state: &State, selected: Option<TopicPartition>, facts: Option<&RetentionFacts>) -> WhatIfScope {
-    let is_running = matches!(state.world.presence(), Some(Presence::Running { .. }));
+    let is_running = matches!(state.world.presence(), Some(BrokerRunState::Running { .. }));
     let is_topic_row = state.view.pane == PaneId::Segments
         && facts.is_some_and(|facts| state.view.segments.selected_log(facts).is_none());
     match selected {
@@ -118,7 +118,7 @@ fn proposed_scope(state: &State, selected: Option<TopicPartition>, facts: Option
 pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let facts = state.shown().retention.clone();
     let host = facts.as_ref().map(|facts| &facts.host);
-    let is_stopped = state.world.presence() == Some(&Presence::Down);
+    let is_stopped = state.world.presence() == Some(&BrokerRunState::Down);
     let view = &mut state.view.segments;
     let open_form = if *action == Action::Back { None } else { view.form.as_mut() };
     let Some(form) = open_form else {
@@ -162,7 +162,7 @@ pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut E
 fn submit(state: &mut State, effects: &mut Effects) {
     let route = state.view.segments.form.as_ref().map(|form| form.route(state));
     let limits = state.view.segments.form.as_ref().map_or_default(RetentionForm::pending_limits);
-    if matches!(route, Some(Err(Obstacle::OnlyLater))) {
+    if matches!(route, Some(Err(RetentionObstacle::OnlyLater))) {
         if let Some(form) = discard(state) {
             state.view.pane = form.opened_from;
         }
@@ -196,7 +196,7 @@ pub(crate) fn on_plan_failed(state: &mut State, cause: &str) {
         return;
     };
     // The usual cause is a quarantine on the volume that is to be freed.
-    if form.copies == Copies::Kept {
+    if form.copies == BackupChoice::Kept {
         form.focus = FormRow::Backup;
     }
     form.status = FormStatus::Failed(cause.to_owned());

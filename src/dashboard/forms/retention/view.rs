@@ -4,22 +4,22 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 
-use super::route::Obstacle;
+use super::outcome::RetentionObstacle;
 use super::state::{CurrentLimit, FormRow, FormStatus, RetentionForm};
 use crate::dashboard::action::Action;
-use crate::dashboard::forms::forecast::state::VolumePreview;
+use crate::dashboard::forms::forecast::{self, VolumePreview};
+use crate::dashboard::forms::retention;
 use crate::dashboard::forms::route::limits::is_sent_by_default;
-use crate::dashboard::forms::{forecast, retention};
-use crate::dashboard::kit::Field;
-use crate::dashboard::kit::view::drawn::Target;
+use crate::dashboard::kit::TextField;
+use crate::dashboard::kit::view::drawn::{self, ClickTarget};
 use crate::dashboard::kit::view::{
-    Anchor, CANCEL, CHOICE_KEYS, Dialog, KeyHint, Prose, Theme, add_choice, cells, drawn, field_spans, with_keys,
+    CANCEL, CHOICE_KEYS, Dialog, DialogPlacement, KeyHint, Prose, Theme, add_choice, cells, field_spans, with_keys,
 };
 use crate::dashboard::state::State;
 use crate::plan::retention::WhatIfScope;
-use crate::present::cleanup::backup::BackupField;
-use crate::present::facts::Presence;
-use crate::present::retention::limit_text::{size_limit_text, time_limit_text};
+use crate::present::cleanup::request::BackupField;
+use crate::present::facts::BrokerRunState;
+use crate::present::retention::settings::{size_limit_text, time_limit_text};
 use crate::present::text;
 
 /// The width of the labels, and the least width of the values.
@@ -36,8 +36,8 @@ pub(crate) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
         return;
     };
     let mut dialog = Dialog::new("Retention", screen.width);
-    dialog.anchor = Anchor::Bottom;
-    if state.world.presence() == Some(&Presence::Down) {
+    dialog.anchor = DialogPlacement::Bottom;
+    if state.world.presence() == Some(&BrokerRunState::Down) {
         let text = if form.pending_limits().is_empty() || !is_sent_by_default(state) {
             "Stopped broker: deletes once, changes no setting"
         } else {
@@ -53,17 +53,22 @@ pub(crate) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
     }
     view.add_effect(&mut dialog.body);
     if let Some(preview) = VolumePreview::of_limits(state) {
-        forecast::view::add(&mut dialog.body, &preview, screen, theme);
+        forecast::add(&mut dialog.body, &preview, screen, theme);
     }
     let route = form.route(state);
     let (text, style) = match (&form.status, &route) {
         (FormStatus::Failed(cause), _) => (cause.clone(), theme.danger),
-        (_, Ok(act)) => (retention::text::next_step(form, act), theme.text),
-        (FormStatus::Refused, Err(obstacle)) => (retention::text::obstacle(form, obstacle), theme.danger),
-        (_, Err(obstacle @ (Obstacle::NothingTyped | Obstacle::StillReading | Obstacle::OnlyLater))) => {
-            (retention::text::obstacle(form, obstacle), theme.text)
-        }
-        (_, Err(obstacle)) => (retention::text::obstacle(form, obstacle), theme.warn),
+        (_, Ok(act)) => (retention::outcome::next_step(form, act), theme.text),
+        (FormStatus::Refused, Err(obstacle)) => (retention::outcome::obstacle(form, obstacle), theme.danger),
+        (
+            _,
+            Err(
+                obstacle @ (RetentionObstacle::NothingTyped
+                | RetentionObstacle::StillReading
+                | RetentionObstacle::OnlyLater),
+            ),
+        ) => (retention::outcome::obstacle(form, obstacle), theme.text),
+        (_, Err(obstacle)) => (retention::outcome::obstacle(form, obstacle), theme.warn),
     };
     let mut spans = with_keys(&text, theme);
     for span in spans.iter_mut().filter(|span| span.style == theme.text) {
@@ -120,14 +125,14 @@ impl FormView<'_> {
             _ => size,
         };
         self.add_field(body, FormRow::Size, &form.size, size);
-        if self.state.world.presence() == Some(&Presence::Down) {
+        if self.state.world.presence() == Some(&BrokerRunState::Down) {
             let room = form.backup_room(self.state.view.segments.backup_place.as_ref());
             let BackupField { value, note, tone } = BackupField::of(form.copies, room);
             let note = match form.focus {
                 FormRow::Backup => format!("{note} (Space changes this)"),
                 _ => note,
             };
-            self.add_field(body, FormRow::Backup, &Field::proposed(value), Span::styled(note, theme.tone(tone)));
+            self.add_field(body, FormRow::Backup, &TextField::proposed(value), Span::styled(note, theme.tone(tone)));
         }
     }
 
@@ -135,22 +140,22 @@ impl FormView<'_> {
     fn note(
         &self,
         parsed: &Result<Option<i64>, String>,
-        field: &Field,
+        field: &TextField,
         current: CurrentLimit,
         format: fn(i64) -> String,
     ) -> Span<'static> {
         let text = match parsed {
             Err(error) => return Span::styled(error.clone(), self.theme.danger),
             Ok(Some(value)) => {
-                format!("= {} ({})", format(*value), retention::text::current(current, format))
+                format!("= {} ({})", format(*value), retention::outcome::current(current, format))
             }
             Ok(None) if field.is_proposed() => String::new(),
-            Ok(None) => retention::text::current(current, format),
+            Ok(None) => retention::outcome::current(current, format),
         };
         Span::styled(text, self.theme.text)
     }
 
-    fn add_field(&self, body: &mut Prose, row: FormRow, field: &Field, note: Span<'static>) {
+    fn add_field(&self, body: &mut Prose, row: FormRow, field: &TextField, note: Span<'static>) {
         let theme = self.theme;
         let has_focus = self.form.focus == row;
         let name = match row {
@@ -172,7 +177,7 @@ impl FormView<'_> {
         spans.push(Span::raw(" ".repeat(VALUE_WIDTH.saturating_sub(used).max(2))));
         spans.push(note);
         let step = row as isize - self.form.focus as isize;
-        body.hanging(vec![label], spans).clickable(Target::Act(Action::Complete(step)));
+        body.hanging(vec![label], spans).clickable(ClickTarget::Act(Action::Complete(step)));
     }
 
     /// Adds what the typed limits would free. Without any, it adds what has expired.
@@ -187,8 +192,8 @@ impl FormView<'_> {
         let label = |name| vec![Span::styled(format!("  {name:LABEL_WIDTH$}"), theme.title)];
         let style = if impact.additional.segments > 0 { theme.danger } else { theme.title };
         let amount = match self.state.world.presence() {
-            Some(Presence::Running { .. }) => retention::text::local_amount(impact.deleted),
-            _ => retention::text::amount(impact.deleted),
+            Some(BrokerRunState::Running { .. }) => retention::outcome::local_amount(impact.deleted),
+            _ => retention::outcome::amount(impact.deleted),
         };
         let mut amount = vec![Span::styled(amount, style)];
         if self.state.now.0.saturating_sub(facts.at.0) >= OLD_MS {
@@ -197,7 +202,7 @@ impl FormView<'_> {
         }
         body.hanging(label(name), amount);
         let comparison =
-            if is_preview { retention::text::comparison(impact) } else { retention::text::exceptions(impact) };
+            if is_preview { retention::outcome::comparison(impact) } else { retention::outcome::exceptions(impact) };
         body.hanging(label(""), vec![Span::styled(comparison, theme.text)]);
     }
 }

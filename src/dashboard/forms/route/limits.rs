@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use super::open::open;
-use super::state::{ActiveRun, Preview, RouteTask, WantedLimits};
-use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
+use super::state::{ActiveRun, RoutePreview, RouteTask, WantedLimits};
+use crate::check::outline::{Outline, OutlineStep, OutlineTask, StepCost};
 use crate::dashboard::effect::{Effect, Effects};
-use crate::dashboard::forms::retention::text::tries_limits;
+use crate::dashboard::forms::retention::outcome::tries_limits;
 use crate::dashboard::state::State;
 use crate::plan::PendingLimit;
 
@@ -39,12 +39,12 @@ pub(crate) fn on_confirmed(state: &mut State, effects: &mut Effects) {
     let own = facts.filter(|facts| state.world.plan.as_ref().is_some_and(|shown| shown.hash == facts.hash));
     cleanup.loss.entries.extend(own.flat_map(|facts| facts.loss.deleted_by_plan()).cloned());
     let cost = StepCost { loss: cleanup.loss.clone(), ..StepCost::of_limits(limits) };
-    let step = OutlineStep { cost, ..OutlineStep::new(Task::Limit, String::new()) };
+    let step = OutlineStep { cost, ..OutlineStep::new(OutlineTask::Limit, String::new()) };
     let outline = Arc::new(Outline { steps: vec![step], ..Outline::default() });
     let route = &mut state.view.route;
     if route.run.as_ref().is_none_or(|active| active.is_for_limits) {
         let mut active = ActiveRun { since: Some(state.now), ..ActiveRun::new(outline, true) };
-        active.run.consent.spend(Task::Cleanup, &cleanup);
+        active.run.consent.spend(OutlineTask::Cleanup, &cleanup);
         route.run = Some(active);
     }
 }
@@ -55,7 +55,7 @@ pub(crate) fn add_to_route(state: &mut State, limits: Vec<PendingLimit>, effects
     for limit in &limits {
         route.spared.remove(&limit.topic);
     }
-    (route.outline, route.preview) = (None, Preview::Unused);
+    (route.outline, route.preview) = (None, RoutePreview::Unused);
     effects.push(Effect::Route(RouteTask::KeepLimits(limits)));
     effects.push(Effect::Route(RouteTask::CheckAgain));
     open(state, None, effects);

@@ -4,6 +4,5 @@ pub(crate) mod limits;
 pub(crate) mod open;
 pub(crate) mod run;
 pub(crate) mod state;
-mod text;
 pub(crate) mod update;
 pub(crate) mod view;

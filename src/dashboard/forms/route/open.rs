@@ -1,8 +1,8 @@
 //! Opens the route, and asks for its preview while the broker must be stopped first.
 
-use super::state::{Preview, RouteForm, RouteTask};
-use crate::check::label::Label;
+use super::state::{RouteForm, RoutePreview, RouteTask};
 use crate::check::step::StepKind;
+use crate::check::verdict::Label;
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::stack;
@@ -32,9 +32,9 @@ pub(crate) fn open(state: &mut State, first: Option<String>, effects: &mut Effec
         common::freeze(state);
     }
     let route = &mut state.view.route;
-    let is_old = matches!(route.preview, Preview::Current(at) if state.now.0 - at.0 > PREVIEW_MS);
-    if route.run.is_none() && (is_old || matches!(route.preview, Preview::Outdated | Preview::Failed(_))) {
-        route.preview = Preview::Unused;
+    let is_old = matches!(route.preview, RoutePreview::Current(at) if state.now.0 - at.0 > PREVIEW_MS);
+    if route.run.is_none() && (is_old || matches!(route.preview, RoutePreview::Outdated | RoutePreview::Failed(_))) {
+        route.preview = RoutePreview::Unused;
     }
     stack::open(state, Overlay::Route(Box::new(RouteForm { first, ..RouteForm::default() })));
     follow_preview(state, effects);
@@ -51,13 +51,13 @@ pub(crate) fn follow_preview(state: &mut State, effects: &mut Effects) {
     let is_running = state.route_run().is_some();
     let route = &mut state.view.route;
     match route.preview {
-        _ if !must_stop || is_running => return route.preview = Preview::Unused,
-        Preview::Unused => route.outline = None,
-        Preview::Outdated => {}
-        Preview::Awaited | Preview::Current(_) | Preview::Failed(_) => return,
+        _ if !must_stop || is_running => return route.preview = RoutePreview::Unused,
+        RoutePreview::Unused => route.outline = None,
+        RoutePreview::Outdated => {}
+        RoutePreview::Awaited | RoutePreview::Current(_) | RoutePreview::Failed(_) => return,
     }
     if is_open {
-        route.preview = Preview::Awaited;
+        route.preview = RoutePreview::Awaited;
         effects.push(Effect::Route(RouteTask::Preview));
     }
 }

@@ -1,27 +1,31 @@
-//! Runs a confirmed route. `route::run` decides each step, and the event loop plans and applies it as it does for a key.
+//! Runs a confirmed route, and reports how the run has ended.
+//!
+//! `crate::route::run` decides each step, and the event loop plans and applies it as it does for a key.
 
 use std::sync::Arc;
 
 use super::open::{follow_preview, open};
-use super::state::{ActiveRun, Phase, Preview, RouteEvent, RouteTask, RunEnd, TakenStep};
+use super::state::{ActiveRun, RouteEvent, RoutePreview, RouteRunEnd, RouteTask, RunPhase, TakenStep};
 use crate::check::health::diagnosis::Diagnosis;
-use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
+use crate::check::outline::{Outline, OutlineStep, OutlineTask, StepCost};
 use crate::check::report::{BrokerState, Stage};
 use crate::check::step::NextStep;
-use crate::dashboard::effect::{Effect, Effects, Target};
+use crate::dashboard::effect::{Effect, Effects, LogLineSource};
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::plan::admin_state::LiveWork;
-use crate::dashboard::forms::plan::request::verify_skipped;
+use crate::dashboard::forms::plan::open::verify_skipped;
+use crate::dashboard::forms::plan::state::LiveWork;
 use crate::dashboard::state::State;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::world::ShownPlan;
 use crate::dashboard::verdict::HostVerdict;
+use crate::dashboard::verdict::wording::sentence;
 use crate::engine::JobOutcome;
 use crate::plan::{PendingLimit, RunRecord};
-use crate::present::facts::Presence;
+use crate::present::facts::BrokerRunState;
+use crate::present::route::limits_title;
 use crate::present::service::ServiceAction;
-use crate::route::consent::{Consent, Excess};
-use crate::route::run::{Decision, Halt, Run, next_step};
+use crate::present::text::capitalized;
+use crate::route::run::{Consent, Decision, Excess, Halt, Run, next_step};
 use crate::terms::Timestamp;
 
 /// A running broker is checked again after this many ms, or after this many times what its last check took.
@@ -41,7 +45,7 @@ pub(super) fn start(state: &mut State, outline: Arc<Outline>, effects: &mut Effe
         effects.push(Effect::Route(RouteTask::KeepLimits(later)));
     }
     let titles: Vec<&str> = outline.listed().map(|step| step.title.as_str()).collect();
-    log(effects, Level::Note, format!("The route was confirmed: {}.", titles.join("; ")));
+    log(effects, NoticeLevel::Note, format!("The route was confirmed: {}.", titles.join("; ")));
     let route = &mut state.view.route;
     route.end = None;
     route.taken.clear();
@@ -59,7 +63,7 @@ impl ActiveRun {
         Self {
             run,
             is_for_limits,
-            phase: Phase::Checking,
+            phase: RunPhase::Checking,
             since: None,
             asked_at: None,
             awaited: None,
@@ -69,12 +73,12 @@ impl ActiveRun {
 
     /// Makes the next decision wait for a check that ends after `now`.
     fn await_check(&mut self, now: Timestamp) {
-        (self.phase, self.since, self.asked_at) = (Phase::Checking, Some(now), Some(now));
+        (self.phase, self.since, self.asked_at) = (RunPhase::Checking, Some(now), Some(now));
     }
 
     /// Checks whether the broker was started by the run, or may have been by the operator at its request.
     fn has_reached_start(&self) -> bool {
-        self.run.has_started() || self.awaited.as_ref().is_some_and(|step| step.task == Task::Start)
+        self.run.has_started() || self.awaited.as_ref().is_some_and(|step| step.task == OutlineTask::Start)
     }
 }
 
@@ -83,7 +87,7 @@ pub(super) fn stop(state: &mut State, effects: &mut Effects) {
     let limits = state.route().outline.iter().flat_map(|outline| outline.limits());
     let proposed: Vec<String> = limits.filter(|limit| limit.is_proposed).map(|limit| limit.topic.clone()).collect();
     effects.push(Effect::Route(RouteTask::ForgetLimits(proposed)));
-    end(state, RunEnd::Stopped, effects);
+    end(state, RouteRunEnd::Stopped, effects);
 }
 
 /// Finishes a run that has stopped at its last limit, once another host has set that.
@@ -92,9 +96,9 @@ pub(crate) fn finish_if_settled(state: &mut State, effects: &mut Effects) {
     let is_serving =
         report.is_some_and(|report| report.broker == BrokerState::Running && report.stage == Stage::Complete);
     let route = &mut state.view.route;
-    let awaits_limit = matches!(route.end, Some(RunEnd::Halted(Halt::Beyond(Excess::NotCounted(_)))));
+    let awaits_limit = matches!(route.end, Some(RouteRunEnd::Halted(Halt::Beyond(Excess::NotCounted(_)))));
     if is_serving && awaits_limit && route.current().is_some_and(|outline| outline.steps.is_empty()) {
-        route.end = Some(RunEnd::Finished);
+        route.end = Some(RouteRunEnd::Finished);
         effects.push(Effect::Route(RouteTask::Save(None)));
     }
 }
@@ -116,7 +120,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     follow_release(state, effects);
     let Some(active) = &state.route().run else { return };
     if active.run.awaits_supervisor(state.now) {
-        if !matches!(state.world.presence(), Some(Presence::Running { .. })) {
+        if !matches!(state.world.presence(), Some(BrokerRunState::Running { .. })) {
             return;
         }
         state.world.logs.end_crash_loop(state.now);
@@ -126,7 +130,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
         }
         return;
     }
-    if matches!(state.world.presence(), Some(Presence::Running { .. })) {
+    if matches!(state.world.presence(), Some(BrokerRunState::Running { .. })) {
         follow_process(state, effects);
     }
     let Some(active) = &state.route().run else { return };
@@ -142,7 +146,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     if active.is_for_limits {
         if let Some(step) = first.filter(|step| step.code.as_deref() == Some(PENDING_LIMIT)) {
             take(state, step, effects);
-        } else if !outline.has(Task::Limit) {
+        } else if !outline.has(OutlineTask::Limit) {
             state.view.route.run = None;
         }
         return;
@@ -155,12 +159,12 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     note_awaited(state, first, effects);
     match decision {
         Decision::Take => due.into_iter().for_each(|step| take(state, step, effects)),
-        Decision::Wait => set_phase(state, Phase::Waiting),
-        Decision::Watch(until) => set_phase(state, Phase::Watching(until)),
-        Decision::Ask(halt) => end(state, RunEnd::Halted(halt), effects),
-        Decision::Finish if awaits_sample => set_phase(state, Phase::Waiting),
+        Decision::Wait => set_phase(state, RunPhase::Waiting),
+        Decision::Watch(until) => set_phase(state, RunPhase::Watching(until)),
+        Decision::Ask(halt) => end(state, RouteRunEnd::Halted(halt), effects),
+        Decision::Finish if awaits_sample => set_phase(state, RunPhase::Waiting),
         Decision::Finish => {
-            end(state, RunEnd::Finished, effects);
+            end(state, RouteRunEnd::Finished, effects);
             if state.world.logs.diagnoses().iter().any(|found| found.code == Diagnosis::UNCHECKED_BYTES) {
                 verify_skipped(state, effects);
             }
@@ -171,12 +175,12 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
 /// Marks the start that the run waits for as done once a supervisor is about to make it. The check then names no start.
 fn follow_release(state: &mut State, effects: &mut Effects) {
     let is_pending = |step: &NextStep| step.is_stop() || step.code.as_deref() == Some(MAY_START);
-    let is_released = state.world.presence() == Some(&Presence::Down)
+    let is_released = state.world.presence() == Some(&BrokerRunState::Down)
         && state.world.logs.advice().is_some_and(|advice| is_pending(&advice.step));
     let route = &mut state.view.route;
     if is_released
         && let Some(active) = &mut route.run
-        && let Some(start) = active.awaited.take_if(|step| step.task == Task::Start)
+        && let Some(start) = active.awaited.take_if(|step| step.task == OutlineTask::Start)
     {
         active.run.on_release(state.now);
         add_taken(state, &start, None, effects);
@@ -188,7 +192,7 @@ fn end_crash_loop(state: &mut State, effects: &mut Effects) {
     let Some(active) = &state.route().run else { return };
     match active.run.stop_of_loop() {
         Ok(step) => take(state, &step, effects),
-        Err(halt) => end(state, RunEnd::Halted(halt), effects),
+        Err(halt) => end(state, RouteRunEnd::Halted(halt), effects),
     }
 }
 
@@ -197,7 +201,7 @@ fn follow_process(state: &mut State, effects: &mut Effects) {
     let now = state.now;
     let world = &state.world;
     let Some(active) = &mut state.view.route.run else { return };
-    let started = active.awaited.take_if(|step| step.task == Task::Start);
+    let started = active.awaited.take_if(|step| step.task == OutlineTask::Start);
     active.run.on_process(now, started.is_some());
     if world.booting().is_some() {
         active.run.on_startup(now);
@@ -224,8 +228,8 @@ fn note_awaited(state: &mut State, first: Option<&OutlineStep>, effects: &mut Ef
     let Some(active) = &mut state.view.route.run else { return };
     let is_same =
         |awaited: &OutlineStep| first.is_some_and(|step| (step.task, &step.code) == (awaited.task, &awaited.code));
-    let done = active.awaited.take().filter(|awaited| !is_same(awaited) && awaited.task != Task::Start);
-    let is_outside = |step: &&OutlineStep| step.task == Task::Outside && active.run.consent.has_shown(step);
+    let done = active.awaited.take().filter(|awaited| !is_same(awaited) && awaited.task != OutlineTask::Start);
+    let is_outside = |step: &&OutlineStep| step.task == OutlineTask::Outside && active.run.consent.has_shown(step);
     active.awaited = first.filter(is_outside).cloned();
     if let Some(step) = done {
         add_taken(state, &step, None, effects);
@@ -241,16 +245,16 @@ fn take(state: &mut State, step: &OutlineStep, effects: &mut Effects) {
     let limits = consent.limits_to_set(&step.cost.limits);
     let change = if limits.is_empty() { advised } else { Some(PendingLimit::request(&limits)) };
     let task = match (step.task, change) {
-        (Task::Stop | Task::Start, _) if !can_run => {
-            (active.phase, active.awaited) = (Phase::Waiting, Some(step.clone()));
+        (OutlineTask::Stop | OutlineTask::Start, _) if !can_run => {
+            (active.phase, active.awaited) = (RunPhase::Waiting, Some(step.clone()));
             return;
         }
-        (Task::Stop, _) => RouteTask::Service(ServiceAction::Stop, verdict.to_owned()),
-        (Task::Start, _) => RouteTask::Service(ServiceAction::Start, verdict.to_owned()),
+        (OutlineTask::Stop, _) => RouteTask::Service(ServiceAction::Stop, verdict.to_owned()),
+        (OutlineTask::Start, _) => RouteTask::Service(ServiceAction::Start, verdict.to_owned()),
         (_, Some(request)) => RouteTask::PlanChange { step: Box::new(step.clone()), consent, request },
         (_, None) => RouteTask::PlanOffline(Box::new(step.clone()), consent),
     };
-    active.phase = Phase::Preparing(step.clone());
+    active.phase = RunPhase::Preparing(step.clone());
     effects.push(Effect::Route(task));
 }
 
@@ -259,19 +263,19 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
     match event {
         RouteEvent::Found(record) => {
             route.spared = record.spared;
-            route.end = Some(RunEnd::Interrupted);
+            route.end = Some(RouteRunEnd::Interrupted);
             if state.view.overlays.is_empty() {
                 open(state, None, effects);
             }
         }
-        RouteEvent::Previewed(_) if route.preview != Preview::Awaited => {}
+        RouteEvent::Previewed(_) if route.preview != RoutePreview::Awaited => {}
         // A preview for the newly spared topics is on its way.
         RouteEvent::Previewed(Ok(outline)) if outline.spared != route.spared => {}
         RouteEvent::Previewed(Ok(outline)) => {
             route.outline = Some(outline);
-            route.preview = Preview::Current(state.now);
+            route.preview = RoutePreview::Current(state.now);
         }
-        RouteEvent::Previewed(Err(cause)) => route.preview = Preview::Failed(cause),
+        RouteEvent::Previewed(Err(cause)) => route.preview = RoutePreview::Failed(cause),
         RouteEvent::OfflineReady { plan, facts, cost } => {
             let hash = facts.hash.clone();
             if let Some(step) = begin(state, cost, &hash) {
@@ -316,7 +320,7 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
                 }
             }
         }
-        RouteEvent::Ended(RunEnd::Failed(cause)) => on_step_failed(state, cause, effects),
+        RouteEvent::Ended(RouteRunEnd::Failed(cause)) => on_step_failed(state, cause, effects),
         RouteEvent::Ended(how) => end(state, how, effects),
     }
 }
@@ -324,14 +328,14 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
 /// Notes that the step which was being prepared is applied, with the `cost` of its real plan.
 fn begin(state: &mut State, cost: StepCost, hash: &str) -> Option<OutlineStep> {
     let active = state.view.route.run.as_mut()?;
-    let Phase::Preparing(step) = &active.phase else { return None };
+    let RunPhase::Preparing(step) = &active.phase else { return None };
     let mut step = OutlineStep { cost, ..step.clone() };
     let settings = |step: &OutlineStep| step.cost.limits.iter().map(|limit| limit.set.clone()).collect::<Vec<_>>();
     if !step.cost.limits.is_empty() && settings(&step) != settings(active.phase.step()?) {
         step.effect.clear();
-        step.title = crate::present::text::capitalized(&crate::present::route::limits_title(&step.cost.limits));
+        step.title = capitalized(&limits_title(&step.cost.limits));
     }
-    active.phase = Phase::Applying(step.clone(), hash.to_owned());
+    active.phase = RunPhase::Applying(step.clone(), hash.to_owned());
     Some(step)
 }
 
@@ -357,7 +361,7 @@ pub(crate) fn on_job_ended(state: &mut State, hash: &str, outcome: &JobOutcome, 
 /// Takes the end of the plan with this `hash`, and its `failure` if it has one.
 pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, effects: &mut Effects) {
     let route = &mut state.view.route;
-    let is_own = matches!(&route.run, Some(ActiveRun { phase: Phase::Applying(_, own), .. }) if own == hash);
+    let is_own = matches!(&route.run, Some(ActiveRun { phase: RunPhase::Applying(_, own), .. }) if own == hash);
     let job = route.taken.iter().position(|taken| taken.running_plan.as_deref() == Some(hash));
     if let Some(at) = job {
         let taken = route.taken.remove(at);
@@ -384,9 +388,9 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, e
 /// Ends the run, unless a limit has failed for the first time. Another host's run may have set it at the same moment.
 fn on_step_failed(state: &mut State, cause: String, effects: &mut Effects) {
     let Some(active) = &mut state.view.route.run else { return };
-    let is_limit = active.phase.step().is_some_and(|step| step.task == Task::Limit);
+    let is_limit = active.phase.step().is_some_and(|step| step.task == OutlineTask::Limit);
     if !is_limit || active.has_retried_limit {
-        return end(state, RunEnd::Failed(cause), effects);
+        return end(state, RouteRunEnd::Failed(cause), effects);
     }
     active.has_retried_limit = true;
     active.await_check(state.now);
@@ -404,33 +408,34 @@ fn add_taken(state: &mut State, step: &OutlineStep, running_plan: Option<String>
     {
         Arc::make_mut(outline).steps.remove(at);
     }
-    log(effects, Level::Note, format!("Step {} of the route: {}.", route.taken.len(), step.title));
+    log(effects, NoticeLevel::Note, format!("Step {} of the route: {}.", route.taken.len(), step.title));
     save(state, effects);
 }
 
-fn set_phase(state: &mut State, phase: Phase) {
+fn set_phase(state: &mut State, phase: RunPhase) {
     if let Some(active) = &mut state.view.route.run {
         active.phase = phase;
     }
 }
 
-fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
+fn end(state: &mut State, how: RouteRunEnd, effects: &mut Effects) {
     let Some(active) = state.view.route.run.take() else { return };
     let text = how.text();
-    let level = if matches!(how, RunEnd::Finished | RunEnd::Stopped) { Level::Note } else { Level::Warn };
+    let level =
+        if matches!(how, RouteRunEnd::Finished | RouteRunEnd::Stopped) { NoticeLevel::Note } else { NoticeLevel::Warn };
     log(effects, level, text.clone());
     if active.is_for_limits {
         return state.view.tell(level, format!("The new limit was not sent. {text} Press R to review it."), state.now);
     }
-    if level == Level::Note {
+    if level == NoticeLevel::Note {
         effects.push(Effect::Route(RouteTask::Save(None)));
     }
     // The operator decides by the steps as they are now.
-    if active.phase.step().is_some() && level == Level::Warn {
+    if active.phase.step().is_some() && level == NoticeLevel::Warn {
         effects.push(Effect::Route(RouteTask::CheckAgain));
     }
     let is_hidden = state.view.overlays.is_empty();
-    let has_more_to_say = how != RunEnd::Finished || state.has_temporary_quota();
+    let has_more_to_say = how != RouteRunEnd::Finished || state.has_temporary_quota();
     let route = &mut state.view.route;
     if is_hidden && !has_more_to_say {
         route.taken.clear();
@@ -450,6 +455,40 @@ fn save(state: &State, effects: &mut Effects) {
     effects.push(Effect::Route(RouteTask::Save(Some(record))));
 }
 
-fn log(effects: &mut Effects, level: Level, text: String) {
-    effects.push(Effect::Log { target: Target::Krescue, level, text });
+fn log(effects: &mut Effects, level: NoticeLevel, text: String) {
+    effects.push(Effect::Log { target: LogLineSource::Krescue, level, text });
+}
+
+impl RouteRunEnd {
+    pub(crate) fn text(&self) -> String {
+        match self {
+            Self::Finished => "The run has finished.".to_owned(),
+            Self::Stopped => "You have stopped the run.".to_owned(),
+            Self::Interrupted => "An earlier dashboard has left this run unfinished.".to_owned(),
+            Self::Failed(cause) => format!("The run has stopped. {}", sentence(cause)),
+            Self::Halted(halt) => format!("The run has stopped, because {}.", halt_text(halt)),
+        }
+    }
+}
+
+fn halt_text(halt: &Halt) -> String {
+    match halt {
+        Halt::Forbidden => "the verdict forbids the start".to_owned(),
+        Halt::FailedStart => "the broker has not come up".to_owned(),
+        Halt::Repeats => "the same step is needed again and again".to_owned(),
+        Halt::Beyond(Excess::Records(topic)) => format!("it would delete more of {topic} than you have confirmed"),
+        Halt::Beyond(Excess::Range(partition)) => {
+            format!("partition {partition} would lose records that were not shown")
+        }
+        Halt::Beyond(Excess::Group(group)) => format!("group {group} has not read the records that it would delete"),
+        Halt::Beyond(Excess::Decision(partition)) => format!("the scan has found damage in {partition}"),
+        Halt::Beyond(Excess::File(path)) => format!("it would also delete {}", path.display()),
+        Halt::Beyond(Excess::Limit(topic)) => format!("topic {topic} needs a limit that you have not confirmed"),
+        Halt::Beyond(Excess::NotCounted(topic)) => {
+            format!("your confirmation did not include what the limit of {topic} deletes")
+        }
+        Halt::Beyond(Excess::Quota) => "the quota would have to be lower than you have confirmed".to_owned(),
+        Halt::Beyond(Excess::Backup) => "there is no longer room for a backup".to_owned(),
+        Halt::Beyond(Excess::Step) => "it needs a step that you have not confirmed".to_owned(),
+    }
 }

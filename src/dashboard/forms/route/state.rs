@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
-use crate::dashboard::forms::plan::admin_state::CheckedPlan;
+use crate::check::outline::{Outline, OutlineStep, OutlineTask, StepCost};
+use crate::dashboard::forms::plan::state::CheckedChange;
 use crate::dashboard::kit::Prompt;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::plan::{ChangeRequest, PendingLimit, RecoveryPlan, RunRecord};
 use crate::present::service::ServiceAction;
-use crate::route::consent::Consent;
-use crate::route::run::{Halt, Run};
+use crate::route::run::{Consent, Halt, Run};
 use crate::terms::Timestamp;
 
 /// What outlasts the dialog.
@@ -22,15 +21,15 @@ pub(crate) struct RouteView {
     /// The steps that the current or the last run has taken.
     pub(crate) taken: Vec<TakenStep>,
     pub(crate) run: Option<ActiveRun>,
-    pub(crate) end: Option<RunEnd>,
-    pub(crate) preview: Preview,
+    pub(crate) end: Option<RouteRunEnd>,
+    pub(crate) preview: RoutePreview,
     /// The limits of the retention form, while its cleanup is being reviewed.
     pub(crate) wanted: Option<WantedLimits>,
 }
 
 #[derive(Debug, Clone)]
 pub(crate) struct TakenStep {
-    pub(crate) task: Task,
+    pub(crate) task: OutlineTask,
     pub(crate) title: String,
     pub(crate) effect: String,
     /// The hash of its plan, while its job is running.
@@ -39,7 +38,7 @@ pub(crate) struct TakenStep {
 
 /// The state of the outline while the broker must be stopped first.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) enum Preview {
+pub(crate) enum RoutePreview {
     /// The outline is that of a check.
     #[default]
     Unused,
@@ -59,7 +58,7 @@ pub(crate) struct ActiveRun {
     pub(crate) run: Run,
     /// Whether only the limits that wait for the broker were confirmed. The operator takes the other steps.
     pub(crate) is_for_limits: bool,
-    pub(crate) phase: Phase,
+    pub(crate) phase: RunPhase,
     /// Only a check that has ended after this time counts.
     pub(crate) since: Option<Timestamp>,
     /// When a running broker was last asked to be checked.
@@ -71,7 +70,7 @@ pub(crate) struct ActiveRun {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) enum Phase {
+pub(crate) enum RunPhase {
     Checking,
     /// It waits for Kafka or for the operator.
     Waiting,
@@ -85,7 +84,7 @@ pub(crate) enum Phase {
 
 /// How the last run has ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum RunEnd {
+pub(crate) enum RouteRunEnd {
     Finished,
     Halted(Halt),
     Failed(String),
@@ -103,15 +102,15 @@ pub(crate) struct WantedLimits {
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RouteForm {
-    pub(crate) page: Page,
+    pub(crate) page: RoutePage,
     pub(crate) cursor: usize,
-    pub(crate) question: Option<Question>,
+    pub(crate) question: Option<RouteConfirmation>,
     /// The dir name of the partition that was selected when the dialog opened.
     pub(crate) first: Option<String>,
 }
 
 #[derive(Debug, Clone, Default)]
-pub(crate) enum Page {
+pub(crate) enum RoutePage {
     #[default]
     Steps,
     /// The details of the selected step, from this paragraph on.
@@ -122,7 +121,7 @@ pub(crate) enum Page {
 
 /// The confirmation, and the outline that it is for. That does not change while the operator types.
 #[derive(Debug, Clone)]
-pub(crate) struct Question {
+pub(crate) struct RouteConfirmation {
     pub(crate) outline: Arc<Outline>,
     pub(crate) prompt: Prompt,
     /// Whether write mode was enabled before.
@@ -167,13 +166,13 @@ pub(crate) enum RouteEvent {
         cost: StepCost,
     },
     ChangeReady {
-        checked: Arc<CheckedPlan>,
+        checked: Arc<CheckedChange>,
         cost: StepCost,
     },
     /// The plan of a step would change nothing any more.
     Needless,
     ServiceRan(ServiceAction),
-    Ended(RunEnd),
+    Ended(RouteRunEnd),
 }
 
 impl RouteView {
@@ -183,7 +182,7 @@ impl RouteView {
     }
 }
 
-impl Preview {
+impl RoutePreview {
     pub(crate) fn expire(&mut self) {
         if matches!(self, Self::Current(_) | Self::Failed(_)) {
             *self = Self::Outdated;
@@ -191,7 +190,7 @@ impl Preview {
     }
 }
 
-impl Phase {
+impl RunPhase {
     pub(crate) fn step(&self) -> Option<&OutlineStep> {
         match self {
             Self::Preparing(step) | Self::Applying(step, _) => Some(step),

@@ -6,8 +6,8 @@ use tui_input::InputRequest;
 
 use super::open::follow_preview;
 use super::run;
-use super::state::{Page, Preview, Question, RouteForm, RouteTask, RunEnd};
-use crate::check::outline::{Outline, Task};
+use super::state::{RouteConfirmation, RouteForm, RoutePage, RoutePreview, RouteRunEnd, RouteTask};
+use crate::check::outline::{Outline, OutlineTask};
 use crate::dashboard::action::{Action, FormKind};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
@@ -37,7 +37,7 @@ pub(crate) fn obstacle(state: &State) -> Option<String> {
 pub(crate) fn runnable(state: &State) -> Option<&Arc<Outline>> {
     let has_work = |outline: &&Arc<Outline>| {
         let mut reached = outline.steps.iter().take_while(|step| step.uncounted().next().is_none());
-        reached.any(|step| step.task.is_plan() || matches!(step.task, Task::Stop | Task::Start))
+        reached.any(|step| step.task.is_plan() || matches!(step.task, OutlineTask::Stop | OutlineTask::Start))
     };
     if state.route_run().is_some() {
         return None;
@@ -59,21 +59,24 @@ pub(crate) fn on_action(state: &mut State, mut form: RouteForm, action: &Action,
         return replace(state, Overlay::Route(Box::new(form)));
     }
     match (&mut form.page, action) {
-        (Page::Details(_), Action::Back | Action::Enter | Action::Choose('d')) | (Page::Topics(..), Action::Back) => {
-            form.page = Page::Steps;
+        (RoutePage::Details(_), Action::Back | Action::Enter | Action::Choose('d'))
+        | (RoutePage::Topics(..), Action::Back) => {
+            form.page = RoutePage::Steps;
         }
-        (_, Action::Choose(LOGIN_KEY)) => effects.push(Effect::Ask(query::Question::UseBrokerLogin)),
-        (Page::Details(scroll), _) => stack::shift(scroll, action, usize::MAX),
-        (Page::Topics(topics, cursor), Action::Enter | Action::Choose(' ' | 'x')) => {
+        (_, Action::Choose(LOGIN_KEY)) => effects.push(Effect::Ask(query::Query::UseBrokerLogin)),
+        (RoutePage::Details(scroll), _) => stack::shift(scroll, action, usize::MAX),
+        (RoutePage::Topics(topics, cursor), Action::Enter | Action::Choose(' ' | 'x')) => {
             if let Some(topic) = topics.get(*cursor) {
                 toggle_spared(state, topic, effects);
             }
-            (form.page, form.cursor) = (Page::Steps, 0);
+            (form.page, form.cursor) = (RoutePage::Steps, 0);
         }
-        (Page::Topics(topics, cursor), _) => stack::shift(cursor, action, topics.len()),
-        (Page::Steps, Action::Back) => return leave(state, effects),
-        (Page::Steps, Action::Choose('R')) if state.route_run().is_none() => return take_first(state, form, effects),
-        (Page::Steps, _) => on_steps_action(state, &mut form, action, effects),
+        (RoutePage::Topics(topics, cursor), _) => stack::shift(cursor, action, topics.len()),
+        (RoutePage::Steps, Action::Back) => return leave(state, effects),
+        (RoutePage::Steps, Action::Choose('R')) if state.route_run().is_none() => {
+            return take_first(state, form, effects);
+        }
+        (RoutePage::Steps, _) => on_steps_action(state, &mut form, action, effects),
     }
     replace(state, Overlay::Route(Box::new(form)));
 }
@@ -82,9 +85,11 @@ fn on_steps_action(state: &mut State, form: &mut RouteForm, action: &Action, eff
     let count = state.route().outline.as_ref().map_or(0, |outline| outline.listed().count());
     let is_running = state.route_run().is_some();
     match action {
-        Action::Enter | Action::Choose('d') if count > 0 => form.page = Page::Details(0),
+        Action::Enter | Action::Choose('d') if count > 0 => form.page = RoutePage::Details(0),
         Action::Choose('t') if is_running => run::stop(state, effects),
-        Action::Choose('x') if !is_running && !topics(state).is_empty() => form.page = Page::Topics(topics(state), 0),
+        Action::Choose('x') if !is_running && !topics(state).is_empty() => {
+            form.page = RoutePage::Topics(topics(state), 0);
+        }
         Action::Choose('w') => {
             let was_armed = state.session.is_armed();
             if let Some(outline) = runnable(state).cloned()
@@ -92,7 +97,7 @@ fn on_steps_action(state: &mut State, form: &mut RouteForm, action: &Action, eff
                 && state.session.arm(state.now).is_ok()
             {
                 let prompt = Prompt::new(phrase(&outline), state.now);
-                form.question = Some(Question { outline, prompt, was_armed });
+                form.question = Some(RouteConfirmation { outline, prompt, was_armed });
                 effects.push(Effect::DrainInput);
             }
         }
@@ -101,7 +106,12 @@ fn on_steps_action(state: &mut State, form: &mut RouteForm, action: &Action, eff
 }
 
 /// Takes a key of the confirmation. Returns the question if it is still open.
-fn answer(state: &mut State, mut question: Question, action: &Action, effects: &mut Effects) -> Option<Question> {
+fn answer(
+    state: &mut State,
+    mut question: RouteConfirmation,
+    action: &Action,
+    effects: &mut Effects,
+) -> Option<RouteConfirmation> {
     let prompt = &mut question.prompt;
     if prompt.is_deaf(state.now) && *action != Action::Back {
         return Some(question);
@@ -136,12 +146,14 @@ fn take_first(state: &mut State, form: RouteForm, effects: &mut Effects) {
     let first = state.route().current().and_then(|outline| outline.steps.first()).map(|step| step.task);
     leave(state, effects);
     match first {
-        Some(Task::Stop) => service::update::open_service(state, ServiceAction::Stop, effects),
-        Some(Task::Start) => service::update::open_service(state, ServiceAction::Start, effects),
-        Some(Task::DeleteFiles) if state.world.logs.advice().is_some_and(|advice| advice.step.action().is_none()) => {
+        Some(OutlineTask::Stop) => service::update::open_service(state, ServiceAction::Stop, effects),
+        Some(OutlineTask::Start) => service::update::open_service(state, ServiceAction::Start, effects),
+        Some(OutlineTask::DeleteFiles)
+            if state.world.logs.advice().is_some_and(|advice| advice.step.action().is_none()) =>
+        {
             state.follow_with(Action::OpenForm(FormKind::FreeSpace));
         }
-        _ => next_step::update::open_first_step(state, form.first, effects),
+        _ => next_step::open_first_step(state, form.first, effects),
     }
 }
 
@@ -154,8 +166,8 @@ fn toggle_spared(state: &mut State, topic: &str, effects: &mut Effects) {
         }
     }
     // The reason for which a run has stopped may be gone.
-    route.end.take_if(|end| matches!(end, RunEnd::Halted(_)));
-    route.preview = Preview::Unused;
+    route.end.take_if(|end| matches!(end, RouteRunEnd::Halted(_)));
+    route.preview = RoutePreview::Unused;
     follow_preview(state, effects);
     if !state.must_stop() {
         effects.push(Effect::Route(RouteTask::CheckAgain));
@@ -164,7 +176,7 @@ fn toggle_spared(state: &mut State, topic: &str, effects: &mut Effects) {
 
 /// Closes the dialog. A run continues, and one that has ended is forgotten unless its route has steps left.
 fn leave(state: &mut State, effects: &mut Effects) {
-    let is_over = state.route().end == Some(RunEnd::Finished)
+    let is_over = state.route().end == Some(RouteRunEnd::Finished)
         || state.route().end.is_some() && state.route().current().is_some() && runnable(state).is_none();
     let route = &mut state.view.route;
     if route.end.is_some() {

@@ -16,9 +16,9 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-use super::state::{ActiveRun, Page, Phase, Preview, RouteForm, RunEnd};
+use super::state::{ActiveRun, RouteForm, RoutePage, RoutePreview, RouteRunEnd, RunPhase};
 use super::update::{obstacle, runnable, topics};
-use crate::check::outline::{Outline, OutlineStep, Task};
+use crate::check::outline::{Outline, OutlineStep, OutlineTask};
 use crate::dashboard::forms::plan::view::add_prompt;
 use crate::dashboard::kit::view::canvas::width;
 use crate::dashboard::kit::view::{BACK, CHOOSE, CLOSE, Dialog, KeyHint, Theme, add_aligned, fit, gauge, row_mark};
@@ -27,7 +27,7 @@ use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::verdict::stopped::progress;
 use crate::dashboard::verdict::wording::with_dir_labels;
 use crate::plan::Class;
-use crate::present::facts::Presence;
+use crate::present::facts::BrokerRunState;
 use crate::present::plan_line::{PlanLine, Tone, line};
 use crate::present::route::{hint_text, risk, totals};
 use crate::present::text::{duration, percent, with_period};
@@ -43,7 +43,7 @@ const PROGRESS_WIDTH: usize = 17;
 const LABEL_WIDTH: usize = 6;
 
 /// A line of the list.
-struct Row {
+struct StepRow {
     mark: Span<'static>,
     title: String,
     effect: String,
@@ -57,8 +57,8 @@ pub(crate) fn dialog(form: &RouteForm, state: &State, theme: &Theme, screen: Rec
     let outline =
         form.question.as_ref().map(|question| &question.outline).or(route.current()).map(|outline| &**outline);
     match (&form.page, outline.and_then(|outline| outline.listed().nth(form.cursor))) {
-        (Page::Topics(topics, cursor), _) => spare(topics, *cursor, state, theme),
-        (Page::Details(scroll), Some(step)) => details(step, *scroll, state, theme),
+        (RoutePage::Topics(topics, cursor), _) => spare(topics, *cursor, state, theme),
+        (RoutePage::Details(scroll), Some(step)) => details(step, *scroll, state, theme),
         _ => steps(form, outline, state, theme, screen),
     }
 }
@@ -67,10 +67,10 @@ fn title(state: &State, outline: Option<&Outline>) -> String {
     let id = state.world.broker.as_ref().and_then(|broker| broker.node_id);
     let broker = id.map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
     let confirmed = state.route_run().map(|active| active.run.consent.shown());
-    let is_serving = matches!(state.world.presence(), Some(Presence::Running { .. }))
+    let is_serving = matches!(state.world.presence(), Some(BrokerRunState::Running { .. }))
         && !state.must_stop()
-        && state.route().taken.iter().all(|step| step.task != Task::Start)
-        && confirmed.or(outline).is_none_or(|outline| !outline.has(Task::Start));
+        && state.route().taken.iter().all(|step| step.task != OutlineTask::Start)
+        && confirmed.or(outline).is_none_or(|outline| !outline.has(OutlineTask::Start));
     if is_serving { format!("Make room on {broker}") } else { format!("Bring {broker} back") }
 }
 
@@ -88,7 +88,7 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
     add_rows(&mut dialog, &rows, theme, screen);
     if outline.is_none() {
         let text = match &state.route().preview {
-            Preview::Failed(cause) => cause.clone(),
+            RoutePreview::Failed(cause) => cause.clone(),
             _ => checking_text(state),
         };
         dialog.body.text(text, theme.busy);
@@ -138,7 +138,7 @@ fn add_remarks(dialog: &mut Dialog, outline: &Outline, state: &State, theme: &Th
     }
 }
 
-fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Theme) -> Vec<Row> {
+fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Theme) -> Vec<StepRow> {
     let short = |text: &str| with_dir_labels(&state.world, text);
     let job = state.world.running().and_then(|work| match &work.kind {
         WorkKind::Apply { plan, .. } => Some((plan, (work.progress.steps_done, work.progress.steps_total))),
@@ -148,7 +148,7 @@ fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Them
     let mut rows = Vec::new();
     for taken in &state.route().taken {
         let is_running = taken.running_plan.is_some();
-        rows.push(Row {
+        rows.push(StepRow {
             mark: if is_running { current() } else { Span::styled("✓ ", theme.good) },
             title: short(&taken.title),
             effect: taken.effect.clone(),
@@ -159,13 +159,13 @@ fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Them
     let consent = state.route_run().map(|active| &active.run.consent);
     let mut steps: Vec<&OutlineStep> = outline.iter().flat_map(|outline| outline.listed()).collect();
     let first = outline.and_then(|outline| outline.steps.first());
-    let mut is_waiting = consent.is_some() && first.is_some_and(|step| step.task == Task::Wait);
+    let mut is_waiting = consent.is_some() && first.is_some_and(|step| step.task == OutlineTask::Wait);
     // Until a started broker has a process, the check shows no step that follows the start.
     if let Some(active) = state.route_run()
         && active.run.has_started()
-        && state.world.presence() == Some(&Presence::Down)
+        && state.world.presence() == Some(&BrokerRunState::Down)
     {
-        steps = active.run.consent.shown().after_start().filter(|step| step.task != Task::Wait).collect();
+        steps = active.run.consent.shown().after_start().filter(|step| step.task != OutlineTask::Wait).collect();
         is_waiting = true;
     }
     if is_waiting && let Some(last) = rows.last_mut() {
@@ -181,7 +181,7 @@ fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Them
         } else if step.cost.class == Class::C && !is_selected {
             style = theme.danger;
         }
-        let is_by_hand = matches!(step.task, Task::Stop | Task::Start) && !state.can_start_and_stop();
+        let is_by_hand = matches!(step.task, OutlineTask::Stop | OutlineTask::Start) && !state.can_start_and_stop();
         let effect = if is_confirmed == Some(false) && step.task.is_plan() {
             "not confirmed".to_owned()
         } else if is_by_hand && step.effect.is_empty() {
@@ -189,13 +189,13 @@ fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Them
         } else {
             step.effect.clone()
         };
-        rows.push(Row { mark, title: short(&step.title), effect, style, progress: None });
+        rows.push(StepRow { mark, title: short(&step.title), effect, style, progress: None });
     }
     rows
 }
 
 /// Aligns the effects in a column. A title that is too long for that wraps, and its effect follows it.
-fn add_rows(dialog: &mut Dialog, rows: &[Row], theme: &Theme, screen: Rect) {
+fn add_rows(dialog: &mut Dialog, rows: &[StepRow], theme: &Theme, screen: Rect) {
     let columns = |text: &str| usize::from(width(text));
     let room = usize::from(dialog.inner_width(screen)).saturating_sub(PREFIX_WIDTH);
     let with_effect = || rows.iter().filter(|row| !row.effect.is_empty());
@@ -220,7 +220,7 @@ fn add_rows(dialog: &mut Dialog, rows: &[Row], theme: &Theme, screen: Rect) {
 }
 
 fn checking_text(state: &State) -> String {
-    if state.world.presence() == Some(&Presence::Down)
+    if state.world.presence() == Some(&BrokerRunState::Down)
         && let Some(progress) = progress(state)
     {
         return format!("Checking the broker{progress}.");
@@ -238,7 +238,7 @@ fn add_status(dialog: &mut Dialog, state: &State, theme: &Theme) {
         return;
     }
     if let Some(end) = &state.route().end {
-        let style = if *end == RunEnd::Finished { theme.good } else { theme.warn };
+        let style = if *end == RouteRunEnd::Finished { theme.good } else { theme.warn };
         dialog.pinned.text(with_dir_labels(&state.world, &end.text()), style);
         if state.has_temporary_quota() {
             dialog.pinned.text("A quota still slows the producers. To lift it, close this and press U.", style);
@@ -253,24 +253,24 @@ fn add_status(dialog: &mut Dialog, state: &State, theme: &Theme) {
 
 fn run_text(active: &ActiveRun, state: &State, theme: &Theme) -> (String, Style) {
     let text = match (&active.phase, &active.awaited) {
-        (Phase::Waiting, Some(step)) => return (operator_text(step, state), theme.warn),
-        (Phase::Preparing(step), _) if step.task.is_plan() => "Planning the step.".to_owned(),
-        (Phase::Preparing(_), _) => "Running the command of the service.".to_owned(),
-        (Phase::Applying(..), _) => "Applying the plan.".to_owned(),
-        (Phase::Watching(until), _) => {
+        (RunPhase::Waiting, Some(step)) => return (operator_text(step, state), theme.warn),
+        (RunPhase::Preparing(step), _) if step.task.is_plan() => "Planning the step.".to_owned(),
+        (RunPhase::Preparing(_), _) => "Running the command of the service.".to_owned(),
+        (RunPhase::Applying(..), _) => "Applying the plan.".to_owned(),
+        (RunPhase::Watching(until), _) => {
             let left = u64::try_from(until.0 - state.now.0).unwrap_or(0).div_ceil(1000);
             let back = if active.run.has_started() { "The broker is back. " } else { "" };
             format!("{back}krescue watches the volumes for {} more.", duration(left))
         }
-        _ if state.world.presence() == Some(&Presence::Down) && active.run.has_started() => {
+        _ if state.world.presence() == Some(&BrokerRunState::Down) && active.run.has_started() => {
             "Waiting for the broker's process.".to_owned()
         }
-        _ if state.world.presence() == Some(&Presence::Down) && state.world.logs.awaits_verdict() => {
+        _ if state.world.presence() == Some(&BrokerRunState::Down) && state.world.logs.awaits_verdict() => {
             checking_text(state)
         }
         _ => match state.route().outline.as_ref().and_then(|outline| outline.steps.first()) {
-            Some(step) if step.task == Task::Outside => return (operator_text(step, state), theme.warn),
-            Some(step) if step.task == Task::Wait => with_period(&step.title.replacen("Wait", "Waiting", 1)),
+            Some(step) if step.task == OutlineTask::Outside => return (operator_text(step, state), theme.warn),
+            Some(step) if step.task == OutlineTask::Wait => with_period(&step.title.replacen("Wait", "Waiting", 1)),
             _ => "Waiting for Kafka.".to_owned(),
         },
     };
@@ -279,7 +279,7 @@ fn run_text(active: &ActiveRun, state: &State, theme: &Theme) -> (String, Style)
 
 fn operator_text(step: &OutlineStep, state: &State) -> String {
     let details: Vec<&str> = step.details.iter().map(|(_, text)| text.as_str()).collect();
-    let is_by_hand = step.task == Task::Start && !state.can_start_and_stop();
+    let is_by_hand = step.task == OutlineTask::Start && !state.can_start_and_stop();
     let place = if is_by_hand { " Keep this open, and use another terminal." } else { "" };
     format!("The run waits for you.{place} {}", details.join(" "))
 }
@@ -293,7 +293,7 @@ fn keys(outline: Option<&Outline>, state: &State) -> Vec<KeyHint> {
     let has_steps = outline.is_some_and(|outline| outline.listed().next().is_some());
     let can_run = runnable(state).is_some() && obstacle(state).is_none();
     let run_label =
-        if state.route().end.as_ref().is_none_or(|end| *end == RunEnd::Finished) { "Run all" } else { "Continue" };
+        if state.route().end.as_ref().is_none_or(|end| *end == RouteRunEnd::Finished) { "Run all" } else { "Continue" };
     let keys = [
         can_run.then_some(KeyHint::new("w", run_label)),
         has_steps.then_some(KeyHint::new("R", "Next step only")),

@@ -1,6 +1,5 @@
 //! `B` and `H`: start and stop the broker.
 
-mod checks;
 pub(crate) mod state;
 pub(crate) mod update;
 pub(crate) mod view;

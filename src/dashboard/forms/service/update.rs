@@ -1,24 +1,68 @@
-//! Asks before the broker is started or stopped, and reports the result.
+//! Decides whether the broker can be started or stopped, asks for the confirmation, and reports the result.
 
 use tui_input::InputRequest;
 
 use super::state::{ServiceEvent, ServiceForm};
+use crate::check::verdict::Label;
 use crate::dashboard::action::Action;
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::stack;
-use crate::dashboard::forms::stack::{close, current, explain, push, replace};
+use crate::dashboard::forms::stack::{self, close, current, explain, push, replace};
 use crate::dashboard::kit::Prompt;
-use crate::dashboard::query::Question;
-use crate::dashboard::state::notice::Level;
-use crate::dashboard::state::{State, Subject};
-use crate::dashboard::update::common;
-use crate::dashboard::update::common::notify;
+use crate::dashboard::query::Query;
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::dashboard::state::work::RunningWork;
+use crate::dashboard::state::{ScreenSource, State};
+use crate::dashboard::update::common::{self, notify};
+use crate::dashboard::verdict::HostVerdict;
+use crate::dashboard::verdict::host::is_before_serving;
 use crate::present::confirm::Phrase;
-use crate::present::service::{ServiceAction, ServiceOrder};
+use crate::present::service::{ServiceAction, ServiceOrder, start_phrase, stop_phrase};
+
+impl State {
+    pub(crate) fn can_start_and_stop(&self) -> bool {
+        self.view.has_service && self.session.forbidden().is_none()
+    }
+}
+
+impl ServiceForm {
+    pub(crate) fn refusal(&self, state: &State) -> Option<String> {
+        // A plan that is at the gate has neither a job nor a lock yet.
+        let has_job = state.world.logs.is_at_gate() || state.world.running().is_some_and(RunningWork::is_apply);
+        if has_job && self.action == ServiceAction::Start {
+            return Some("A job is changing the log dirs. Wait for its end.".to_owned());
+        }
+        self.offer.as_ref()?.refusal.clone().or_else(|| state.session.refusal())
+    }
+
+    /// Returns the order and what confirms it now, or `None` while it is refused or being prepared.
+    pub(crate) fn order(&self, state: &State) -> Option<(ServiceOrder, Phrase)> {
+        let command = self.offer.as_ref()?.command.clone()?;
+        if self.refusal(state).is_some() {
+            return None;
+        }
+        let action = self.action;
+        let host = HostVerdict::of(state);
+        let risk = state.world.logs.report().and_then(|report| report.start_risk);
+        let (verdict, phrase) = match action {
+            // A verdict that stays on screen during a recheck allows nothing.
+            ServiceAction::Start if state.world.logs.held_verdict().is_some() && !host.is(Label::DO_NOT_START) => {
+                (Label::Checking.text().to_owned(), start_phrase(Label::Checking, risk))
+            }
+            ServiceAction::Start => (host.label.to_owned(), start_phrase(host.kind, risk)),
+            // A harmful startup leaves seconds to stop it, so this does not wait for the check.
+            ServiceAction::Stop if is_before_serving(state) => (host.label.to_owned(), Phrase::Yes),
+            ServiceAction::Stop => {
+                let check = self.stop_check.as_ref()?;
+                (check.headline(), stop_phrase(check.verdict))
+            }
+        };
+        Some((ServiceOrder { action, command, verdict }, phrase))
+    }
+}
 
 pub(crate) fn open_service(state: &mut State, action: ServiceAction, effects: &mut Effects) {
-    if state.setup.subject == Subject::Recording {
+    if state.setup.subject == ScreenSource::Recording {
         return explain(state, action.title(), vec!["A recording has no broker to start or stop.".to_owned()]);
     }
     // The confirmation depends on the verdict as it is now.
@@ -30,7 +74,7 @@ pub(crate) fn open_service(state: &mut State, action: ServiceAction, effects: &m
     let was_armed = state.session.is_armed();
     let form = ServiceForm { id, action, offer: None, stop_check: None, prompt: None, was_armed, scroll: 0 };
     push(state, Overlay::Service(Box::new(form)), effects);
-    effects.push(Effect::Ask(Question::OfferService(id, action)));
+    effects.push(Effect::Ask(Query::OfferService(id, action)));
 }
 
 pub(crate) fn on_action(state: &mut State, mut form: ServiceForm, action: &Action, effects: &mut Effects) {
@@ -88,8 +132,8 @@ fn confirm(state: &mut State, mut form: ServiceForm, given: &Phrase, effects: &m
     };
     state.session.disarm();
     close(state);
-    notify(state, effects, Level::Note, &format!("Running {}", order.command));
-    effects.push(Effect::Ask(Question::RunService(order)));
+    notify(state, effects, NoticeLevel::Note, &format!("Running {}", order.command));
+    effects.push(Effect::Ask(Query::RunService(order)));
 }
 
 pub(crate) fn on_service(state: &mut State, event: ServiceEvent, effects: &mut Effects) {
@@ -118,10 +162,10 @@ fn on_ended(state: &mut State, order: &ServiceOrder, result: Result<String, Stri
     match result {
         Ok(output) => {
             let text = format!("Ran {}. {output}", order.command);
-            notify(state, effects, Level::Note, text.trim_end());
+            notify(state, effects, NoticeLevel::Note, text.trim_end());
         }
         Err(cause) => {
-            notify(state, effects, Level::Error, &cause);
+            notify(state, effects, NoticeLevel::Error, &cause);
             if state.view.overlays.is_empty() {
                 state.view.notice = None;
                 explain(state, order.action.title(), vec![cause]);

@@ -22,13 +22,13 @@ use tui_input::Input;
 
 use super::canvas::{cells, put_right, width};
 use super::drawn;
-use super::drawn::{Paging, Target};
+use super::drawn::{ClickTarget, Paging};
 use super::frame::PaneFrame;
 use super::keys::{KeyHint, clickable_keys, key_lines};
 use super::names::cut_middle;
 use super::prose::Prose;
 use super::theme::Theme;
-use crate::dashboard::kit::{Field, NameChoice};
+use crate::dashboard::kit::{NameChoice, TextField};
 use crate::present::plan_line::PlanLine;
 use crate::present::text;
 
@@ -39,7 +39,7 @@ const MAX_CURSOR_PAGE: usize = 10;
 
 /// Where a dialog is placed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum Anchor {
+pub(crate) enum DialogPlacement {
     /// In the middle; the panes are dimmed.
     #[default]
     Center,
@@ -69,7 +69,7 @@ pub(crate) struct Dialog {
     pub(crate) max_width: u16,
     /// The style of the border; the theme's key color if `None`.
     pub(crate) border: Option<Style>,
-    pub(crate) anchor: Anchor,
+    pub(crate) anchor: DialogPlacement,
 }
 
 impl Dialog {
@@ -80,15 +80,15 @@ impl Dialog {
     /// Returns the width of the text on `screen`, for bars and tables in the body.
     pub(crate) fn inner_width(&self, screen: Rect) -> u16 {
         match self.anchor {
-            Anchor::Bare => screen.width,
+            DialogPlacement::Bare => screen.width,
             _ => PaneFrame::inner_width(self.outer_width(screen)),
         }
     }
 
     fn outer_width(&self, screen: Rect) -> u16 {
         match self.anchor {
-            Anchor::Center => self.max_width.min(screen.width),
-            Anchor::Bottom | Anchor::Bare => screen.width,
+            DialogPlacement::Center => self.max_width.min(screen.width),
+            DialogPlacement::Bottom | DialogPlacement::Bare => screen.width,
         }
     }
 
@@ -105,8 +105,8 @@ impl Dialog {
         let screen = screen.intersection(buf.area);
         let width = self.inner_width(screen);
         let available = usize::from(match self.anchor {
-            Anchor::Center | Anchor::Bare => screen.height.saturating_sub(2),
-            Anchor::Bottom => (screen.height.saturating_mul(2) / 3).saturating_sub(2),
+            DialogPlacement::Center | DialogPlacement::Bare => screen.height.saturating_sub(2),
+            DialogPlacement::Bottom => (screen.height.saturating_mul(2) / 3).saturating_sub(2),
         });
         let foot = self.foot(width, available, theme);
         let body_height = available.saturating_sub(foot.len());
@@ -122,7 +122,7 @@ impl Dialog {
         let frame =
             PaneFrame::titled(&self.title).headline(self.badge.clone()).border(self.border.unwrap_or(theme.key));
         let inner = match self.anchor {
-            Anchor::Bare => area.inner(Margin::new(0, 1)),
+            DialogPlacement::Bare => area.inner(Margin::new(0, 1)),
             _ => frame.render(theme, area, buf),
         };
         let key_count = key_lines(&self.keys, width, theme).len();
@@ -144,7 +144,7 @@ impl Dialog {
     fn foot(&self, width: u16, available: usize, theme: &Theme) -> Vec<Line<'static>> {
         let parts = [self.pinned.lines(width), key_lines(&self.keys, width, theme)];
         let needed: usize = parts.iter().map(Vec::len).sum();
-        let is_spacious = self.anchor != Anchor::Bottom && needed + 2 <= available * 2 / 3;
+        let is_spacious = self.anchor != DialogPlacement::Bottom && needed + 2 <= available * 2 / 3;
         let mut lines = Vec::new();
         for part in parts.into_iter().filter(|part| !part.is_empty()) {
             if is_spacious && !(self.body.is_empty() && lines.is_empty()) {
@@ -198,22 +198,22 @@ impl Dialog {
 
     /// Checks whether the arrow keys move a cursor, and do not scroll.
     fn has_cursor(&self) -> bool {
-        self.anchor == Anchor::Bottom || self.keys.iter().any(|hint| hint.key == "↑↓")
+        self.anchor == DialogPlacement::Bottom || self.keys.iter().any(|hint| hint.key == "↑↓")
     }
 
     /// Clears the area of the dialog with a margin, and dims the panes around one in the middle.
     fn place(&self, height: u16, theme: &Theme, screen: Rect, buf: &mut Buffer) -> Rect {
         let height = height.min(screen.height);
         let y = match self.anchor {
-            Anchor::Center => {
+            DialogPlacement::Center => {
                 // Not every terminal can dim text, and dimmed gray is too dark to read.
                 let dimmed =
                     theme.dim.fg.map_or(Style::reset().add_modifier(Modifier::DIM), |gray| Style::reset().fg(gray));
                 buf.set_style(screen, dimmed);
                 screen.y + (screen.height - height).div_ceil(2)
             }
-            Anchor::Bottom => screen.bottom() - height,
-            Anchor::Bare => {
+            DialogPlacement::Bottom => screen.bottom() - height,
+            DialogPlacement::Bare => {
                 Clear.render(screen, buf);
                 screen.y
             }
@@ -240,14 +240,14 @@ impl Dialog {
         let (more, key) = if has_more { (" ↓ more ", KeyCode::PageDown) } else { (" ↑ more ", KeyCode::PageUp) };
         let border = area.inner(Margin::new(1, 0));
         if let Some(bottom) = border.rows().next_back() {
-            drawn::clickable(bottom, Target::Key(key));
+            drawn::clickable(bottom, ClickTarget::Key(key));
         }
         put_right(buf, border, (0, area.height.saturating_sub(1)), more, theme.key);
     }
 }
 
 /// Returns the value of a form field. With the focus it has a cursor, and a proposed value is highlighted as selected text.
-pub(crate) fn field_spans(field: &Field, has_focus: bool, theme: &Theme) -> Vec<Span<'static>> {
+pub(crate) fn field_spans(field: &TextField, has_focus: bool, theme: &Theme) -> Vec<Span<'static>> {
     let value = field.value();
     let cursor = Span::styled("▏", theme.key);
     if !has_focus {
@@ -270,7 +270,7 @@ pub(crate) fn add_choice(body: &mut Prose, choice: &NameChoice, indent: u16, the
     for (index, name) in choice.matches.iter().enumerate().skip(first).take(LISTED_NAMES) {
         let (_, style) = row_mark(index == choice.selected, theme);
         body.hanging(margin(), vec![Span::styled(cut_middle(name, room), style)]);
-        body.clickable(Target::row(index, choice.selected));
+        body.clickable(ClickTarget::row(index, choice.selected));
     }
     let more = choice.matches.len().saturating_sub(first + LISTED_NAMES);
     if more > 0 {

@@ -16,7 +16,7 @@ thread_local! {
 
 /// What a click does.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Target {
+pub(crate) enum ClickTarget {
     Key(KeyCode),
     Act(Action),
     /// Selects the row this far from the cursor, or opens the selected one.
@@ -27,7 +27,7 @@ pub(crate) enum Target {
     Column(usize, String),
 }
 
-impl Target {
+impl ClickTarget {
     pub(crate) fn row(index: usize, cursor: usize) -> Self {
         Self::Row(index.cast_signed() - cursor.cast_signed())
     }
@@ -61,7 +61,7 @@ pub(crate) struct Paging {
 
 #[derive(Debug, Default)]
 pub(crate) struct Drawn {
-    pub(crate) targets: Vec<(Rect, Target)>,
+    pub(crate) targets: Vec<(Rect, ClickTarget)>,
     pub(crate) table: Option<DrawnTable>,
     pub(crate) paging: Option<Paging>,
     /// Where the first name without the shared prefix is.
@@ -72,7 +72,7 @@ pub(crate) struct Drawn {
 
 impl Drawn {
     /// Returns the target that was drawn last at a cell.
-    pub(crate) fn target_at(&self, cell: Position) -> Option<Target> {
+    pub(crate) fn target_at(&self, cell: Position) -> Option<ClickTarget> {
         let found = self.targets.iter().rfind(|(area, _)| area.contains(cell));
         found.map(|(_, target)| target.clone())
     }
@@ -90,6 +90,6 @@ pub(crate) fn note(change: impl FnOnce(&mut Drawn)) {
     FRAME.with_borrow_mut(|drawn| drawn.as_mut().map(change));
 }
 
-pub(crate) fn clickable(area: Rect, target: Target) {
+pub(crate) fn clickable(area: Rect, target: ClickTarget) {
     note(|drawn| drawn.targets.push((area, target)));
 }

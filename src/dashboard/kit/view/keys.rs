@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
 use super::canvas::cells;
-use super::drawn::{Target, clickable};
+use super::drawn::{ClickTarget, clickable};
 use super::theme::Theme;
 
 const GAP: &str = "  ";
@@ -38,7 +38,7 @@ pub(crate) fn clickable_keys(line: &Line<'_>, area: Rect) {
         for name in names {
             if let Some(code) = key_code(name.trim()) {
                 let place = Rect::new(x, area.y, hint_end.saturating_sub(x), 1);
-                clickable(place.intersection(area), Target::Key(code));
+                clickable(place.intersection(area), ClickTarget::Key(code));
             }
             x = x.saturating_add(cells(name.chars().count()));
         }

@@ -8,7 +8,7 @@ use ratatui::widgets::{Paragraph, Widget as _};
 use unicode_width::UnicodeWidthChar as _;
 
 use super::canvas::cells;
-use super::drawn::{Target, clickable};
+use super::drawn::{ClickTarget, clickable};
 
 /// The width of the label column of [`Prose::labelled`], gap included.
 const LABEL_WIDTH: usize = 11;
@@ -17,16 +17,16 @@ const MIN_TEXT_WIDTH: usize = 16;
 
 /// One paragraph. Its wrapped lines are indented by the width of `prefix`.
 #[derive(Debug, Clone, Default)]
-struct Entry {
+struct ProseParagraph {
     prefix: Vec<Span<'static>>,
     body: Vec<Span<'static>>,
-    target: Option<Target>,
+    target: Option<ClickTarget>,
 }
 
 /// A list of paragraphs.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Prose {
-    entries: Vec<Entry>,
+    entries: Vec<ProseParagraph>,
 }
 
 impl Prose {
@@ -42,7 +42,7 @@ impl Prose {
 
     /// Adds a paragraph whose later lines start under its `body`.
     pub(crate) fn hanging(&mut self, prefix: Vec<Span<'static>>, body: Vec<Span<'static>>) -> &mut Self {
-        self.entries.push(Entry { prefix, body, target: None });
+        self.entries.push(ProseParagraph { prefix, body, target: None });
         self
     }
 
@@ -53,7 +53,7 @@ impl Prose {
     }
 
     /// Says what a click on the last paragraph does.
-    pub(crate) fn clickable(&mut self, target: Target) -> &mut Self {
+    pub(crate) fn clickable(&mut self, target: ClickTarget) -> &mut Self {
         if let Some(entry) = self.entries.last_mut() {
             entry.target = Some(target);
         }
@@ -119,7 +119,7 @@ impl Prose {
 
 type Glyph = (char, Style);
 
-impl Entry {
+impl ProseParagraph {
     fn wrap(&self, width: usize) -> Vec<Line<'static>> {
         let indent: usize = self.prefix.iter().map(Span::width).sum();
         let whole = self.prefix.iter().chain(&self.body);

@@ -1,25 +1,43 @@
-//! A table that formats only the rows on screen, sizes its columns to their content and drops optional ones that do not fit.
+//! A table that formats only the rows on screen, sizes its columns to their content and drops optional ones that do not
+//! fit.
+//!
+//! If the state does not sort the rows, the table orders them by what the cells show.
+
+use std::cmp::Ordering;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Alignment, Constraint, Flex, Rect};
 use ratatui::style::{Color, Modifier, Style};
 use ratatui::text::{Line, Span};
-use ratatui::widgets;
-use ratatui::widgets::{Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget as _, Table, Widget};
+use ratatui::widgets::{self, Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget as _, Table, Widget};
 
 use super::canvas::{cells, cut, put, width};
-use super::drawn::{DrawnTable, Target, clickable};
-use super::order::{Sort, SortColumn, SortOrder};
+use super::drawn::{self, ClickTarget, DrawnTable, Resort, clickable};
+use super::names;
 use super::theme::Theme;
-use super::{drawn, names, order};
+use crate::dashboard::kit::{cursor, natural};
+use crate::terms::Order;
 
 /// The spaces between two columns.
 const GAP: u16 = 2;
 /// A name column is shortened to this before an optional column is dropped.
 const MIN_NAME_WIDTH: u16 = 30;
 
+/// The direction in which a column is sorted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
+pub(crate) enum SortOrder {
+    Ascending,
+    Descending,
+}
+
+/// A column that can be sorted by: its index, and whether it holds quantities.
+type SortColumn = (usize, bool);
+
+/// The index of the column that a table is sorted by, and the direction.
+type Sort = (usize, SortOrder);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ColumnKind {
     Name,
     Text,
     Number,
@@ -34,7 +52,7 @@ enum Kind {
 #[derive(Debug, Clone)]
 pub(crate) struct Column {
     title: String,
-    kind: Kind,
+    kind: ColumnKind,
     /// Optional columns are dropped in descending order of this; 0 is never dropped.
     drop_order: u8,
     /// Whether the state orders the rows. If no column says so, the table sorts itself.
@@ -45,25 +63,25 @@ pub(crate) struct Column {
 impl Column {
     /// Returns a column of names or paths. Only these may be shortened, in the middle.
     pub(crate) fn name(title: impl Into<String>) -> Self {
-        Self::new(title.into(), Kind::Name)
+        Self::new(title.into(), ColumnKind::Name)
     }
 
     /// Returns a left-aligned column as wide as its content.
     pub(crate) fn text(title: impl Into<String>) -> Self {
-        Self::new(title.into(), Kind::Text)
+        Self::new(title.into(), ColumnKind::Text)
     }
 
     /// Returns a right-aligned column as wide as its content.
     pub(crate) fn number(title: impl Into<String>) -> Self {
-        Self::new(title.into(), Kind::Number)
+        Self::new(title.into(), ColumnKind::Number)
     }
 
     /// Returns a column that takes the remaining width, from `min` to `max`, for bars and maps.
     pub(crate) fn flexible(title: impl Into<String>, min: u16, max: u16) -> Self {
-        Self::new(title.into(), Kind::Flexible { min, max })
+        Self::new(title.into(), ColumnKind::Flexible { min, max })
     }
 
-    fn new(title: String, kind: Kind) -> Self {
+    fn new(title: String, kind: ColumnKind) -> Self {
         Self { title, kind, drop_order: 0, is_ordered: false, arrow: None }
     }
 
@@ -89,7 +107,7 @@ impl Column {
         let title = format!("{}{arrow}", self.title.trim());
         let len = self.title.chars().count();
         match self.kind {
-            Kind::Number => format!("{title:>len$}"),
+            ColumnKind::Number => format!("{title:>len$}"),
             _ => format!("{title:len$}"),
         }
     }
@@ -117,28 +135,30 @@ impl<'a> Cell<'a> {
         }
     }
 
-    fn line(&self, kind: Kind, width: u16, names: &[String]) -> Line<'static> {
+    fn line(&self, kind: ColumnKind, width: u16, names: &[String]) -> Line<'static> {
         let line = match (self, kind) {
             (Self::Drawn(draw), _) => Line::from(draw(width)),
-            (Self::Text(span), Kind::Name) => Line::styled(names::shorten(&span.content, width, names), span.style),
+            (Self::Text(span), ColumnKind::Name) => {
+                Line::styled(names::shorten(&span.content, width, names), span.style)
+            }
             (Self::Text(span), _) => Line::styled(cut(&span.content, width), span.style),
         };
         line.alignment(match kind {
-            Kind::Number => Alignment::Right,
+            ColumnKind::Number => Alignment::Right,
             _ => Alignment::Left,
         })
     }
 }
 
 /// One row: a cell for each column, dropped columns included.
-pub(crate) struct Row<'a> {
+pub(crate) struct TableRow<'a> {
     cells: Vec<Cell<'a>>,
     is_marked: bool,
     /// Text across all columns, in place of the cells.
     banner: Option<Span<'static>>,
 }
 
-impl<'a> Row<'a> {
+impl<'a> TableRow<'a> {
     pub(crate) fn new(cells: Vec<Cell<'a>>) -> Self {
         Self { cells, is_marked: false, banner: None }
     }
@@ -149,10 +169,10 @@ impl<'a> Row<'a> {
 
     /// Returns the texts in the columns of names. A table without one has its names in the first column.
     fn names(&self, columns: &[Column]) -> Vec<String> {
-        let has_names = columns.iter().any(|column| column.kind == Kind::Name);
+        let has_names = columns.iter().any(|column| column.kind == ColumnKind::Name);
         let cells = self.cells.iter().zip(columns).enumerate();
         let names = cells.filter_map(|(at, (cell, column))| match cell {
-            Cell::Text(span) if column.kind == Kind::Name || at == 0 && !has_names => {
+            Cell::Text(span) if column.kind == ColumnKind::Name || at == 0 && !has_names => {
                 Some(span.content.trim().to_owned())
             }
             _ => None,
@@ -161,10 +181,10 @@ impl<'a> Row<'a> {
     }
 
     /// Returns what a click on the row does.
-    fn target(&self, index: usize, cursor: Option<usize>, columns: &[Column]) -> Target {
+    fn target(&self, index: usize, cursor: Option<usize>, columns: &[Column]) -> ClickTarget {
         match cursor {
-            Some(cursor) => Target::row(index, cursor),
-            None => Target::Listed(index, self.names(columns).into_iter().next().unwrap_or_default()),
+            Some(cursor) => ClickTarget::row(index, cursor),
+            None => ClickTarget::Listed(index, self.names(columns).into_iter().next().unwrap_or_default()),
         }
     }
 
@@ -172,7 +192,7 @@ impl<'a> Row<'a> {
     fn abbreviate(&mut self, columns: &[Column]) -> bool {
         let mut has_changed = false;
         for (cell, column) in self.cells.iter_mut().zip(columns) {
-            if let (Cell::Text(name), Kind::Name) = (cell, column.kind)
+            if let (Cell::Text(name), ColumnKind::Name) = (cell, column.kind)
                 && let Some(short) = names::abbreviated(&name.content)
             {
                 name.content = short.into();
@@ -225,15 +245,15 @@ impl DataTable {
     }
 
     /// Applies the sort keys since the last frame, and returns the index of each row in its order. It is empty for the state's order.
-    fn sort<'a>(&mut self, content: &Rows<'_, impl Fn(usize) -> Row<'a>>, columns: &mut [Column]) -> Vec<usize> {
+    fn sort<'a>(&mut self, content: &Rows<'_, impl Fn(usize) -> TableRow<'a>>, columns: &mut [Column]) -> Vec<usize> {
         let sortable = columns.iter().enumerate().filter_map(|(index, column)| {
-            let is_shown = !column.title.is_empty() && !matches!(column.kind, Kind::Flexible { .. });
-            is_shown.then_some((index, column.kind == Kind::Number))
+            let is_shown = !column.title.is_empty() && !matches!(column.kind, ColumnKind::Flexible { .. });
+            is_shown.then_some((index, column.kind == ColumnKind::Number))
         });
         let sortable: Vec<SortColumn> = sortable.collect();
         drawn::note(|drawn| {
             for change in drawn.resorts.drain(..) {
-                self.sort = order::changed(self.sort, change, &sortable);
+                self.sort = changed_sort(self.sort, change, &sortable);
             }
         });
         let sorted = self.sort.and_then(|(index, order)| Some((index, order, columns.get_mut(index)?)));
@@ -246,13 +266,13 @@ impl DataTable {
             _ => String::new(),
         };
         let texts: Vec<String> = (0..content.len).map(text).collect();
-        order::sorted(&texts, column.kind == Kind::Number, direction)
+        sorted_indexes(&texts, column.kind == ColumnKind::Number, direction)
     }
 
     /// Draws the header and the rows around the cursor. The scrollbar is drawn on the frame, two cells right of `area`.
     pub(crate) fn render<'a>(
         &mut self,
-        content: &Rows<'_, impl Fn(usize) -> Row<'a>>,
+        content: &Rows<'_, impl Fn(usize) -> TableRow<'a>>,
         theme: &Theme,
         area: Rect,
         buf: &mut Buffer,
@@ -269,7 +289,7 @@ impl DataTable {
         self.scroll_to(content.len, place);
         let shown = self.offset..content.len.min(self.offset + usize::from(self.page));
         let shown = shown.map(index_at);
-        let mut rows: Vec<Row<'a>> = shown.clone().map(&content.row).collect();
+        let mut rows: Vec<TableRow<'a>> = shown.clone().map(&content.row).collect();
         for ((index, row), line) in shown.clone().zip(&mut rows).zip(area.rows().skip(header.into())) {
             clickable(line, row.target(index, content.cursor, columns));
             if row.abbreviate(columns) {
@@ -372,7 +392,7 @@ fn clickable_titles(columns: &[Column], widths: &[Option<u16>], header: Rect) {
     let mut x = header.x;
     for (index, (column, width)) in columns.iter().zip(widths).enumerate() {
         if let Some(width) = *width {
-            let target = Target::Column(index, column.title.trim().to_owned());
+            let target = ClickTarget::Column(index, column.title.trim().to_owned());
             clickable(Rect { x, width, ..header }.intersection(header), target);
             x = x.saturating_add(width).saturating_add(GAP);
         }
@@ -380,15 +400,15 @@ fn clickable_titles(columns: &[Column], widths: &[Option<u16>], header: Rect) {
 }
 
 /// Returns the width of each column, or `None` for a dropped one.
-fn fit(columns: &[Column], rows: &[Row<'_>], available: u16) -> Vec<Option<u16>> {
+fn fit(columns: &[Column], rows: &[TableRow<'_>], available: u16) -> Vec<Option<u16>> {
     let limits = |(index, column): (usize, &Column)| {
         let cells = rows.iter().filter_map(|row| row.cells.get(index));
         let title = width(&column.heading());
         let content = cells.map(Cell::width).fold(title, u16::max);
         Some(match column.kind {
-            Kind::Name => (content.min(MIN_NAME_WIDTH.max(title)), content),
-            Kind::Text | Kind::Number => (content, content),
-            Kind::Flexible { min, max } => (min.max(title), max.max(title)),
+            ColumnKind::Name => (content.min(MIN_NAME_WIDTH.max(title)), content),
+            ColumnKind::Text | ColumnKind::Number => (content, content),
+            ColumnKind::Flexible { min, max } => (min.max(title), max.max(title)),
         })
     };
     let mut limits: Vec<Option<(u16, u16)>> = columns.iter().enumerate().map(limits).collect();
@@ -408,7 +428,7 @@ fn fit(columns: &[Column], rows: &[Row<'_>], available: u16) -> Vec<Option<u16>>
     let mut spare = available.saturating_sub(needed(&limits));
     // Names give way or grow first, then the flexible columns share the rest.
     for (limit, column) in limits.iter_mut().zip(columns) {
-        if let (Some((width, max)), Kind::Name) = (limit, column.kind) {
+        if let (Some((width, max)), ColumnKind::Name) = (limit, column.kind) {
             let less = missing.min(width.saturating_sub(8));
             let more = spare.min(*max - *width);
             *width = *width - less + more;
@@ -425,10 +445,74 @@ fn fit(columns: &[Column], rows: &[Row<'_>], available: u16) -> Vec<Option<u16>>
     limits.into_iter().map(|limit| Some(limit?.0)).collect()
 }
 
+/// Returns the order after a change. Stepping past the last column returns to the pane's own order.
+fn changed_sort(sort: Option<Sort>, change: Resort, columns: &[SortColumn]) -> Option<Sort> {
+    let first_order = |&(index, is_quantity): &SortColumn| {
+        (index, if is_quantity { SortOrder::Descending } else { SortOrder::Ascending })
+    };
+    let reversed = |(index, order): Sort| match order {
+        SortOrder::Ascending => (index, SortOrder::Descending),
+        SortOrder::Descending => (index, SortOrder::Ascending),
+    };
+    match change {
+        Resort::Reverse => sort.map(reversed).or(columns.first().map(|column| (column.0, SortOrder::Descending))),
+        Resort::By(index) if sort.is_some_and(|sort| sort.0 == index) => sort.map(reversed),
+        Resort::By(index) => columns.iter().find(|column| column.0 == index).map(first_order).or(sort),
+        Resort::Beside(step) => {
+            let place = sort.and_then(|sort| columns.iter().position(|column| column.0 == sort.0));
+            columns.get(cursor::wrapped(place.unwrap_or(columns.len()), step, columns.len() + 1)).map(first_order)
+        }
+    }
+}
+
+/// Returns the indexes of `texts` in their order. Texts that are not quantities come last among quantities.
+fn sorted_indexes(texts: &[String], is_quantity: bool, order: SortOrder) -> Vec<usize> {
+    let key = |(index, text): (usize, &String)| (index, if is_quantity { magnitude(text) } else { None });
+    let mut rows: Vec<_> = texts.iter().enumerate().map(key).collect();
+    let text = |index: usize| texts.get(index).map_or("", |text| text.trim());
+    rows.order_by(|a, b| {
+        let ascending = match (a.1, b.1) {
+            (Some(a), Some(b)) => a.total_cmp(&b),
+            (None, None) => natural(text(a.0), text(b.0)),
+            (Some(_), None) => return Ordering::Less,
+            (None, Some(_)) => return Ordering::Greater,
+        };
+        match order {
+            SortOrder::Ascending => ascending,
+            SortOrder::Descending => ascending.reverse(),
+        }
+    });
+    rows.into_iter().map(|row| row.0).collect()
+}
+
+/// Returns a count, a size in bytes or a duration in seconds.
+fn magnitude(text: &str) -> Option<f64> {
+    let mut words = text.split_whitespace();
+    let number = words.next()?.trim_start_matches(['~', '−', '+', '>']).replace(',', "");
+    let digits = number.split(|c: char| !c.is_ascii_digit() && c != '.').next()?;
+    let unit = words.next().unwrap_or_default();
+    let size = ["KiB", "MiB", "GiB", "TiB", "PiB"].iter().zip(1..).find(|size_unit| *size_unit.0 == unit);
+    let factor = match (unit, size) {
+        (_, Some((_, power))) => 1024_f64.powi(power),
+        ("min", _) => 60.0,
+        ("h", _) => 3600.0,
+        ("d" | "day" | "days", _) => 86_400.0,
+        ("year" | "years", _) => 31_556_952.0,
+        _ => 1.0,
+    };
+    // A duration has up to two parts, as in "2 h 30 min".
+    let rest = match unit {
+        "d" | "h" | "min" => magnitude(&words.collect::<Vec<_>>().join(" ")),
+        _ => None,
+    };
+    Some(digits.parse::<f64>().ok()? * factor + rest.unwrap_or(0.0))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::dashboard::kit::view::canvas::to_text;
+    use crate::present::text;
 
     fn table(width: u16, cursor: Option<usize>) -> String {
         let columns = [
@@ -438,7 +522,7 @@ mod tests {
             Column::text("NOTE").optional(1),
         ];
         let row = |index: usize| {
-            Row::new(vec![
+            TableRow::new(vec![
                 Cell::text(format!("orders-{index}"), Style::new()),
                 Cell::text("12 KiB", Style::new()),
                 Cell::drawn(|width| vec![Span::raw("x".repeat(width.into()))]),
@@ -460,5 +544,15 @@ mod tests {
     #[test]
     fn the_cursor_is_scrolled_into_view() {
         assert!(table(40, Some(7)).contains("› orders-7"));
+    }
+
+    #[test]
+    fn sizes_durations_and_counts_are_ordered_by_their_value() {
+        for format in [text::bytes, text::duration, text::count] {
+            let values = [3, 5_000_000_000, 7800, 70_000, 2_000_000, 9000];
+            let mut texts = values.map(format).to_vec();
+            texts.insert(0, "-".to_owned());
+            assert_eq!(sorted_indexes(&texts, true, SortOrder::Descending), [2, 5, 4, 6, 3, 1, 0], "{texts:?}");
+        }
     }
 }

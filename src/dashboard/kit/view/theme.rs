@@ -3,10 +3,10 @@
 use ratatui::style::{Color, Modifier, Style};
 use serde::Deserialize;
 
-use crate::dashboard::state::notice::Level;
+use crate::check::verdict::Urgency;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::log::Severity;
 use crate::present::plan_line::Tone;
-use crate::present::urgency::Urgency;
 
 const DEFAULT: &str = include_str!("../../../../assets/themes/default.toml");
 const TERMINAL: &str = include_str!("../../../../assets/themes/terminal.toml");
@@ -170,11 +170,11 @@ impl Theme {
         }
     }
 
-    pub(crate) fn level(&self, level: Level) -> Style {
+    pub(crate) fn level(&self, level: NoticeLevel) -> Style {
         match level {
-            Level::Note => self.busy,
-            Level::Warn => self.warn,
-            Level::Error => self.danger,
+            NoticeLevel::Note => self.busy,
+            NoticeLevel::Warn => self.warn,
+            NoticeLevel::Error => self.danger,
         }
     }
 

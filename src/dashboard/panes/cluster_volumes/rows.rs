@@ -5,7 +5,7 @@ use crate::dashboard::action::PaneId;
 use crate::dashboard::kit::cursor::moved_row;
 use crate::dashboard::state::State;
 use crate::observe::cluster::BrokerVolume;
-use crate::present::volumes::state_word;
+use crate::present::volumes::state_label;
 
 /// Returns whether the table is on screen.
 pub(crate) fn is_in_front(state: &State) -> bool {
@@ -17,7 +17,7 @@ pub(crate) fn rows(state: &State) -> (Vec<&BrokerVolume>, usize) {
     let facts = state.shown().cluster.facts.iter().filter(|facts| !facts.is_partial);
     let passes = |volume: &&BrokerVolume| {
         let broker = format!("broker {}", volume.broker);
-        let texts = [broker.as_str(), volume.dir.as_str(), state_word(volume)];
+        let texts = [broker.as_str(), volume.dir.as_str(), state_label(volume)];
         state.view.volumes.filter.lets_pass(texts.into_iter())
     };
     let rows: Vec<_> = facts.flat_map(|facts| &facts.volumes).filter(passes).collect();

@@ -7,13 +7,15 @@ use ratatui::text::Span;
 
 use super::rows::rows;
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Row, Rows, Theme, stacked_bar};
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Rows, TableRow, Theme, stacked_bar,
+};
 use crate::dashboard::panes::volumes::view::parts::usage_style;
 use crate::dashboard::screen::keymap;
 use crate::dashboard::screen::keymap::{Binding, QUERY_BROKERS, act, binding};
 use crate::dashboard::screen::pane::Pane;
-use crate::dashboard::state::{State, Subject};
-use crate::observe::cluster::{BrokerVolume, DirState};
+use crate::dashboard::state::{ScreenSource, State};
+use crate::observe::cluster::{BrokerDirState, BrokerVolume};
 use crate::present::text;
 use crate::present::volumes::{CAVEAT, TITLES, cells};
 use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
@@ -54,7 +56,7 @@ impl Pane for ClusterVolumesPane {
             columns: &columns(),
             len: rows.len(),
             cursor: Some(cursor),
-            row: |at: usize| Row::new(rows.get(at).map_or_else(Vec::new, |volume| row(volume, theme))),
+            row: |at: usize| TableRow::new(rows.get(at).map_or_else(Vec::new, |volume| row(volume, theme))),
         };
         self.table.render(&rows, theme, table, buf);
     }
@@ -92,8 +94,8 @@ fn row<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
     let [broker, dir, state, size, free, used, kafka, replicas] = cells(volume);
     let plain = |text| Cell::text(text, theme.text);
     let state_style = match volume.state {
-        DirState::Online => theme.good,
-        DirState::Offline => theme.danger,
+        BrokerDirState::Online => theme.good,
+        BrokerDirState::Offline => theme.danger,
     };
     let bar = move |width| {
         let (Some(total), Some(free)) = (volume.total, volume.free) else {
@@ -132,7 +134,7 @@ fn status(state: &State, is_empty: bool, theme: &Theme) -> Prose {
             prose.text(format!("No broker answers: {cause}"), theme.warn);
             prose.text("Press r to try again, or v for the volumes of this host.", theme.text);
         }
-        (None, None) if state.setup.subject == Subject::Recording => {
+        (None, None) if state.setup.subject == ScreenSource::Recording => {
             prose.text("The log dirs of the other brokers were not recorded at this time.", theme.text);
         }
         (None, None) => {

@@ -17,7 +17,7 @@ use ratatui::text::Span;
 use super::ControllerPage;
 use crate::check::health::controller::{ControllerSample, MemberRole, MemberState, QuorumMember};
 use crate::dashboard::action::Action;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, cells};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Rows, TableRow, Theme, cells};
 use crate::dashboard::screen::keymap::Binding;
 use crate::dashboard::screen::pane::{Height, Pane, Summary};
 use crate::dashboard::state::State;
@@ -110,7 +110,7 @@ fn render_quorum(sample: &ControllerSample, theme: &Theme, area: Rect, buf: &mut
     ];
     let row = |index: usize| match shown.get(index) {
         Some(member) => member_row(member, sample, theme),
-        None => Row::banner(Span::styled(format!("Observers not shown: {}", count(hidden as u64)), theme.text)),
+        None => TableRow::banner(Span::styled(format!("Observers not shown: {}", count(hidden as u64)), theme.text)),
     };
     let len = shown.len() + usize::from(hidden > 0 && spare > 0);
     let heights = [Constraint::Length(cells(len + 1)), Constraint::Fill(1)];
@@ -122,7 +122,7 @@ fn render_quorum(sample: &ControllerSample, theme: &Theme, area: Rect, buf: &mut
     }
 }
 
-fn member_row<'a>(member: &QuorumMember, sample: &ControllerSample, theme: &Theme) -> Row<'a> {
+fn member_row<'a>(member: &QuorumMember, sample: &ControllerSample, theme: &Theme) -> TableRow<'a> {
     let state_style = match member.state {
         MemberState::InSync => theme.good,
         MemberState::CatchingUp => theme.busy,
@@ -133,7 +133,7 @@ fn member_row<'a>(member: &QuorumMember, sample: &ControllerSample, theme: &Them
     let node_style = if Some(member.id) == sample.node { theme.title } else { theme.text };
     let styles = [node_style, theme.text, state_style, theme.text, theme.text, theme.text];
     let texts = member_cells(member, sample.node).into_iter();
-    Row::new(texts.zip(styles).map(|(text, style)| Cell::text(text, style)).collect())
+    TableRow::new(texts.zip(styles).map(|(text, style)| Cell::text(text, style)).collect())
 }
 
 fn quorum_notes(sample: &ControllerSample, theme: &Theme) -> Prose {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::kit::{Filter, cursor};
 use crate::observe::server_log::entries::{LogEntries, LogEntry};
-use crate::observe::server_log::{Level, LineTime};
+use crate::observe::server_log::{LineTime, LogLevel};
 use crate::terms::Order;
 
 /// The log, or why it cannot be shown.
@@ -23,7 +23,7 @@ pub(crate) struct ShownLog {
 
 /// Which entries are listed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Scope {
+pub(crate) enum KafkaLogScope {
     /// The warnings and errors, with one row for all entries of a pattern.
     Problems,
     All,
@@ -49,7 +49,7 @@ pub(crate) struct KafkaLogView {
     pub(crate) held_read: Option<LogRead>,
     /// The first line on screen of the selected entry, while that is unfolded.
     pub(crate) unfolded: Option<usize>,
-    scope: Scope,
+    scope: KafkaLogScope,
     filter: Filter,
     rows: Vec<EntryRow>,
     /// Without a selected entry, the cursor follows the end of the log.
@@ -64,7 +64,7 @@ impl KafkaLogView {
             read: None,
             held_read: None,
             unfolded: None,
-            scope: Scope::Problems,
+            scope: KafkaLogScope::Problems,
             filter: Filter::default(),
             rows: Vec::new(),
             selected: None,
@@ -84,7 +84,7 @@ impl KafkaLogView {
         self.cursor
     }
 
-    pub(crate) fn scope(&self) -> Scope {
+    pub(crate) fn scope(&self) -> KafkaLogScope {
         self.scope
     }
 
@@ -109,7 +109,7 @@ impl KafkaLogView {
 
     /// Switches between the problems and all lines. The cursor stays on its entry, so the lines around it appear.
     pub(crate) fn toggle_scope(&mut self) {
-        self.scope = if self.scope == Scope::All { Scope::Problems } else { Scope::All };
+        self.scope = if self.scope == KafkaLogScope::All { KafkaLogScope::Problems } else { KafkaLogScope::All };
         self.unfolded = None;
         self.list_rows();
     }
@@ -171,13 +171,13 @@ impl KafkaLogView {
 }
 
 /// Returns the rows in the order of their entries.
-fn rows_of(log: &LogEntries, scope: Scope, filter: &Filter) -> Vec<EntryRow> {
+fn rows_of(log: &LogEntries, scope: KafkaLogScope, filter: &Filter) -> Vec<EntryRow> {
     let passes = |entry: &&Arc<LogEntry>| {
         let lines = [&entry.message, &entry.logger].into_iter().chain(&entry.folded).map(String::as_str);
-        filter.lets_pass(lines.chain(entry.level.map(Level::name)))
+        filter.lets_pass(lines.chain(entry.level.map(LogLevel::name)))
     };
     let single = |entry: &Arc<LogEntry>| EntryRow { entry: Arc::clone(entry), count: 1, since: entry.time };
-    if scope == Scope::All {
+    if scope == KafkaLogScope::All {
         return log.all.iter().filter(passes).map(single).collect();
     }
     let problems = log.all.iter().filter(|entry| entry.is_problem() || Some(entry.id) == log.cause);

@@ -18,13 +18,13 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-use super::state::{EntryRow, KafkaLogView, Scope, ShownLog};
+use super::state::{EntryRow, KafkaLogScope, KafkaLogView, ShownLog};
 use super::update::SCOPE_KEY;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::canvas::put;
 use crate::dashboard::kit::view::names::cut_middle;
 use crate::dashboard::kit::view::{
-    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Row, Rows, Theme, cells, with_keys,
+    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Rows, TableRow, Theme, cells, with_keys,
 };
 use crate::dashboard::panes::recovery::view::notes::Viewport;
 use crate::dashboard::panes::replicas::view::notes::split_frames;
@@ -32,7 +32,7 @@ use crate::dashboard::screen::keymap::{self, Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::observe::server_log::entries::{LogEntry, stack_frame};
-use crate::observe::server_log::{Level, LineTime};
+use crate::observe::server_log::{LineTime, LogLevel};
 use crate::present::text::{count, plural};
 use crate::terms::rights;
 
@@ -104,7 +104,7 @@ impl Pane for KafkaLogPane {
         let Some(page) = state.view.kafka_log.as_ref().filter(|page| page.log().is_some()) else {
             return vec![KeyHint::new("Esc", "Back")];
         };
-        let scope = KeyHint::new("v", if page.scope() == Scope::All { "Warnings" } else { "All lines" });
+        let scope = KeyHint::new("v", if page.scope() == KafkaLogScope::All { "Warnings" } else { "All lines" });
         if page.unfolded.is_some() {
             return vec![KeyHint::new("Esc", "Fold"), KeyHint::new("↑↓", "Scroll"), scope];
         }
@@ -120,21 +120,21 @@ impl KafkaLogPane {
         let rows = page.rows();
         let newest_day = log.entries.all.iter().rev().find_map(|entry| entry.time).map(day);
         let has_dates = rows.iter().find_map(|row| row.entry.time).map(day) != newest_day;
-        let has_counts = page.scope() == Scope::Problems;
+        let has_counts = page.scope() == KafkaLogScope::Problems;
         let mut columns = vec![Column::text("TIME").sorted(None), Column::text("LEVEL")];
         columns.extend(has_counts.then(|| Column::number("COUNT")));
         columns.push(Column::flexible("  MESSAGE", 12, u16::MAX));
         let row = |index: usize| {
             let Some(EntryRow { entry, count: repeats, .. }) = rows.get(index) else {
-                return Row::new(Vec::new());
+                return TableRow::new(Vec::new());
             };
             let time = entry.time.map_or_default(|time| time.to_string());
             let time = time.get(if has_dates { 5..19 } else { 11..19 }).unwrap_or_default();
-            let level = entry.level.map_or_default(Level::name);
+            let level = entry.level.map_or_default(LogLevel::name);
             let mut cells = vec![Cell::text(time, theme.text), Cell::text(level, level_style(entry, theme))];
             cells.extend(has_counts.then(|| Cell::text(count(*repeats), theme.text)));
             cells.push(Cell::text(row_text(entry), theme.text));
-            Row::new(cells).marked(Some(entry.id) == log.entries.cause)
+            TableRow::new(cells).marked(Some(entry.id) == log.entries.cause)
         };
         let content = Rows { columns: &columns, len: rows.len(), cursor: Some(page.cursor()), row };
         self.table.render(&content, theme, area, buf);
@@ -205,9 +205,9 @@ fn row_text(entry: &LogEntry) -> String {
 
 fn level_style(entry: &LogEntry, theme: &Theme) -> Style {
     match entry.level {
-        Some(Level::Error | Level::Fatal) => theme.danger,
-        Some(Level::Warn) => theme.warn,
-        Some(Level::Trace | Level::Debug | Level::Info) | None => theme.text,
+        Some(LogLevel::Error | LogLevel::Fatal) => theme.danger,
+        Some(LogLevel::Warn) => theme.warn,
+        Some(LogLevel::Trace | LogLevel::Debug | LogLevel::Info) | None => theme.text,
     }
 }
 
@@ -215,10 +215,10 @@ fn day(time: LineTime) -> i64 {
     time.0.div_euclid(DAY_MS)
 }
 
-fn scope_text(scope: Scope) -> &'static str {
+fn scope_text(scope: KafkaLogScope) -> &'static str {
     match scope {
-        Scope::Problems => "warnings and errors",
-        Scope::All => "all lines",
+        KafkaLogScope::Problems => "warnings and errors",
+        KafkaLogScope::All => "all lines",
     }
 }
 
@@ -237,7 +237,7 @@ fn empty_text(page: &KafkaLogView, log: &ShownLog, theme: &Theme) -> Prose {
         format!("The journal has no lines of this unit that this user may read. {}", rights::access_advice())
     } else if all.is_empty() {
         "The log is empty.".to_owned()
-    } else if page.filter().is_active() && page.scope() == Scope::All {
+    } else if page.filter().is_active() && page.scope() == KafkaLogScope::All {
         "No line matches the filter. Press Esc to clear it.".to_owned()
     } else if page.filter().is_active() {
         format!("No warning or error matches the filter. {show_all}")

@@ -1,6 +1,5 @@
 //! Pane 6: the flows of MirrorMaker 2.
 
-pub(crate) mod columns;
 pub(crate) mod state;
 mod text;
 pub(crate) mod update;

@@ -1,12 +1,11 @@
-//! The view of the Mirror pane: its page, the order of its rows and its cursor.
+//! The state of the Mirror pane: its page, its columns, the order of its rows and its cursor.
 
 use std::cmp::Ordering;
 
-use super::columns::{MirrorColumn, MirrorPage, title};
-
-use crate::dashboard::kit::{Direction, Filter, cursor, sort_beside};
-use crate::mirror::{FlowName, FlowState};
-use crate::present::mirror::{FlowFigures, MirrorFlow, MirrorRead, MirrorState};
+use crate::dashboard::kit::{Direction, Filter, column_named, cursor, natural, sort_beside};
+use crate::mirror::{FailoverPosition, FlowName, FlowState, Lint, PartitionLag};
+use crate::present::explain;
+use crate::present::mirror::{FailoverLoss, FlowFigures, MirrorFlow, MirrorRead, MirrorState};
 use crate::terms::Order;
 
 /// The identity of a row.
@@ -21,6 +20,157 @@ pub(crate) enum MirrorRow {
     Group(String, String, i32),
 }
 
+/// A column of one of the tables.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+pub enum MirrorColumn {
+    #[default]
+    Flow,
+    /// Whether the flow runs.
+    State,
+    /// The number of topics that are copied.
+    Topics,
+    /// The records that are not copied, and so are lost in a failover.
+    Behind,
+    /// The age of the newest offset sync.
+    LastSync,
+    /// The age of the newest checkpoint.
+    Checkpoint,
+    /// The age of the newest heartbeat that reached the target.
+    Heartbeat,
+    /// The worst state of a task.
+    Tasks,
+    /// The partition on the source.
+    Partition,
+    /// The last offset of the source that is copied.
+    CopiedTo,
+    /// The log end offset of the source.
+    SourceEnd,
+    /// The time until retention deletes a record that is not copied.
+    Headroom,
+    /// The age of the newest copied record.
+    NewestCopied,
+    Group,
+    /// The partition on the target.
+    OnTarget,
+    /// The group's commit on the source.
+    Commit,
+    /// The offset at which the group resumes on the target.
+    Position,
+    /// The number of records that the group reads again.
+    Again,
+    /// What is unusual about the position.
+    Note,
+}
+
+impl MirrorColumn {
+    /// The columns of flows.
+    pub(crate) const FLOWS: [Self; 8] = [
+        Self::Flow,
+        Self::State,
+        Self::Behind,
+        Self::LastSync,
+        Self::Checkpoint,
+        Self::Heartbeat,
+        Self::Tasks,
+        Self::Topics,
+    ];
+    /// The columns of partitions.
+    pub const PARTITIONS: [Self; 6] =
+        [Self::Partition, Self::Behind, Self::CopiedTo, Self::SourceEnd, Self::Headroom, Self::NewestCopied];
+    /// The columns that only groups have.
+    pub(crate) const GROUPS: [Self; 6] =
+        [Self::Group, Self::OnTarget, Self::Commit, Self::Position, Self::Again, Self::Note];
+    /// All columns of groups.
+    pub(crate) const GROUPS_WITH_LOSS: [Self; 7] =
+        [Self::Group, Self::OnTarget, Self::Commit, Self::Position, Self::Again, Self::Behind, Self::Note];
+
+    pub(crate) fn title(self) -> &'static str {
+        match self {
+            Self::Flow => "FLOW",
+            Self::State => "STATE",
+            Self::Topics => "TOPICS",
+            Self::Behind => "LOST",
+            Self::LastSync => "LAST SYNC",
+            Self::Checkpoint => "CHECKPOINT",
+            Self::Heartbeat => "HEARTBEAT",
+            Self::Tasks => "TASKS",
+            Self::Partition => "PARTITION",
+            Self::CopiedTo => "COPIED TO",
+            Self::SourceEnd => "SOURCE END",
+            Self::Headroom => "DELETED IN",
+            Self::NewestCopied => "NEWEST COPY",
+            Self::Group => "GROUP",
+            Self::OnTarget => "ON TARGET",
+            Self::Commit => "COMMIT",
+            Self::Position => "RESUME AT",
+            Self::Again => "REPLAYED",
+            Self::Note => "NOTE",
+        }
+    }
+
+    /// Returns whether the column sorts in descending order by default, so that problems come first.
+    pub(crate) fn descends(self) -> bool {
+        matches!(self, Self::Topics | Self::Behind | Self::Again | Self::Note)
+    }
+
+    /// Returns the column of `page` whose name starts with `name`, ignoring case. The first page also lists groups.
+    pub fn parse(page: &MirrorPage, name: &str) -> Option<Self> {
+        let groups = if *page == MirrorPage::Flows { Self::GROUPS.as_slice() } else { &[] };
+        let columns = page.columns().iter().chain(groups).copied();
+        column_named(columns, name, Self::command_name)
+    }
+
+    /// Returns the name of the column as it is typed.
+    pub(crate) fn command_name(self) -> String {
+        self.title().to_ascii_lowercase().replace(' ', "-")
+    }
+
+    fn compare_flows(self, a: &MirrorFlow, b: &MirrorFlow) -> Ordering {
+        let task = |flow: &MirrorFlow| flow.status.task_state().map(|task| task.state.clone());
+        match self {
+            Self::State => a.state.cmp(&b.state),
+            Self::Topics => b.status.copied_topics().cmp(&a.status.copied_topics()),
+            Self::Behind => b.status.behind().cmp(&a.status.behind()),
+            Self::LastSync => a.status.last_sync.cmp(&b.status.last_sync),
+            Self::Checkpoint => a.status.last_checkpoint.cmp(&b.status.last_checkpoint),
+            Self::Heartbeat => a.status.heartbeat.cmp(&b.status.heartbeat),
+            Self::Tasks => task(a).cmp(&task(b)),
+            _ => natural(&a.name.to_string(), &b.name.to_string()),
+        }
+    }
+
+    fn compare_partitions(self, a: &PartitionLag, b: &PartitionLag) -> Ordering {
+        let end = |lag: &PartitionLag| lag.source.map(|(_, end)| end);
+        let safety = |lag: &PartitionLag| {
+            let is_intact = lag.headroom.is_none_or(|offsets| offsets >= 0);
+            let deadline = lag.retention.first().map_or(i64::MAX, |(at, _)| at.0);
+            (is_intact, deadline, lag.behind == Some(0))
+        };
+        match self {
+            Self::Behind => FailoverLoss::of_partition(b).rank().cmp(&FailoverLoss::of_partition(a).rank()),
+            Self::CopiedTo => a.copied.cmp(&b.copied),
+            Self::SourceEnd => end(a).cmp(&end(b)),
+            Self::Headroom => safety(a).cmp(&safety(b)),
+            Self::NewestCopied => a.newest_copied.cmp(&b.newest_copied),
+            _ => natural(&a.topic, &b.topic).then(a.partition.cmp(&b.partition)),
+        }
+    }
+
+    /// Compares two groups by any column but the loss, which a position does not hold.
+    fn compare_groups(self, a: &FailoverPosition, b: &FailoverPosition) -> Ordering {
+        let replayed = |position: &FailoverPosition| position.read_again.unwrap_or(u64::MAX);
+        let oddity = |position: &FailoverPosition| (position.position.is_none(), position.notes.len());
+        match self {
+            Self::OnTarget => natural(&a.remote_topic, &b.remote_topic).then(a.partition.cmp(&b.partition)),
+            Self::Commit => a.upstream.cmp(&b.upstream),
+            Self::Position => a.position.cmp(&b.position),
+            Self::Again => replayed(b).cmp(&replayed(a)),
+            Self::Note => oddity(b).cmp(&oddity(a)),
+            _ => natural(&a.group, &b.group),
+        }
+    }
+}
+
 /// The order of a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MirrorSort {
@@ -32,29 +182,20 @@ pub struct MirrorSort {
 
 /// A row by its indexes in the [`MirrorState`]. Where there are two, the first is that of the flow.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Item {
+pub(crate) enum MirrorItem {
     Flow(usize),
     Partition(usize, usize),
     Group(usize, usize),
     Lint(usize),
 }
 
-/// One of the tables, in the order in which the cursor passes through them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Section {
-    Flows,
-    Partitions,
-    Groups,
-    Findings,
-}
-
-impl Item {
-    pub(crate) fn section(self) -> Section {
+impl MirrorItem {
+    pub(crate) fn section(self) -> MirrorSection {
         match self {
-            Self::Flow(_) => Section::Flows,
-            Self::Partition(..) => Section::Partitions,
-            Self::Group(..) => Section::Groups,
-            Self::Lint(_) => Section::Findings,
+            Self::Flow(_) => MirrorSection::Flows,
+            Self::Partition(..) => MirrorSection::Partitions,
+            Self::Group(..) => MirrorSection::Groups,
+            Self::Lint(_) => MirrorSection::Findings,
         }
     }
 
@@ -110,7 +251,16 @@ impl Item {
     }
 }
 
-impl Section {
+/// One of the tables, in the order in which the cursor passes through them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum MirrorSection {
+    Flows,
+    Partitions,
+    Groups,
+    Findings,
+}
+
+impl MirrorSection {
     /// Returns the columns that the table can be sorted by.
     pub(crate) fn columns(self) -> &'static [MirrorColumn] {
         match self {
@@ -129,12 +279,24 @@ impl Section {
     }
 }
 
+/// What the Mirror pane shows.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub enum MirrorPage {
+    /// The flows, the consumer groups of all flows, and the findings.
+    #[default]
+    Flows,
+    /// The partitions of a flow.
+    Partitions(FlowName),
+    /// The groups of a flow that read this topic of the source, or all its groups.
+    Groups(FlowName, Option<String>),
+}
+
 impl MirrorPage {
-    fn section(&self) -> Section {
+    fn section(&self) -> MirrorSection {
         match self {
-            Self::Flows => Section::Flows,
-            Self::Partitions(_) => Section::Partitions,
-            Self::Groups(..) => Section::Groups,
+            Self::Flows => MirrorSection::Flows,
+            Self::Partitions(_) => MirrorSection::Partitions,
+            Self::Groups(..) => MirrorSection::Groups,
         }
     }
 
@@ -152,25 +314,25 @@ impl MirrorPage {
     }
 
     /// Returns the rows of the page before the filter.
-    fn items(&self, world: &MirrorState) -> Vec<Item> {
+    fn items(&self, world: &MirrorState) -> Vec<MirrorItem> {
         let flows = world.flows.iter().enumerate();
         let open = flows.clone().find(|(_, flow)| Some(&flow.name) == self.flow());
         match (self, open) {
             (Self::Flows, _) => {
                 let active = flows.filter(|(_, flow)| flow.state == FlowState::Active);
-                let groups =
-                    active.flat_map(|(of, flow)| (0..flow.positions.len()).map(move |index| Item::Group(of, index)));
-                let lints = (0..world.lints.len()).map(Item::Lint);
-                (0..world.flows.len()).map(Item::Flow).chain(lints).chain(groups).collect()
+                let groups = active
+                    .flat_map(|(of, flow)| (0..flow.positions.len()).map(move |index| MirrorItem::Group(of, index)));
+                let lints = (0..world.lints.len()).map(MirrorItem::Lint);
+                (0..world.flows.len()).map(MirrorItem::Flow).chain(lints).chain(groups).collect()
             }
             (Self::Partitions(_), Some((of, flow))) => {
                 let indexes = 0..flow.status.partitions.len();
-                indexes.map(|index| Item::Partition(of, index)).collect()
+                indexes.map(|index| MirrorItem::Partition(of, index)).collect()
             }
             (Self::Groups(_, topic), Some((of, flow))) => {
                 let all = flow.positions.iter().enumerate();
                 let shown = all.filter(|(_, position)| topic.as_ref().is_none_or(|name| position.topic == *name));
-                shown.map(|(index, _)| Item::Group(of, index)).collect()
+                shown.map(|(index, _)| MirrorItem::Group(of, index)).collect()
             }
             (_, None) => Vec::new(),
         }
@@ -193,7 +355,7 @@ pub struct MirrorView {
     /// The flow of the selected row. Two flows may have a group and a partition of the same names.
     selected_flow: Option<FlowName>,
     /// The shown rows, table by table.
-    items: Vec<Item>,
+    items: Vec<MirrorItem>,
     /// The cursor's place in `items`.
     place: usize,
     figures: Vec<FlowFigures>,
@@ -212,7 +374,7 @@ impl MirrorView {
         self.selected.as_ref()
     }
 
-    pub(crate) fn selected_item(&self) -> Option<Item> {
+    pub(crate) fn selected_item(&self) -> Option<MirrorItem> {
         self.items.get(self.place).copied()
     }
 
@@ -227,7 +389,7 @@ impl MirrorView {
     }
 
     /// Returns the rows of one table, and the cursor's place if it is in that table.
-    pub(crate) fn rows(&self, section: Section) -> (&[Item], Option<usize>) {
+    pub(crate) fn rows(&self, section: MirrorSection) -> (&[MirrorItem], Option<usize>) {
         let start = self.items.partition_point(|item| item.section() < section);
         let end = self.items.partition_point(|item| item.section() <= section);
         let cursor = (start..end).contains(&self.place).then(|| self.place - start);
@@ -235,7 +397,7 @@ impl MirrorView {
     }
 
     /// Returns the table that has the cursor.
-    pub(crate) fn section(&self) -> Section {
+    pub(crate) fn section(&self) -> MirrorSection {
         if self.page == MirrorPage::Flows
             && let Some(item) = self.selected_item()
         {
@@ -250,12 +412,12 @@ impl MirrorView {
     }
 
     /// Returns the order of a table. By default, the partitions and groups that lose the most come first.
-    pub(crate) fn sort_of(&self, section: Section) -> MirrorSort {
+    pub(crate) fn sort_of(&self, section: MirrorSection) -> MirrorSort {
         let chosen = self.sorts.get(section.sort_slot()).copied().flatten();
         chosen.unwrap_or(MirrorSort {
             column: match section {
-                Section::Flows | Section::Findings => MirrorColumn::Flow,
-                Section::Partitions | Section::Groups => MirrorColumn::Behind,
+                MirrorSection::Flows | MirrorSection::Findings => MirrorColumn::Flow,
+                MirrorSection::Partitions | MirrorSection::Groups => MirrorColumn::Behind,
             },
             direction: Direction::Natural,
         })
@@ -263,7 +425,7 @@ impl MirrorView {
 
     /// Sorts the table that has the column. A column that the page lacks changes nothing.
     pub fn sort_by(&mut self, sort: MirrorSort) {
-        let groups = (self.page == MirrorPage::Flows).then_some(Section::Groups);
+        let groups = (self.page == MirrorPage::Flows).then_some(MirrorSection::Groups);
         let mut sections = [self.section(), self.page.section()].into_iter().chain(groups);
         if let Some(section) = sections.find(|section| section.columns().contains(&sort.column))
             && let Some(chosen) = self.sorts.get_mut(section.sort_slot())
@@ -304,7 +466,7 @@ impl MirrorView {
         }
         shown.order_by(|a, b| self.compare(world, *a, *b).then(a.cmp(b)));
         self.items = shown;
-        let is_selected = |item: &Item| {
+        let is_selected = |item: &MirrorItem| {
             item.flow(world).map(|flow| &flow.name) == self.selected_flow.as_ref() && item.row(world) == self.selected
         };
         let found = self.selected.as_ref().and_then(|_| self.items.iter().position(is_selected));
@@ -312,25 +474,25 @@ impl MirrorView {
     }
 
     /// Compares two rows of one table. Findings keep their order, which is worst first.
-    fn compare(&self, world: &MirrorState, a: Item, b: Item) -> Ordering {
+    fn compare(&self, world: &MirrorState, a: MirrorItem, b: MirrorItem) -> Ordering {
         let MirrorSort { column, direction } = self.sort_of(a.section());
         let loss = |of: usize, index: usize| Some(self.figures.get(of)?.groups.get(index)?.rank());
         let order = || {
             let flow_a = a.flow(world)?;
             let flow_b = b.flow(world)?;
             Some(match (a, b) {
-                (Item::Flow(_), Item::Flow(_)) => column.compare_flows(flow_a, flow_b),
-                (Item::Partition(_, i), Item::Partition(_, j)) => {
+                (MirrorItem::Flow(_), MirrorItem::Flow(_)) => column.compare_flows(flow_a, flow_b),
+                (MirrorItem::Partition(_, i), MirrorItem::Partition(_, j)) => {
                     let lags = &flow_a.status.partitions;
                     column.compare_partitions(lags.get(i)?, lags.get(j)?)
                 }
-                (Item::Group(of_a, i), Item::Group(of_b, j)) if column == MirrorColumn::Behind => {
+                (MirrorItem::Group(of_a, i), MirrorItem::Group(of_b, j)) if column == MirrorColumn::Behind => {
                     let a = flow_a.positions.get(i)?;
                     let b = flow_b.positions.get(j)?;
                     let by_name = || MirrorColumn::Group.compare_groups(a, b);
                     loss(of_b, j).cmp(&loss(of_a, i)).then_with(by_name)
                 }
-                (Item::Group(_, i), Item::Group(_, j)) => {
+                (MirrorItem::Group(_, i), MirrorItem::Group(_, j)) => {
                     column.compare_groups(flow_a.positions.get(i)?, flow_b.positions.get(j)?)
                 }
                 _ => return None,
@@ -353,7 +515,7 @@ impl MirrorView {
 
     /// Moves the cursor to the first finding, or from the findings back to the top.
     pub(crate) fn toggle_findings(&mut self, world: &MirrorState) {
-        let first = self.items.partition_point(|item| item.section() < Section::Findings);
+        let first = self.items.partition_point(|item| item.section() < MirrorSection::Findings);
         let has_target = self.place < first && first < self.items.len();
         self.select(world, if has_target { first } else { 0 });
     }
@@ -425,4 +587,11 @@ impl MirrorView {
         (self.page, self.selected, self.place) = (page, selected, 0);
         self.touch();
     }
+}
+
+/// Returns a finding in a few words.
+pub(crate) fn title(lint: &Lint) -> String {
+    let mut entries = explain::entries().map(|(_, entry)| entry);
+    let entry = entries.find(|entry| entry.code == lint.code);
+    entry.map_or_else(|| lint.text.clone(), |entry| entry.title.clone())
 }

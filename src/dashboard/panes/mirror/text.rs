@@ -1,15 +1,14 @@
 //! The labels and sentences of the Mirror pane.
 
-use super::columns::MirrorPage;
-use super::state::{Item, MirrorView};
-use crate::dashboard::panes::replicas::text::{Note, Tone};
+use super::state::{MirrorItem, MirrorPage, MirrorView};
+use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
 use crate::dashboard::state::State;
 use crate::mirror::{FailoverPosition, FlowState, Lint, LintSeverity};
-use crate::present::mirror::summary::version_text;
-use crate::present::mirror::text::{partition, position};
-use crate::present::mirror::{FlowFigures, Loss, MirrorFlow, MirrorState};
+use crate::present::mirror::{
+    FailoverLoss, FlowFigures, MirrorFlow, MirrorState, partition_text, position_text, version_text,
+};
 use crate::present::text::{age, count, offset, plural, recent_age, sentence};
-use crate::terms::command_line::Word;
+use crate::terms::command_line::CommandWord;
 use crate::terms::{CommandLine, Offset, Placeholder};
 
 pub(crate) const UNKNOWN: &str = "unknown";
@@ -18,38 +17,38 @@ pub(crate) fn offset_label(known: Option<Offset>) -> String {
     known.map_or_else(|| UNKNOWN.to_owned(), offset)
 }
 
-pub(crate) fn loss_label(loss: Loss) -> Note {
+pub(crate) fn loss_label(loss: FailoverLoss) -> TonedText {
     match loss {
-        Loss::Exactly(0) => Tone::Good.note("0"),
-        Loss::Exactly(records) => Tone::Danger.note(count(records)),
-        Loss::AtLeast(records) => Tone::Danger.note(format!("{}+", count(records))),
-        Loss::Unknown => Tone::Warn.note(UNKNOWN),
+        FailoverLoss::Exactly(0) => TextTone::Good.note("0"),
+        FailoverLoss::Exactly(records) => TextTone::Danger.note(count(records)),
+        FailoverLoss::AtLeast(records) => TextTone::Danger.note(format!("{}+", count(records))),
+        FailoverLoss::Unknown => TextTone::Warn.note(UNKNOWN),
     }
 }
 
-pub(crate) fn severity_label(lint: &Lint) -> Note {
+pub(crate) fn severity_label(lint: &Lint) -> TonedText {
     match lint.severity() {
-        LintSeverity::Error => Tone::Danger.note("error"),
-        LintSeverity::Warning => Tone::Warn.note("warning"),
-        LintSeverity::Info => Tone::Plain.note("note"),
+        LintSeverity::Error => TextTone::Danger.note("error"),
+        LintSeverity::Warning => TextTone::Warn.note("warning"),
+        LintSeverity::Info => TextTone::Plain.note("note"),
     }
 }
 
 /// Returns what a failover of `flow` loses, without a final period.
-fn loss_phrase(flow: &MirrorFlow, loss: Loss) -> Note {
+fn loss_phrase(flow: &MirrorFlow, loss: FailoverLoss) -> TonedText {
     let records = |number| plural(number, "record", "records");
     let amount = match loss {
-        Loss::Exactly(0) => "no records".to_owned(),
-        Loss::Exactly(number) => records(number),
-        Loss::AtLeast(number) => format!("at least {}", records(number)),
-        Loss::Unknown => "an unknown number of records".to_owned(),
+        FailoverLoss::Exactly(0) => "no records".to_owned(),
+        FailoverLoss::Exactly(number) => records(number),
+        FailoverLoss::AtLeast(number) => format!("at least {}", records(number)),
+        FailoverLoss::Unknown => "an unknown number of records".to_owned(),
     };
     let target = &flow.name.target;
     loss_label(loss).tone.note(format!("failover to {target} loses {amount}"))
 }
 
 /// Returns the loss of the open flow, or else of the flow that loses the most.
-pub(crate) fn headline(world: &MirrorState, view: &MirrorView) -> Option<Note> {
+pub(crate) fn headline(world: &MirrorState, view: &MirrorView) -> Option<TonedText> {
     let open = view.page.flow();
     let flows = world.flows.iter().zip(view.figures());
     let active =
@@ -68,7 +67,7 @@ pub(crate) fn freshness(state: &State, world: &MirrorState) -> String {
 }
 
 /// Describes a flow. `stalled` is the age of its last heartbeat, if it has stalled.
-fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>) -> Vec<Note> {
+fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>) -> Vec<TonedText> {
     let name = &flow.name;
     let mut notes = Vec::new();
     if flow.state == FlowState::Active {
@@ -87,28 +86,28 @@ fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>)
         };
         notes.push(loss.tone.note(text));
         if figures.loss.rank().0 > 0 {
-            notes.push(Tone::Next.note(format!(
+            notes.push(TextTone::Next.note(format!(
                 "These records exist only on {source}, so keep its disks. Press f to see where each consumer group resumes."
             )));
         }
-        if !matches!(figures.loss, Loss::Exactly(_)) {
-            notes.push(Tone::Next.note(format!(
+        if !matches!(figures.loss, FailoverLoss::Exactly(_)) {
+            notes.push(TextTone::Next.note(format!(
                     "Some partitions could not be counted. Name both clusters: {}",
                     CommandLine::mirror()
-                        .cluster(Word::pair(&name.source, Placeholder::Dir))
-                        .cluster(Word::pair(&name.target, Placeholder::Address))
+                        .cluster(CommandWord::pair(&name.source, Placeholder::Dir))
+                        .cluster(CommandWord::pair(&name.target, Placeholder::Address))
                 )));
         }
     }
     if flow.state != FlowState::Active {
-        notes.push(Tone::Plain.note(format!("The flow {}.", flow.state_text())));
+        notes.push(TextTone::Plain.note(format!("The flow {}.", flow.state_text())));
     }
     let failure = flow.status.task_state().and_then(|task| task.cause.as_ref());
-    notes.extend(failure.map(|cause| Tone::Danger.note(format!("A task failed: {cause}"))));
+    notes.extend(failure.map(|cause| TextTone::Danger.note(format!("A task failed: {cause}"))));
     notes
 }
 
-fn group_notes(failover: &FailoverPosition, loss: Loss) -> Vec<Note> {
+fn group_notes(failover: &FailoverPosition, loss: FailoverLoss) -> Vec<TonedText> {
     let records = |number| plural(number, "record", "records");
     let replayed = match failover.read_again {
         Some(0) => "Replays no records".to_owned(),
@@ -116,13 +115,13 @@ fn group_notes(failover: &FailoverPosition, loss: Loss) -> Vec<Note> {
         None => "Replays an unknown number of records".to_owned(),
     };
     let amount = match loss {
-        Loss::Exactly(0) => "loses none".to_owned(),
-        Loss::Exactly(number) => format!("never sees {}", count(number)),
-        Loss::AtLeast(number) => format!("never sees at least {}", count(number)),
-        Loss::Unknown => "may lose an unknown number".to_owned(),
+        FailoverLoss::Exactly(0) => "loses none".to_owned(),
+        FailoverLoss::Exactly(number) => format!("never sees {}", count(number)),
+        FailoverLoss::AtLeast(number) => format!("never sees at least {}", count(number)),
+        FailoverLoss::Unknown => "may lose an unknown number".to_owned(),
     };
-    let mut notes = vec![Tone::Plain.note(format!("{} {replayed} and {amount}.", position(failover)))];
-    notes.extend(failover.notes.iter().map(|note| Tone::Warn.note(format!("Note: {note}."))));
+    let mut notes = vec![TextTone::Plain.note(format!("{} {replayed} and {amount}.", position_text(failover)))];
+    notes.extend(failover.notes.iter().map(|note| TextTone::Warn.note(format!("Note: {note}."))));
     let known = [
         ("Commit on the source", failover.upstream),
         ("Commit on the target", failover.target_commit),
@@ -130,7 +129,7 @@ fn group_notes(failover: &FailoverPosition, loss: Loss) -> Vec<Note> {
     ];
     let known = known.map(|(label, at)| at.map(|at| format!("{label}: {}.", offset(at))));
     let known: Vec<_> = known.into_iter().flatten().collect();
-    notes.extend((!known.is_empty()).then(|| Tone::Plain.note(known.join(" "))));
+    notes.extend((!known.is_empty()).then(|| TextTone::Plain.note(known.join(" "))));
     notes
 }
 
@@ -140,9 +139,9 @@ pub(crate) fn is_running(state: &State, alias: &str) -> bool {
 }
 
 /// Returns the keys that finish a failover.
-fn finish_note(state: &State, flow: &MirrorFlow) -> Note {
+fn finish_note(state: &State, flow: &MirrorFlow) -> TonedText {
     let target = &flow.name.target;
-    Tone::Next.note(if is_running(state, target) {
+    TextTone::Next.note(if is_running(state, target) {
         format!("Press C for the checklist, then press f to set the offsets on {target}.")
     } else if state.view.mirror.exported.as_ref() == Some(&flow.name) {
         "Done here: the offset files are written. Finish with the checklist's commands, outside krescue.".to_owned()
@@ -151,8 +150,8 @@ fn finish_note(state: &State, flow: &MirrorFlow) -> Note {
     })
 }
 
-fn lint_notes(lint: &Lint) -> Vec<Note> {
-    let next = (!lint.next.is_empty()).then(|| Tone::Next.note(&lint.next));
+fn lint_notes(lint: &Lint) -> Vec<TonedText> {
+    let next = (!lint.next.is_empty()).then(|| TextTone::Next.note(&lint.next));
     let text = severity_label(lint).tone.note(&lint.text);
     [text].into_iter().chain(next).collect()
 }
@@ -164,40 +163,40 @@ pub(crate) fn place(lint: &Lint) -> String {
 }
 
 /// Returns the name of the selected row and the full text about it.
-pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, Vec<Note>)> {
+pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, Vec<TonedText>)> {
     let view = &state.view.mirror;
     let flow = |index: usize| world.flows.get(index).zip(view.figures().get(index));
     Some(match view.selected_item()? {
-        Item::Flow(index) => {
+        MirrorItem::Flow(index) => {
             let (flow, figures) = flow(index)?;
             let now = world.clock.unwrap_or(state.now);
             let stalled = world.stalled_since(flow).map(|since| age(since, now));
             let mut notes = flow_notes(flow, figures, stalled);
             let unreached = world.unreached.iter();
-            notes.extend(unreached.map(|problem| Tone::Warn.note(format!("Cluster {problem}."))));
+            notes.extend(unreached.map(|problem| TextTone::Warn.note(format!("Cluster {problem}."))));
             (flow.name.to_string(), notes)
         }
-        Item::Lint(index) => {
+        MirrorItem::Lint(index) => {
             let lint = world.lints.get(index)?;
             let flow = lint.flow.as_ref().map(ToString::to_string);
             let names: Vec<_> = [lint.place.clone(), flow].into_iter().flatten().collect();
             let name = format!("{} [{}]", names.join(", "), lint.code);
             (name.trim_start().to_owned(), lint_notes(lint))
         }
-        Item::Partition(of, index) => {
+        MirrorItem::Partition(of, index) => {
             let lag = flow(of)?.0.status.partitions.get(index)?;
-            let text = partition(lag, world.clock.unwrap_or(state.now));
+            let text = partition_text(lag, world.clock.unwrap_or(state.now));
             let name = format!("{}-{}", lag.topic, lag.partition);
-            (name, vec![Tone::Plain.note(text)])
+            (name, vec![TextTone::Plain.note(text)])
         }
-        Item::Group(of, index) => {
+        MirrorItem::Group(of, index) => {
             let (flow, figures) = flow(of)?;
             let position = flow.positions.get(index)?;
             let name = format!("{} on {}-{}", position.group, position.topic, position.partition);
             let mut notes = group_notes(position, *figures.groups.get(index)?);
             if figures.loss.rank().0 > 0 && position.read_again > Some(0) {
                 let text = "Records that are not copied yet replay only if MirrorMaker 2 still copies them.";
-                notes.push(Tone::Plain.note(text));
+                notes.push(TextTone::Plain.note(text));
             }
             if matches!(view.page, MirrorPage::Groups(_, None)) {
                 notes.insert(1, finish_note(state, flow));
@@ -208,21 +207,21 @@ pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, V
 }
 
 /// Returns why there are no facts to show, and which key reads them.
-pub(crate) fn why_unread(state: &State) -> Vec<Note> {
+pub(crate) fn why_unread(state: &State) -> Vec<TonedText> {
     match &state.shown().mirror {
         _ if state.view.mirror.reading => {
-            vec![Tone::Busy.note("Reading MirrorMaker 2's topics and the consumer groups.")]
+            vec![TextTone::Busy.note("Reading MirrorMaker 2's topics and the consumer groups.")]
         }
         Some(Err(cause)) => vec![
-            Tone::Warn.note(format!("The mirror could not be read: {cause}")),
-            Tone::Next.note("Press r to try again."),
+            TextTone::Warn.note(format!("The mirror could not be read: {cause}")),
+            TextTone::Next.note("Press r to try again."),
         ],
         _ => vec![
-            Tone::Plain.note("The state of MirrorMaker 2 has not been read yet."),
-            Tone::Next.note(
+            TextTone::Plain.note("The state of MirrorMaker 2 has not been read yet."),
+            TextTone::Next.note(
                 "Press r to read its offset syncs, checkpoints and heartbeats and the groups' commits from this broker's log dirs. While the broker is running, krescue reads at most 50 MiB/s.",
             ),
-            Tone::Next.note(both_clusters()),
+            TextTone::Next.note(both_clusters()),
         ],
     }
 }
@@ -231,31 +230,31 @@ fn both_clusters() -> String {
     format!(
         "To compare both clusters, run {}",
         CommandLine::mirror()
-            .cluster(Word::pair(Placeholder::Alias, Placeholder::Dir))
-            .cluster(Word::pair(Placeholder::Alias, Placeholder::Address))
+            .cluster(CommandWord::pair(Placeholder::Alias, Placeholder::Dir))
+            .cluster(CommandWord::pair(Placeholder::Alias, Placeholder::Address))
     )
 }
 
 /// Returns why the page has no rows, and what fills it.
-pub(crate) fn why_empty(view: &MirrorView) -> Vec<Note> {
+pub(crate) fn why_empty(view: &MirrorView) -> Vec<TonedText> {
     const BACK: &str = "Press Esc to go back.";
     let (reason, next) = match &view.page {
         _ if view.filter.is_active() => ("no row matches the filter", "Press Esc to clear it."),
         MirrorPage::Flows => {
             return vec![
-                Tone::Plain.note("No MirrorMaker 2 flow was found."),
-                Tone::Next.note("Press r to read again."),
-                Tone::Next.note(both_clusters()),
+                TextTone::Plain.note("No MirrorMaker 2 flow was found."),
+                TextTone::Next.note("Press r to read again."),
+                TextTone::Next.note(both_clusters()),
             ];
         }
         MirrorPage::Partitions(_) => ("this flow copies no known partition", BACK),
         MirrorPage::Groups(..) => ("no consumer group has a commit or a checkpoint here", BACK),
     };
-    vec![Tone::Plain.note(sentence(reason)), Tone::Next.note(next)]
+    vec![TextTone::Plain.note(sentence(reason)), TextTone::Next.note(next)]
 }
 
 /// Returns everything that the pane says about the selection, for the details dialog.
-pub(crate) fn details(state: &State) -> Vec<Note> {
+pub(crate) fn details(state: &State) -> Vec<TonedText> {
     let Some(Ok(world)) = &state.shown().mirror else {
         return why_unread(state);
     };
@@ -265,6 +264,6 @@ pub(crate) fn details(state: &State) -> Vec<Note> {
     let flow = state.view.mirror.selected_item().and_then(|item| item.flow(world));
     let version = flow.map(|flow| format!("MirrorMaker 2 version: {}", version_text(flow.version.0, flow.version.1)));
     let sources = world.sources.iter().map(|source| format!("Source {source}"));
-    let background = version.into_iter().chain(sources).map(|line| Tone::Plain.note(line));
-    [Tone::Plain.note(name)].into_iter().chain(notes).chain(background).collect()
+    let background = version.into_iter().chain(sources).map(|line| TextTone::Plain.note(line));
+    [TextTone::Plain.note(name)].into_iter().chain(notes).chain(background).collect()
 }

@@ -1,6 +1,6 @@
 //! The keys and the facts of the Mirror pane.
 
-use super::columns::MirrorPage;
+use super::state::MirrorPage;
 use super::text::{details, is_running};
 use crate::dashboard::action::{Action, Operation, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
@@ -8,10 +8,9 @@ use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::operation;
 use crate::dashboard::panes::replicas;
 use crate::dashboard::state::State;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::update::common::notify;
-use crate::present::mirror::MirrorRead;
-use crate::present::mirror::failover::{ChecklistRequest, OffsetFiles};
+use crate::present::mirror::{ChecklistRequest, MirrorRead, OffsetFiles};
 
 /// Requests the state of MirrorMaker 2, unless it is being read.
 pub(crate) fn read(state: &mut State, effects: &mut Effects) {
@@ -33,7 +32,7 @@ pub(crate) fn failover(state: &mut State, effects: &mut Effects) {
     match state.shown().mirror.clone() {
         Some(Ok(world)) => {
             if let Err(reason) = state.view.mirror.failover(&world) {
-                notify(state, effects, Level::Warn, &reason);
+                notify(state, effects, NoticeLevel::Warn, &reason);
             }
         }
         _ => read(state, effects),
@@ -48,10 +47,10 @@ fn request_checklist(state: &mut State, files: OffsetFiles, effects: &mut Effect
     match state.view.mirror.active_flow(world) {
         Ok(flow) => {
             let text = "Reading the offsets again for the checklist…";
-            state.view.tell(Level::Note, text, state.now);
+            state.view.tell(NoticeLevel::Note, text, state.now);
             effects.push(Effect::MakeChecklist(ChecklistRequest { flow, files }));
         }
-        Err(reason) => notify(state, effects, Level::Warn, &reason),
+        Err(reason) => notify(state, effects, NoticeLevel::Warn, &reason),
     }
 }
 
@@ -86,9 +85,9 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         (Action::Choose('f'), MirrorPage::Groups(flow, None)) if !is_running(state, &flow.target) => {
             request_checklist(state, OffsetFiles::Write, effects);
         }
-        (Action::Choose('f'), MirrorPage::Groups(_, None)) => match operation::failover::parse(&["set"], state) {
+        (Action::Choose('f'), MirrorPage::Groups(_, None)) => match operation::admin::parse_failover(&["set"], state) {
             Ok(request) => state.follow_with(Action::Do(Operation::Failover(request))),
-            Err(reason) => notify(state, effects, Level::Warn, &reason),
+            Err(reason) => notify(state, effects, NoticeLevel::Warn, &reason),
         },
         (Action::Choose('f'), _) => failover(state, effects),
         (Action::Choose('n'), MirrorPage::Flows) => {

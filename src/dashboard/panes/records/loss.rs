@@ -4,7 +4,7 @@ use super::state::Viewer;
 use crate::dashboard::state::State;
 use crate::plan::LiveAction;
 use crate::plan::loss::{LossAccount, LossEntry};
-use crate::present::records::{Batch, Entry};
+use crate::present::records::{WindowBatch, WindowRow};
 
 impl Viewer {
     /// Returns the account whose records are marked.
@@ -13,8 +13,8 @@ impl Viewer {
     }
 
     /// Returns the loss that includes a row.
-    pub(crate) fn loss_of<'a>(&'a self, state: &'a State, entry: &Entry) -> Option<&'a LossEntry> {
-        let producer = entry.batch().and_then(Batch::transaction);
+    pub(crate) fn loss_of<'a>(&'a self, state: &'a State, entry: &WindowRow) -> Option<&'a LossEntry> {
+        let producer = entry.batch().and_then(WindowBatch::transaction);
         if self.aborted_producer().is_some_and(|aborted| Some(aborted) != producer) {
             return None;
         }

@@ -1,6 +1,5 @@
 //! The record viewer, which takes the place of any pane.
 
-pub(crate) mod keys;
 mod loss;
 pub(crate) mod state;
 pub(crate) mod update;

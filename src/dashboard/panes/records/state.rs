@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use crate::dashboard::action::PaneId;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::kit::Field;
-use crate::dashboard::state::logs::partition_dir::PartitionDir;
+use crate::dashboard::kit::TextField;
+use crate::dashboard::state::logs::PartitionDir;
 use crate::plan::loss::LossAccount;
-use crate::present::records::{Entry, Grain, Window};
+use crate::present::records::{Grain, RecordWindow, WindowRow};
 use crate::present::text;
 use crate::terms::Offset;
 
@@ -25,15 +25,15 @@ pub(crate) struct Viewer {
     pub(crate) loss_index: usize,
     /// The rows at which Esc closes the viewer.
     pub(crate) top: Grain,
-    pub(crate) page: Option<Page>,
+    pub(crate) page: Option<LoadedWindow>,
     pub(crate) cursor: usize,
     /// The first line of the full record, while that is open.
     pub(crate) record: Option<usize>,
     /// The id and the purpose of the read that is in progress.
-    pub(crate) reading: Option<(u64, Purpose)>,
+    pub(crate) reading: Option<(u64, WindowPurpose)>,
     /// The offset to go to, until its window arrives.
     pub(crate) sought: Option<Sought>,
-    pub(crate) input: Option<(InputKind, Field)>,
+    pub(crate) input: Option<(InputKind, TextField)>,
     pub(crate) search: String,
     /// An error or the result of a search. It is not logged, because it can quote a record.
     pub(crate) message: Option<String>,
@@ -50,7 +50,7 @@ pub(crate) enum Sought {
 
 impl Sought {
     /// Returns a message if the row that was `found` is not the one.
-    pub(crate) fn miss_text(self, found: &Entry) -> Option<String> {
+    pub(crate) fn miss_text(self, found: &WindowRow) -> Option<String> {
         match self {
             Self::Typed(offset) if !(found.first..=found.last).contains(&offset) => Some(format!(
                 "The log has no offset {}. To go to a time, type one such as 09:41.",
@@ -67,21 +67,21 @@ impl Sought {
 
 /// A window that was read.
 #[derive(Debug, Clone)]
-pub(crate) struct Page {
+pub(crate) struct LoadedWindow {
     pub(crate) id: u64,
-    pub(crate) purpose: Purpose,
-    pub(crate) window: Arc<Window>,
+    pub(crate) purpose: WindowPurpose,
+    pub(crate) window: Arc<RecordWindow>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum WindowPurpose {
     /// The cursor nears the edge of the window, or its record is opened.
     Scroll(Grain),
     Jump(Grain),
     Search,
 }
 
-impl Purpose {
+impl WindowPurpose {
     pub(crate) fn grain(self) -> Grain {
         match self {
             Self::Scroll(grain) | Self::Jump(grain) => grain,
@@ -99,11 +99,11 @@ pub(crate) enum InputKind {
 }
 
 impl Viewer {
-    pub(crate) fn entries(&self) -> &[Entry] {
+    pub(crate) fn entries(&self) -> &[WindowRow] {
         self.page.as_ref().map_or(&[], |page| &page.window.entries)
     }
 
-    pub(crate) fn selected(&self) -> Option<&Entry> {
+    pub(crate) fn selected(&self) -> Option<&WindowRow> {
         self.entries().get(self.cursor)
     }
 

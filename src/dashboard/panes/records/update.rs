@@ -1,4 +1,4 @@
-//! Opens the record viewer, and reads its windows.
+//! Opens the record viewer, reads its windows and handles its keys.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -7,27 +7,31 @@ use std::sync::Arc;
 use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
 
-use super::state::{InputKind, Page, Purpose, Sought, Viewer};
-use crate::dashboard::action::PaneId;
+use super::state::{InputKind, LoadedWindow, Sought, Viewer, WindowPurpose};
+use crate::dashboard::action::{Action, FormKind, PaneId};
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::kit::Field;
-use crate::dashboard::panes::recovery::state::detail::{Detail, DetailItem};
-use crate::dashboard::query::Question;
+use crate::dashboard::forms::{retention, truncate};
+use crate::dashboard::kit::{TextField, cursor};
+use crate::dashboard::panes::recovery::state::detail::{DetailItem, PartitionDetail};
+use crate::dashboard::query::Query;
 use crate::dashboard::selection;
-use crate::dashboard::state::logs::partition_dir::PartitionDir;
-use crate::dashboard::state::notice::Level;
-use crate::dashboard::state::{State, Subject};
+use crate::dashboard::state::logs::PartitionDir;
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::update::common::ask;
-use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
+use crate::plan::loss::{LossAccount, LossCause, LossEntry, RecordState};
 use crate::plan::parse_time;
-use crate::present::records::{Anchor, Grain, Window};
+use crate::present::records::{Grain, RecordWindow, WindowAnchor, WindowRow};
 use crate::terms::{Offset, Order, Timestamp};
 
+/// The next window is read once the cursor is this close to the edge.
+const READ_AHEAD_ROWS: usize = 60;
+
 /// Opens the viewer in place of the pane and its dialogs.
-fn open(state: &mut State, partition: PartitionDir, (anchor, grain): (Anchor, Grain), effects: &mut Effects) {
-    if state.setup.subject == Subject::Recording {
-        return state.view.tell(Level::Warn, "A recording holds no records.", state.now);
+fn open(state: &mut State, partition: PartitionDir, (anchor, grain): (WindowAnchor, Grain), effects: &mut Effects) {
+    if state.setup.subject == ScreenSource::Recording {
+        return state.view.tell(NoticeLevel::Warn, "A recording holds no records.", state.now);
     }
     let view = &mut state.view;
     let (mut covered, plan_loss) = match view.viewer.take() {
@@ -53,8 +57,8 @@ fn open(state: &mut State, partition: PartitionDir, (anchor, grain): (Anchor, Gr
         message: None,
         commits: BTreeMap::new(),
     });
-    read(state, anchor, Purpose::Jump(grain), effects);
-    ask(Question::Commits(partition), effects);
+    read(state, anchor, WindowPurpose::Jump(grain), effects);
+    ask(Query::Commits(partition), effects);
 }
 
 /// Opens the viewer at a typed offset or time. Without one, it opens at the partition's loss, or else at its start.
@@ -63,12 +67,12 @@ pub(crate) fn open_at(state: &mut State, partition: PartitionDir, place: &str, e
     let loss = losses.iter().position(|loss| loss.partition == partition.name && loss.state != RecordState::Expired);
     let first = loss.and_then(|index| losses.get(index)?.first_offset);
     let anchor = match place {
-        "" => Ok(Anchor::Offset(first.unwrap_or(Offset::ZERO))),
+        "" => Ok(WindowAnchor::Offset(first.unwrap_or(Offset::ZERO))),
         place => parse_place(place, state.now, &state.setup.zone),
     };
     match anchor {
         Ok(anchor) => open(state, partition, (anchor, Grain::Records), effects),
-        Err(why) => state.view.tell(Level::Warn, why, state.now),
+        Err(why) => state.view.tell(NoticeLevel::Warn, why, state.now),
     }
     if let Some(viewer) = &mut state.view.viewer {
         viewer.loss_index = loss.unwrap_or(0);
@@ -77,8 +81,8 @@ pub(crate) fn open_at(state: &mut State, partition: PartitionDir, place: &str, e
 
 /// Opens the viewer at an offset, and asks for the file to export to.
 pub(crate) fn open_export(state: &mut State, partition: PartitionDir, from: Offset, effects: &mut Effects) {
-    let file = Field::proposed(format!("{}.jsonl", partition.name));
-    open(state, partition, (Anchor::Offset(from), Grain::Records), effects);
+    let file = TextField::proposed(format!("{}.jsonl", partition.name));
+    open(state, partition, (WindowAnchor::Offset(from), Grain::Records), effects);
     if let Some(viewer) = &mut state.view.viewer {
         viewer.sought = (from > Offset::ZERO).then_some(Sought::Typed(from));
         viewer.input = Some((InputKind::Export, file));
@@ -97,7 +101,7 @@ pub(crate) fn open_selected(state: &mut State, effects: &mut Effects) {
     let loss = if state.view.pane == PaneId::Overview { state.world.logs.start_loss() } else { None };
     if !loss.cloned().is_some_and(|account| open_loss(state, &account, 0, effects)) {
         let text = "Select a partition of this broker first, or type :records PARTITION.";
-        state.view.tell(Level::Note, text, state.now);
+        state.view.tell(NoticeLevel::Note, text, state.now);
     }
 }
 
@@ -108,7 +112,7 @@ pub(crate) fn open_row(state: &mut State, rows: Grain, effects: &mut Effects) ->
     let place = || {
         let row = selection::selected_partition(state)?;
         let (offset, grain) = match (view.pane, &view.detail) {
-            (PaneId::Recovery, Some(detail)) => match *Detail::items(world, row).get(detail.cursor)? {
+            (PaneId::Recovery, Some(detail)) => match *PartitionDetail::items(world, row).get(detail.cursor)? {
                 DetailItem::Finding(index) => {
                     let finding = row.findings.get(index)?;
                     let base = || finding.file.as_ref()?.split('.').next()?.parse().ok().map(Offset);
@@ -119,7 +123,7 @@ pub(crate) fn open_row(state: &mut State, rows: Grain, effects: &mut Effects) ->
             (PaneId::Volumes, _) => (selection::selected_offset(state)?, Grain::Records),
             _ => (selection::selected_offset(state)?, rows),
         };
-        Some((PartitionDir::of_row(&world.logs, row)?, (Anchor::Offset(offset), grain)))
+        Some((PartitionDir::of_row(&world.logs, row)?, (WindowAnchor::Offset(offset), grain)))
     };
     let place = place();
     place.map(|(partition, place)| open(state, partition, place, effects)).is_some()
@@ -127,17 +131,17 @@ pub(crate) fn open_row(state: &mut State, rows: Grain, effects: &mut Effects) ->
 
 /// Returns the losses whose offsets are known: the plan's own first, and larger ones before smaller ones.
 fn ranked(account: &LossAccount) -> Vec<&LossEntry> {
-    let is_shown = |loss: &&LossEntry| loss.first_offset.is_some() && loss.cause != Cause::OtherBrokers;
+    let is_shown = |loss: &&LossEntry| loss.first_offset.is_some() && loss.cause != LossCause::OtherBrokers;
     let mut losses: Vec<_> = account.entries.iter().filter(is_shown).collect();
     losses.order_by_key(|loss| {
         let is_expired = loss.state == RecordState::Expired;
-        (loss.cause != Cause::Plan, is_expired, Reverse(loss.count.number()))
+        (loss.cause != LossCause::Plan, is_expired, Reverse(loss.count.number()))
     });
     losses
 }
 
 /// Opens the viewer at a loss on this host, from the one with the index `from` on. Returns `false` if there is none.
-pub(super) fn open_loss(state: &mut State, account: &LossAccount, from: usize, effects: &mut Effects) -> bool {
+fn open_loss(state: &mut State, account: &LossAccount, from: usize, effects: &mut Effects) -> bool {
     let losses = ranked(account);
     let logs = &state.world.logs;
     let mut all = losses.iter().enumerate().cycle().skip(from).take(losses.len());
@@ -148,7 +152,7 @@ pub(super) fn open_loss(state: &mut State, account: &LossAccount, from: usize, e
     let Some((index, partition, first)) = found else {
         return false;
     };
-    open(state, partition, (Anchor::Offset(first), Grain::Records), effects);
+    open(state, partition, (WindowAnchor::Offset(first), Grain::Records), effects);
     if let Some(viewer) = &mut state.view.viewer {
         (viewer.loss_index, viewer.sought) = (index, Some(Sought::Loss(first)));
     }
@@ -162,13 +166,13 @@ pub(crate) fn open_plan(state: &mut State, effects: &mut Effects) {
     };
     if !open_loss(state, &loss, 0, effects) {
         let text = "This plan names no lost records that are on this host.";
-        state.view.tell(Level::Note, text, state.now);
+        state.view.tell(NoticeLevel::Note, text, state.now);
     } else if let Some(viewer) = &mut state.view.viewer {
         viewer.plan_loss = Some(loss);
     }
 }
 
-pub(super) fn read(state: &mut State, anchor: Anchor, purpose: Purpose, effects: &mut Effects) {
+fn read(state: &mut State, anchor: WindowAnchor, purpose: WindowPurpose, effects: &mut Effects) {
     let view = &mut state.view;
     let Some(viewer) = &mut view.viewer else {
         return;
@@ -176,11 +180,11 @@ pub(super) fn read(state: &mut State, anchor: Anchor, purpose: Purpose, effects:
     view.last_read += 1;
     viewer.reading = Some((view.last_read, purpose));
     let question =
-        Question::Records { id: view.last_read, partition: viewer.partition.clone(), anchor, grain: purpose.grain() };
+        Query::Records { id: view.last_read, partition: viewer.partition.clone(), anchor, grain: purpose.grain() };
     ask(question, effects);
 }
 
-pub(crate) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Window>>, String>) {
+pub(crate) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<RecordWindow>>, String>) {
     let Some(viewer) = &mut state.view.viewer else {
         return;
     };
@@ -191,7 +195,7 @@ pub(crate) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Wi
     match window {
         Ok(Some(window)) => {
             // The cursor may have moved on while the window was read.
-            let stays = if matches!(purpose, Purpose::Scroll(_)) { viewer.selected() } else { None };
+            let stays = if matches!(purpose, WindowPurpose::Scroll(_)) { viewer.selected() } else { None };
             let cursor = stays.and_then(|row| {
                 let mut entries = window.entries.iter();
                 entries.position(|entry| entry.first == row.first && entry.batch().is_some() == row.batch().is_some())
@@ -201,9 +205,9 @@ pub(crate) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Wi
             if let Some(message) = missed.and_then(|(sought, found)| sought.miss_text(found)) {
                 viewer.message = Some(message);
             }
-            viewer.page = Some(Page { id, purpose, window });
+            viewer.page = Some(LoadedWindow { id, purpose, window });
         }
-        Ok(None) if purpose == Purpose::Search => {
+        Ok(None) if purpose == WindowPurpose::Search => {
             viewer.message = Some(format!(
                 "No later record contains {} (case matters). Press Home to search from the start.",
                 viewer.search
@@ -220,7 +224,7 @@ pub(crate) fn close(state: &mut State, effects: &mut Effects) -> Vec<Overlay> {
         return Vec::new();
     };
     if viewer.reading.is_some() {
-        ask(Question::StopReading, effects);
+        ask(Query::StopReading, effects);
     }
     viewer.covered
 }
@@ -234,9 +238,9 @@ pub(crate) fn after_event(state: &mut State, effects: &mut Effects) {
 }
 
 /// Parses an offset or a time. A time without a zone is in `zone`, and one without a date is on the date of `day`.
-pub(super) fn parse_place(text: &str, day: Timestamp, zone: &TimeZone) -> Result<Anchor, String> {
+fn parse_place(text: &str, day: Timestamp, zone: &TimeZone) -> Result<WindowAnchor, String> {
     if let Ok(offset @ 0..) = text.replace([',', '_'], "").parse::<i64>() {
-        return Ok(Anchor::Offset(Offset(offset)));
+        return Ok(WindowAnchor::Offset(Offset(offset)));
     }
     let of_day = || {
         if !text.contains(':') {
@@ -252,5 +256,181 @@ pub(super) fn parse_place(text: &str, day: Timestamp, zone: &TimeZone) -> Result
     };
     let time = parse_time(text).ok().or_else(local);
     let error = "Type an offset such as 1660, or a time such as 09:41 or 2026-11-30 09:41:07.";
-    time.map(Anchor::Time).ok_or_else(|| error.to_owned())
+    time.map(WindowAnchor::Time).ok_or_else(|| error.to_owned())
+}
+
+/// Handles an action while the viewer is open and no dialog covers it. Returns `false` to leave it to the shared keys.
+pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
+    let Some(viewer) = &mut state.view.viewer else {
+        return false;
+    };
+    if viewer.page.is_some() && *action != Action::Nothing {
+        viewer.message = None;
+    }
+    if viewer.input.is_some() && *action != Action::Quit {
+        on_input(state, action, effects);
+        return true;
+    }
+    let here = viewer.selected().map_or(Offset::ZERO, |entry| entry.first);
+    let grain = viewer.grain();
+    let mut go = |state: &mut State, offset, purpose| read(state, WindowAnchor::Offset(offset), purpose, effects);
+    match (action, &mut viewer.record) {
+        (Action::MoveBy(lines), Some(scroll)) => *scroll = scroll.saturating_add_signed(*lines),
+        (Action::Back, record @ Some(_)) => *record = None,
+        (Action::Enter | Action::Choose('d' | 'b'), Some(_)) | (Action::ToggleMark | Action::ShowRecords, _) => {}
+        (Action::MoveBy(rows), None) => {
+            if let Some(offset) = move_by(viewer, *rows) {
+                go(state, offset, WindowPurpose::Scroll(grain));
+            }
+        }
+        (Action::First, _) => go(state, Offset::ZERO, WindowPurpose::Jump(grain)),
+        (Action::Last, _) => go(state, Offset(i64::MAX), WindowPurpose::Jump(grain)),
+        (Action::Refresh, _) => go(state, here, WindowPurpose::Scroll(grain)),
+        (Action::Enter | Action::Choose('d' | 'b'), None) if grain == Grain::Batches => {
+            go(state, here, WindowPurpose::Jump(Grain::Records));
+        }
+        (Action::Enter | Action::Choose('d'), None) => {
+            if viewer.selected().and_then(WindowRow::batch).is_some() {
+                // Only the anchor of a window has its whole value.
+                viewer.record = Some(0);
+                go(state, here, WindowPurpose::Scroll(grain));
+            }
+        }
+        (Action::Back, None) if viewer.reading.is_some_and(|reading| reading.1 == WindowPurpose::Search) => {
+            viewer.reading = None;
+            ask(Query::StopReading, effects);
+        }
+        (Action::Back, None) if grain == viewer.top => state.view.overlays = close(state, effects),
+        (Action::Back, None) => {
+            let top = viewer.top;
+            go(state, here, WindowPurpose::Jump(top));
+        }
+        (Action::Choose('b'), None) => go(state, here, WindowPurpose::Jump(Grain::Batches)),
+        _ => return on_command(state, action, here, effects),
+    }
+    true
+}
+
+/// Moves the cursor. Returns its offset if the next window is due.
+fn move_by(viewer: &mut Viewer, rows: isize) -> Option<Offset> {
+    let window = &viewer.page.as_ref()?.window;
+    let last = window.entries.len().saturating_sub(1);
+    viewer.cursor = cursor::moved(viewer.cursor, rows, window.entries.len());
+    let is_due = if rows < 0 {
+        window.has_earlier && viewer.cursor < READ_AHEAD_ROWS
+    } else {
+        window.has_later && last - viewer.cursor < READ_AHEAD_ROWS
+    };
+    let selected = viewer.selected()?;
+    (is_due && viewer.reading.is_none()).then_some(selected.first)
+}
+
+/// Handles the actions that do not move in the window.
+fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Effects) -> bool {
+    let Some(viewer) = &mut state.view.viewer else {
+        return false;
+    };
+    let name = viewer.partition.name.clone();
+    match action {
+        Action::Choose('g') => viewer.input = Some((InputKind::GoTo, TextField::default())),
+        Action::Choose('n') if !viewer.search.is_empty() => search(state, here.plus(1), effects),
+        Action::OpenFilter | Action::Choose('n') => {
+            viewer.input = Some((InputKind::Search, TextField::proposed(viewer.search.clone())));
+        }
+        Action::Choose('E') => {
+            let file = TextField::proposed(format!("{name}-from-{here}.jsonl"));
+            viewer.input = Some((InputKind::Export, file));
+        }
+        Action::Choose(']') => {
+            let next = viewer.loss_index + 1;
+            let loss = viewer.plan_loss.as_ref().or(state.world.logs.start_loss()).cloned();
+            if !loss.is_some_and(|account| open_loss(state, &account, next, effects)) {
+                state.view.tell(
+                    NoticeLevel::Note,
+                    "No loss is known. :verify also reads the segments that startup skips.",
+                    state.now,
+                );
+            }
+        }
+        Action::OpenForm(FormKind::Truncate) => truncate::open_truncate(state, Some(name), effects),
+        Action::OpenForm(FormKind::Retention) => {
+            close(state, effects);
+            retention::update::open_form(state, Some(name), None, effects);
+        }
+        Action::OpenForm(FormKind::Recover) if !viewer.covered.is_empty() => {
+            state.view.overlays = close(state, effects);
+        }
+        Action::SortBeside(_) | Action::TurnOrder => {
+            viewer.message = Some("Records are always in the order of their offsets.".to_owned());
+        }
+        Action::Nothing
+        | Action::Choose(_)
+        | Action::OpenHelp
+        | Action::OpenCommand
+        | Action::OpenActs
+        | Action::OpenLines
+        | Action::Freeze
+        | Action::SaveScreen
+        | Action::Record(_)
+        | Action::Quit
+        | Action::ShowVerdict
+        | Action::Service(_)
+        | Action::SaveDeleted
+        | Action::UseBrokerLogin
+        | Action::ToggleMouse
+        | Action::Do(_) => return false,
+        _ => {
+            close(state, effects);
+            return false;
+        }
+    }
+    true
+}
+
+fn search(state: &mut State, from: Offset, effects: &mut Effects) {
+    if let Some(viewer) = &mut state.view.viewer {
+        viewer.record = None;
+        let anchor = WindowAnchor::Text(from, viewer.search.clone());
+        read(state, anchor, WindowPurpose::Search, effects);
+    }
+}
+
+fn on_input(state: &mut State, action: &Action, effects: &mut Effects) {
+    let Some(viewer) = &mut state.view.viewer else {
+        return;
+    };
+    let Some((kind, mut field)) = viewer.input.take() else {
+        return;
+    };
+    let text = field.value().to_owned();
+    let here = viewer.selected().map_or(Offset::ZERO, |entry| entry.first);
+    match (action, kind) {
+        (Action::Back, _) => return,
+        (Action::Edit(edit), _) => field.edit(*edit),
+        (Action::Enter, _) if text.trim().is_empty() => return,
+        (Action::Enter, InputKind::Search) => {
+            viewer.search = text;
+            return search(state, here, effects);
+        }
+        (Action::Enter, InputKind::Export) => {
+            ask(Query::Export(viewer.partition.clone(), here, text.trim().into()), effects);
+            return state.view.tell(NoticeLevel::Note, "Exporting…", state.now);
+        }
+        (Action::Enter, InputKind::GoTo) => {
+            let day = viewer.selected().and_then(WindowRow::timestamp).unwrap_or(state.now);
+            match parse_place(text.trim(), day, &state.setup.zone) {
+                Ok(anchor) => {
+                    viewer.record = None;
+                    if let WindowAnchor::Offset(offset) = anchor {
+                        viewer.sought = Some(Sought::Typed(offset));
+                    }
+                    let purpose = WindowPurpose::Jump(viewer.grain());
+                    return read(state, anchor, purpose, effects);
+                }
+                Err(why) => viewer.message = Some(why),
+            }
+        }
+        _ => {}
+    }
+    viewer.input = Some((kind, field));
 }

@@ -1,15 +1,13 @@
 //! The keys of the Recovery pane.
 
-use super::state::Page;
-use super::state::detail::Detail;
-use super::state::digest::Entry;
-use crate::dashboard::action::Action;
-use crate::dashboard::action::PaneId;
+use super::state::detail::PartitionDetail;
+use super::state::{RecoveryPage, RecoveryRow};
+use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::kit::{FOLD_KEY, cursor};
 use crate::dashboard::selection;
 use crate::dashboard::state::State;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::update::common::{notify, set_filter};
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
@@ -19,17 +17,17 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
     }
     let table = &mut state.view.table;
     match (action, table.page) {
-        (Action::Back, Some(_)) | (Action::Choose('b'), Some(Page::Broker)) => table.page = None,
+        (Action::Back, Some(_)) | (Action::Choose('b'), Some(RecoveryPage::Broker)) => table.page = None,
         (Action::MoveBy(lines), Some(_)) => {
             table.scroll = table.scroll.saturating_add_signed(*lines);
         }
         (Action::First, Some(_)) => table.scroll = 0,
         (Action::Enter | Action::Last | Action::ToggleMark, Some(_)) => {}
-        (Action::Choose('b'), _) => table.open(Page::Broker),
+        (Action::Choose('b'), _) => table.open(RecoveryPage::Broker),
         (Action::Choose(FOLD_KEY), None) => table.toggle_fold(),
         (Action::Choose('d'), None) => open_selected(state, effects),
         (Action::Enter, None) => {
-            if matches!(table.selected_entry(), Some(Entry::Healthy | Entry::Minor)) {
+            if matches!(table.selected_entry(), Some(RecoveryRow::Healthy | RecoveryRow::Minor)) {
                 table.toggle_fold();
             } else {
                 open_selected(state, effects);
@@ -68,12 +66,14 @@ fn on_detail(state: &mut State, action: &Action) -> bool {
 fn open_selected(state: &mut State, effects: &mut Effects) {
     let table = &mut state.view.table;
     match table.selected_entry() {
-        Some(Entry::Partition(id)) => {
+        Some(RecoveryRow::Partition(id)) => {
             table.select(id);
-            state.view.detail = Some(Detail::new(id));
+            state.view.detail = Some(PartitionDetail::new(id));
             read_bytes(state, effects);
         }
-        Some(Entry::Finding { .. } | Entry::Healthy | Entry::Minor) => table.open(Page::Selected),
+        Some(RecoveryRow::Finding { .. } | RecoveryRow::Healthy | RecoveryRow::Minor) => {
+            table.open(RecoveryPage::Selected);
+        }
         None => {}
     }
 }
@@ -110,7 +110,7 @@ pub(crate) fn move_by(state: &mut State, rows: isize, effects: &mut Effects) {
     let Some(row) = world.logs.row(detail.log) else {
         return;
     };
-    let cursor = cursor::moved(detail.cursor, rows, Detail::items(world, row).len());
+    let cursor = cursor::moved(detail.cursor, rows, PartitionDetail::items(world, row).len());
     if let Some(detail) = &mut state.view.detail
         && detail.cursor != cursor
     {
@@ -121,7 +121,7 @@ pub(crate) fn move_by(state: &mut State, rows: isize, effects: &mut Effects) {
 
 /// Opens the selected partition.
 pub(crate) fn enter(state: &mut State, effects: &mut Effects) {
-    state.view.detail = state.view.table.selected().map(Detail::new);
+    state.view.detail = state.view.table.selected().map(PartitionDetail::new);
     if let Some(detail) = &state.view.detail {
         state.view.table.select(detail.log);
     }
@@ -131,7 +131,7 @@ pub(crate) fn enter(state: &mut State, effects: &mut Effects) {
 /// Opens the partition `name`, whichever pane is in front.
 pub(crate) fn jump(state: &mut State, name: &str, effects: &mut Effects) {
     let Some(id) = selection::find_log(name, state) else {
-        notify(state, effects, Level::Warn, &format!("There is no partition named {name} on this host."));
+        notify(state, effects, NoticeLevel::Warn, &format!("There is no partition named {name} on this host."));
         return;
     };
     state.view.pane = PaneId::Recovery;
@@ -139,6 +139,6 @@ pub(crate) fn jump(state: &mut State, name: &str, effects: &mut Effects) {
         set_filter(state, "");
     }
     state.view.table.select(id);
-    state.view.detail = Some(Detail::new(id));
+    state.view.detail = Some(PartitionDetail::new(id));
     read_bytes(state, effects);
 }

@@ -1,7 +1,6 @@
 //! Which brokers the screen shows.
 
-use super::state::summary::BrokerSummary;
-use super::state::table::{ReplicaPage, ReplicaScope};
+use super::state::table::{BrokerSummary, ReplicaListScope, ReplicaPage};
 use crate::dashboard::action::PaneId;
 use crate::dashboard::panes::cluster_volumes;
 use crate::dashboard::state::State;
@@ -21,7 +20,7 @@ pub(crate) fn shows_other_brokers(state: &State) -> bool {
     let table = &state.view.replicas;
     let lists_others = || match table.page() {
         ReplicaPage::Broker(id) => table.summary().brokers.iter().all(|broker| broker.id != id || !broker.is_local),
-        ReplicaPage::Brokers | ReplicaPage::List => table.scope == ReplicaScope::Cluster,
+        ReplicaPage::Brokers | ReplicaPage::List => table.scope == ReplicaListScope::Cluster,
     };
     state.view.pane == PaneId::Replicas && lists_others() || cluster_volumes::rows::is_in_front(state)
 }

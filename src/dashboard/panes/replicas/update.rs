@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use super::state::stored::StoredReplicas;
+use super::state::StoredReplicas;
 use super::state::table::ReplicaPage;
-use super::text::{Note, details};
+use super::text::{TonedText, details};
 use crate::dashboard::action::Action;
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::plan::request;
+use crate::dashboard::forms::plan::open;
 use crate::dashboard::kit::FOLD_KEY;
-use crate::dashboard::state::{State, Subject};
+use crate::dashboard::state::{ScreenSource, State};
 use crate::plan::ClusterRequest;
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::Timestamp;
@@ -20,7 +20,7 @@ const MAX_PARAGRAPH: usize = 500;
 
 /// Takes a new sample of the running cluster.
 pub(crate) fn on_sample(state: &mut State, mut facts: ClusterFacts) {
-    if state.setup.subject == Subject::Recording {
+    if state.setup.subject == ScreenSource::Recording {
         state.view.replicas.replayed.estimate(facts.at, &mut facts.rows, facts.node_id);
     }
     state.world.cluster.facts = Some(facts);
@@ -80,7 +80,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, _effects: &mut Effec
 }
 
 /// Opens a dialog with the full text about the selection.
-pub(crate) fn show_details(state: &mut State, notes: &[Note]) {
+pub(crate) fn show_details(state: &mut State, notes: &[TonedText]) {
     // The dialog scrolls by paragraph, so a list of many errors gets one paragraph for each.
     let paragraphs = notes.iter().flat_map(|note| match note.text.len() {
         ..MAX_PARAGRAPH => vec![note.text.as_str()],
@@ -102,7 +102,7 @@ pub(crate) fn selected_partition(state: &State) -> Option<String> {
 
 /// Plans an election for every partition that has no leader.
 pub(crate) fn elect_all(state: &mut State, effects: &mut Effects) {
-    request::plan_change(state, ClusterRequest::Elect(Vec::new()), effects);
+    open::plan_change(state, ClusterRequest::Elect(Vec::new()), effects);
 }
 
 pub(crate) fn move_by(state: &mut State, rows: isize) {

@@ -1,8 +1,5 @@
 //! Pane 3: what will happen to each segment.
 
-pub(crate) mod keys;
-mod marking;
-pub(crate) mod reading;
 pub(crate) mod state;
 pub(crate) mod text;
 pub(crate) mod update;

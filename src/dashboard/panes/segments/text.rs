@@ -1,27 +1,25 @@
 //! The text of the Segments pane.
 
 use super::state::facts::{HostRow, RetentionFacts};
-use super::state::marks::{MarkKind, SegmentMark};
-use super::state::outlook::Outlook;
+use super::state::map::{MarkKind, SegmentMark};
+use super::state::outlook::RetentionOutlook;
 use crate::dashboard::action::{Operation, PaneId};
 use crate::dashboard::operation;
-use crate::dashboard::panes::replicas::text::{Note, Tone};
+use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
 use crate::dashboard::panes::volumes;
 use crate::dashboard::state::world::World;
-use crate::dashboard::state::{State, Subject};
-use crate::plan::retention::LogFacts;
+use crate::dashboard::state::{ScreenSource, State};
 use crate::plan::retention::surprise::Surprise;
-use crate::plan::retention::{RetainedLog, RetentionReason, RetentionVerdict};
-use crate::present::facts::Presence;
-use crate::present::retention::advice::{Advice, Change, Step};
-use crate::present::retention::fate::fate_label;
-use crate::present::retention::fate::{Fate, Tally};
+use crate::plan::retention::{LogFacts, RetainedLog, RetentionReason, RetentionVerdict};
+use crate::present::facts::BrokerRunState;
+use crate::present::retention::advice::{AdviceChange, AdviceStep, RetentionAdvice};
+use crate::present::retention::fate::{FateTally, SegmentFate, fate_label};
 use crate::present::retention::{marked_limits_label, reason};
 use crate::present::text;
 use crate::terms::GlobalOptions;
 
 /// Returns the most important fact about `tally`, and the fate that it is about.
-pub(crate) fn headline(tally: &Tally, is_preview: bool) -> (String, Fate) {
+pub(crate) fn headline(tally: &FateTally, is_preview: bool) -> (String, SegmentFate) {
     let size = |fate| text::bytes(tally.get(fate).bytes);
     let has = |fate| tally.get(fate).segments > 0;
     let is_partly_unknown = tally.unknown_partitions > 0;
@@ -30,31 +28,33 @@ pub(crate) fn headline(tally: &Tally, is_preview: bool) -> (String, Fate) {
         let verb = if is_preview { "would" } else { "will" };
         let bound = if is_partly_unknown { "at least " } else { "" };
         let size = text::bytes(expired);
-        (format!("retention {verb} delete {bound}{size}"), Fate::Delete)
-    } else if has(Fate::Delete) && !is_partly_unknown {
-        (format!("{} holds only deleted records", size(Fate::Delete)), Fate::Delete)
+        (format!("retention {verb} delete {bound}{size}"), SegmentFate::Delete)
+    } else if has(SegmentFate::Delete) && !is_partly_unknown {
+        (format!("{} holds only deleted records", size(SegmentFate::Delete)), SegmentFate::Delete)
     } else if is_partly_unknown {
-        ("retention settings are unknown".to_owned(), Fate::Unknown)
-    } else if has(Fate::Blocked) {
-        (format!("{} is blocked", size(Fate::Blocked)), Fate::Blocked)
-    } else if has(Fate::Soon) {
-        (format!("{} expires within 24 h", size(Fate::Soon)), Fate::Soon)
+        ("retention settings are unknown".to_owned(), SegmentFate::Unknown)
+    } else if has(SegmentFate::Blocked) {
+        (format!("{} is blocked", size(SegmentFate::Blocked)), SegmentFate::Blocked)
+    } else if has(SegmentFate::Soon) {
+        (format!("{} expires within 24 h", size(SegmentFate::Soon)), SegmentFate::Soon)
     } else if is_preview {
-        ("nothing would expire".to_owned(), Fate::Keep)
+        ("nothing would expire".to_owned(), SegmentFate::Keep)
     } else {
-        ("nothing has expired".to_owned(), Fate::Keep)
+        ("nothing has expired".to_owned(), SegmentFate::Keep)
     }
 }
 
 /// Returns the counts of the marked segments, as the legend has them.
-pub(crate) fn marks_headline(drawn: &Tally) -> Option<String> {
+pub(crate) fn marks_headline(drawn: &FateTally) -> Option<String> {
     let part = |fate| match (fate, drawn.get(fate).segments) {
         (_, 0) => None,
-        (Fate::Damaged, count) => Some(format!("{} damaged", text::count(count))),
+        (SegmentFate::Damaged, count) => Some(format!("{} damaged", text::count(count))),
         (_, count) => Some(format!("{} to {}", text::count(count), fate_label(fate))),
     };
-    let parts: Vec<_> =
-        [part(Fate::Damaged), part(Fate::PlanCut).or(part(Fate::StartCut))].into_iter().flatten().collect();
+    let parts: Vec<_> = [part(SegmentFate::Damaged), part(SegmentFate::PlanCut).or(part(SegmentFate::StartCut))]
+        .into_iter()
+        .flatten()
+        .collect();
     (!parts.is_empty()).then(|| parts.join(", "))
 }
 
@@ -107,7 +107,7 @@ pub(crate) fn explain_marks<'a>(
 /// Explains why there is no map, and which key fills it.
 pub(crate) fn no_facts(state: &State) -> String {
     let view = &state.view.segments;
-    if state.setup.subject == Subject::Recording {
+    if state.setup.subject == ScreenSource::Recording {
         "A recording holds no segment data. Run krescue on the broker's host to see the segment map.".to_owned()
     } else if state.frozen.is_some() {
         "The screen was paused before the segments were read. Press p to resume.".to_owned()
@@ -131,7 +131,7 @@ pub(crate) fn waits_for_pane(state: &State) -> bool {
     let segments = state.world.logs.rows().filter_map(|row| row.segments);
     state.world.retention.is_none()
         && state.view.pane != PaneId::Segments
-        && state.world.presence() == Some(&Presence::Down)
+        && state.world.presence() == Some(&BrokerRunState::Down)
         && segments.sum::<u64>() > MAX_UNASKED_SEGMENTS
 }
 
@@ -151,8 +151,8 @@ pub(crate) fn warnings(state: &State, facts: &RetentionFacts) -> Vec<String> {
 }
 
 /// Returns the reason that blocks the oldest blocked segment of a partition, or the most bytes of a topic.
-pub(crate) fn blocker(outlook: &Outlook, row: &HostRow) -> Option<&'static str> {
-    if outlook.tally(row).get(Fate::Blocked).segments == 0 {
+pub(crate) fn blocker(outlook: &RetentionOutlook, row: &HostRow) -> Option<&'static str> {
+    if outlook.tally(row).get(SegmentFate::Blocked).segments == 0 {
         return None;
     }
     let is_known = |reason: &RetentionReason| *reason != RetentionReason::RetentionUnknown;
@@ -170,7 +170,7 @@ pub(crate) fn blocker(outlook: &Outlook, row: &HostRow) -> Option<&'static str> 
 }
 
 /// Returns the limits of a row, including those that Kafka ignores.
-pub(crate) fn limits_of_row(facts: &RetentionFacts, outlook: &Outlook, row: &HostRow) -> Option<String> {
+pub(crate) fn limits_of_row(facts: &RetentionFacts, outlook: &RetentionOutlook, row: &HostRow) -> Option<String> {
     let log = facts.host.logs.get(*outlook.logs_of(row).first()?)?;
     Some(marked_limits_label(log, outlook.limits(row)?))
 }
@@ -194,7 +194,7 @@ fn leads(world: &World, facts: &RetentionFacts, log: &RetainedLog) -> Option<boo
 }
 
 /// Returns what the columns of a row do not show: where it is, its limits, and what blocks it.
-pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlook, row: &HostRow) -> String {
+pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &RetentionOutlook, row: &HostRow) -> String {
     let tally = outlook.tally(row);
     let mut sentences = Vec::from_iter(match *row {
         HostRow::Topic(number) => outlook
@@ -219,7 +219,7 @@ pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlo
     if tally.before_log_start > 0 {
         sentences.push(format!("Kafka deletes {} before the log start offset.", text::bytes(tally.before_log_start)));
     }
-    let size = text::bytes(tally.get(Fate::Blocked).bytes);
+    let size = text::bytes(tally.get(SegmentFate::Blocked).bytes);
     sentences.extend(blocker(outlook, row).map(|cause| format!("{size} is blocked by {cause}.")));
     sentences.join(" ")
 }
@@ -227,7 +227,7 @@ pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlo
 /// Returns the advice on the open or selected partition, the most important first. It is never empty.
 ///
 /// For a topic, it is about the first partition with an unexpected verdict, or else about the largest.
-pub(crate) fn selected(state: &State) -> Option<(String, Vec<Advice>)> {
+pub(crate) fn selected(state: &State) -> Option<(String, Vec<RetentionAdvice>)> {
     let view = &state.view.segments;
     let facts = state.shown().retention.as_ref()?;
     if view.is_preview() {
@@ -243,7 +243,7 @@ pub(crate) fn selected(state: &State) -> Option<(String, Vec<Advice>)> {
     let surprising = logs.clone().find(|(log, verdicts)| Surprise::of(log, verdicts, facts.host.now).is_some());
     let (log, verdicts) = surprising.or_else(|| logs.max_by_key(|(log, _)| log.facts.bytes()))?;
     let size = view.compacted_size(log, verdicts);
-    let mut all = Advice::all(&facts.host, &facts.settings, log, verdicts, size.as_ref());
+    let mut all = RetentionAdvice::all(&facts.host, &facts.settings, log, verdicts, size.as_ref());
     let first = all.first_mut()?;
     if matches!(row, HostRow::Topic(_)) {
         first.cause = format!("Partition {}: {}", log.facts.dir_name, first.cause);
@@ -252,8 +252,8 @@ pub(crate) fn selected(state: &State) -> Option<(String, Vec<Advice>)> {
 }
 
 /// Returns the operation that plans `step`, unless krescue does not plan it or no broker would answer.
-pub(crate) fn operation_of(state: &State, step: &Step) -> Option<Operation> {
-    let Change::Plan(request) = &step.change else {
+pub(crate) fn operation_of(state: &State, step: &AdviceStep) -> Option<Operation> {
+    let AdviceChange::Plan(request) = &step.change else {
         return None;
     };
     let world = state.shown();
@@ -264,20 +264,20 @@ pub(crate) fn operation_of(state: &State, step: &Step) -> Option<Operation> {
 }
 
 /// Returns the steps with their keys.
-pub(crate) fn steps(state: &State, advice: &Advice) -> Vec<Note> {
-    let note = |step: &Step| {
+pub(crate) fn steps(state: &State, advice: &RetentionAdvice) -> Vec<TonedText> {
+    let note = |step: &AdviceStep| {
         let key = match (operation_of(state, step), &step.change) {
             (Some(_), _) => " Press f to plan it.",
-            (None, Change::Manual) => "",
+            (None, AdviceChange::Manual) => "",
             (None, _) => " Press C for the command.",
         };
-        Tone::Next.note(format!("{}{key}", step.text))
+        TextTone::Next.note(format!("{}{key}", step.text))
     };
     advice.steps.iter().map(note).collect()
 }
 
 /// Returns the causes and their steps with the commands, for a dialog.
-pub(crate) fn details(all: Vec<Advice>) -> Vec<String> {
+pub(crate) fn details(all: Vec<RetentionAdvice>) -> Vec<String> {
     let mut lines = Vec::new();
     for advice in all {
         if !lines.is_empty() {
@@ -299,7 +299,7 @@ pub(crate) fn details(all: Vec<Advice>) -> Vec<String> {
 pub(crate) fn torn_bytes(world: &World, log: &RetainedLog) -> u64 {
     let logs = &world.logs;
     let facts = &log.facts;
-    if facts.recovered_from.is_none() || world.presence() != Some(&Presence::Down) {
+    if facts.recovered_from.is_none() || world.presence() != Some(&BrokerRunState::Down) {
         return 0;
     }
     let id = logs.dir_at(&facts.log_dir).and_then(|dir| logs.id(dir, &facts.dir_name));

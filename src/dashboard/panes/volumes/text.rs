@@ -4,15 +4,14 @@ use std::cmp::Reverse;
 use std::path::Path;
 
 use super::state::items::{UsageItem, UsageKey};
+use crate::check::verdict::Urgency;
 use crate::dashboard::state::State;
 use crate::dashboard::state::world::World;
 use crate::log::{Finding, UsageKind};
-use crate::plan::volumes::{DirProblem, DirState, Forecast, Pressure, SOON_SECONDS, VolumeLoad, VolumeRow};
-use crate::present::facts::Presence;
-use crate::present::pressure::{cause_text, rough_duration};
+use crate::plan::volumes::{DirProblem, LogDirState, Pressure, SOON_SECONDS, VolumeForecast, VolumeLoad, VolumeRow};
+use crate::present::facts::BrokerRunState;
 use crate::present::text;
-use crate::present::urgency::Urgency;
-use crate::present::volumes::{self, FILLING_UP, NEARLY_FULL, known};
+use crate::present::volumes::{self, FILLING_UP, NEARLY_FULL, cause_text, known, rough_duration};
 use crate::terms::Timestamp;
 
 /// A projection further ahead than this many seconds is not worth a headline.
@@ -69,7 +68,7 @@ pub(crate) fn signed_bytes(bytes: i64) -> String {
 pub(crate) fn pressure(state: &State, row: &VolumeRow) -> Option<Pressure> {
     let space = row.facts.space?;
     // The last writes before a stop say nothing about a log dir that is served again.
-    let is_idle = is_stopped(state.shown()) || row.is_exhausted() || row.state == DirState::Offline;
+    let is_idle = is_stopped(state.shown()) || row.is_exhausted() || row.state == LogDirState::Offline;
     Some(match state.view.volumes.loads.of(row).filter(|known| known.is_served || is_idle) {
         Some(known) => Pressure { space, ..known.clone() },
         None => Pressure::of(&VolumeLoad::new(vec![row.facts.dir.clone()], space, state.now)),
@@ -77,23 +76,23 @@ pub(crate) fn pressure(state: &State, row: &VolumeRow) -> Option<Pressure> {
 }
 
 /// Returns where the volume of `row` is heading, while Kafka writes to it.
-pub(crate) fn forecast<'a>(state: &'a State, row: &VolumeRow) -> Option<&'a Forecast> {
+pub(crate) fn forecast<'a>(state: &'a State, row: &VolumeRow) -> Option<&'a VolumeForecast> {
     let known = state.view.volumes.loads.of(row).filter(|known| known.is_served && known.bytes_per_s() > 0)?;
     (!is_stopped(state.shown()) && !row.is_exhausted()).then_some(&*known.forecast)
 }
 
 fn is_stopped(world: &World) -> bool {
-    world.presence() == Some(&Presence::Down)
+    world.presence() == Some(&BrokerRunState::Down)
 }
 
 /// Returns how many seconds of the future a chart needs to show the outlook.
-pub(crate) fn future_span(forecast: &Forecast) -> u64 {
+pub(crate) fn future_span(forecast: &VolumeForecast) -> u64 {
     let needed = forecast.outlook.level().map_or(forecast.view_s, |(_, seconds)| seconds / 2 * 3);
     let steps = [1, 2, 5, 10, 20, 30, 60, 120, 240, 360, 720, 1_440, 2_880].map(|minutes| minutes * 60);
     steps.into_iter().find(|step| *step >= needed).unwrap_or(needed.next_multiple_of(86_400))
 }
 
-pub(crate) fn outlook_urgency(forecast: &Forecast) -> Urgency {
+pub(crate) fn outlook_urgency(forecast: &VolumeForecast) -> Urgency {
     match forecast.outlook.full_in() {
         Some(..=SOON_SECONDS) => Urgency::Danger,
         _ if forecast.percent(forecast.final_usage()) >= NEARLY_FULL => Urgency::Work,
@@ -209,7 +208,7 @@ pub(crate) fn figures(state: &State, row: &VolumeRow) -> Vec<String> {
 }
 
 fn has_failed(row: &VolumeRow) -> bool {
-    row.state > DirState::Cordoned && row.state != DirState::Unknown
+    row.state > LogDirState::Cordoned && row.state != LogDirState::Unknown
 }
 
 fn is_out_of_inodes(row: &VolumeRow) -> bool {
@@ -222,7 +221,7 @@ pub(crate) fn condition(row: &VolumeRow) -> (Urgency, &'static str) {
         state if has_failed(row) => (Urgency::Danger, state.label()),
         _ if row.is_exhausted() => (Urgency::Danger, "full"),
         _ if is_out_of_inodes(row) => (Urgency::Danger, "out of inodes"),
-        DirState::Online => (Urgency::Fine, row.state.label()),
+        LogDirState::Online => (Urgency::Fine, row.state.label()),
         state => (Urgency::Work, state.label()),
     }
 }
@@ -235,7 +234,7 @@ pub(crate) fn worst_condition<'a>(rows: impl Iterator<Item = &'a VolumeRow>) -> 
 
 /// Returns whether a log dir has a problem that freeing space does not solve.
 pub(crate) fn needs_repair(row: &VolumeRow) -> bool {
-    row.state > DirState::Cordoned || is_out_of_inodes(row)
+    row.state > LogDirState::Cordoned || is_out_of_inodes(row)
 }
 
 /// Returns the most important fact about the volumes in a few words.
@@ -254,7 +253,7 @@ pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
         let is_nearly_full = used_percent(row) >= Some(NEARLY_FULL);
         return Some((if is_nearly_full { Urgency::Danger } else { Urgency::Work }, text));
     }
-    if let Some(row) = rows(world).find(|row| row.state == DirState::Unknown || row.facts.space.is_none()) {
+    if let Some(row) = rows(world).find(|row| row.state == LogDirState::Unknown || row.facts.space.is_none()) {
         let name = label(world, &row.facts.dir);
         return Some((Urgency::Work, format!("{name} cannot be read")));
     }

@@ -12,13 +12,13 @@ use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::Filter;
 use crate::dashboard::panes::cluster_volumes;
-use crate::dashboard::state::notice::Level;
-use crate::dashboard::state::{State, Subject};
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::update::common::notify;
 use crate::dashboard::update::sample;
 use crate::plan::cleanup::is_outside_dir;
 use crate::plan::volumes::{FileUsage, Past, SpaceFacts, UsedSample, VolumeReport, VolumeRow};
-use crate::present::facts::Presence;
+use crate::present::facts::BrokerRunState;
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
 
@@ -42,7 +42,7 @@ pub(crate) fn read_if_missing(state: &mut State, effects: &mut Effects) {
 /// Starts a walk. If one is under way it may have missed a change, so another one follows it.
 pub(crate) fn read(state: &mut State, effects: &mut Effects) {
     let view = &mut state.view.volumes;
-    if state.setup.subject == Subject::Recording {
+    if state.setup.subject == ScreenSource::Recording {
         let text = "the recording has no volume data up to this point";
         view.error = state.world.volumes.is_none().then(|| text.to_owned());
     } else if view.is_reading {
@@ -56,7 +56,7 @@ pub(crate) fn read(state: &mut State, effects: &mut Effects) {
 
 /// Samples the free space often, and walks the log dirs rarely.
 pub(crate) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
-    if state.setup.subject == Subject::Recording {
+    if state.setup.subject == ScreenSource::Recording {
         return;
     }
     let is_older = |at: Timestamp, limit: i64| now.0.saturating_sub(at.0) >= limit;
@@ -101,7 +101,7 @@ pub(crate) fn on_read(state: &mut State, result: Result<Arc<VolumesFacts>, Strin
             if is_done || !known.is_some_and(|known| known.report.is_whole()) {
                 let used = |row: &VolumeRow| Some((row.facts.dir.clone(), row.facts.space?.used()));
                 state.view.volumes.counted = facts.report.rows.iter().filter_map(used).collect();
-                if state.setup.subject == Subject::Recording {
+                if state.setup.subject == ScreenSource::Recording {
                     state.view.volumes.loads.note_recorded(&facts.report);
                 }
                 state.world.volumes = Some(facts);
@@ -109,7 +109,7 @@ pub(crate) fn on_read(state: &mut State, result: Result<Arc<VolumesFacts>, Strin
                 sample::join_volumes(state);
             }
         }
-        Err(cause) => notify(state, effects, Level::Error, &cause),
+        Err(cause) => notify(state, effects, NoticeLevel::Error, &cause),
     }
     if is_done {
         select_worst(state);
@@ -170,7 +170,7 @@ pub(crate) fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf
 
 /// Records a sample, and updates the free space and the growth rates of the last walk.
 fn record_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFacts>) {
-    let is_stopped = state.world.presence() == Some(&Presence::Down);
+    let is_stopped = state.world.presence() == Some(&BrokerRunState::Down);
     let view = &mut state.view.volumes;
     view.polling.sampled_at = Some(state.now);
     let Some(facts) = &mut state.world.volumes else {
@@ -235,7 +235,7 @@ pub(crate) fn enter(state: &mut State, effects: &mut Effects) {
     if let Some(facts) = state.shown().volumes.clone()
         && let Some((dir, name)) = state.view.volumes.enter(&facts.report)
     {
-        if state.setup.subject == Subject::Recording {
+        if state.setup.subject == ScreenSource::Recording {
             let cause = "a recording has no file lists".to_owned();
             return on_files(state, dir, name, Err(cause));
         }

@@ -1,12 +1,12 @@
 //! Converts the next steps of the offline route into what the screen shows.
 
 use crate::check::step::NextStep;
-use crate::dashboard::state::advice::{Advice, Refused};
+use crate::dashboard::state::advice::{BrokerAdvice, Refused};
 use crate::ops::OpError;
-use crate::ops::check::Checked;
+use crate::ops::check::CheckedHost;
 use crate::ops::clock::now;
-use crate::ops::next_step::Step;
-use crate::ops::offline::gate::Refusal;
+use crate::ops::next_step::RequestStep;
+use crate::ops::offline::gate::GateRefusal;
 use crate::ops::offline::request::Request;
 use crate::present::text::sentence;
 
@@ -14,20 +14,20 @@ use crate::present::text::sentence;
 #[derive(Debug, Clone)]
 pub(crate) struct Offered {
     pub(crate) arguments: Vec<String>,
-    pub(crate) step: Step,
+    pub(crate) step: RequestStep,
 }
 
 impl Offered {
-    pub(crate) fn of(shown: &NextStep, step: Option<Step>) -> Option<Box<Self>> {
+    pub(crate) fn of(shown: &NextStep, step: Option<RequestStep>) -> Option<Box<Self>> {
         let step = step?;
         let arguments = shown.arguments().map_or_else(|| step.request.arguments(&step.context), <[String]>::to_vec);
         Some(Box::new(Self { arguments, step }))
     }
 }
 
-impl Advice {
+impl BrokerAdvice {
     /// Returns the first step of a check, if it has one yet.
-    pub(super) fn of(checked: &Checked) -> Option<Self> {
+    pub(super) fn of(checked: &CheckedHost) -> Option<Self> {
         let step = checked.report.next.clone()?;
         let request = checked.step.as_ref();
         Some(Self {
@@ -44,7 +44,7 @@ impl Advice {
 }
 
 /// Words a refusal with the step that leads on from it.
-pub(super) fn refused(refusal: &Refusal, next: &NextStep) -> Refused {
+pub(super) fn refused(refusal: &GateRefusal, next: &NextStep) -> Refused {
     let error = &refusal.error;
     let step = next.action().map(|_| next.clone());
     let cause = sentence(&error.to_string());

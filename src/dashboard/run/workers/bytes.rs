@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::dashboard::panes::recovery::state::detail::{BytesView, Field};
+use crate::dashboard::panes::recovery::state::detail::{BytesView, DecodedField};
 use crate::disk::{DiskAction, DiskError, ReadAt, RealStorage, Storage as _};
 use crate::format::checksum::crc32c;
 use crate::format::file_name::DirName;
@@ -58,15 +58,15 @@ fn suffix(path: &Path) -> &str {
     path.extension().and_then(|suffix| suffix.to_str()).unwrap_or_default()
 }
 
-fn field(name: &'static str, value: impl std::fmt::Display) -> Field {
-    Field { name, value: value.to_string(), wrong: None }
+fn field(name: &'static str, value: impl std::fmt::Display) -> DecodedField {
+    DecodedField { name, value: value.to_string(), wrong: None }
 }
 
-fn wrong(name: &'static str, value: impl std::fmt::Display, wrong: impl Into<String>) -> Field {
-    Field { wrong: Some(wrong.into()), ..field(name, value) }
+fn wrong(name: &'static str, value: impl std::fmt::Display, wrong: impl Into<String>) -> DecodedField {
+    DecodedField { wrong: Some(wrong.into()), ..field(name, value) }
 }
 
-fn batch_fields(file: &dyn ReadAt, view: &BytesView, here: &[u8]) -> Vec<Field> {
+fn batch_fields(file: &dyn ReadAt, view: &BytesView, here: &[u8]) -> Vec<DecodedField> {
     let left = view.file_len.saturating_sub(view.position.0);
     if left == 0 {
         return vec![field("end of file", view.file_len)];
@@ -105,7 +105,7 @@ fn batch_fields(file: &dyn ReadAt, view: &BytesView, here: &[u8]) -> Vec<Field> 
 }
 
 /// Compares the checksum of a batch with magic 2 that is complete.
-fn crc_field(file: &dyn ReadAt, view: &BytesView, header: &BatchHeader, left: u64) -> Field {
+fn crc_field(file: &dyn ReadAt, view: &BytesView, header: &BatchHeader, left: u64) -> DecodedField {
     let stored = format!("{:08x}", header.crc);
     let size = header.size();
     if header.magic < 2 || size < HEADER_LEN as u64 || size > left || size > limits::WHOLE_BATCH.bytes() {
@@ -139,14 +139,14 @@ fn attributes(header: &BatchHeader) -> String {
     flags.join(", ")
 }
 
-fn offset_index_fields(here: &[u8]) -> Vec<Field> {
+fn offset_index_fields(here: &[u8]) -> Vec<DecodedField> {
     let Some(entry) = offset_index::decode(here).next() else {
         return Vec::new();
     };
     vec![field("relativeOffset", entry.relative_offset), field("position", entry.position)]
 }
 
-fn time_index_fields(here: &[u8]) -> Vec<Field> {
+fn time_index_fields(here: &[u8]) -> Vec<DecodedField> {
     let Some(entry) = time_index::decode(here).next() else {
         return Vec::new();
     };

@@ -1,9 +1,9 @@
 //! Runs the check of `preflight` in a thread, and sends its reports. It takes no lock and stores no plan.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, RecvTimeoutError};
-use std::sync::{Arc, mpsc};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
@@ -11,19 +11,19 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::advice::{Offered, error_text};
 use super::host_watch::RuleDigest;
 use super::message::{CheckMessage, Message, Reported};
-use super::planning::Task;
-use crate::check::health::cluster::ClusterBasis;
+use super::planning::WorkerHandle;
+use crate::check::health::facts::ClusterBasis;
 use crate::dashboard::event::Event;
-use crate::dashboard::state::advice::Advice;
+use crate::dashboard::state::advice::BrokerAdvice;
 use crate::engine::{DraftPlan, EngineError, PlanHandle};
-use crate::host::{Host, HostAccess, Network, presence_of};
+use crate::host::{Host, HostAccess, Network, broker_state_of};
 use crate::log::Finding;
-use crate::ops::check::{CheckObserver, Checked, Depth, check};
+use crate::ops::check::{CheckDepth, CheckObserver, CheckedHost, check};
 use crate::ops::clock::now;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::StartupFacts;
-use crate::route::consent::Consent;
+use crate::route::run::Consent;
 
 /// How often the thread reports its progress, and looks whether it was cancelled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -34,7 +34,7 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The handle of the thread. Dropping it cancels the check.
 pub(crate) struct RunningCheck {
-    task: Task,
+    task: WorkerHandle,
     /// Disconnects when the thread ends.
     ended: Receiver<()>,
 }
@@ -66,7 +66,7 @@ pub(crate) struct CheckWorker {
 
 impl CheckWorker {
     pub(crate) fn start(mut self) -> RunningCheck {
-        let task = Task(Arc::clone(&self.is_cancelled));
+        let task = WorkerHandle(Arc::clone(&self.is_cancelled));
         let (alive, ended) = mpsc::channel();
         std::thread::spawn(move || {
             let _alive = alive;
@@ -83,7 +83,7 @@ impl CheckWorker {
         let (host, _facts) = if opened.presence.is_running() {
             // The files of a running broker have changed since it was opened.
             let mut current = opened.at(&self.context, HostAccess::METADATA).refreshed();
-            current.presence = presence_of(&current.candidate, &current.guarded);
+            current.presence = broker_state_of(&current.candidate, &current.guarded);
             if !current.presence.is_running() {
                 self.send(CheckMessage::PresenceChanged);
                 return Ok(());
@@ -96,7 +96,7 @@ impl CheckWorker {
             (host, Some(facts))
         };
         self.host = Arc::new(host.clone());
-        let checked = check(&host, Depth::Batches, self)?;
+        let checked = check(&host, CheckDepth::Batches, self)?;
         self.on_partial(&checked)
     }
 
@@ -177,7 +177,7 @@ impl CheckObserver for CheckWorker {
         }
 
         let mut made = self.wait(handle, true)?;
-        if !presence_of(&self.host.candidate, &self.host.guarded).is_down() {
+        if !broker_state_of(&self.host.candidate, &self.host.guarded).is_down() {
             self.send(CheckMessage::PresenceChanged);
             return Err(EngineError::Cancelled.into());
         }
@@ -202,14 +202,14 @@ impl CheckObserver for CheckWorker {
         true
     }
 
-    fn on_partial(&mut self, checked: &Checked) -> Result<(), OpError> {
+    fn on_partial(&mut self, checked: &CheckedHost) -> Result<(), OpError> {
         if self.is_cancelled.load(Ordering::Relaxed) {
             return Err(EngineError::Cancelled.into());
         }
         let next = checked.report.next.as_ref();
         self.send(CheckMessage::Report(Reported {
             report: Arc::new(checked.report.clone()),
-            advice: Advice::of(checked).map(Arc::new),
+            advice: BrokerAdvice::of(checked).map(Arc::new),
             offered: next.and_then(|next| Offered::of(next, checked.step.clone())),
             plan: checked.plan.clone(),
             bans: checked.bans.clone(),

@@ -1,25 +1,40 @@
-//! Samples the running cluster in a thread, while the screen shows it.
+//! Samples the cluster in a thread, while the screen shows it.
+//!
+//! A second thread follows this host's metadata log, so that neither the log nor a connection waits for the other. The
+//! screen shows its leaders and ISRs until a broker answers. A dedicated controller is sampled in that thread too.
 
 use std::sync::Arc;
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
 use super::message::Message;
-use super::pause::{PAUSE, pause_after};
-use super::stored::StoredWatch;
-use crate::cluster::MetadataImage;
+use crate::check::cluster_facts::ClusterFacts;
 use crate::dashboard::event::Event;
-use crate::disk::Snapshot;
+use crate::dashboard::panes::replicas::state::StoredReplicas;
+use crate::disk::CachedStorage;
 use crate::host::ports::is_dedicated_controller;
-use crate::host::{Candidate, Host};
-use crate::observe::cluster::HiddenTopics;
+use crate::host::{BrokerCandidate, BrokerIdentity, Host, HostAccess};
+use crate::metadata::MetadataImage;
+use crate::observe::cluster::{CATCH_UP_PAUSE, HiddenTopics, ReplicaRow};
 use crate::ops::clock::now;
 use crate::ops::cluster::LiveClient;
-use crate::ops::cluster::connection::runtime;
+use crate::ops::cluster::connection::{live_client_with, runtime};
 use crate::ops::cluster::sampler::{ClusterSampler, finalized_features};
+use crate::ops::metadata::follower::MetadataFollower;
+use crate::ops::quorum::{ControllerSampler, MetadataView};
 use crate::ops::{Context, DataOrigin, ErrorCode, OpError};
-use crate::present::replicas::facts::ClusterFacts;
+
+/// The pause between two samples of a small cluster.
+const PAUSE: Duration = Duration::from_secs(3);
+/// The pause grows by its own length for each this many replicas, which bounds the CPU time of an idle dashboard.
+const REPLICAS_PER_PAUSE: usize = 6_000;
+const MAX_PAUSE: Duration = Duration::from_secs(30);
+
+/// Requests for the metadata log follow each pause between two samples of a small cluster, and may be this early.
+const REQUEST_SLACK: Duration = Duration::from_secs(1);
 
 /// What the screen wants from the sampling thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -42,7 +57,7 @@ impl ClusterWatch {
     /// Starts the thread. It sends no request before [`ClusterWatch::set`].
     pub(crate) fn start(
         context: &Arc<Context>,
-        candidate: Option<Candidate>,
+        candidate: Option<BrokerCandidate>,
         host: Option<&Host>,
         messages: &UnboundedSender<Message>,
     ) -> Self {
@@ -150,11 +165,11 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
 /// A sampler with its client, which is created for the first sample.
 struct Sampler {
     context: Arc<Context>,
-    candidate: Option<Candidate>,
+    candidate: Option<BrokerCandidate>,
     /// The metadata on disk, if the inspection has read it.
     image: Option<Arc<MetadataImage>>,
     /// What the inspection has read from the log dirs of a stopped broker.
-    snapshot: Snapshot,
+    snapshot: CachedStorage,
     live: Option<(LiveClient, ClusterSampler)>,
 }
 
@@ -164,11 +179,7 @@ impl Sampler {
             live
         } else {
             let none = || OpError::usage("no broker was found on this host");
-            let live = crate::ops::cluster::connection::live_client_with(
-                &self.context,
-                self.candidate.clone().ok_or_else(none),
-                self.image.clone(),
-            )?;
+            let live = live_client_with(&self.context, self.candidate.clone().ok_or_else(none), self.image.clone())?;
             let mut cluster = ClusterSampler::of_broker(live.node_id);
             cluster.snapshot = std::mem::take(&mut self.snapshot);
             self.live.insert((live, cluster))
@@ -186,4 +197,102 @@ impl Sampler {
         let (facts, hidden) = report.into_facts(found_by, features);
         Ok((ClusterFacts { is_from_demo: self.context.whose == DataOrigin::Demo, ..facts }, hidden))
     }
+}
+
+/// The handle of the thread that follows the metadata log. The first request starts the thread, and it ends when the
+/// handle is dropped.
+struct StoredWatch {
+    requests: Sender<bool>,
+    unstarted: Option<StoredReader>,
+}
+
+impl StoredWatch {
+    /// `known` is the metadata that the inspection has read.
+    fn new(
+        context: Arc<Context>,
+        candidate: BrokerCandidate,
+        known: Option<Arc<MetadataImage>>,
+        messages: UnboundedSender<Message>,
+    ) -> Self {
+        let (requests, receiver) = channel();
+        Self { requests, unstarted: Some(StoredReader { context, candidate, known, messages, requests: receiver }) }
+    }
+
+    /// Asks for what has changed. A widened view also needs the partitions of the other brokers.
+    fn request(&mut self, is_widened: bool) {
+        let _ = self.requests.send(is_widened);
+        if let Some(reader) = self.unstarted.take() {
+            std::thread::spawn(move || reader.run());
+        }
+    }
+}
+
+struct StoredReader {
+    context: Arc<Context>,
+    candidate: BrokerCandidate,
+    known: Option<Arc<MetadataImage>>,
+    messages: UnboundedSender<Message>,
+    requests: Receiver<bool>,
+}
+
+impl StoredReader {
+    fn run(mut self) {
+        let is_controller = is_dedicated_controller(&self.candidate.broker);
+        let node_id = self.candidate.node_id(&BrokerIdentity::read(&self.candidate.broker.log_dirs.value));
+        let node_id = if is_controller { None } else { node_id };
+        let mut sampler = if is_controller { self.controller_sampler() } else { None };
+        let mut follower = None;
+        // What the inspection has read of a stopped broker holds until the log changes.
+        if self.known.is_some() && self.candidate.pid.is_none() && !is_controller {
+            follower = self.candidate.metadata_log().map(MetadataFollower::from_now);
+        }
+        let mut is_whole = is_controller;
+        let mut is_outdated = true;
+        let mut due = Instant::now();
+        while let Ok(first) = self.requests.recv() {
+            let is_widened = self.requests.try_iter().fold(first, |any, next| any || next);
+            if is_widened && !is_whole {
+                is_whole = true;
+                is_outdated = true;
+                due = Instant::now();
+            }
+            if follower.is_none() {
+                follower = self.candidate.metadata_log().map(MetadataFollower::new);
+            }
+            if follower.as_mut().is_some_and(MetadataFollower::advance) {
+                is_outdated = true;
+                self.known = None;
+            }
+            let image = follower.as_ref().and_then(MetadataFollower::image).or(self.known.as_deref());
+            if is_outdated
+                && due <= Instant::now()
+                && let Some(image) = image
+            {
+                let facts = ClusterFacts::of_image(image, if is_whole { None } else { node_id }, node_id);
+                is_outdated = false;
+                due = Instant::now() + pause_after(&facts.rows).saturating_sub(REQUEST_SLACK);
+                self.send(Event::StoredReplicas(Arc::new(StoredReplicas { facts })));
+            }
+            if let Some(sampler) = &mut sampler {
+                let voters = follower.as_ref().map_or_default(MetadataFollower::voters);
+                self.send(Event::ControllerSampled(Arc::new(sampler.sample(MetadataView { image, voters }))));
+            }
+        }
+    }
+
+    fn controller_sampler(&self) -> Option<ControllerSampler> {
+        let host = Host::open_in_any_state(&self.context, self.candidate.clone(), HostAccess::POLL).ok()?;
+        Some(ControllerSampler::of(&host))
+    }
+
+    fn send(&self, event: Event) {
+        // Sending fails only after the dashboard has closed.
+        let _ = self.messages.send(Message::Event(event));
+    }
+}
+
+fn pause_after(rows: &[ReplicaRow]) -> Duration {
+    let base = if rows.iter().any(ReplicaRow::catches_up) { CATCH_UP_PAUSE } else { PAUSE };
+    let factor = u32::try_from(1 + rows.len() / REPLICAS_PER_PAUSE).unwrap_or(u32::MAX);
+    base.saturating_mul(factor).min(MAX_PAUSE)
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use crate::disk::{Volume, unless_hung};
-use crate::host::{Candidate, Host, find_candidates};
+use crate::host::{BrokerCandidate, Host, find_candidates};
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::check::check_rules;
@@ -34,7 +34,7 @@ struct Layout {
 
 impl Modified {
     /// Reads the host. The partitions of a broker that is known to run are left to the samples.
-    pub(crate) fn read(candidate: &Candidate, is_running: bool) -> Self {
+    pub(crate) fn read(candidate: &BrokerCandidate, is_running: bool) -> Self {
         let broker = &candidate.broker;
         let dirs = &broker.log_dirs.value;
         let time = |path: &PathBuf| unless_hung(path, |path| path.metadata().ok()?.modified().ok())?;
@@ -118,8 +118,8 @@ impl RuleDigest {
 
 /// Reads the configuration of `candidate` again, and takes the process that has started on its log dirs. A broker that is no
 /// longer found in the same way stays as it was, because its command line may have changed its settings.
-pub(super) fn reread(context: &Context, candidate: Candidate) -> Candidate {
-    let is_same = |other: &Candidate| {
+pub(super) fn reread(context: &Context, candidate: BrokerCandidate) -> BrokerCandidate {
+    let is_same = |other: &BrokerCandidate| {
         let has_same_dirs = other.real_log_dirs() == candidate.real_log_dirs();
         let has_started = other.pid.is_some() && has_same_dirs;
         let is_found_alike = (other.pid, &other.unit) == (candidate.pid, &candidate.unit);
@@ -129,14 +129,14 @@ pub(super) fn reread(context: &Context, candidate: Candidate) -> Candidate {
             has_same_dirs && (candidate.broker.path.iter().all(is_no_file) || other.broker.path.iter().any(is_no_file));
         is_replaced || other.broker.path == candidate.broker.path && (has_started || is_found_alike)
     };
-    let mut found: Vec<Candidate> =
+    let mut found: Vec<BrokerCandidate> =
         find_candidates(context).into_iter().flat_map(|discovery| discovery.candidates).collect();
     if let Some(same) = found.iter().position(is_same) {
         return found.swap_remove(same);
     }
     // A recreated container can have a new volume too. It is then known by its node id, unless another node has that.
     let is_removed = candidate.broker.path.as_ref().is_some_and(|path| !path.exists());
-    let id = |node: &Candidate| node.broker.node_id.as_ref().map(|id| id.value);
+    let id = |node: &BrokerCandidate| node.broker.node_id.as_ref().map(|id| id.value);
     found.retain(|other| other.pid.is_some() && id(other).is_some() && id(other) == id(&candidate));
     match found.pop() {
         Some(successor) if is_removed && found.is_empty() && successor.container_name().is_some() => successor,

@@ -10,20 +10,20 @@ use super::log_view;
 use super::message::Message;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::service::state::ServiceEvent;
-use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::lifecycle::{Lifecycle, LifecyclePhase};
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::world::KilledJob;
 use crate::engine::{JobState, JobSummary};
-use crate::host::presence::wait_for_job_exit;
-use crate::host::{Candidate, Host, HostAccess};
+use crate::host::broker_state::wait_for_job_exit;
+use crate::host::{BrokerCandidate, Host, HostAccess};
 use crate::log::Severity;
-use crate::observe::History;
+use crate::observe::StartupHistory;
 use crate::ops::clock::now;
 use crate::ops::listing::{broker_facts_with_job, list_log_dirs};
 use crate::ops::offline::find_plan;
 use crate::ops::service::control;
 use crate::ops::startup::background::{broker_process, launched_at};
-use crate::ops::startup::lifecycle::locking_krescue;
+use crate::ops::startup::probe::locking_krescue;
 use crate::ops::{Context, OpError};
 
 /// The dashboard's inspection, for a thread that reads more about the broker.
@@ -44,7 +44,7 @@ impl Opened {
     /// stopped need not be listed again.
     pub(super) fn for_plan(&self, context: &Context, access: HostAccess) -> Result<Host, OpError> {
         let opened = &self.host;
-        if self.shares_snapshot && crate::host::presence_of(&opened.candidate, &opened.guarded).is_down() {
+        if self.shares_snapshot && crate::host::broker_state_of(&opened.candidate, &opened.guarded).is_down() {
             return Ok(opened.at(context, access));
         }
         Host::open(context, opened.candidate.clone(), access)
@@ -53,7 +53,7 @@ impl Opened {
 
 /// Why a broker is inspected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum InspectionPurpose {
     /// The broker is opened. Running and killed jobs are looked up too.
     First,
     /// Something may have changed.
@@ -62,11 +62,11 @@ pub(crate) enum Purpose {
     AfterJob,
 }
 
-/// Inspects a broker and lists its log dirs, in a thread. All its news carries `id`.
+/// Inspects a broker and lists its log dirs, in a thread. All its messages carry `id`.
 pub(crate) fn inspect(
     context: &Arc<Context>,
-    candidate: Candidate,
-    purpose: Purpose,
+    candidate: BrokerCandidate,
+    purpose: InspectionPurpose,
     id: u64,
     messages: &UnboundedSender<Message>,
 ) {
@@ -83,20 +83,20 @@ pub(crate) fn inspect(
 
 struct InspectionThread {
     context: Arc<Context>,
-    purpose: Purpose,
+    purpose: InspectionPurpose,
     id: u64,
     messages: UnboundedSender<Message>,
 }
 
 impl InspectionThread {
-    fn run(&self, candidate: Candidate) {
-        if self.purpose == Purpose::AfterJob {
+    fn run(&self, candidate: BrokerCandidate) {
+        if self.purpose == InspectionPurpose::AfterJob {
             wait_for_job_exit(&candidate);
         }
         let context = &*self.context;
         let candidate = match self.purpose {
-            Purpose::Again => reread(context, candidate),
-            Purpose::First | Purpose::AfterJob => candidate,
+            InspectionPurpose::Again => reread(context, candidate),
+            InspectionPurpose::First | InspectionPurpose::AfterJob => candidate,
         };
         self.send(Message::Began(Box::new(candidate.clone()), Modified::read(&candidate, false)));
         let host = match Host::open(context, candidate.clone(), HostAccess::FILES) {
@@ -106,12 +106,12 @@ impl InspectionThread {
 
         // The locks of a job show no process id.
         let may_be_job = host.presence.is_running() && host.presence.pid().is_none();
-        let is_first = self.purpose == Purpose::First;
+        let is_first = self.purpose == InspectionPurpose::First;
         let job = (is_first || may_be_job).then(|| host.last_job(context)).flatten();
         let job = job.filter(|job| is_first || job.state == JobState::Running);
         if may_be_job {
             let other = locking_krescue(&host.presence);
-            let phase = other.map_or(Phase::Running, Phase::OtherKrescue);
+            let phase = other.map_or(LifecyclePhase::Running, LifecyclePhase::OtherKrescue);
             self.emit(Event::Lifecycle(Lifecycle { pid: None, phase }));
         }
         let facts = broker_facts_with_job(context, &host, job.as_ref(), now());
@@ -121,7 +121,7 @@ impl InspectionThread {
             && let Some(at) = launched_at(&host, process)
         {
             let pid = Some(process.pid);
-            let phase = Phase::Launching(at);
+            let phase = LifecyclePhase::Launching(at);
             self.emit(Event::Lifecycle(Lifecycle { pid, phase }));
         }
         self.send(Message::Inspected(Arc::clone(&host)));
@@ -135,14 +135,14 @@ impl InspectionThread {
         let listed = list_log_dirs(context, &host);
         // On a refresh, a listing without the preflight problems would hide them until the second listing arrives.
         match &listed {
-            Ok(listed) if self.purpose == Purpose::First || !checks => {
+            Ok(listed) if self.purpose == InspectionPurpose::First || !checks => {
                 self.emit(Event::Listed(listed.clone()));
             }
             Ok(_) => {}
             Err(error) => self.emit(Event::ListFailed(error.sentence())),
         }
         if let Some(job) = job {
-            // A newer inspection does not look for jobs, so this news must not be ignored.
+            // A newer inspection does not look for jobs, so this message must not be ignored.
             let _ = self.messages.send(job);
         }
         if let Ok(listed) = listed
@@ -150,14 +150,14 @@ impl InspectionThread {
         {
             self.send(Message::Listed(Arc::clone(&host), listed));
         }
-        if let (Some(unit), crate::host::Presence::Down) = (&host.candidate.unit, &host.presence) {
-            let history = History::of_unit(Path::new("/"), unit);
+        if let (Some(unit), crate::host::HostBrokerState::Down) = (&host.candidate.unit, &host.presence) {
+            let history = StartupHistory::of_unit(Path::new("/"), unit);
             self.emit(Event::PastBoots(Box::new(history)));
         }
     }
 
     /// Reports a broker without a usable log dir. The rules can still say whether it would start.
-    fn without_log_dirs(&self, candidate: Candidate, cause: String) {
+    fn without_log_dirs(&self, candidate: BrokerCandidate, cause: String) {
         let host = Host::open_in_any_state(&self.context, candidate, HostAccess::FILES);
         if let Some(host) = host.ok().filter(|host| host.presence.is_down()) {
             self.send(Message::Listed(Arc::new(host), Vec::new()));
@@ -176,15 +176,19 @@ impl InspectionThread {
 }
 
 /// Inspects the broker for a requested scan, in a thread. Who uses the log dirs decides how fast batches may be read.
-pub(crate) fn inspect_for_scan(context: &Arc<Context>, candidate: Candidate, messages: &UnboundedSender<Message>) {
+pub(crate) fn inspect_for_scan(
+    context: &Arc<Context>,
+    candidate: BrokerCandidate,
+    messages: &UnboundedSender<Message>,
+) {
     let context = Arc::clone(context);
     let messages = messages.clone();
     std::thread::spawn(move || {
         let host = Host::open(&context, candidate, HostAccess::PLAN_WITH_METADATA).map(|host| {
             if let Some(finding) = host.cluster_error() {
                 let level = match finding.severity {
-                    Severity::Routine => Level::Note,
-                    _ => Level::Warn,
+                    Severity::Routine => NoticeLevel::Note,
+                    _ => NoticeLevel::Warn,
                 };
                 let text = finding.text.clone();
                 let _ = messages.send(Message::Event(Event::Notice { level, text }));
@@ -197,7 +201,7 @@ pub(crate) fn inspect_for_scan(context: &Arc<Context>, candidate: Candidate, mes
 
 /// Looks whether the broker is running, in a thread. With `compares`, it also looks whether its files were modified.
 pub(crate) fn poll_presence(
-    candidate: &Candidate,
+    candidate: &BrokerCandidate,
     host: Option<&Arc<Host>>,
     compares: bool,
     messages: &UnboundedSender<Message>,
@@ -207,12 +211,12 @@ pub(crate) fn poll_presence(
     let messages = messages.clone();
     std::thread::spawn(move || {
         let is_running = host.as_ref().is_some_and(|host| !host.presence.is_down());
-        let presence = host.map(|host| crate::host::presence_of(&host.candidate, &host.guarded));
+        let presence = host.map(|host| crate::host::broker_state_of(&host.candidate, &host.guarded));
         let _ = messages.send(Message::Presence(presence, compares.then(|| Modified::read(&candidate, is_running))));
     });
 }
 
-/// Returns the news that the last job on these log dirs is running or was killed.
+/// Returns the message that the last job on these log dirs is running or was killed.
 fn job_message(context: &Context, last: JobSummary) -> Option<Message> {
     match last.state {
         JobState::Running => Some(Message::JobRuns(last.id)),

@@ -12,8 +12,8 @@ use crate::dashboard::panes::kafka_log::state::{LogRead, ShownLog};
 use crate::host::Host;
 use crate::host::last_run::journal_of;
 use crate::observe::container_engine::log_name;
-use crate::observe::server_log::follower::{LogFollower, LogPlace};
-use crate::ops::startup::log_place::{MissingLog, find_log};
+use crate::observe::server_log::entries::{LogFollower, LogLocation};
+use crate::ops::startup::setup::{MissingLog, find_log};
 use crate::present::text::sentence;
 use crate::terms::rights;
 
@@ -48,7 +48,7 @@ impl KafkaLogWatch {
 
 /// The log that is being followed.
 struct OpenLog {
-    place: LogPlace,
+    place: LogLocation,
     follower: LogFollower,
 }
 
@@ -88,8 +88,8 @@ fn read(host: &Host, open: &mut Option<OpenLog>, must_search: bool) -> Result<Op
         None => find_log(host).map_err(|missing| missing_text(&missing))?,
     };
     let name = || match &place {
-        LogPlace::File(path) => log_name(path),
-        LogPlace::Journal(unit) => journal_of(unit),
+        LogLocation::File(path) => log_name(path),
+        LogLocation::Journal(unit) => journal_of(unit),
     };
     let unreadable = |error: std::io::Error| {
         let is_denied = error.kind() == std::io::ErrorKind::PermissionDenied;
@@ -103,7 +103,7 @@ fn read(host: &Host, open: &mut Option<OpenLog>, must_search: bool) -> Result<Op
         None => LogFollower::open(&place).map_err(unreadable)?,
     };
     let has_grown = follower.poll().map_err(unreadable)?;
-    let is_journal = matches!(place, LogPlace::Journal(_));
+    let is_journal = matches!(place, LogLocation::Journal(_));
     let shown = (is_new || has_grown).then(|| ShownLog { source: name(), is_journal, entries: follower.entries() });
     *open = Some(OpenLog { place, follower });
     Ok(shown)

@@ -7,18 +7,18 @@ use tracing_subscriber::Layer as _;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-use crate::dashboard::effect::Target;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::effect::LogLineSource;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::engine::read_audit;
-use crate::ops::diagnostics::pane_levels;
+use crate::ops::log_levels::pane_levels;
 use crate::present::audit::audit_sentence;
 
 macro_rules! to {
     ($target:literal, $level:expr, $text:expr) => {
         match $level {
-            Level::Note => tracing::info!(target: $target, "{}", $text),
-            Level::Warn => tracing::warn!(target: $target, "{}", $text),
-            Level::Error => tracing::error!(target: $target, "{}", $text),
+            NoticeLevel::Note => tracing::info!(target: $target, "{}", $text),
+            NoticeLevel::Warn => tracing::warn!(target: $target, "{}", $text),
+            NoticeLevel::Error => tracing::error!(target: $target, "{}", $text),
         }
     };
 }
@@ -43,13 +43,13 @@ pub(crate) fn flush() {
 }
 
 /// Writes a line to the log.
-pub(crate) fn log(target: Target, level: Level, text: &str) {
+pub(crate) fn log(target: LogLineSource, level: NoticeLevel, text: &str) {
     // The macros want the target at compile time.
     match target {
-        Target::Krescue => to!("krescue", level, text),
-        Target::Finding => to!("finding", level, text),
-        Target::Job => to!("job", level, text),
-        Target::Audit => to!("audit", level, text),
+        LogLineSource::Krescue => to!("krescue", level, text),
+        LogLineSource::Finding => to!("finding", level, text),
+        LogLineSource::Job => to!("job", level, text),
+        LogLineSource::Audit => to!("audit", level, text),
     }
 }
 
@@ -62,13 +62,13 @@ static AUDIT_LOGGED: AtomicUsize = AtomicUsize::new(0);
 pub(super) fn log_audit(state_dir: &Path) {
     let entries = match read_audit(state_dir) {
         Ok(text) => text.entries,
-        Err(error) => return log(Target::Audit, Level::Warn, &error.sentence()),
+        Err(error) => return log(LogLineSource::Audit, NoticeLevel::Warn, &error.sentence()),
     };
     let logged = AUDIT_LOGGED.swap(entries.len(), Ordering::Relaxed);
     // Rotation removes the oldest entries.
     let logged = if logged > entries.len() { 0 } else { logged };
     let from = logged.max(entries.len().saturating_sub(MAX_AUDIT_ENTRIES));
     for entry in entries.iter().skip(from) {
-        log(Target::Audit, Level::Note, &audit_sentence(entry));
+        log(LogLineSource::Audit, NoticeLevel::Note, &audit_sentence(entry));
     }
 }

@@ -7,21 +7,21 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::advice::Offered;
 use super::host_watch::{Modified, RuleDigest};
-use crate::check::health::cluster::ClusterBasis;
+use crate::check::health::facts::ClusterBasis;
 use crate::check::report::HostReport;
 use crate::dashboard::event::Event;
-use crate::dashboard::state::advice::Advice;
+use crate::dashboard::state::advice::BrokerAdvice;
 use crate::engine::JobId;
-use crate::host::{Candidate, Host};
+use crate::host::{BrokerCandidate, Host};
 use crate::ops::check::Bans;
 use crate::plan::RecoveryPlan;
-use crate::present::facts::LogDirFacts;
+use crate::present::facts::LogDirOverview;
 
 /// What a thread reports to the event loop.
 pub(crate) enum Message {
     /// An event for the state.
     Event(Event),
-    /// News from the inspection with this number.
+    /// A message from the inspection with this number.
     Inspection(u64, Box<Message>),
     /// The inspection has reported everything.
     InspectionEnded,
@@ -29,9 +29,9 @@ pub(crate) enum Message {
     BrokerLogin(Result<Option<String>, String>),
     Inspected(Arc<Host>),
     /// The inspection began with this configuration and these files.
-    Began(Box<Candidate>, Modified),
+    Began(Box<BrokerCandidate>, Modified),
     /// The log dirs were listed, unless none can be used. The check can follow.
-    Listed(Arc<Host>, Vec<LogDirFacts>),
+    Listed(Arc<Host>, Vec<LogDirOverview>),
     /// The rules ran again, in this time. There is no result unless the broker is stopped.
     RulesPolled(Option<Box<RuleDigest>>, Duration),
     /// A message from the check with this number.
@@ -41,7 +41,7 @@ pub(crate) enum Message {
     /// The broker was inspected for a requested scan, or that failed.
     ReadyToScan(Result<Arc<Host>, String>),
     /// The result of a poll. The presence is polled only once a log dir could be inspected.
-    Presence(Option<crate::host::Presence>, Option<Modified>),
+    Presence(Option<crate::host::HostBrokerState>, Option<Modified>),
     /// A job is running on these log dirs.
     JobRuns(JobId),
 }
@@ -62,7 +62,7 @@ pub(crate) enum CheckMessage {
 /// A partial or complete report, with what the forms need to open its step.
 pub(crate) struct Reported {
     pub(crate) report: Arc<HostReport>,
-    pub(crate) advice: Option<Arc<Advice>>,
+    pub(crate) advice: Option<Arc<BrokerAdvice>>,
     pub(crate) offered: Option<Box<Offered>>,
     pub(crate) plan: Option<Arc<RecoveryPlan>>,
     pub(crate) bans: Option<Bans>,

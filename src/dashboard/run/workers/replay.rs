@@ -8,7 +8,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::message::Message;
 use crate::dashboard::event::Event;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::present::recording::Recorded;
 use crate::terms::Timestamp;
 
@@ -66,7 +66,7 @@ pub(crate) fn spawn_replay(facts: Vec<Recorded>, clock: ReplayClock, messages: &
             }
         }
         let text = "The recording ends here.".to_owned();
-        let level = Level::Note;
+        let level = NoticeLevel::Note;
         let _ = messages.send(Message::Event(Event::Notice { level, text }));
     });
 }

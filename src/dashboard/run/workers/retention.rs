@@ -4,19 +4,18 @@ use std::sync::Arc;
 
 use tokio::sync::mpsc::UnboundedSender;
 
+use super::admin::with_cluster;
 use super::inspect::Opened;
-use super::live::with_cluster;
 use super::message::{Message, spawn_event};
 use crate::dashboard::event::Event;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
-use crate::host::{Host, Presence};
+use crate::host::{Host, HostBrokerState};
 use crate::ops::cleanup::backup_place;
 use crate::ops::clock::now;
 use crate::ops::cluster::ReportedLogs;
 use crate::ops::retention::HostLogs;
 use crate::ops::retention::compaction::add_cleaner_facts;
-use crate::ops::retention::extent::Extent;
-use crate::ops::retention::host_logs::read_logs;
+use crate::ops::retention::host_logs::{Extent, read_logs};
 use crate::ops::{Context, OpError};
 
 /// Reads all partitions of a broker in a thread of its own. It takes the closed segments from the `sampled` facts.
@@ -33,7 +32,7 @@ pub(crate) fn read_retention(
         let _ = listener.send(Message::Event(Event::BackupPlace(backup_place(&context, &host))));
         let is_wanted = || !listener.is_closed();
         let (answer, failure) = match &host.presence {
-            Presence::Down | Presence::Unknown { .. } if context.bootstrap.is_none() => (None, None),
+            HostBrokerState::Down | HostBrokerState::Unknown { .. } if context.bootstrap.is_none() => (None, None),
             _ => match ask(&context, &host) {
                 Ok(answer) => (Some(answer), None),
                 Err(error) => (None, Some(error.in_one_line())),

@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
+use super::admin::{store_and_check, with_cluster};
 use super::advice::error_text;
 use super::inspect::Opened;
-use super::live::{store_and_check, with_cluster};
-use crate::check::outline::{OutlineStep, Task};
-use crate::dashboard::forms::route::state::{RouteEvent, RunEnd};
+use crate::check::outline::{OutlineStep, OutlineTask};
+use crate::dashboard::forms::route::state::{RouteEvent, RouteRunEnd};
 use crate::dashboard::state::advice::PlanFacts;
 use crate::disk::pool_of;
 use crate::engine::EarlierScan;
 use crate::host::{Host, HostAccess};
-use crate::ops::next_step::{cost, limit_loss};
-use crate::ops::offline::prepare::{self, Planner, Purpose, Unobserved};
+use crate::ops::next_step::cost;
+use crate::ops::offline::prepare::{self, OfflinePlanner, PlanPurpose, Unobserved};
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{PreparedPlan, gate};
 use crate::ops::preflight::stop::check_shutdown;
@@ -23,8 +23,7 @@ use crate::plan::{ChangeRequest, PendingLimit, RecoveryPlan};
 use crate::present::confirm::Phrase;
 use crate::present::offline::has_work;
 use crate::present::service::{ServiceAction, ServiceOrder, stop_phrase};
-use crate::route::consent::{Consent, Excess};
-use crate::route::run::Halt;
+use crate::route::run::{Consent, Excess, Halt};
 
 /// A step that changes this broker's files.
 pub(crate) struct OfflineStep {
@@ -40,7 +39,7 @@ impl OfflineStep {
     pub(crate) fn run(&self) -> RouteEvent {
         let planned = self.plan(&self.request);
         // The need has grown since it was shown. What was shown may still be enough for the start.
-        let has_grown = matches!(planned, Ok(RouteEvent::Ended(RunEnd::Halted(Halt::Beyond(_)))));
+        let has_grown = matches!(planned, Ok(RouteEvent::Ended(RouteRunEnd::Halted(Halt::Beyond(_)))));
         if has_grown
             && let Some(request) = self.as_shown()
             && let Ok(ready @ RouteEvent::OfflineReady { .. }) = self.plan(&request)
@@ -61,14 +60,15 @@ impl OfflineStep {
         }
         choices.rows.iter().find(|row| matches!(row, RowName::Segments(..)))?;
         let request = Request::Cleanup { request: request.clone(), choices, beside_broker: *beside_broker };
-        (self.step.task == Task::Cleanup).then_some(request)
+        (self.step.task == OutlineTask::Cleanup).then_some(request)
     }
 
     fn plan(&self, request: &Request) -> Result<RouteEvent, OpError> {
         let context = &self.context;
         let host = &self.opened.for_plan(context, HostAccess::FILES)?.with_access(prepare::access_of(request));
         let earlier = self.scan.clone().map(|plan| EarlierScan { plan, is_for_gate: false });
-        let mut planner = Planner { context, host, purpose: Purpose::Review, earlier, observer: &mut Unobserved };
+        let mut planner =
+            OfflinePlanner { context, host, purpose: PlanPurpose::Review, earlier, observer: &mut Unobserved };
         let Some(draft) = planner.plan(request)?.filter(|draft| has_work(&draft.made.plan)) else {
             return Ok(RouteEvent::Needless);
         };
@@ -98,7 +98,7 @@ pub(crate) fn plan_change(
     let mut recounted = None;
     if limits.iter().any(PendingLimit::deletes_records) {
         let host = host.at(context, HostAccess::DASHBOARD).refreshed();
-        recounted = Some(limit_loss::recount(context, &host, limits, &consent.log_ends()));
+        recounted = Some(cost::recount_limits(context, &host, limits, &consent.log_ends()));
     }
     let planned = with_cluster(context, Some(host.candidate.clone()), async |live| {
         let route = live.route(context);
@@ -112,7 +112,7 @@ pub(crate) fn plan_change(
         }
         Ok(match store_and_check(route, plan).await? {
             checked if checked.refusal.is_none() => RouteEvent::ChangeReady { checked: Arc::new(checked), cost },
-            checked => RouteEvent::Ended(RunEnd::Failed(checked.refusal.unwrap_or_default())),
+            checked => RouteEvent::Ended(RouteRunEnd::Failed(checked.refusal.unwrap_or_default())),
         })
     });
     planned.unwrap_or_else(|error| failed(&error))
@@ -145,9 +145,9 @@ pub(crate) fn run_service(
 }
 
 fn halted(excess: Excess) -> RouteEvent {
-    RouteEvent::Ended(RunEnd::Halted(Halt::Beyond(excess)))
+    RouteEvent::Ended(RouteRunEnd::Halted(Halt::Beyond(excess)))
 }
 
 fn failed(error: &OpError) -> RouteEvent {
-    RouteEvent::Ended(RunEnd::Failed(error_text(error)))
+    RouteEvent::Ended(RouteRunEnd::Failed(error_text(error)))
 }

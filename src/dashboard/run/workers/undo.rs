@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::live::active_changes;
+use super::admin::active_changes;
 use super::message::{Message, spawn_event};
 use crate::dashboard::event::Event;
-use crate::dashboard::state::notice::Level;
+use crate::dashboard::state::notice::NoticeLevel;
 use crate::engine::{PlanBackup, PlanStore, list_backups, undo_order};
 use crate::ops::Context;
 use crate::ops::clock::now;
@@ -33,7 +33,7 @@ pub(crate) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Me
         });
         match kept {
             Ok(kept) => Event::Kept(kept.into_iter().rev().map(facts).collect()),
-            Err(text) => Event::Notice { level: Level::Error, text },
+            Err(text) => Event::Notice { level: NoticeLevel::Error, text },
         }
     });
 }

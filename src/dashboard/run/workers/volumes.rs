@@ -1,8 +1,9 @@
-//! Measures the volumes and walks the log dirs in background threads.
+//! Measures the volumes for the Volumes pane, and lists their files in and outside the log dirs, in background threads.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-use std::path::PathBuf;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -10,19 +11,20 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::inspect::{Opened, with_current_time};
 use super::message::{Message, spawn_event};
-use super::outside;
 use crate::dashboard::event::Event;
-use crate::disk::RealStorage;
+use crate::dashboard::panes::volumes::state::ROTATED_LOGS;
+use crate::disk::{RealStorage, TreeUsage};
 use crate::engine::log_files;
+use crate::format::other_file::OtherFileKind;
+use crate::log::{Usage, UsageKind};
 use crate::ops::Context;
 use crate::ops::cleanup::reclaimable;
 use crate::ops::clock::now;
 use crate::ops::volumes::load::space_of;
 use crate::ops::volumes::pressure::{Examine, read_pressures_and_past};
-use crate::ops::volumes::usage::{self, FailureLog};
-use crate::ops::volumes::walk::Walk;
-use crate::plan::cleanup::is_outside_dir;
-use crate::plan::volumes::SpaceFacts;
+use crate::ops::volumes::usage::{self, FailureLog, Walk};
+use crate::plan::cleanup::{is_outside_dir, outside_name};
+use crate::plan::volumes::{FileUsage, SpaceFacts};
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
 
@@ -91,7 +93,7 @@ pub(crate) fn list_files(
     spawn_event(messages, move || {
         let files = if is_outside_dir(name.as_ref()) {
             let real: Vec<_> = dirs.iter().filter_map(|dir| dir.canonicalize().ok()).collect();
-            outside::list(name.as_ref(), &real).map_err(|error| error.to_string())
+            list_outside(name.as_ref(), &real).map_err(|error| error.to_string())
         } else {
             log_files(&RealStorage, &dir, &name)
         };
@@ -118,4 +120,60 @@ fn send_progress(walk: &Walk, messages: &UnboundedSender<Message>) -> Instant {
     send(messages, Event::Volumes(Ok(Arc::new(facts))));
     // A report that takes long to build is sent less often.
     Instant::now() + REPORT_INTERVAL + begun.elapsed() * 4
+}
+
+/// Returns the entries of `dir` by their absolute paths, without `log_dirs` and other file systems.
+///
+/// The rotated logs are one entry, as they are one row of a cleanup.
+fn list_outside(dir: &Path, log_dirs: &[PathBuf]) -> std::io::Result<Vec<FileUsage>> {
+    if log_dirs.iter().any(|log_dir| log_dir == dir) {
+        return Ok(Vec::new());
+    }
+    let device = std::fs::metadata(dir)?.dev();
+    let mut found = Vec::new();
+    let mut rotated: Option<FileUsage> = None;
+    for entry in std::fs::read_dir(dir)?.flatten() {
+        let Some(metadata) = entry.metadata().ok().filter(|metadata| metadata.dev() == device) else {
+            continue;
+        };
+        let path = entry.path();
+        let Some(usage) = usage_of(&path, log_dirs) else {
+            continue;
+        };
+        let file = |name, usage| FileUsage {
+            name,
+            kind: UsageKind::Foreign,
+            base_offset: None,
+            is_log: false,
+            usage,
+            written_at: Timestamp(metadata.mtime().saturating_mul(1000)),
+        };
+        if metadata.is_dir() {
+            found.push(file(outside_name(&path), usage));
+        } else if OtherFileKind::of(&entry.file_name().to_string_lossy()) == OtherFileKind::OldLogs {
+            let mut all = file(dir.join(ROTATED_LOGS).display().to_string(), usage);
+            if let Some(before) = rotated {
+                all.usage.add(before.usage);
+                all.written_at = all.written_at.max(before.written_at);
+            }
+            rotated = Some(all);
+        } else {
+            found.push(file(path.display().to_string(), usage));
+        }
+    }
+    found.extend(rotated);
+    Ok(found)
+}
+
+/// Returns `None` for a directory that holds nothing but log dirs.
+fn usage_of(path: &Path, log_dirs: &[PathBuf]) -> Option<Usage> {
+    if log_dirs.iter().any(|log_dir| log_dir.starts_with(path)) {
+        let parts = list_outside(path, log_dirs).ok()?.into_iter().map(|file| file.usage);
+        return parts.reduce(|mut sum, part| {
+            sum.add(part);
+            sum
+        });
+    }
+    let tree = TreeUsage::with_shares(path);
+    Some(Usage { files: tree.files, len: tree.len, allocated: tree.allocated })
 }

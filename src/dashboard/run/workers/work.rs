@@ -9,8 +9,8 @@ use super::inspect::with_current_time;
 use super::message::{Message, spawn_event};
 use crate::dashboard::event::Event;
 use crate::dashboard::state::advice::PlanFacts;
-use crate::dashboard::state::notice::Level;
-use crate::dashboard::state::plan_request::{PlanRequest, Scope};
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
 use crate::dashboard::state::work::WorkKind;
 use crate::engine::{
     EngineError, JobEvent, JobHandle, JobId, JobOutcome, JobState, PlanHandle, PlanSpec, PlanStore, Reading, start_plan,
@@ -21,7 +21,7 @@ use crate::log::{Finding, Severity};
 use crate::ops::Context;
 use crate::ops::clock::now;
 use crate::ops::offline::{self, PlanOptions};
-use crate::ops::verify::skipped::unchecked_segments;
+use crate::ops::verify::unchecked_segments;
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::recording::Verified;
 
@@ -35,14 +35,14 @@ impl RunningScan {
     /// Starts to read batches.
     pub(crate) fn start(context: &Context, host: &Host, request: PlanRequest) -> Result<Self, String> {
         let mut spec = scan_spec(&with_current_time(context), host);
-        if let Scope::Logs(logs) = &request.scope {
+        if let PlanScope::Logs(logs) = &request.scope {
             let names = logs.iter().map(|(_, name)| DirName::parse(name));
             spec.selection = Some(names.filter_map(|name| name.partition().cloned()).collect());
         }
         if request.verifies {
             (spec.reading, spec.verify) = (Reading::Everything, true);
         }
-        if request.scope == Scope::Skipped {
+        if request.scope == PlanScope::Skipped {
             spec.verify_only(&unchecked_segments(context, &host.log_dirs));
         }
         let handle = start_plan(spec).map_err(|error| error.sentence())?;
@@ -183,7 +183,7 @@ impl WatchedJob {
             Ok(tail) => tail,
             Err(error) => {
                 let text = format!("Cannot follow the job: {}", error.sentence());
-                let level = Level::Error;
+                let level = NoticeLevel::Error;
                 return vec![Event::Notice { level, text }];
             }
         };

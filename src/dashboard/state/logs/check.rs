@@ -6,23 +6,22 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::results::is_problem;
-use super::row::{LogId, LogRow};
-use super::status::Status;
-use super::{Check, Derived, HeldVerdict, Logs, Rules, Source};
+use super::row::{LogId, PartitionRow};
+use super::status::RowStatus;
+use super::{Check, Derived, HeldVerdict, Logs, Rules, VerdictSource};
 use crate::check::health::diagnosis::{Diagnosis, DiagnosisRun};
 use crate::check::health::startup::StartupCheck;
-use crate::check::label::Label;
-use crate::check::problems::{DiskDamage, PartitionFindings, partition_problems};
+use crate::check::judge::{DiskDamage, PartitionFindings, partition_problems};
 use crate::check::report::{HostReport, Stage};
 use crate::check::step::SpaceStep;
-use crate::check::verdict::StartVerdict;
-use crate::dashboard::state::advice::Advice;
-use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
+use crate::check::verdict::{Label, StartVerdict};
+use crate::dashboard::state::advice::BrokerAdvice;
+use crate::dashboard::state::lifecycle::{Lifecycle, LifecyclePhase};
 use crate::dashboard::state::plan_request::PlanRequest;
-use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText, recorded};
+use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText, stopped};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, ProblemKind};
-use crate::present::crash_cost::CrashCost;
+use crate::present::prescan::CrashCost;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
 
@@ -75,7 +74,7 @@ impl Check {
 
     fn prepare(&mut self) {
         if self.stage != CheckStage::Scanning {
-            if let Source::Report(report) = &mut self.source {
+            if let VerdictSource::Report(report) = &mut self.source {
                 *report = None;
             }
             self.advice = None;
@@ -134,15 +133,15 @@ impl Logs {
     }
 
     /// Returns the way to open the report's next step.
-    pub(crate) fn advice(&self) -> Option<&Arc<Advice>> {
+    pub(crate) fn advice(&self) -> Option<&Arc<BrokerAdvice>> {
         self.results.check.advice.as_ref()
     }
 
     /// Returns the newest report, unless the host may have changed since.
     pub(crate) fn report(&self) -> Option<&HostReport> {
         match &self.results.check.source {
-            Source::Report(report) => report.as_deref(),
-            Source::Rows => None,
+            VerdictSource::Report(report) => report.as_deref(),
+            VerdictSource::Rows => None,
         }
     }
 
@@ -153,20 +152,20 @@ impl Logs {
 
     /// Makes the verdict wait for the reports of the check.
     pub(crate) fn expect_reports(&mut self) {
-        self.results.check.source = Source::Report(None);
+        self.results.check.source = VerdictSource::Report(None);
     }
 
     /// Checks whether a check sends its reports.
     pub(crate) fn has_check(&self) -> bool {
-        matches!(self.results.check.source, Source::Report(_))
+        matches!(self.results.check.source, VerdictSource::Report(_))
     }
 
-    pub(crate) fn on_report(&mut self, report: Arc<HostReport>, advice: Option<Arc<Advice>>) {
+    pub(crate) fn on_report(&mut self, report: Arc<HostReport>, advice: Option<Arc<BrokerAdvice>>) {
         let check = &mut self.results.check;
         check.held.take_if(|held| advice.is_some() || !held.outlasts(&report));
         check.last_stop.clone_from(&report.last_stop);
         check.recovered_dirs.clone_from(&report.recovered_dirs);
-        (check.source, check.advice) = (Source::Report(Some(report)), advice);
+        (check.source, check.advice) = (VerdictSource::Report(Some(report)), advice);
         check.invalidate();
     }
 
@@ -190,8 +189,8 @@ impl Logs {
     }
 
     /// Checks whether the leader is proved to have every record that Kafka's recovery would delete from `row`.
-    pub(crate) fn is_refetched(&self, row: &LogRow) -> bool {
-        matches!(row.status(), Status::NeedsDecision | Status::Postponed | Status::ToTrim)
+    pub(crate) fn is_refetched(&self, row: &PartitionRow) -> bool {
+        matches!(row.status(), RowStatus::NeedsDecision | RowStatus::Postponed | RowStatus::ToTrim)
             && self.derived().refetched.contains(&row.dir_name)
     }
 
@@ -267,7 +266,7 @@ impl Logs {
         let known = &mut self.results.check.lifecycle;
         // A process that has closed its ports looks like a new one, but it launches only once.
         let is_known = known.is_some_and(|known| known.pid == seen.pid);
-        if !(is_known && matches!(seen.phase, Phase::Launching(_))) {
+        if !(is_known && matches!(seen.phase, LifecyclePhase::Launching(_))) {
             *known = Some(seen);
         }
     }
@@ -339,7 +338,7 @@ impl Logs {
 
     fn derived(&self) -> &Derived {
         self.results.check.cache.0.get_or_init(|| {
-            let of_rows = (!self.has_check()).then(|| recorded::report(self));
+            let of_rows = (!self.has_check()).then(|| stopped::recorded_report(self));
             let report = self.report().or(of_rows.as_ref()).filter(|report| report.verdict().is_some());
             Derived {
                 text: report.map(|report| StartText::of(self, report)),
@@ -363,7 +362,7 @@ impl Logs {
         problems
     }
 
-    fn findings_of<'a>(&'a self, row: &'a LogRow) -> Option<PartitionFindings<'a>> {
+    fn findings_of<'a>(&'a self, row: &'a PartitionRow) -> Option<PartitionFindings<'a>> {
         Some(PartitionFindings { log_dir: &self.dir_of(row)?.path, dir_name: &row.dir_name, findings: &row.findings })
     }
 

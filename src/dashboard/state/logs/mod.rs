@@ -1,52 +1,55 @@
-//! The log dirs and their partitions.
+//! The log dirs of the broker, their partitions and topics, and what the dashboard knows of them.
+//!
+//! A crash loop is held as one state, although its broker is down, launching, starting and failing by turns.
 
 mod check;
-pub(crate) mod crash_loop;
-mod dir_labels;
-mod looping;
-pub(crate) mod partition_dir;
 mod rates;
 mod results;
 pub(crate) mod row;
 pub(crate) mod status;
-mod topics;
 pub(crate) mod write_rates;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use self::row::{Choice, DirRow, LogId, LogRow, Place};
+use self::row::{DecisionState, DirRow, ListingState, LogId, METADATA_LOG_DIR, PartitionRow};
 use self::write_rates::WriteRates;
-use super::advice::Advice;
+use super::advice::BrokerAdvice;
 use super::lifecycle::Lifecycle;
 use super::plan_request::PlanRequest;
 use super::sample::HostSample;
 use crate::check::health::controller::NodeKind;
 use crate::check::health::diagnosis::DiagnosisRun;
 use crate::check::health::startup::StartupCheck;
-use crate::check::problems::DiskDamage;
+use crate::check::judge::DiskDamage;
 use crate::check::report::HostReport;
 use crate::dashboard::kit::natural;
 use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText};
 use crate::engine::{DirProgress, JobEvent, LogState};
 use crate::log::{Finding, Severity};
-use crate::plan::RecoveryPlan;
+use crate::mirror::InternalTopic;
+use crate::observe::server_log::StartupEnd;
 use crate::plan::cleanup::is_outside_dir;
 use crate::plan::loss::Count;
 use crate::plan::preflight::Problem;
+use crate::plan::{RecoveryPlan, parse_partition};
 use crate::present::confirm::PlanSummary;
-use crate::present::crash_cost::CrashCost;
-use crate::present::facts::LogDirFacts;
+use crate::present::facts::LogDirOverview;
+use crate::present::offline::repair_options::PartitionRepairs;
+use crate::present::prescan::CrashCost;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::{Order, Timestamp};
+
+/// Launches within this many ms belong to one crash loop.
+const LOOP_LAUNCHES_MS: i64 = 60_000;
 
 /// All log dirs and partitions of the broker.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Logs {
     /// The log dirs, in the order of `log.dirs`.
     pub dirs: Vec<DirRow>,
-    rows: Vec<LogRow>,
+    rows: Vec<PartitionRow>,
     /// The topics that were seen in this session, sorted.
     topics: Arc<Vec<String>>,
     has_mirror_topic: bool,
@@ -62,20 +65,20 @@ pub struct Logs {
 
 impl Logs {
     /// Returns all partitions, in the order of their ids.
-    pub fn rows(&self) -> impl Iterator<Item = &LogRow> + Clone {
-        self.rows.iter().filter(|row| row.place == Place::Listed)
+    pub fn rows(&self) -> impl Iterator<Item = &PartitionRow> + Clone {
+        self.rows.iter().filter(|row| row.place == ListingState::Listed)
     }
 
-    pub fn row(&self, id: LogId) -> Option<&LogRow> {
+    pub fn row(&self, id: LogId) -> Option<&PartitionRow> {
         self.rows.get(usize::try_from(id.0).ok()?)
     }
 
     /// Returns the partition with this id, mutably.
-    pub(crate) fn row_mut(&mut self, id: LogId) -> Option<&mut LogRow> {
+    pub(crate) fn row_mut(&mut self, id: LogId) -> Option<&mut PartitionRow> {
         self.rows.get_mut(usize::try_from(id.0).ok()?)
     }
 
-    pub(crate) fn dir_of(&self, row: &LogRow) -> Option<&DirRow> {
+    pub(crate) fn dir_of(&self, row: &PartitionRow) -> Option<&DirRow> {
         self.dirs.get(row.dir)
     }
 
@@ -90,9 +93,9 @@ impl Logs {
     }
 
     /// Takes a new listing. Partitions that are gone lose their row; the others keep their id and their results.
-    pub(crate) fn on_listed(&mut self, listing: &[LogDirFacts]) {
+    pub(crate) fn on_listed(&mut self, listing: &[LogDirOverview]) {
         for row in &mut self.rows {
-            row.place = Place::Gone;
+            row.place = ListingState::Gone;
         }
         self.forget_dirs_not_in(listing);
         for facts in listing {
@@ -119,7 +122,7 @@ impl Logs {
                     None => self.add(dir, &partition.dir_name),
                 };
                 if let Some(row) = self.row_mut(id) {
-                    row.place = Place::Listed;
+                    row.place = ListingState::Listed;
                     // A listing skips the metadata log and what Kafka cannot load, so its zeros are not sizes.
                     let is_fatal = |finding: &Finding| finding.severity == Severity::Fatal;
                     let is_skipped = row.is_metadata_log() || partition.findings.iter().any(is_fatal);
@@ -158,15 +161,16 @@ impl Logs {
             for row in self.rows.iter_mut().filter(|row| row.dir == dir && !is_starting) {
                 // The sample leaves out a dir with an invalid name, which has a row for its finding.
                 if row.severity() != Some(Severity::Fatal) && files.partition(&row.dir_name).is_none() {
-                    row.place = Place::Gone;
+                    row.place = ListingState::Gone;
                 }
             }
             for log in files.partitions.iter().filter(|log| log.partition.is_some()) {
                 let known = self.id(dir, &log.usage.name);
                 let id = known.unwrap_or_else(|| self.add(dir, &log.usage.name));
                 let Some(row) = self.row_mut(id) else { continue };
-                has_new |= known.is_none() || row.place == Place::Gone;
-                (row.place, row.segments, row.bytes) = (Place::Listed, Some(log.usage.segments), Some(log.bytes()));
+                has_new |= known.is_none() || row.place == ListingState::Gone;
+                (row.place, row.segments, row.bytes) =
+                    (ListingState::Listed, Some(log.usage.segments), Some(log.bytes()));
                 if !is_starting {
                     row.boot_reads = Some(log.unflushed().map(|segment| segment.bytes).sum());
                 }
@@ -176,7 +180,7 @@ impl Logs {
     }
 
     /// Removes the log dirs that the broker no longer has. Their rows keep their ids, and belong to no log dir.
-    fn forget_dirs_not_in(&mut self, listing: &[LogDirFacts]) {
+    fn forget_dirs_not_in(&mut self, listing: &[LogDirOverview]) {
         let is_listed = |dir: &DirRow| listing.iter().any(|listed| listed.path == dir.path);
         if self.dirs.iter().all(is_listed) {
             return;
@@ -193,19 +197,19 @@ impl Logs {
     }
 
     /// Returns the listed rows by name. `ids` keeps the order from call to call, which makes sorting cheap.
-    pub(crate) fn sorted_by_name(&self, ids: &mut Vec<LogId>) -> Vec<&LogRow> {
+    pub(crate) fn sorted_by_name(&self, ids: &mut Vec<LogId>) -> Vec<&PartitionRow> {
         if ids.len() != self.rows.len() {
             *ids = self.rows.iter().map(|row| row.id).collect();
         }
-        let mut rows: Vec<&LogRow> = ids.iter().filter_map(|&id| self.row(id)).collect();
+        let mut rows: Vec<&PartitionRow> = ids.iter().filter_map(|&id| self.row(id)).collect();
         rows.order_by(|a, b| natural(&a.dir_name, &b.dir_name).then(a.dir.cmp(&b.dir)));
         *ids = rows.iter().map(|row| row.id).collect();
-        rows.retain(|row| row.place == Place::Listed);
+        rows.retain(|row| row.place == ListingState::Listed);
         rows
     }
 
     /// Returns all rows, mutably.
-    pub(super) fn rows_mut(&mut self) -> impl Iterator<Item = &mut LogRow> {
+    pub(super) fn rows_mut(&mut self) -> impl Iterator<Item = &mut PartitionRow> {
         self.rows.iter_mut()
     }
 
@@ -259,7 +263,7 @@ impl Logs {
         }
     }
 
-    fn find_or_add(&mut self, log_dir: &Path, dir_name: &str) -> Option<&mut LogRow> {
+    fn find_or_add(&mut self, log_dir: &Path, dir_name: &str) -> Option<&mut PartitionRow> {
         if is_outside_dir(dir_name.as_ref()) {
             return None;
         }
@@ -269,14 +273,14 @@ impl Logs {
             None => self.add(dir, dir_name),
         };
         let row = self.row_mut(id)?;
-        row.place = Place::Listed;
+        row.place = ListingState::Listed;
         Some(row)
     }
 
     fn add(&mut self, dir: usize, dir_name: &str) -> LogId {
         self.add_topic(dir_name);
         let id = LogId(u32::try_from(self.rows.len()).unwrap_or(u32::MAX));
-        self.rows.push(LogRow {
+        self.rows.push(PartitionRow {
             id,
             dir,
             dir_name: dir_name.to_owned(),
@@ -290,9 +294,9 @@ impl Logs {
             findings: Vec::new(),
             plan: None,
             cuts: false,
-            choice: Choice::Open,
+            choice: DecisionState::Open,
             boot: None,
-            place: Place::Listed,
+            place: ListingState::Listed,
         });
         self.by_name.insert((dir, dir_name.to_owned()), id);
         id
@@ -300,15 +304,112 @@ impl Logs {
 
     fn name_dirs(&mut self) {
         let paths: Vec<PathBuf> = self.dirs.iter().map(|dir| dir.path.clone()).collect();
-        for (dir, label) in self.dirs.iter_mut().zip(dir_labels::labels(&paths)) {
+        for (dir, label) in self.dirs.iter_mut().zip(dir_labels(&paths)) {
             dir.label = label;
         }
+    }
+
+    /// Returns the names of the topics, sorted.
+    pub(crate) fn topics(&self) -> &Arc<Vec<String>> {
+        &self.topics
+    }
+
+    /// Checks whether this broker holds a topic of MirrorMaker 2.
+    pub(crate) fn has_mirror_topic(&self) -> bool {
+        self.has_mirror_topic
+    }
+
+    fn add_topic(&mut self, dir_name: &str) {
+        if dir_name != METADATA_LOG_DIR
+            && let Ok(partition) = parse_partition(dir_name)
+            && let Err(at) = self.topics.binary_search(&partition.topic)
+        {
+            // Kafka Connect has the other internal topics without any mirror.
+            self.has_mirror_topic |= partition.topic.starts_with("mm2-")
+                || matches!(
+                    InternalTopic::of(&partition.topic),
+                    Some(InternalTopic::Checkpoints | InternalTopic::Heartbeats)
+                );
+            Arc::make_mut(&mut self.topics).insert(at, partition.topic);
+        }
+    }
+
+    pub(crate) fn crash_loop(&self) -> Option<&CrashLoop> {
+        self.results.check.looping.current.as_ref()
+    }
+
+    /// Checks whether something that was seen at this time came after the last stop by this dashboard.
+    pub(crate) fn is_after_own_stop(&self, at: Timestamp) -> bool {
+        Some(at) > self.results.check.looping.stopped_at
+    }
+
+    pub(crate) fn set_crash_loop(&mut self, current: Option<CrashLoop>) {
+        let looping = &mut self.results.check.looping;
+        if current.is_some() {
+            looping.paused = None;
+        }
+        looping.current = current;
+    }
+
+    pub(crate) fn paused_crash_loop(&self) -> Option<&CrashLoop> {
+        self.results.check.looping.paused.as_ref()
+    }
+
+    pub(crate) fn pause_crash_loop(&mut self, ended: Option<CrashLoop>) {
+        self.results.check.looping.paused = ended;
+    }
+
+    /// Notes that this dashboard has stopped the broker and its restarts.
+    pub(crate) fn end_crash_loop(&mut self, at: Timestamp) {
+        self.results.check.looping = LoopWatch { stopped_at: Some(at), ..LoopWatch::default() };
+    }
+
+    pub(crate) fn seen_failures(&self) -> usize {
+        self.results.check.looping.failures
+    }
+
+    pub(crate) fn seen_launches(&self) -> usize {
+        self.results.check.looping.launches.len()
+    }
+
+    /// Notes a process of the broker that began at this time.
+    pub(crate) fn on_launch(&mut self, at: Timestamp) {
+        let launches = &mut self.results.check.looping.launches;
+        launches.retain(|earlier| at.0 - earlier.0 < LOOP_LAUNCHES_MS);
+        launches.insert(at);
+    }
+
+    pub(crate) fn on_startup_ended(&mut self, end: &StartupEnd) {
+        let looping = &mut self.results.check.looping;
+        if matches!(end, StartupEnd::Up | StartupEnd::Stopped { .. }) {
+            looping.failures = 0;
+            looping.launches.clear();
+        } else {
+            looping.failures += 1;
+        }
+    }
+}
+
+/// A partition dir in a log dir.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PartitionDir {
+    pub log_dir: PathBuf,
+    pub name: String,
+}
+
+impl PartitionDir {
+    pub(crate) fn of_row(logs: &Logs, row: &PartitionRow) -> Option<Self> {
+        Some(Self { log_dir: logs.dir_of(row)?.path.clone(), name: row.dir_name.clone() })
+    }
+
+    pub(crate) fn of(repairs: &PartitionRepairs) -> Self {
+        Self { log_dir: repairs.log_dir.clone(), name: repairs.dir_name.clone() }
     }
 }
 
 /// A byte counter at one moment.
 #[derive(Debug, Clone, Copy, PartialEq)]
-struct Reading {
+struct ByteReading {
     at: Timestamp,
     bytes: u64,
 }
@@ -317,7 +418,7 @@ struct Reading {
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct Rates {
     /// The first and the newest reading of each partition in progress.
-    partitions: HashMap<LogId, [Reading; 2]>,
+    partitions: HashMap<LogId, [ByteReading; 2]>,
     /// The host's bytes per second, oldest first.
     trend: Vec<u64>,
     /// The time that the trend covers.
@@ -325,19 +426,19 @@ pub(crate) struct Rates {
     /// The time between two samples once the resolution was halved, else 0.
     interval_ms: i64,
     /// The reading at the newest sample of the trend.
-    last: Option<Reading>,
+    last: Option<ByteReading>,
     /// When the measured scan began; `None` for a startup.
     scan_started: Option<Timestamp>,
     /// How long the watched startup took, once it has ended.
     startup_ms: Option<i64>,
-    job: Option<Job>,
+    job: Option<JobSummary>,
     /// The records that the last finished job deleted. Its plan's summary cannot say that their number is a bound.
     pub(crate) deleted: Option<Count>,
 }
 
 /// What the summary of the newest job needs after a new scan has replaced its rows.
 #[derive(Debug, Clone, PartialEq)]
-struct Job {
+struct JobSummary {
     id: String,
     elapsed_ms: i64,
     /// The name and the size of each partition that it moves to the quarantine.
@@ -346,7 +447,7 @@ struct Job {
 
 /// A row whose scan is not complete.
 #[derive(Debug, Clone, PartialEq)]
-struct Pending {
+struct PendingRow {
     /// Its state before the scan.
     state: Option<LogState>,
     /// What the scan has found so far.
@@ -372,8 +473,8 @@ pub(super) struct Results {
     depth: Depth,
     /// The rows that the running scan or job may change; `None` for all.
     reach: Option<HashSet<LogId>>,
-    pending: HashMap<LogId, Pending>,
-    /// The plan that each row's [`LogRow::plan`] points into.
+    pending: HashMap<LogId, PendingRow>,
+    /// The plan that each row's [`PartitionRow::plan`] points into.
     plans: HashMap<LogId, Arc<RecoveryPlan>>,
     /// When the last scan of all partitions ended.
     scanned_at: Option<Timestamp>,
@@ -389,12 +490,12 @@ pub(super) struct Results {
 pub(super) struct Check {
     stage: CheckStage,
     rules: Rules,
-    source: Source,
+    source: VerdictSource,
     /// Whether the gate is comparing a confirmed plan with the disk.
     is_at_gate: bool,
-    advice: Option<Arc<Advice>>,
+    advice: Option<Arc<BrokerAdvice>>,
     held: Option<HeldVerdict>,
-    looping: crash_loop::LoopWatch,
+    looping: LoopWatch,
     /// The rows whose files a job or a broker has changed since they were scanned.
     outdated: HashSet<LogId>,
     /// Startup failures before this time no longer decide the verdict.
@@ -422,7 +523,7 @@ struct HeldVerdict {
 
 /// Where the verdict comes from.
 #[derive(Debug, Clone, PartialEq, Default)]
-enum Source {
+enum VerdictSource {
     #[default]
     Rows,
     /// The newest report, unless the host may have changed since.
@@ -461,4 +562,66 @@ struct Derived {
     /// The partitions whose damage costs no record, because Kafka refetches from the leader.
     refetched: BTreeSet<String>,
     damage: Option<DiskDamage>,
+}
+
+/// Returns the shortest unique end of each path, without the last parts that all of them share: `disk1` for `/disk1/kafka`.
+fn dir_labels(paths: &[PathBuf]) -> Vec<String> {
+    let mut all: Vec<Vec<_>> =
+        paths.iter().map(|path| path.iter().map(|part| part.to_string_lossy()).collect()).collect();
+    // Each keeps a part besides the root.
+    while all.len() > 1
+        && all.iter().all(|parts| parts.len() > 2 && parts.last() == all.first().and_then(|first| first.last()))
+    {
+        for parts in &mut all {
+            parts.pop();
+        }
+    }
+    let label = |parts: &Vec<_>| {
+        let mut ends = (0..parts.len()).rev().filter_map(|start| parts.get(start..));
+        let unique = ends.find(|end| all.iter().filter(|other| other.ends_with(end)).count() == 1);
+        unique.unwrap_or(parts).join("/").replace("//", "/")
+    };
+    all.iter().map(label).collect()
+}
+
+/// What the dashboard knows of a crash loop.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+struct LoopWatch {
+    current: Option<CrashLoop>,
+    /// The last loop, if it has ended because its broker came up.
+    paused: Option<CrashLoop>,
+    /// When this dashboard has last stopped the broker. What was seen until then shows no loop.
+    stopped_at: Option<Timestamp>,
+    /// The startups in a row that this dashboard has seen fail. They count where there is no server log.
+    failures: usize,
+    /// When each process of the last minute began, as far as no startup has succeeded since.
+    launches: BTreeSet<Timestamp>,
+}
+
+/// A broker whose startups fail again and again.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct CrashLoop {
+    /// Why the startups fail, in full sentences.
+    pub(crate) cause: String,
+    /// Whether the check finds that cause. A startup in which it finds none may then succeed.
+    pub(crate) is_forbidden: bool,
+    /// The command of the service that ends it.
+    pub(crate) stop: Option<String>,
+    /// When it was last seen to go on.
+    pub(crate) seen_at: Timestamp,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_label_is_the_part_that_differs() {
+        let of = |paths: &[&str]| dir_labels(&paths.iter().map(PathBuf::from).collect::<Vec<_>>());
+        assert_eq!(of(&["/var/lib/kafka/data"]), ["data"]);
+        assert_eq!(of(&["/srv/data1", "/srv/data2"]), ["data1", "data2"]);
+        assert_eq!(of(&["/mnt/disk1/vol/kafka-logs", "/mnt/disk2/vol/kafka-logs"]), ["disk1", "disk2"]);
+        assert_eq!(of(&["/a/kafka", "/b/kafka", "/b/meta"]), ["a/kafka", "b/kafka", "meta"]);
+        assert_eq!(of(&["/kafka", "/b/kafka"]), ["/kafka", "b/kafka"]);
+    }
 }

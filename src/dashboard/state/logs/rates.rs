@@ -1,11 +1,11 @@
 //! The read rates of a scan or a startup: of each partition in progress, and of the host over time.
 
 use super::row::LogId;
-use super::{Job, Logs, Rates, Reading};
-use crate::dashboard::state::work::{Work, WorkKind, per_second};
+use super::{ByteReading, JobSummary, Logs, Rates};
+use crate::dashboard::state::work::{RunningWork, WorkKind, per_second};
 use crate::engine::LogState;
-use crate::observe::BootReport;
-use crate::observe::server_log::BootPhase;
+use crate::observe::StartupReport;
+use crate::observe::server_log::StartupPhase;
 use crate::plan::{OnLoss, Verdict};
 use crate::terms::Timestamp;
 
@@ -61,12 +61,12 @@ impl Rates {
         self.job(job).map_or_default(|job| job.quarantined.as_slice())
     }
 
-    fn job(&self, id: &str) -> Option<&Job> {
+    fn job(&self, id: &str) -> Option<&JobSummary> {
         self.job.as_ref().filter(|job| job.id == id)
     }
 
     /// Adds a sample if one is due. Without a `rate`, the sample is the slope since the previous one.
-    fn sample(&mut self, now: Reading, rate: Option<u64>) {
+    fn sample(&mut self, now: ByteReading, rate: Option<u64>) {
         let last = *self.last.get_or_insert(now);
         let elapsed = now.at.0.saturating_sub(last.at.0);
         if elapsed < MIN_INTERVAL_MS.max(self.interval_ms) {
@@ -91,14 +91,17 @@ fn mean(values: &[u64]) -> u64 {
 
 impl Logs {
     /// Takes the newest counters of a scan or a job.
-    pub(crate) fn measure(&mut self, work: &Work) {
+    pub(crate) fn measure(&mut self, work: &RunningWork) {
         match &work.kind {
             WorkKind::Preflight => {}
             WorkKind::Apply { job, .. } => {
                 let known = self.rates.job.take().filter(|known| known.id == *job);
                 let quarantined = known.map_or_else(|| self.to_quarantine(), |known| known.quarantined);
-                self.rates.job =
-                    Some(Job { id: job.clone(), elapsed_ms: work.at.0.saturating_sub(work.started.0), quarantined });
+                self.rates.job = Some(JobSummary {
+                    id: job.clone(),
+                    elapsed_ms: work.at.0.saturating_sub(work.started.0),
+                    quarantined,
+                });
             }
             WorkKind::Scan | WorkKind::Verify => {
                 if self.rates.scan_started != Some(work.started) {
@@ -107,14 +110,14 @@ impl Logs {
                 }
                 let at = work.at;
                 let bytes = work.progress.bytes().0;
-                self.rates.sample(Reading { at, bytes }, None);
+                self.rates.sample(ByteReading { at, bytes }, None);
                 self.measure_partitions(at);
             }
         }
     }
 
     /// Takes the newest report of a startup.
-    pub(crate) fn measure_startup(&mut self, report: &BootReport) {
+    pub(crate) fn measure_startup(&mut self, report: &StartupReport) {
         let at = report.at;
         // The end time is known only if an earlier report saw the startup in progress.
         if report.end.is_some() && self.rates.last.is_some() {
@@ -123,9 +126,9 @@ impl Logs {
         if report.end.is_none() {
             let bytes = report.progress.map_or(0, |progress| progress.bytes_done);
             let rate = report.progress.and_then(|progress| progress.bytes_per_s);
-            let reading = Reading { at, bytes };
+            let reading = ByteReading { at, bytes };
             self.rates.last.get_or_insert(reading);
-            if report.phase == BootPhase::Loading && rate.is_some() {
+            if report.phase == StartupPhase::Loading && rate.is_some() {
                 self.rates.sample(reading, rate);
             }
         }
@@ -147,7 +150,7 @@ impl Logs {
         for row in &self.rows {
             if row.state == Some(LogState::Scanning) {
                 let bytes = row.bytes_read;
-                let now = Reading { at, bytes };
+                let now = ByteReading { at, bytes };
                 let first = before.get(&row.id).map_or(now, |[first, _]| *first);
                 self.rates.partitions.insert(row.id, [first, now]);
             }
@@ -165,7 +168,7 @@ mod tests {
         for second in 0..=4000 {
             let rate = if second <= 100 { 900 } else { 100 };
             let at = Timestamp(second * 1000);
-            rates.sample(Reading { at, bytes: 0 }, Some(rate));
+            rates.sample(ByteReading { at, bytes: 0 }, Some(rate));
         }
         assert!(rates.trend.len() < MAX_SAMPLES);
         let trend = rates.trend(100);

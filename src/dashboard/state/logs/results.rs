@@ -6,16 +6,16 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use super::row::{LogId, LogRow};
-use super::{Depth, Logs, Pending, Results};
-use crate::dashboard::state::plan_request::{PlanRequest, Scope};
+use super::row::{LogId, PartitionRow};
+use super::{Depth, Logs, PendingRow, Results};
+use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
 use crate::engine::{JobEvent, LogState};
 use crate::log::{Finding, Severity};
 use crate::plan::{OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 use crate::present::confirm::PlanSummary;
-use crate::present::facts::LogDirFacts;
-use crate::present::loss::decision;
+use crate::present::facts::LogDirOverview;
 use crate::present::offline::effect::shortens;
+use crate::present::partition_text::decision;
 use crate::terms::Timestamp;
 
 /// The partition dir of the KRaft metadata log.
@@ -38,8 +38,8 @@ impl Logs {
         self.results.depth = if request.verifies { Depth::Everything } else { Depth::AsStartup };
         let is_preview = request.truncation.is_some() || request.on_loss != OnLoss::Ask;
         self.results.reach = match &request.scope {
-            Scope::All if !is_preview => None,
-            Scope::Logs(logs) if !is_preview => {
+            PlanScope::All if !is_preview => None,
+            PlanScope::Logs(logs) if !is_preview => {
                 let ids = logs.iter().map(|(dir, name)| self.id(self.dir_at(dir)?, name));
                 Some(ids.flatten().collect())
             }
@@ -50,7 +50,7 @@ impl Logs {
             if self.results.reaches(row.id) {
                 let state = row.state.replace(LogState::Waiting);
                 let findings = Vec::new();
-                self.results.pending.insert(row.id, Pending { state, findings });
+                self.results.pending.insert(row.id, PendingRow { state, findings });
                 row.boot = None;
                 (row.segments_read, row.bytes_read) = (0, 0);
             }
@@ -90,7 +90,7 @@ impl Logs {
         if let Some(verdict) = verdict {
             row.verdict = Some(verdict.clone());
         }
-        if let Some(Pending { findings, .. }) = complete.flatten() {
+        if let Some(PendingRow { findings, .. }) = complete.flatten() {
             let had_problems = row.findings.iter().any(is_problem);
             row.cuts = findings.iter().any(truncates);
             let before = std::mem::replace(&mut row.findings, findings);
@@ -207,7 +207,7 @@ impl Logs {
     }
 
     /// Replaces the damage that startup leaves in place with what a new listing has from the state dir.
-    pub(super) fn refresh_damage(&mut self, listing: &[LogDirFacts]) {
+    pub(super) fn refresh_damage(&mut self, listing: &[LogDirOverview]) {
         self.results.check.on_listed();
         if self.results.is_read_only {
             return;
@@ -236,7 +236,7 @@ impl Logs {
     }
 
     /// Returns the newest plan of a row.
-    pub(crate) fn planned(&self, row: &LogRow) -> Option<&PartitionPlan> {
+    pub(crate) fn planned(&self, row: &PartitionRow) -> Option<&PartitionPlan> {
         let (dir, index) = row.plan?;
         let plan = self.results.plans.get(&row.id)?;
         plan.log_dirs.get(dir)?.partitions.get(index)
@@ -250,7 +250,7 @@ impl Logs {
     fn take_rows(
         &mut self,
         plan: &Arc<RecoveryPlan>,
-        accepts: impl Fn(&LogRow, &PartitionPlan) -> bool,
+        accepts: impl Fn(&PartitionRow, &PartitionPlan) -> bool,
     ) -> HashSet<LogId> {
         let mut ids = HashSet::new();
         let keeps_damage = self.results.is_read_only;
@@ -298,7 +298,7 @@ impl Results {
     }
 }
 
-fn take_partition(row: &mut LogRow, log: &PartitionPlan) {
+fn take_partition(row: &mut PartitionRow, log: &PartitionPlan) {
     row.state = Some(LogState::Planned);
     row.verdict = Some(log.verdict.clone());
     row.findings.clone_from(&log.findings);
@@ -314,7 +314,7 @@ fn take_partition(row: &mut LogRow, log: &PartitionPlan) {
 
 /// Keeps the damage that a verify found where startup does not read. A read-only session cannot record it in the state
 /// dir, so a later scan does not report it again.
-fn keep_damage(row: &mut LogRow, mut before: Vec<Finding>) {
+fn keep_damage(row: &mut PartitionRow, mut before: Vec<Finding>) {
     before.retain(|old| old.survives_startup() && row.findings.iter().all(|new| new.damage != old.damage));
     row.findings.extend(before);
 }

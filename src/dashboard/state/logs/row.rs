@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use crate::engine::{DirProgress, LogState};
 use crate::log::{Finding, Severity};
 use crate::plan::{HandOver, OnLoss, StopState, Verdict};
-use crate::present::startup::status::TroubleText;
+use crate::present::startup::progress::TroubleText;
 
 /// What a startup does with a partition.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct BootRow {
+pub struct StartupRow {
     /// The segments that Kafka reads; `None` if that is unknown.
     pub segments: Option<u64>,
     /// The bytes that Kafka reads; `None` if that is unknown.
@@ -45,7 +45,7 @@ impl StartupDamage {
     }
 }
 
-impl BootRow {
+impl StartupRow {
     /// Takes an event of the partition.
     pub(crate) fn record_event(&mut self, severity: Severity, told: &TroubleText) {
         let damage = match told.code {
@@ -73,7 +73,7 @@ pub struct LogId(pub u32);
 
 /// What the operator chose for a partition that needs a decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Choice {
+pub enum DecisionState {
     /// The operator has not chosen yet.
     #[default]
     Open,
@@ -83,7 +83,7 @@ pub enum Choice {
 
 /// Whether the newest listing contains a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Place {
+pub enum ListingState {
     /// The listing contains it.
     Listed,
     /// The dir is gone. Its id is not reused.
@@ -110,7 +110,7 @@ pub struct DirRow {
 
 /// The state of one partition dir in the dashboard.
 #[derive(Debug, Clone, PartialEq)]
-pub struct LogRow {
+pub struct PartitionRow {
     /// The id, which is stable for the session.
     pub id: LogId,
     /// The index of its log dir in [`Logs::dirs`](super::Logs::dirs).
@@ -137,14 +137,14 @@ pub struct LogRow {
     /// Whether its plan shortens the log.
     pub cuts: bool,
     /// Whether the operator chose to postpone the decision.
-    pub choice: Choice,
+    pub choice: DecisionState,
     /// What the broker's startup does with it.
-    pub boot: Option<BootRow>,
+    pub boot: Option<StartupRow>,
     /// Whether the newest listing has it.
-    pub place: Place,
+    pub place: ListingState,
 }
 
-impl LogRow {
+impl PartitionRow {
     /// Checks whether this is the KRaft metadata log, which preflight checks and a scan skips.
     pub(crate) fn is_metadata_log(&self) -> bool {
         self.dir_name == METADATA_LOG_DIR
@@ -191,7 +191,7 @@ impl LogRow {
                 OnLoss::SetAside => "set aside",
                 _ => "would cut",
             },
-            Verdict::Ask(_) if self.choice == Choice::Leave => "ASK: left",
+            Verdict::Ask(_) if self.choice == DecisionState::Leave => "ASK: left",
             Verdict::Ask(_) => "ASK",
             Verdict::Refused { .. } => "REFUSED",
             Verdict::Unreadable { .. } => "UNREADABLE",

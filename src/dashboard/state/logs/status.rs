@@ -4,16 +4,16 @@ use std::cmp::Reverse;
 
 use super::Logs;
 use super::row::StartupDamage;
-use super::row::{Choice, LogId, LogRow};
+use super::row::{DecisionState, LogId, PartitionRow};
 use crate::dashboard::kit::is_minor;
 use crate::engine::LogState;
 use crate::log::{Finding, Severity};
-use crate::plan::loss::{Cause, Count};
+use crate::plan::loss::{Count, LossCause};
 use crate::plan::{OnLoss, Verdict};
 
 /// The state of a partition, most urgent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Status {
+pub(crate) enum RowStatus {
     NeedsDecision,
     CannotLoad,
     Unreadable,
@@ -36,7 +36,7 @@ pub(crate) enum Status {
     MetadataLog,
 }
 
-impl Status {
+impl RowStatus {
     /// Checks whether the operator must deal with the partition.
     pub(crate) fn is_problem(self) -> bool {
         self <= Self::Postponed
@@ -45,7 +45,7 @@ impl Status {
 
 /// What Kafka or a plan removes from the `.log` files of a partition. Indexes never count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub(crate) struct Loss {
+pub(crate) struct RowLoss {
     /// The records; `None` if they could not be counted.
     pub(crate) records: Option<u64>,
     pub(crate) bytes: u64,
@@ -53,93 +53,93 @@ pub(crate) struct Loss {
 
 impl Logs {
     /// Returns the loss of `row`. What Kafka would cut has the numbers of the verdict's loss account.
-    pub(crate) fn loss_of(&self, row: &LogRow) -> Loss {
+    pub(crate) fn loss_of(&self, row: &PartitionRow) -> RowLoss {
         let own = row.loss();
-        let is_open = matches!(row.status(), Status::NeedsDecision | Status::Postponed);
+        let is_open = matches!(row.status(), RowStatus::NeedsDecision | RowStatus::Postponed);
         if !matches!(row.verdict, Some(Verdict::Ask(_))) || own.bytes == 0 && !is_open {
             return own;
         }
         let entries = self.report().map_or_default(|report| report.loss.entries.as_slice());
-        let key = (Cause::StartupRecovery, &row.dir_name);
+        let key = (LossCause::StartupRecovery, &row.dir_name);
         let rest = entries.iter().skip(entries.partition_point(|entry| (entry.cause, &entry.partition) < key));
         let cuts = rest.take_while(|entry| (entry.cause, &entry.partition) == key);
         match Count::total(cuts.clone()).number() {
-            records @ (None | Some(1..)) if is_open => Loss { records, bytes: cuts.map(|entry| entry.bytes).sum() },
+            records @ (None | Some(1..)) if is_open => RowLoss { records, bytes: cuts.map(|entry| entry.bytes).sum() },
             _ if !self.has_check() || is_open && !self.awaits_verdict() => own,
             // The row counts only valid records, so its number would differ from the account's.
             _ => {
                 let cuts = row.findings.iter().filter(|finding| finding.is_cut());
-                Loss { records: None, bytes: own.bytes.max(cuts.map(|finding| finding.lost_bytes).sum()) }
+                RowLoss { records: None, bytes: own.bytes.max(cuts.map(|finding| finding.lost_bytes).sum()) }
             }
         }
     }
 
     /// Returns what Kafka would cut from `rows`, or the records without a proved copy if the verdict counts any.
-    pub(crate) fn at_risk(&self, rows: &[LogId]) -> Option<Loss> {
+    pub(crate) fn at_risk(&self, rows: &[LogId]) -> Option<RowLoss> {
         let losses = rows.iter().filter_map(|id| Some(self.loss_of(self.row(*id)?)));
-        let sum = losses.reduce(|sum, loss| Loss {
+        let sum = losses.reduce(|sum, loss| RowLoss {
             records: (sum.records.zip(loss.records)).map(|(a, b)| a.saturating_add(b)),
             bytes: sum.bytes.saturating_add(loss.bytes),
         })?;
-        let cuts = self.report().into_iter().flat_map(|report| report.loss.of_cause(Cause::StartupRecovery));
+        let cuts = self.report().into_iter().flat_map(|report| report.loss.of_cause(LossCause::StartupRecovery));
         let lost = Count::total(cuts.filter(|entry| entry.is_data_loss())).number();
-        Some(Loss { records: lost.filter(|records| *records > 0).or(sum.records), ..sum })
+        Some(RowLoss { records: lost.filter(|records| *records > 0).or(sum.records), ..sum })
     }
 }
 
-impl LogRow {
-    pub(crate) fn status(&self) -> Status {
+impl PartitionRow {
+    pub(crate) fn status(&self) -> RowStatus {
         let status = self.startup_status().unwrap_or_else(|| self.scan_status());
-        if self.is_metadata_log() && !status.is_problem() && status != Status::Trimmed {
-            Status::MetadataLog
+        if self.is_metadata_log() && !status.is_problem() && status != RowStatus::Trimmed {
+            RowStatus::MetadataLog
         } else {
             status
         }
     }
 
     /// Returns the state during and after a startup, which makes the results of earlier scans obsolete.
-    fn startup_status(&self) -> Option<Status> {
+    fn startup_status(&self) -> Option<RowStatus> {
         let boot = self.boot.as_ref()?;
         Some(match (boot.damage, self.state) {
-            (Some(StartupDamage::Truncated) | None, Some(LogState::Scanning)) => Status::InProgress,
-            (Some(StartupDamage::Truncated), _) => Status::Trimmed,
-            (Some(_), _) => Status::Lost,
-            (None, Some(LogState::Waiting)) => Status::Waiting,
-            (None, _) if self.findings.iter().any(Finding::survives_startup) => Status::Damaged,
-            (None, Some(LogState::Done)) => Status::Ok,
-            (None, _) => Status::NotScanned,
+            (Some(StartupDamage::Truncated) | None, Some(LogState::Scanning)) => RowStatus::InProgress,
+            (Some(StartupDamage::Truncated), _) => RowStatus::Trimmed,
+            (Some(_), _) => RowStatus::Lost,
+            (None, Some(LogState::Waiting)) => RowStatus::Waiting,
+            (None, _) if self.findings.iter().any(Finding::survives_startup) => RowStatus::Damaged,
+            (None, Some(LogState::Done)) => RowStatus::Ok,
+            (None, _) => RowStatus::NotScanned,
         })
     }
 
-    fn scan_status(&self) -> Status {
+    fn scan_status(&self) -> RowStatus {
         let by_findings = |otherwise| match self.severity() {
-            _ if self.findings.iter().any(Finding::survives_startup) => Status::Damaged,
-            Some(Severity::Fatal | Severity::Loss) => Status::Damaged,
-            Some(Severity::Warning) => Status::Warning,
+            _ if self.findings.iter().any(Finding::survives_startup) => RowStatus::Damaged,
+            Some(Severity::Fatal | Severity::Loss) => RowStatus::Damaged,
+            Some(Severity::Warning) => RowStatus::Warning,
             Some(Severity::Routine) | None => otherwise,
         };
         match (self.state, &self.verdict) {
-            (None, _) => by_findings(Status::NotScanned),
-            (Some(LogState::Waiting), _) => Status::Waiting,
-            (Some(LogState::Scanning | LogState::Applying), _) => Status::InProgress,
-            (Some(LogState::Done), Some(Verdict::Recover)) if self.cuts => Status::Trimmed,
-            (Some(LogState::Done), Some(Verdict::Recover | Verdict::Nothing) | None) => Status::Ok,
-            (Some(LogState::Done), Some(_)) => Status::Changed,
-            (_, Some(Verdict::Ask(ask))) if ask.accepted => Status::ToChange,
-            (_, Some(Verdict::Ask(_))) if self.choice == Choice::Leave => Status::Postponed,
-            (_, Some(Verdict::Ask(_))) => Status::NeedsDecision,
-            (_, Some(Verdict::Refused { .. })) => Status::CannotLoad,
-            (_, Some(Verdict::Unreadable { .. })) => Status::Unreadable,
-            (_, Some(Verdict::Recover)) => match by_findings(Status::Ok) {
-                Status::Damaged if self.findings.iter().any(Finding::survives_startup) => Status::Damaged,
-                _ if self.cuts => Status::ToTrim,
+            (None, _) => by_findings(RowStatus::NotScanned),
+            (Some(LogState::Waiting), _) => RowStatus::Waiting,
+            (Some(LogState::Scanning | LogState::Applying), _) => RowStatus::InProgress,
+            (Some(LogState::Done), Some(Verdict::Recover)) if self.cuts => RowStatus::Trimmed,
+            (Some(LogState::Done), Some(Verdict::Recover | Verdict::Nothing) | None) => RowStatus::Ok,
+            (Some(LogState::Done), Some(_)) => RowStatus::Changed,
+            (_, Some(Verdict::Ask(ask))) if ask.accepted => RowStatus::ToChange,
+            (_, Some(Verdict::Ask(_))) if self.choice == DecisionState::Leave => RowStatus::Postponed,
+            (_, Some(Verdict::Ask(_))) => RowStatus::NeedsDecision,
+            (_, Some(Verdict::Refused { .. })) => RowStatus::CannotLoad,
+            (_, Some(Verdict::Unreadable { .. })) => RowStatus::Unreadable,
+            (_, Some(Verdict::Recover)) => match by_findings(RowStatus::Ok) {
+                RowStatus::Damaged if self.findings.iter().any(Finding::survives_startup) => RowStatus::Damaged,
+                _ if self.cuts => RowStatus::ToTrim,
                 status => status,
             },
-            (_, Some(Verdict::Nothing) | None) => by_findings(Status::Ok),
+            (_, Some(Verdict::Nothing) | None) => by_findings(RowStatus::Ok),
             // While the broker is running, a scan reads a partition but plans nothing for it.
-            (_, Some(Verdict::Skipped { .. })) if self.segments_read > 0 => by_findings(Status::Ok),
-            (_, Some(Verdict::Skipped { .. })) => by_findings(Status::Skipped),
-            (_, Some(_)) => Status::ToChange,
+            (_, Some(Verdict::Skipped { .. })) if self.segments_read > 0 => by_findings(RowStatus::Ok),
+            (_, Some(Verdict::Skipped { .. })) => by_findings(RowStatus::Skipped),
+            (_, Some(_)) => RowStatus::ToChange,
         }
     }
 
@@ -150,15 +150,15 @@ impl LogRow {
 
     /// Checks whether it is empty or internal, and has no result yet.
     pub(crate) fn is_unread_minor(&self) -> bool {
-        self.is_minor() && matches!(self.status(), Status::Waiting | Status::NotScanned | Status::Skipped)
+        self.is_minor() && matches!(self.status(), RowStatus::Waiting | RowStatus::NotScanned | RowStatus::Skipped)
     }
 
     /// Returns the key of the default order: by state, then the largest loss first.
-    pub(crate) fn priority(&self) -> (Status, Reverse<Loss>) {
+    pub(crate) fn priority(&self) -> (RowStatus, Reverse<RowLoss>) {
         let status = self.status();
         // Rows in progress stay in place while their findings arrive.
         let loss = match status {
-            Status::InProgress | Status::Waiting => Loss::default(),
+            RowStatus::InProgress | RowStatus::Waiting => RowLoss::default(),
             _ => self.loss(),
         };
         (status, Reverse(loss))
@@ -167,30 +167,30 @@ impl LogRow {
     /// Returns the state for the screen.
     pub(crate) fn label(&self) -> &'static str {
         match self.status() {
-            Status::NeedsDecision => "Needs decision",
-            Status::CannotLoad => "Cannot load",
-            Status::Unreadable => "Unreadable",
-            Status::Lost => match self.boot.as_ref().and_then(|boot| boot.damage) {
+            RowStatus::NeedsDecision => "Needs decision",
+            RowStatus::CannotLoad => "Cannot load",
+            RowStatus::Unreadable => "Unreadable",
+            RowStatus::Lost => match self.boot.as_ref().and_then(|boot| boot.damage) {
                 Some(StartupDamage::Stray) => "Stray",
                 Some(StartupDamage::Failed) => "Failed to load",
                 Some(StartupDamage::Recreated) => "Recreated empty",
                 _ => "Lost records",
             },
-            Status::Damaged => "Damaged",
-            Status::Postponed => "Postponed",
-            Status::InProgress if self.boot.is_some() => "Recovering",
-            Status::InProgress if self.state == Some(LogState::Applying) => "Applying",
-            Status::InProgress => "Scanning",
-            Status::ToTrim => "To trim",
-            Status::Trimmed => "Trimmed",
-            Status::ToChange => self.change_labels()[0],
-            Status::Changed => self.change_labels()[1],
-            Status::Warning => "Warning",
-            Status::Ok => "OK",
-            Status::Waiting => "Waiting",
-            Status::NotScanned => "Not scanned",
-            Status::Skipped => "Skipped",
-            Status::MetadataLog => "Metadata log",
+            RowStatus::Damaged => "Damaged",
+            RowStatus::Postponed => "Postponed",
+            RowStatus::InProgress if self.boot.is_some() => "Recovering",
+            RowStatus::InProgress if self.state == Some(LogState::Applying) => "Applying",
+            RowStatus::InProgress => "Scanning",
+            RowStatus::ToTrim => "To trim",
+            RowStatus::Trimmed => "Trimmed",
+            RowStatus::ToChange => self.change_labels()[0],
+            RowStatus::Changed => self.change_labels()[1],
+            RowStatus::Warning => "Warning",
+            RowStatus::Ok => "OK",
+            RowStatus::Waiting => "Waiting",
+            RowStatus::NotScanned => "Not scanned",
+            RowStatus::Skipped => "Skipped",
+            RowStatus::MetadataLog => "Metadata log",
         }
     }
 
@@ -211,7 +211,7 @@ impl LogRow {
         }
     }
 
-    pub(crate) fn loss(&self) -> Loss {
+    pub(crate) fn loss(&self) -> RowLoss {
         let (records, bytes) = match &self.verdict {
             _ if self.boot.is_some() => (Some(0), 0),
             Some(Verdict::Ask(ask)) => (ask.lost_records, ask.lost_bytes),
@@ -224,7 +224,7 @@ impl LogRow {
                 (Some(0), bytes)
             }
         };
-        Loss { records, bytes }
+        RowLoss { records, bytes }
     }
 
     /// Returns how many records the corrupt batch at the trimmed end had, by its header. More may follow it.

@@ -20,7 +20,7 @@ pub(in crate::engine) type IndexVersion = Option<(u64, i64)>;
 /// What the comparison of an index with its segment has shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(in crate::engine) enum Outcome {
+pub(in crate::engine) enum IndexComparison {
     Right,
     Wrong,
     /// The part that was read, if any, fits the index.
@@ -34,7 +34,7 @@ pub(in crate::engine) enum Outcome {
 pub(in crate::engine) struct AbortNote {
     /// The last ABORT marker that its index has listed.
     pub(in crate::engine) last_abort: Option<Offset>,
-    pub(in crate::engine) compared: Option<(IndexVersion, Outcome)>,
+    pub(in crate::engine) compared: Option<(IndexVersion, IndexComparison)>,
 }
 
 /// The notes of one log dir, by a key that changes with the segment.

@@ -1,25 +1,21 @@
 //! Stores how far each segment was scanned, so that no later run reads its valid batches again.
 //!
-//! A record counts for one version of the file, on one mount, with one release of krescue and one pair of index settings.
-//! Whatever fails here costs a scan and is no error. Nothing is synced, because no record counts after a reboot.
+//! A record counts for one version of the file, on one mount, with one release of krescue and one pair of index
+//! settings. Whatever fails here costs a scan and is no error. Nothing is synced, because no record counts after a
+//! reboot. [`Trims`] keeps a record valid when a job truncates only bytes that come after the scanned batches.
 //!
 //! A saved scan is a record that `prescan` wrote after a sync. It outlasts appends and reboots while its proof holds.
+//! The [`ScanLedger`] notes for each scanned segment what became of its saved scan.
 //!
 //! Nothing is stored where krescue cannot prove that a file is unchanged: on NFS and FUSE, and before Linux 6.8 on
 //! Btrfs, ZFS and overlayfs. The manual and the messages call both kinds of record a saved scan.
 
 pub(in crate::engine) mod aborts;
-mod boots;
 mod folder;
-mod followed;
-mod growth;
-mod ledger;
-mod peers;
 mod proof;
 mod record;
 mod saved;
 mod saver;
-mod trims;
 
 use std::collections::{HashMap, HashSet};
 use std::fs::File;
@@ -29,31 +25,31 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 
-pub(in crate::engine) use folder::ScanFolder;
-pub(crate) use folder::release_scan_space;
 use folder::{allocated, discard_scans, record_name};
-pub(crate) use ledger::ScanLedger;
 use proof::ScannedPrefix;
-use record::{Checkpoint, MAX_RECORD_BYTES, RecordEnd, ScanRecord, read_record};
-pub(crate) use saved::SavedFolders;
-pub(crate) use saver::SavedScans;
-pub(in crate::engine) use trims::Trims;
+use record::{MAX_RECORD_BYTES, RecordEnd, ScanCheckpoint, ScanRecord, read_record};
 
-use crate::disk::{FileVersion, mount_identity};
+use crate::disk::{DiskError, FileVersion, ReadTally, Storage, WINDOW, mount_identity};
 use crate::engine::Reading;
 use crate::engine::planning::scan_cache::lock;
-use crate::log::SegmentScan;
-use crate::log::{Finding, SavedMark, SegmentLimits, SegmentScanner};
-use crate::plan::LogDirPlan;
-use crate::plan::RecoveryPlan;
+use crate::log::{Finding, SavedMark, SegmentLimits, SegmentScan, SegmentScanner};
 use crate::plan::recovery::ScanRequest;
-use crate::plan::saved_scan::UnusedReason;
+use crate::plan::saved_scan::{CrashReads, SavedScanUse, UnusedReason};
+use crate::plan::{LogDirPlan, RecoveryPlan};
 use crate::terms::{IoFailure, Offset};
+
+pub(in crate::engine) use folder::ScanFolder;
+pub(crate) use folder::release_scan_space;
+pub(crate) use saved::SavedFolders;
+pub(crate) use saver::SavedScans;
 
 /// A smaller segment is read as quickly as its record.
 const MIN_SEGMENT_BYTES: u64 = 4096;
 /// A scan that is killed loses about this much of its work on each open segment.
 const CHECKPOINT_BYTES: u64 = 4 << 20;
+
+/// The ledger gives no reason for reading a segment's first and last batches, which takes at most this many bytes.
+const MAX_LOOKUP_BYTES: u64 = 2 * WINDOW as u64;
 
 /// The part of a scan that a later run need not repeat.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -255,7 +251,7 @@ impl ScanStore {
             return;
         };
         self.saved_of(segment).compare(segment, version, scan);
-        peers::note_doubt(&self.state_dir, version);
+        saved::note_doubt(&self.state_dir, version);
         if !is_stored && let Some(folder) = ScanFolder::open(&self.state_dir) {
             folder.remove(&record_name(version));
         }
@@ -402,7 +398,7 @@ impl ScanWriter<'_> {
         let mark = scanner.mark();
         let at = self.end.len;
         let since = lock(&self.store.accounted).replace(Instant::now())?;
-        let checkpoint = Checkpoint {
+        let checkpoint = ScanCheckpoint {
             version: FileVersion::of(&self.segment).filter(|version| *version == self.version)?,
             position: mark.position,
             nanos: u64::try_from(since.elapsed().as_nanos()).ok()?,
@@ -429,4 +425,98 @@ impl ScanWriter<'_> {
         self.mark = mark;
         Some(())
     }
+}
+
+#[derive(Debug)]
+struct LedgerEntry {
+    /// The bytes that the saved scan covers, or those of the segment if it was not used.
+    bytes: u64,
+    outcome: Result<Arc<ReadTally>, UnusedReason>,
+}
+
+/// The segments of one or more plans, by device and inode.
+#[derive(Debug, Default)]
+pub(crate) struct ScanLedger(Mutex<HashMap<(u64, u64), LedgerEntry>>);
+
+impl ScanLedger {
+    /// Notes a used scan, and begins to measure how much of its `bytes` is read all the same.
+    fn note_used(&self, version: FileVersion, bytes: u64) {
+        let begin = || LedgerEntry { bytes, outcome: Ok(ReadTally::begin(version.device, version.inode, bytes)) };
+        lock(&self.0).entry((version.device, version.inode)).or_insert_with(begin);
+    }
+
+    fn note_unused(&self, version: FileVersion, reason: UnusedReason) {
+        lock(&self.0).insert((version.device, version.inode), LedgerEntry { bytes: version.len, outcome: Err(reason) });
+    }
+
+    /// Notes that a segment without a saved scan was not read in full either.
+    pub(in crate::engine) fn note_skipped(&self, segment: &Path) {
+        if let Some(version) = FileVersion::of(segment) {
+            lock(&self.0).remove(&(version.device, version.inode));
+        }
+    }
+
+    fn has_used(&self, is_on_device: impl Fn(u64) -> bool) -> bool {
+        lock(&self.0).iter().any(|((device, _), entry)| entry.outcome.is_ok() && is_on_device(*device))
+    }
+
+    /// Returns the figures so far, with what `plan` has skipped after a process crash.
+    pub(crate) fn measured(&self, plan: &RecoveryPlan) -> SavedScanUse {
+        let mut result = SavedScanUse::default();
+        let mut skipped = 0;
+        for LedgerEntry { bytes, outcome } in lock(&self.0).values() {
+            match outcome.as_ref().map(|tally| tally.unread_bytes()) {
+                Ok(unread) if unread == 0 || bytes - unread > MAX_LOOKUP_BYTES => {
+                    skipped += unread;
+                    result.add_unused(UnusedReason::BatchesNeeded, bytes - unread);
+                }
+                Ok(unread) => skipped += unread,
+                Err(reason) => result.add_unused(*reason, *bytes),
+            }
+        }
+        SavedScanUse { skipped_bytes: skipped.try_into().ok(), process_crash: CrashReads::of(plan), ..result }
+    }
+}
+
+/// The versions of each segment just before and after a job set its length.
+#[derive(Debug, Default)]
+pub(in crate::engine) struct Trims(Mutex<Vec<(FileVersion, FileVersion)>>);
+
+impl Trims {
+    /// Sets the length of a file, and notes that if it is a segment.
+    pub(in crate::engine) fn set_len(&self, storage: &dyn Storage, path: &Path, len: u64) -> Result<(), DiskError> {
+        let segment = path.extension().filter(|extension| *extension == "log");
+        let version = || segment.and_then(|_| FileVersion::of(path));
+        let before = version();
+        storage.set_len(path, len)?;
+        let versions = before.zip(version());
+        lock(&self.0).extend(versions);
+        Ok(())
+    }
+
+    /// Updates the records. The job must still hold its locks, so that no broker writes within the same clock tick.
+    pub(in crate::engine) fn save(&self, state_dir: &Path) {
+        if let Some(folder) = ScanFolder::open(state_dir) {
+            for (before, after) in lock(&self.0).drain(..) {
+                carry_over(&folder, before, after);
+            }
+        }
+    }
+}
+
+fn carry_over(folder: &ScanFolder, before: FileVersion, after: FileVersion) -> Option<()> {
+    let file = folder.dir.edit(&record_name(after)).ok()?;
+    file.try_lock().ok()?;
+    let bytes = read_record(&file)?;
+    let mut record = ScanRecord::decode(&bytes)?;
+    let checkpoint = ScanCheckpoint {
+        position: record.position_in(before).filter(|position| *position <= after.len)?,
+        version: after.settled()?,
+        nanos: 0,
+        skipped: 0,
+        evidence: &[],
+        increment: &[],
+    };
+    let at = record.end.len;
+    file.write_all_at(&record.end.checkpoint(&checkpoint), at).ok()
 }

@@ -12,7 +12,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::record::{Evidence, ScanRecord};
+use super::record::{PrefixEvidence, ScanRecord};
 use crate::disk::{FileVersion, IdentifiedFile, RealStorage, WINDOW};
 use crate::engine::read::dir_facts::read_whole;
 use crate::format::checksum::{crc32c, crc32c_append};
@@ -67,7 +67,7 @@ pub(super) struct ScannedPrefix {
     pub(super) position: u64,
     /// The version from before the read.
     pub(super) version: FileVersion,
-    pub(super) evidence: Evidence,
+    pub(super) evidence: PrefixEvidence,
 }
 
 /// A segment that a saved scan may describe.
@@ -140,7 +140,7 @@ impl<'a> OpenSegment<'a> {
         // The scanner rejects a longer file only at its first byte.
         let len = Some(self.opened.version.len).filter(|len| i32::try_from(*len).is_ok())?;
         let scanner = record.resume(SegmentScanner::summarizing(self.place.base_offset, len, self.place.limits))?;
-        let evidence = Evidence::decode(last.evidence)?;
+        let evidence = PrefixEvidence::decode(last.evidence)?;
         let header = BatchHeader::decode(&evidence.last_header)?;
         scanner.ends_with(&header).then_some(ScannedPrefix {
             scanner,

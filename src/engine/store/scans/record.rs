@@ -30,7 +30,7 @@ pub(super) const MAX_RECORD_BYTES: u64 = 40 << 20;
 
 /// What shows that a segment which has grown still begins with the scanned batches.
 #[derive(Debug, Clone)]
-pub(super) struct Evidence {
+pub(super) struct PrefixEvidence {
     pub(super) mount: u32,
     pub(super) last_header: [u8; HEADER_LEN],
     /// The offsets and modification times of the producer snapshots in the segment, from before it was read.
@@ -39,7 +39,7 @@ pub(super) struct Evidence {
     pub(super) high_watermark: Offset,
 }
 
-impl Evidence {
+impl PrefixEvidence {
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let mut from = Cursor::new(bytes);
         let mount = from.u32().ok()?;
@@ -64,7 +64,7 @@ impl Evidence {
 
 /// A point from which a scan can continue.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Checkpoint<'a> {
+pub(super) struct ScanCheckpoint<'a> {
     /// The version of the segment for which this checkpoint and all before it hold.
     pub(super) version: FileVersion,
     pub(super) position: u64,
@@ -76,7 +76,7 @@ pub(super) struct Checkpoint<'a> {
     pub(super) increment: &'a [u8],
 }
 
-impl<'a> Checkpoint<'a> {
+impl<'a> ScanCheckpoint<'a> {
     fn decode(payload: &'a [u8]) -> Option<Self> {
         let (payload, position) = payload.split_last_chunk::<8>()?;
         let mut from = Cursor::new(payload);
@@ -159,7 +159,7 @@ impl RecordEnd {
     }
 
     /// Returns the bytes of the next checkpoint, and moves past them.
-    pub(super) fn checkpoint(&mut self, checkpoint: &Checkpoint<'_>) -> Vec<u8> {
+    pub(super) fn checkpoint(&mut self, checkpoint: &ScanCheckpoint<'_>) -> Vec<u8> {
         self.frame(&checkpoint.encode())
     }
 
@@ -187,7 +187,7 @@ impl RecordEnd {
 pub(super) struct ScanRecord<'a> {
     pub(super) conditions: &'a [u8],
     pub(super) segment: &'a Path,
-    pub(super) checkpoints: Vec<Checkpoint<'a>>,
+    pub(super) checkpoints: Vec<ScanCheckpoint<'a>>,
     pub(super) end: RecordEnd,
 }
 
@@ -198,7 +198,7 @@ impl<'a> ScanRecord<'a> {
         let mut end = RecordEnd { len: MAGIC.len() as u64, crc: 0 };
         let mut head = end.next_payload(&mut from)?.splitn(2, |byte| *byte == 0);
         let payloads = std::iter::from_fn(|| end.next_payload(&mut from));
-        let checkpoints = payloads.map(Checkpoint::decode).collect::<Option<_>>()?;
+        let checkpoints = payloads.map(ScanCheckpoint::decode).collect::<Option<_>>()?;
         Some(Self { conditions: head.next()?, segment: Path::new(OsStr::from_bytes(head.next()?)), checkpoints, end })
     }
 

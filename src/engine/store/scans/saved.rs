@@ -1,25 +1,29 @@
 //! Finds and reads the scans that `prescan` has saved, also those of the broker's user.
 //!
 //! Another user's record counts only for a segment of that user, who could as well write the partition's files.
+//!
+//! Root and the broker's user share their findings of damage. Root deletes the other's records. That user cannot delete
+//! root's, and leaves an empty note for root instead. A false note costs only a scan.
+//!
+//! Another note says in which boot and mount `prescan` last saw a log dir. A sync leaves the files consistent, so a
+//! power cut soon after it loses the later writes without a trace in them.
 
 use std::collections::{BTreeSet, HashSet};
 use std::fs::File;
-use std::io;
+use std::io::{self, Read as _};
 use std::os::unix::ffi::OsStrExt as _;
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use nix::unistd::{Uid, User, geteuid};
 
-use super::boots::has_lost_cache;
 use super::folder::{SUFFIX, ScanFolder, record_name};
-use super::peers::doubted_at;
 use super::proof::{OpenSegment, PartitionNames, ScannedPrefix, SegmentPlace};
 use super::record::{ScanRecord, has_other_format, last_position, read_record};
-use crate::disk::{FileVersion, PrivateDir, RealStorage, Storage as _, changes_forbidden};
+use crate::disk::{FileVersion, PrivateDir, RealStorage, Storage as _, cache_identity, changes_forbidden};
 use crate::format::checksum::crc32c;
-use crate::format::file_name::RECOVERY_POINT_CHECKPOINT;
+use crate::format::file_name::{HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT};
 use crate::log::SegmentScan;
 use crate::plan::LogDirPlan;
 use crate::plan::recovery::ScanRequest;
@@ -29,6 +33,13 @@ use crate::terms::Offset;
 /// The state dir of the packaged service, and the host-wide one.
 const SYSTEM_STATE_DIRS: [&str; 2] = ["/var/lib/krescue-prescan", "/var/lib/krescue"];
 const STATE_DIR_IN_HOME: &str = ".local/state/krescue";
+
+const SECOND_NS: i64 = 1_000_000_000;
+/// A broker that wrote this long after the last pass ran without the service, so the boot note does not describe
+/// its stop.
+const MAX_GAP_NS: i64 = 600 * SECOND_NS;
+/// The length to which a boot note is padded, so that one write replaces it.
+const BOOT_NOTE_BYTES: usize = 96;
 
 pub(super) fn folder_path(state_dir: &Path, user: u32) -> PathBuf {
     state_dir.join(format!("prescan-{user}"))
@@ -213,4 +224,65 @@ pub(super) fn remove_log_dir(folder: &ScanFolder, log_dir: &Path, known: impl It
     if let Some(stamp) = stamp_name(log_dir) {
         folder.remove(&stamp);
     }
+}
+
+fn doubt_note_name(version: FileVersion) -> String {
+    format!("{}-{}-{}.doubt{SUFFIX}", version.device, version.inode, version.changed_ns)
+}
+
+/// Notes that a full read has found this version of a segment irregular.
+pub(super) fn note_doubt(state_dir: &Path, version: FileVersion) -> Option<()> {
+    let folder = (!geteuid().is_root()).then(|| ScanFolder::create(state_dir))??;
+    let name = doubt_note_name(version);
+    folder.remove(&name);
+    folder.dir.create(&name).ok().map(drop)
+}
+
+/// Returns when another user last found this version of a segment irregular, in nanoseconds since 1970.
+fn doubted_at(peers: &[ScanFolder], version: FileVersion) -> Option<i64> {
+    let note = |peer: &ScanFolder| FileVersion::of_open(&peer.dir.read(&doubt_note_name(version)).ok()?);
+    peers.iter().filter_map(note).map(|note| note.mtime_ns).max()
+}
+
+/// Returns a name that is the same after a reboot.
+fn boot_note_name(log_dir: &Path) -> Option<String> {
+    let stat = log_dir.metadata().ok()?;
+    let birth = stat.created().ok().and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
+    let by_path = || u128::from(crc32c(log_dir.as_os_str().as_bytes()));
+    Some(format!("{}-{}.boot", stat.ino(), birth.map_or_else(by_path, |birth| birth.as_nanos())))
+}
+
+/// Returns when the broker last ran. It rewrites this checkpoint every few seconds.
+pub(super) fn broker_ran_at(log_dir: &Path) -> Option<i64> {
+    FileVersion::of(&log_dir.join(HIGH_WATERMARK_CHECKPOINT)).map(|version| version.mtime_ns)
+}
+
+fn booted_at() -> Option<i64> {
+    let stat = std::fs::read_to_string("/proc/stat").ok()?;
+    let seconds = stat.split_whitespace().skip_while(|word| *word != "btime").nth(1)?;
+    seconds.parse::<i64>().ok()?.checked_mul(SECOND_NS)
+}
+
+pub(super) fn note_boot(folder: &ScanFolder, log_dir: &Path) -> io::Result<()> {
+    let Some(name) = boot_note_name(log_dir) else {
+        return Ok(());
+    };
+    let file = folder.dir.edit_or_replace(&name)?;
+    file.write_all_at(format!("{:BOOT_NOTE_BYTES$}", cache_identity(log_dir)).as_bytes(), 0)
+}
+
+/// Checks whether the volume has lost its page cache since the broker last ran; `None` if that is unknown.
+pub(super) fn has_lost_cache(folder: &ScanFolder, log_dir: &Path) -> Option<bool> {
+    let mut file = folder.dir.read(&boot_note_name(log_dir)?).ok()?;
+    let noted_at = FileVersion::of_open(&file)?.mtime_ns;
+    let ran_at = broker_ran_at(log_dir).filter(|time| time.saturating_sub(noted_at) < MAX_GAP_NS)?;
+    let mut note = [0; BOOT_NOTE_BYTES];
+    file.read_exact(&mut note).ok()?;
+    let now = cache_identity(log_dir);
+    let mut words = str::from_utf8(&note).ok()?.split_whitespace().zip(now.split_whitespace());
+    let (noted_boot, boot) = words.next()?;
+    if noted_boot == boot {
+        return Some(words.any(|(then, now)| then != now));
+    }
+    Some(ran_at < booted_at()?)
 }

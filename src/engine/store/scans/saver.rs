@@ -1,23 +1,50 @@
 //! The saved scans as `prescan` extends them: it reads partitions, syncs their volume, and then commits.
+//!
+//! Each unflushed segment is a [`FollowedSegment`] with a record of its own. A pass scans the batches that the running
+//! broker has appended to it.
 
+use std::cell::Cell;
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::io;
+use std::io::{self, Write as _};
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicU64;
 
-use super::boots::{broker_ran_at, has_lost_cache, note_boot};
+use nix::sys::resource::{UsageWho, getrusage};
+
 use super::folder::{ScanFolder, allocated, limit};
-use super::followed::FollowedSegment;
-use super::growth::ReadLimits;
-use super::proof::{PartitionNames, SegmentPlace};
-use super::saved::{folder_path, remove_log_dir, saved_name, stamp_name, writing_group};
-use crate::disk::{DiskAction, DiskError, FileVersion, PrivateDir, ReadRateLimiter, files, mount_identity};
+use super::proof::{OpenSegment, PartitionNames, ScannedPrefix, SegmentPlace};
+use super::record::{MAX_RECORD_BYTES, PrefixEvidence, RecordEnd, ScanCheckpoint, ScanRecord, read_record};
+use super::saved::{
+    broker_ran_at, folder_path, has_lost_cache, note_boot, remove_log_dir, saved_name, stamp_name, writing_group,
+};
+use crate::disk::{
+    DiskAction, DiskError, FileVersion, PAGE_BYTES, PrivateDir, ReadOptions, ReadRateLimiter, SegmentBytes,
+    WindowBuffer, files, mount_identity,
+};
+use crate::format::batch::HEADER_UP_TO_MAGIC;
 use crate::format::checksum::crc32c;
 use crate::format::file_name::{FileKind, segment_file_name};
-use crate::log::SegmentLimits;
+use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
+use crate::log::{Feed, SavedMark, SegmentLimits, SegmentParser as _, SegmentScanner};
 use crate::terms::Offset;
 
 /// With less space than this fraction of a segment, its scan would probably not fit and is not begun.
 const SPACE_RATIO: u64 = 200;
+
+/// A record is merged into one checkpoint once it exceeds this fraction of its batches, and has doubled since the last merge.
+const MERGE_RATIO: u64 = 300;
+/// The name of a merged record while it is written.
+const MERGED_NAME: &str = "merged.scan";
+
+/// A write or a truncation can overtake one read, but not two that are a pass apart.
+const READS_TO_CONFIRM: u8 = 2;
+
+/// A longer read leaves the page cache as it was. For a shorter one, finding that out costs more than it saves.
+const LONG_READ_BYTES: u64 = 32 << 20;
+
+/// How far after an invalid batch a valid one is searched.
+const SEARCH_BYTES: u64 = 4 << 20;
 
 /// The only writer of one user's saved scans in a state dir.
 #[derive(Debug)]
@@ -245,4 +272,426 @@ fn locked_folder(state_dir: &Path, group: Option<u32>) -> io::Result<ScanFolder>
 
 fn is_in(segment: &FollowedSegment, log_dir: &Path) -> bool {
     segment.place.path.ancestors().nth(2) == Some(log_dir)
+}
+
+/// One unflushed segment that `prescan` follows, and its record.
+#[derive(Debug)]
+struct FollowedSegment {
+    name: String,
+    place: SegmentPlace,
+    conditions: String,
+    /// What was read, including `pending`.
+    prefix: Option<ScannedPrefix>,
+    /// How much of `prefix` comes from a stored record.
+    loaded_bytes: u64,
+    /// The frames that wait for the sync of the volume.
+    pending: Vec<u8>,
+    /// The end of the record, including `pending`.
+    end: RecordEnd,
+    /// The record's file as this process left it.
+    written: Option<FileVersion>,
+    merged_len: u64,
+    /// The version of the segment in which there is nothing more to read.
+    finished: Option<FileVersion>,
+    /// The version that the last read saw.
+    seen: Option<FileVersion>,
+    /// Whether the record cannot be extended any further.
+    is_stuck: bool,
+    /// How many reads in a row have stopped at the same invalid batch.
+    invalid_reads: u8,
+    /// The space that the last read would have needed, if it did not fit.
+    needed_space: u64,
+    /// The length of the segment without its preallocated space.
+    data_len: u64,
+}
+
+impl FollowedSegment {
+    fn new(name: String, place: SegmentPlace) -> Self {
+        Self {
+            name,
+            place,
+            conditions: String::new(),
+            prefix: None,
+            loaded_bytes: 0,
+            pending: Vec::new(),
+            end: RecordEnd::default(),
+            written: None,
+            merged_len: 0,
+            finished: None,
+            seen: None,
+            is_stuck: false,
+            invalid_reads: 0,
+            needed_space: 0,
+            data_len: 0,
+        }
+    }
+
+    fn position(&self) -> u64 {
+        self.prefix.as_ref().map_or(0, |prefix| prefix.position)
+    }
+
+    fn is_corrupt(&self) -> bool {
+        self.invalid_reads >= READS_TO_CONFIRM
+    }
+
+    fn unscanned_bytes(&self) -> u64 {
+        self.data_len.saturating_sub(self.position())
+    }
+
+    /// Returns the space that the record takes once it is committed.
+    fn record_bytes(&self) -> u64 {
+        allocated(self.end.len)
+    }
+
+    /// Forgets all that is in memory, so that the next read starts from the record.
+    fn unload(&mut self) {
+        *self = Self { data_len: self.data_len, ..Self::new(self.name.clone(), self.place.clone()) };
+    }
+
+    fn record_version(&self, folder: &ScanFolder) -> Option<FileVersion> {
+        FileVersion::of_open(&folder.dir.read(&self.name).ok()?)
+    }
+
+    fn load(&mut self, folder: &ScanFolder, segment: &OpenSegment<'_>) -> Option<()> {
+        let file = folder.dir.edit(&self.name).ok()?;
+        let bytes = read_record(&file)?;
+        let record = ScanRecord::decode(&bytes)?;
+        let mut prefix = segment.claimed_by(&record).ok().filter(|prefix| prefix.scanner.has_producers())?;
+        prefix.scanner = prefix.scanner.continued(prefix.position)?;
+        if record.end.len < bytes.len() as u64 {
+            file.set_len(record.end.len).ok()?;
+        }
+        (self.prefix, self.end) = (Some(prefix), record.end);
+        self.loaded_bytes = self.position();
+        self.written = FileVersion::of_open(&file);
+        Some(())
+    }
+
+    /// Proves what was read before, and reads on if the record may grow by `space`. Returns the bytes of the new batches.
+    fn read(
+        &mut self,
+        folder: &ScanFolder,
+        place: &SegmentPlace,
+        version: FileVersion,
+        space: u64,
+        limits: &ReadLimits<'_>,
+    ) -> Result<u64, DiskError> {
+        // A check that finds damage deletes the record.
+        if self.written != self.record_version(folder) {
+            self.unload();
+        } else if self.finished == Some(version) && self.place == *place {
+            return Ok(0);
+        }
+        self.place.clone_from(place);
+        let failed = || DiskError::of(DiskAction::Read, &place.path);
+        self.data_len = version.len;
+        let Some(segment) = OpenSegment::open(place).map_err(failed())? else {
+            return Ok(0);
+        };
+        // A file system that compresses turns zeros inside a batch into a hole.
+        let has_inner_hole = segment.data_len < version.len
+            && segment.opened.file.next_data(segment.data_len).map_err(failed())? > Some(segment.data_len);
+        if !has_inner_hole {
+            self.data_len = segment.data_len;
+        }
+        let is_known = self.conditions == segment.conditions || {
+            self.unload();
+            self.load(folder, &segment).is_some()
+        };
+        let is_proved = self.prefix.as_ref().map_or(Ok(is_known), |prefix| segment.begins_with(prefix));
+        if !is_proved.map_err(failed())? {
+            self.delete(folder);
+        }
+        self.conditions.clone_from(&segment.conditions);
+        if self.is_stuck || space == 0 {
+            return Ok(0);
+        }
+        let from = self.position();
+        let version = segment.opened.version;
+        let growth = read_growth(segment, self.prefix.as_ref(), limits)?;
+        let is_invalid = matches!(growth, ScannedGrowth::Invalid | ScannedGrowth::Unsupported { is_corrupt: true });
+        self.invalid_reads = if is_invalid { self.invalid_reads.saturating_add(1) } else { 0 };
+        if is_invalid && !self.is_corrupt() {
+            return Ok(0);
+        }
+        // A wrong record can make a valid batch look invalid, so only a scan from the start reports corruption.
+        if is_invalid && self.loaded_bytes > 0 {
+            self.delete(folder);
+            return Ok(0);
+        }
+        let is_preallocated = match growth {
+            ScannedGrowth::Batches(prefix) => {
+                let is_preallocated = prefix.scanner.has_met_zeros();
+                if self.extend(*prefix, space).is_none() {
+                    return Ok(0);
+                }
+                is_preallocated
+            }
+            ScannedGrowth::Nothing { is_preallocated } => is_preallocated,
+            ScannedGrowth::Invalid => false,
+            ScannedGrowth::Unsupported { .. } => {
+                self.is_stuck = true;
+                false
+            }
+            ScannedGrowth::Truncated => {
+                self.delete(folder);
+                return Ok(0);
+            }
+        };
+        // A hole can begin so soon after the last batch that the zeros before it are no whole header.
+        if is_preallocated && !has_inner_hole
+            || self.data_len < version.len && self.unscanned_bytes() <= HEADER_UP_TO_MAGIC as u64
+        {
+            self.data_len = self.position();
+        }
+        // A write into preallocated space can keep the version that a read has just seen.
+        let is_settled = self.seen.replace(version) == Some(version) && !(limits.stop)();
+        self.finished = (is_settled || self.position() == version.len).then_some(version);
+        Ok(self.position() - from)
+    }
+
+    fn delete(&mut self, folder: &ScanFolder) {
+        folder.remove(&self.name);
+        self.unload();
+    }
+
+    /// Returns the frames that add what `scanner` holds to a record, and moves `end` past them.
+    fn frames(&self, end: &mut RecordEnd, prefix: &ScannedPrefix, scanner: &SegmentScanner) -> Vec<u8> {
+        let mut frames = match end.len {
+            0 => end.head(&self.conditions, &self.place.path),
+            _ => Vec::new(),
+        };
+        frames.extend(end.checkpoint(&ScanCheckpoint {
+            version: prefix.version,
+            position: prefix.position,
+            nanos: 0,
+            skipped: 0,
+            evidence: &prefix.evidence.encode(),
+            increment: &scanner.increment_since(&SavedMark::default()),
+        }));
+        frames
+    }
+
+    fn extend(&mut self, mut prefix: ScannedPrefix, space: u64) -> Option<()> {
+        let mut end = self.end;
+        let frames = self.frames(&mut end, &prefix, &prefix.scanner);
+        prefix.scanner = prefix.scanner.continued(prefix.position)?;
+        let needed = allocated(end.len) - self.record_bytes();
+        self.needed_space = if needed > space { needed } else { 0 };
+        self.is_stuck = end.len > MAX_RECORD_BYTES;
+        if self.is_stuck || needed > space {
+            return None;
+        }
+        self.pending.extend(frames);
+        (self.prefix, self.end) = (Some(prefix), end);
+        Some(())
+    }
+
+    /// Writes the pending frames. The segment's volume must have been synced since they were read.
+    fn commit(&mut self, folder: &ScanFolder) -> io::Result<()> {
+        let frames = std::mem::take(&mut self.pending);
+        if frames.is_empty() {
+            return Ok(());
+        }
+        let was_synced = FileVersion::of(&self.place.path).is_some_and(|version| version.len >= self.position());
+        if !was_synced || self.written != self.record_version(folder) {
+            self.delete(folder);
+            return Ok(());
+        }
+        let at = self.end.len - frames.len() as u64;
+        let file = match at {
+            0 => folder.dir.create(&self.name),
+            _ => folder.dir.edit(&self.name),
+        };
+        file.and_then(|file| file.write_all_at(&frames, at)).inspect_err(|_| self.unload())?;
+        if at == 0 {
+            self.merged_len = self.end.len;
+        } else if self.end.len > (self.position() / MERGE_RATIO).max(2 * self.merged_len).max(PAGE_BYTES) {
+            self.end = self.merge(folder).unwrap_or(self.end);
+            self.merged_len = self.end.len;
+        }
+        self.written = self.record_version(folder);
+        Ok(())
+    }
+
+    /// Replaces the record with one checkpoint. Those of a slow partition would otherwise outgrow its batches.
+    fn merge(&self, folder: &ScanFolder) -> Option<RecordEnd> {
+        let prefix = self.prefix.as_ref()?;
+        let bytes = read_record(&folder.dir.read(&self.name).ok()?)?;
+        let record = ScanRecord::decode(&bytes).filter(|record| record.end.len == self.end.len)?;
+        let scanner =
+            record.resume(SegmentScanner::summarizing(self.place.base_offset, prefix.position, self.place.limits))?;
+        let mut end = RecordEnd::default();
+        let frames = self.frames(&mut end, prefix, &scanner);
+        folder.remove(MERGED_NAME);
+        folder.dir.create(MERGED_NAME).ok()?.write_all(&frames).ok()?;
+        folder.dir.rename(MERGED_NAME, &self.name).ok()?;
+        Some(end)
+    }
+}
+
+/// The limits on a read while the broker is running.
+struct ReadLimits<'a> {
+    pace: &'a ReadRateLimiter,
+    charged: Cell<u64>,
+    stop: &'a dyn Fn() -> bool,
+}
+
+impl<'a> ReadLimits<'a> {
+    fn new(pace: &'a ReadRateLimiter, stop: &'a dyn Fn() -> bool) -> Self {
+        Self { pace, charged: Cell::new(disk_read_bytes()), stop }
+    }
+
+    /// Waits until the rate allows the reads that have missed the page cache.
+    fn wait(&self) {
+        let total = disk_read_bytes();
+        self.pace.acquire(total.saturating_sub(self.charged.replace(total)));
+    }
+}
+
+/// The result of [`read_growth`].
+enum ScannedGrowth {
+    /// The scanner holds only what is new.
+    Batches(Box<ScannedPrefix>),
+    /// No valid batch follows. Only zeros do in a preallocated segment.
+    Nothing { is_preallocated: bool },
+    /// An invalid batch follows, and the broker seems to have finished writing it.
+    Invalid,
+    /// The broker truncated the segment during the read.
+    Truncated,
+    /// A batch follows after which no scan can be saved, such as one of an old message format.
+    Unsupported { is_corrupt: bool },
+}
+
+/// A batch's header and its place in the file.
+#[derive(Clone, Copy)]
+struct BatchAnchor {
+    start: u64,
+    end: u64,
+    header: [u8; HEADER_LEN],
+}
+
+impl BatchAnchor {
+    fn at(start: u64, bytes: &[u8]) -> Option<Self> {
+        let size = BatchHeader::decode(bytes).filter(|header| header.magic == MAGIC)?.size();
+        Some(Self { start, end: start + size, header: *bytes.first_chunk()? })
+    }
+
+    fn ending(prefix: &ScannedPrefix) -> Option<Self> {
+        let header = &prefix.evidence.last_header;
+        Self::at(prefix.position.checked_sub(BatchHeader::decode(header)?.size())?, header)
+    }
+}
+
+/// The last two batches that the scanner has begun. The newer one may be incomplete.
+struct BatchAnchors {
+    older: Option<BatchAnchor>,
+    newer: Option<BatchAnchor>,
+}
+
+impl BatchAnchors {
+    /// Notes the batches that start before `until` in a window that starts at `at`.
+    fn advance(&mut self, window: &[u8], at: u64, until: u64) -> Option<()> {
+        while let Some(next) = Some(self.newer.map_or(0, |batch| batch.end)).filter(|start| *start < until) {
+            let bytes = window.get(usize::try_from(next.checked_sub(at)?).ok()?..)?;
+            self.older = self.newer.replace(BatchAnchor::at(next, bytes)?);
+        }
+        Some(())
+    }
+}
+
+/// Returns the bytes that the disks have read for this process, including readahead.
+fn disk_read_bytes() -> u64 {
+    let blocks = getrusage(UsageWho::RUSAGE_SELF).map_or(0, |usage| usage.block_reads());
+    u64::try_from(blocks).unwrap_or(0).saturating_mul(512)
+}
+
+/// Reads on from a proved prefix, or from the start, up to the first invalid batch.
+fn read_growth(
+    segment: OpenSegment<'_>,
+    prefix: Option<&ScannedPrefix>,
+    limits: &ReadLimits<'_>,
+) -> Result<ScannedGrowth, DiskError> {
+    let place = segment.place;
+    let len = segment.data_len;
+    let from = prefix.map_or(0, |prefix| prefix.position);
+    let fresh = || Some(SegmentScanner::summarizing(place.base_offset, len, place.limits));
+    let Some(mut scanner) = prefix.map_or_else(fresh, |prefix| prefix.scanner.continued(len)) else {
+        return Ok(ScannedGrowth::Truncated);
+    };
+    let options = ReadOptions {
+        pace: &ReadRateLimiter::unlimited(),
+        keeps_cache: len - from > LONG_READ_BYTES,
+        counter: &AtomicU64::new(0),
+    };
+    let mut buffer = WindowBuffer::default();
+    let mut bytes = SegmentBytes::new(segment.opened.file, &place.path, len, &mut buffer, options);
+    let mut anchors = BatchAnchors { older: None, newer: prefix.and_then(BatchAnchor::ending) };
+    let mut needed = 0;
+    while !(limits.stop)() {
+        let at = scanner.position().0;
+        let before = anchors.newer;
+        let window = bytes.window(at, needed)?;
+        let feed = scanner.feed(window);
+        let is_followed = anchors.advance(window, at, scanner.position().0).is_some();
+        // If the batch before a window is still there, the window does not continue another history of the log.
+        if let Some(before) = before {
+            let mut header = [0; HEADER_LEN];
+            bytes.file().fill(&mut header, before.start).map_err(DiskError::of(DiskAction::Read, &place.path))?;
+            if header != before.header {
+                return Ok(ScannedGrowth::Truncated);
+            }
+        }
+        if bytes.shrank() {
+            return Ok(ScannedGrowth::Truncated);
+        } else if !is_followed {
+            return Ok(ScannedGrowth::Unsupported { is_corrupt: false });
+        }
+        limits.wait();
+        match feed {
+            Feed::More { needed: more } if scanner.tail_search().is_none() => needed = more,
+            _ => break,
+        }
+    }
+    let position = scanner.resumable_position();
+    if position == Some(from) {
+        if scanner.has_rejected_whole_batch(segment.opened.version.len) || finds_later_batch(&mut scanner, &mut bytes)?
+        {
+            return Ok(ScannedGrowth::Invalid);
+        }
+        return Ok(ScannedGrowth::Nothing { is_preallocated: scanner.has_met_zeros() });
+    }
+    let mut begun = [anchors.newer, anchors.older].into_iter().flatten();
+    let Some(last) = begun.find(|batch| Some(batch.end) == position) else {
+        return Ok(ScannedGrowth::Unsupported { is_corrupt: position.is_none() });
+    };
+    Ok(ScannedGrowth::Batches(Box::new(ScannedPrefix {
+        scanner,
+        position: last.end,
+        version: segment.opened.version,
+        evidence: PrefixEvidence {
+            mount: place.mount,
+            last_header: last.header,
+            snapshots: place.snapshots.clone(),
+            high_watermark: place.high_watermark,
+        },
+    })))
+}
+
+/// Checks whether a valid batch follows the one at which the scan has stopped.
+fn finds_later_batch(scanner: &mut SegmentScanner, bytes: &mut SegmentBytes<'_>) -> Result<bool, DiskError> {
+    // Zeros are nearly always preallocated space, so they get one read.
+    let end = scanner.position().0 + if scanner.has_met_zeros() { 1 } else { SEARCH_BYTES };
+    let Some(tail) = scanner.tail_search() else {
+        return Ok(false);
+    };
+    let mut needed = tail.first_need();
+    while tail.position().0 < end && tail.report().good_batches == 0 && !bytes.shrank() {
+        let window = bytes.window(tail.position().0, needed)?;
+        let Feed::More { needed: more } = tail.feed(window) else {
+            break;
+        };
+        needed = more;
+    }
+    Ok(tail.report().good_batches > 0)
 }

@@ -4,12 +4,10 @@
 //! |---|---|
 //! | [`TextDecoder`] | gzip and UTF-16 |
 //! | this module | line ends, the length of a line, and secrets |
-//! | `unwrap`, `record` | colors, container runtimes, the journal, JSON layouts |
-//! | `pattern`, `time`, `fields` | log4j patterns and line prefixes |
+//! | `unwrap` | colors, container runtimes, the journal, JSON layouts |
+//! | `pattern`, `time` | log4j patterns and line prefixes |
 
-mod fields;
 pub(super) mod pattern;
-mod record;
 pub(super) mod time;
 mod unwrap;
 
@@ -29,14 +27,14 @@ pub(super) const FIRST_MESSAGE: &str = "kafka.Log4jController";
 
 /// A line of the log as the broker wrote it, but without its secrets, and shortened if it is huge.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Entry<'a> {
+pub(super) enum RedactedLine<'a> {
     /// The first line of an event. Its `time` text is empty for a JSON layout.
     Line(LineTime, LogLine<'a>),
     /// Any other line, such as one of a stack trace. It may still have a collector's prefix.
     Text(&'a str),
 }
 
-type Sink<'a> = &'a mut dyn FnMut(Entry<'_>);
+type Sink<'a> = &'a mut dyn FnMut(RedactedLine<'_>);
 
 /// Splits a log as it grows.
 #[derive(Debug, Default)]
@@ -166,10 +164,12 @@ impl Lines {
 }
 
 /// Every entry passes this function, so no reader of a log can show, store or record a secret or a huge line.
-fn pass_showable(entry: Entry<'_>, sink: Sink<'_>) {
+fn pass_showable(entry: RedactedLine<'_>, sink: Sink<'_>) {
     match entry {
-        Entry::Line(time, line) => sink(Entry::Line(time, LogLine { message: &showable(line.message), ..line })),
-        Entry::Text(text) => sink(Entry::Text(&showable(text))),
+        RedactedLine::Line(time, line) => {
+            sink(RedactedLine::Line(time, LogLine { message: &showable(line.message), ..line }));
+        }
+        RedactedLine::Text(text) => sink(RedactedLine::Text(&showable(text))),
     }
 }
 

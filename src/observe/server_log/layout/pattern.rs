@@ -1,17 +1,26 @@
-//! Finds the time and the level in a line of any log4j pattern, after any prefix.
+//! Splits a line of any log4j pattern, after any prefix, into its time, its level and its message.
 //!
 //! The level is found first. The time is the nearest one with only fields in between, so a layout's own time wins over
 //! that of a container runtime or the journal.
+//!
+//! The message is then separated from the other fields: logger, thread, source line and context. Many of Kafka's
+//! messages start with brackets of their own, which stay: `[LogLoader partition=t-0, dir=/d] ...`,
+//! `[kafka-log-cleaner-thread-0]: ...`.
 
 use std::ops::Range;
 
-use super::fields::{are_fields, logger_in, message_and_logger};
 use super::time::{self, DAY_MS};
-use crate::observe::server_log::cause::java_line;
-use crate::observe::server_log::line::{Level, LineTime, LogLine};
+use crate::observe::server_log::exception::java_line;
+use crate::observe::server_log::line::{LineTime, LogLevel, LogLine};
 
 /// The bytes at the start of a line in which its time and level are expected.
 const HEAD_CAP: usize = 512;
+
+/// The most fields before a message.
+const MAX_FIELDS: usize = 16;
+/// The longest field in brackets, in bytes.
+const FIELD_CAP: usize = 400;
+const SEPARATORS: [&str; 9] = ["-", "--", "---", ":", "::", "|", ";", "->", ">"];
 
 /// Splits a line; `None` if it has no time and level.
 pub(in crate::observe::server_log) fn split(line: &str) -> Option<(LineTime, LogLine<'_>)> {
@@ -24,7 +33,7 @@ pub(super) fn standard(line: &str) -> Option<(LineTime, LogLine<'_>)> {
     let (at, len) = time::at_start(rest)?;
     let (time, rest) = rest.split_at_checked(len)?;
     let (level, rest) = rest.strip_prefix("] ")?.split_once(' ')?;
-    Some((at, parts(time, Level::parse(level)?, "", rest)))
+    Some((at, parts(time, LogLevel::parse(level)?, "", rest)))
 }
 
 /// Splits a line that has a level in capitals and no time.
@@ -32,11 +41,11 @@ pub(in crate::observe::server_log) fn without_time(line: &str) -> Option<LogLine
     let (_, word) = find_level(line)?;
     let front = line.get(..word.start)?;
     let rest = after_field(line.get(word.end..)?);
-    let level = Level::parse(line.get(word)?)?;
+    let level = LogLevel::parse(line.get(word)?)?;
     java_line(front).is_none().then(|| parts("", level, front, rest.trim_end()))
 }
 
-fn parts<'a>(time: &'a str, level: Level, front: &'a str, rest: &'a str) -> LogLine<'a> {
+fn parts<'a>(time: &'a str, level: LogLevel, front: &'a str, rest: &'a str) -> LogLine<'a> {
     let (message, logger) = message_and_logger(rest, logger_in(front));
     LogLine { time, level, message, logger }
 }
@@ -83,20 +92,20 @@ fn any_order(line: &str) -> Option<(LineTime, LogLine<'_>)> {
 }
 
 /// Returns the level of a line that ends in `[LEVEL]`.
-fn last_level(line: &str) -> Option<(Level, Range<usize>)> {
+fn last_level(line: &str) -> Option<(LogLevel, Range<usize>)> {
     let (front, word) = line.strip_suffix(']')?.rsplit_once('[')?;
-    Some((Level::parse(word.trim_end())?, front.len() + 1..line.len() - 1))
+    Some((LogLevel::parse(word.trim_end())?, front.len() + 1..line.len() - 1))
 }
 
 /// Returns the first word in the head of a line that is a level.
-pub(super) fn find_level(line: &str) -> Option<(Level, Range<usize>)> {
+pub(super) fn find_level(line: &str) -> Option<(LogLevel, Range<usize>)> {
     let head = head(line);
     let mut start = 0;
     let mut lower_case = None;
     for word in head.split(|c: char| c.is_ascii() && !c.is_ascii_alphanumeric() && c != '_') {
         let range = start..start + word.len();
         start = range.end + 1;
-        let Some(level) = Level::parse_any_case(word) else {
+        let Some(level) = LogLevel::parse_any_case(word) else {
             continue;
         };
         let before = head.get(..range.start)?;
@@ -105,7 +114,7 @@ pub(super) fn find_level(line: &str) -> Option<(Level, Range<usize>)> {
             || before.ends_with([' ', '\t', '[', '(', '<', '|', ';', ',', '/', ':', '=', ']'])
             || before.ends_with("=\"");
         let ends = after.is_empty() || after.starts_with([' ', '\t', ']', ')', '>', '|', ';', ',', ':', '"', '[']);
-        if starts && ends && Level::parse(word).is_some() {
+        if starts && ends && LogLevel::parse(word).is_some() {
             return Some((level, range));
         }
         // In lower case it may be an ordinary word, so it must stand where only a level would.
@@ -133,4 +142,245 @@ fn after_field(text: &str) -> &str {
 /// Drops the separator and the opening bracket before a time or a level that follows the message.
 fn before_field(text: &str) -> &str {
     text.trim_end_matches([' ', '\t', '[', '(', '-', '|'])
+}
+
+/// What a piece of text is, judged by itself and by the next piece.
+enum FieldKind<'a> {
+    Logger(&'a str),
+    /// Another field, such as a thread.
+    Field,
+    Separator,
+    /// A field if a separator or the logger follows soon, otherwise a part of the message.
+    Unsure,
+    Message,
+}
+
+/// Splits the text after time and level into message and logger. `earlier` is a logger before them, if there is one.
+fn message_and_logger<'a>(text: &'a str, earlier: &'a str) -> (&'a str, &'a str) {
+    let text = text.trim_ascii();
+    if let Some(split) = message_then_logger(text) {
+        return split;
+    }
+    let text = without_thread(text);
+    let (front, last) = logger_last(text).unwrap_or((text, ""));
+    if last.contains('.') {
+        return (skip_fields(without_thread(front), last).0, last);
+    }
+    let (message, first) = skip_fields(text, earlier);
+    match logger_last(message) {
+        Some((message, last)) if first == earlier => (without_thread(message), last),
+        _ => (message, first),
+    }
+}
+
+/// Splits `message (a.Logger)` quickly, if the message certainly has no other field. Kafka's own layout is like that.
+fn message_then_logger(text: &str) -> Option<(&str, &str)> {
+    let inner = text.strip_suffix(')')?;
+    let (front, logger) = inner.split_at_checked(memchr::memrchr3(b' ', b':', b')', inner.as_bytes())?)?;
+    let logger = logger.strip_prefix(" (")?;
+    let starts_message = match front.as_bytes() {
+        [b'[', b'A'..=b'Z', b'a'..=b'z', rest @ ..] => {
+            let context = rest.get(..memchr::memchr(b']', rest)?)?;
+            memchr::memchr(b' ', context).is_some()
+                && memchr::memchr(b'=', context).or(context.iter().rposition(u8::is_ascii_digit)).is_some()
+        }
+        [b'A'..=b'Z', b'a'..=b'z', rest @ ..] => rest.iter().find(|byte| !byte.is_ascii_lowercase()) == Some(&b' '),
+        _ => false,
+    };
+    let is_logger = logger.starts_with("org.") || logger.starts_with("kafka.");
+    (starts_message && is_logger && !front.ends_with([']', ' '])).then_some((front, logger))
+}
+
+/// Returns the last word of `text` that looks like a logger, or an empty text.
+fn logger_in(text: &str) -> &str {
+    let mut words = text.rsplit(|c: char| !is_name_char(c) && c != '-');
+    words.find(|word| is_logger(word)).unwrap_or_default()
+}
+
+/// Returns whether `text` is a row of fields rather than prose. It may have `capitalized` words, such as a month.
+fn are_fields(mut text: &str, mut capitalized: usize) -> bool {
+    for _ in 0..MAX_FIELDS {
+        let (field, rest) = next_field(text);
+        if field.is_empty() {
+            return true;
+        }
+        if field == "=" || is_context(field) {
+            return false;
+        }
+        if is_capitalized(field) {
+            if capitalized == 0 || rest.starts_with(char::is_lowercase) {
+                return false;
+            }
+            capitalized -= 1;
+        }
+        text = rest;
+    }
+    false
+}
+
+/// Returns the message after the leading fields, and the logger: one among them, or else `known`.
+fn skip_fields<'a>(text: &'a str, known: &'a str) -> (&'a str, &'a str) {
+    let mut message = text;
+    let mut rest = text;
+    let mut logger = known;
+    // Without a better candidate, the word before the last separator is the logger.
+    let mut unsure = 0;
+    let mut guess = "";
+    for _ in 0..MAX_FIELDS {
+        if let Some(value) = rest.strip_prefix("msg=").or(rest.strip_prefix("message=")) {
+            let quoted = value.strip_prefix('"').and_then(|rest| rest.rsplit_once('"'));
+            return (quoted.map_or(value, |(value, _)| value), logger);
+        }
+        let (field, after) = next_field(rest);
+        match field_kind(field, after, logger) {
+            FieldKind::Logger(name) if unsure == 0 || logger.is_empty() => logger = name,
+            FieldKind::Field if unsure == 0 || (logger.is_empty() && !is_capitalized(next_field(message).0)) => {}
+            FieldKind::Separator if unsure > 0 => guess = next_field(message).0,
+            FieldKind::Separator => {}
+            FieldKind::Unsure if unsure == 0 || (unsure == 1 && logger.is_empty()) => {
+                unsure += 1;
+                rest = after;
+                continue;
+            }
+            _ => break,
+        }
+        (message, rest, unsure) = (after, after, 0);
+    }
+    (message, if logger.is_empty() { guess } else { logger })
+}
+
+fn field_kind<'a>(field: &'a str, after: &str, logger: &str) -> FieldKind<'a> {
+    if field.is_empty() || is_context(field) || (is_capitalized(field) && !logger.is_empty()) {
+        return FieldKind::Message;
+    }
+    if SEPARATORS.contains(&field) {
+        return FieldKind::Separator;
+    }
+    let bare = field.strip_suffix(':').unwrap_or(field);
+    let inner = bare.strip_prefix(['[', '(', '<', '{']);
+    if let Some(inner) = inner.and_then(|rest| rest.strip_suffix([']', ')', '>', '}'])) {
+        let inner = inner.trim();
+        let has_colon = bare.len() < field.len();
+        let name = without_line(inner);
+        return if is_logger(name) && (name.contains('.') || !(has_colon || is_thread(name))) {
+            FieldKind::Logger(name)
+        } else if has_colon {
+            FieldKind::Message
+        } else if is_thread(inner) || !inner.contains(' ') || !inner.starts_with(char::is_uppercase) {
+            FieldKind::Field
+        } else {
+            FieldKind::Unsure
+        };
+    }
+    let name = without_line(bare.trim_start_matches("logger=").trim_end_matches(']'));
+    let starts_message = after.starts_with(|c: char| c.is_ascii_uppercase() || c == '[');
+    let is_class = logger.is_empty() && (starts_message || name.len() < field.len());
+    if is_logger(name) && (name.contains('.') || is_class) {
+        FieldKind::Logger(name)
+    } else if field.starts_with("thread=")
+        || (starts_message && (is_thread(field) || (logger.is_empty() && !is_capitalized(field))))
+    {
+        FieldKind::Field
+    } else {
+        FieldKind::Unsure
+    }
+}
+
+/// Splits off the first field: a group in brackets with its colon, a separator, or a word.
+fn next_field(text: &str) -> (&str, &str) {
+    let text = text.trim_start();
+    let word = || match text.find([' ', '\t', '|', ';']) {
+        Some(0) => 1,
+        end => end.unwrap_or(text.len()),
+    };
+    let (field, rest) = text.split_at(group_len(text).unwrap_or_else(word));
+    (field, rest.trim_start())
+}
+
+fn group_len(text: &str) -> Option<usize> {
+    let (open, close) = match text.as_bytes().first()? {
+        b'[' => (b'[', b']'),
+        b'(' => (b'(', b')'),
+        b'<' => (b'<', b'>'),
+        b'{' => (b'{', b'}'),
+        _ => return None,
+    };
+    let mut depth = 0_usize;
+    let last = text.bytes().take(FIELD_CAP).position(|byte| {
+        depth = depth + usize::from(byte == open) - usize::from(byte == close);
+        depth == 0
+    })?;
+    match text.as_bytes().get(last + 1) {
+        Some(b':') => Some(last + 2),
+        Some(next) if next.is_ascii_lowercase() || *next == b',' => None,
+        _ => Some(last + 1),
+    }
+}
+
+/// Splits `message (logger)`, `message [a.Logger]` or `message - a.Logger`.
+fn logger_last(text: &str) -> Option<(&str, &str)> {
+    let (front, word) = text.rsplit_once([' ', '\t', '|'])?;
+    let inner = |open, close| word.strip_prefix(open)?.strip_suffix(close);
+    let is_name = |name: &&str| !name.is_empty() && name.chars().all(|c| is_name_char(c) || c == '-');
+    if let Some(name) = inner('(', ')').map(without_line).filter(is_name) {
+        return Some((front.trim_end(), name));
+    }
+    let is_set_off = front.ends_with(" -") || text.get(..text.len() - word.len())?.trim_end().ends_with('|');
+    let name = without_line(inner('[', ']').or(is_set_off.then_some(word))?);
+    (is_logger(name) && name.contains('.')).then(|| (front.trim_end_matches([' ', '-', '|']), name))
+}
+
+/// Drops a thread in brackets from the end of `text`.
+fn without_thread(text: &str) -> &str {
+    let split = text.strip_suffix(']').and_then(|rest| rest.rsplit_once(" ["));
+    match split {
+        Some((front, name)) if is_thread(name) || logger_last(front).is_some() => front,
+        _ => text,
+    }
+}
+
+/// Drops the line number from `LogManager:12`.
+fn without_line(name: &str) -> &str {
+    let rest = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '?');
+    rest.strip_suffix(':').unwrap_or(name)
+}
+
+fn is_name_char(c: char) -> bool {
+    c.is_ascii_alphanumeric() || matches!(c, '.' | '$' | '_')
+}
+
+/// Returns whether `name` is a class name with a package or with several capitals, or one of Kafka's named loggers.
+fn is_logger(name: &str) -> bool {
+    let class = name.rsplit('.').next().unwrap_or(name);
+    let is_class = class.starts_with(char::is_uppercase)
+        && class.contains(char::is_lowercase)
+        && (class.len() < name.len() || !is_capitalized(class))
+        && !class.ends_with("Exception")
+        && !class.ends_with("Error");
+    (is_class || class == "logger") && name.chars().all(is_name_char)
+}
+
+/// Returns whether `name` is certainly the name of a thread.
+fn is_thread(name: &str) -> bool {
+    const STARTS: [&str; 5] = ["log-recovery-", "pool-", "kafka-scheduler-", "kafka-shutdown-hook", "executor-"];
+    let is_known = name == "main"
+        || STARTS.iter().any(|start| name.starts_with(start))
+        || (name.contains("hread") && name.contains('-'))
+        || name.contains("-handler")
+        || name.ends_with(" handler")
+        || name == "LogDirFailureHandler";
+    is_known && !name.contains(['=', ','])
+}
+
+/// Returns whether a field is the context that Kafka puts at the start of a message: `[Broker id=1]`, `[KafkaApi-1]`.
+fn is_context(field: &str) -> bool {
+    field.strip_prefix('[').is_some_and(|inner| {
+        inner.starts_with(char::is_uppercase) && (inner.contains('=') || inner.starts_with("KafkaApi-"))
+    })
+}
+
+/// Returns whether `word` can start a sentence.
+fn is_capitalized(word: &str) -> bool {
+    word.strip_prefix(|c: char| c.is_ascii_uppercase())
+        .is_some_and(|rest| !rest.is_empty() && rest.bytes().all(|byte| byte.is_ascii_lowercase()))
 }

@@ -21,7 +21,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::server_log::{LoggedCause, LoggedCreation, LoggedLoss};
 use crate::ops::startup::last_stop::may_have_log;
 use crate::ops::{Context, OpError};
-use crate::plan::loss::{AcceptedKind, AcceptedLoss, Cause, Copies, Holders, LossEntry, RecordState};
+use crate::plan::loss::{AcceptedKind, AcceptedLoss, Holders, LossCause, LossEntry, OtherCopies, RecordState};
 use crate::plan::preflight::{Problem, ProblemKind, not_checked};
 use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::terms::{CommandLine, Order, Uuid};
@@ -132,7 +132,7 @@ pub(super) fn report(host: &Host, plan: &RecoveryPlan, found: &mut MissingRecord
             };
             let entry = LossEntry { accepted: accepted.covers(&acceptance), ..entry(loss, since, &holders(partition)) };
             found.logged.push((dir.path.clone(), acceptance));
-            let is_settled = since == Since::Grown && (entry.accepted || entry.other_copies == Copies::Proved);
+            let is_settled = since == Since::Grown && (entry.accepted || entry.other_copies == OtherCopies::Proved);
             // Until the checkpoints are lowered, the scan reports the loss, and can count its records.
             let is_reported = since == Since::Unchanged
                 && log.findings.iter().any(|finding| finding.code == FindingCode::EndBelowHighWatermark);
@@ -166,7 +166,7 @@ fn entry(loss: &LoggedLoss, since: Since, holders: &Holders) -> LossEntry {
     let first = (since == Since::Unchanged).then_some(loss.first_offset);
     LossEntry {
         other_copies: holders.copies_of_lost_tail(loss.first_offset, loss.first_offset.plus(1)),
-        ..LossEntry::new(&loss.partition, (first, None), Cause::AlreadyLost, RecordState::Missing)
+        ..LossEntry::new(&loss.partition, (first, None), LossCause::AlreadyLost, RecordState::Missing)
     }
 }
 
@@ -178,7 +178,7 @@ fn finding(loss: &LoggedLoss, since: Since, entry: &LossEntry) -> Finding {
     };
     let accept = CommandLine::accept_loss();
     let (severity, effect, next) = match since {
-        _ if entry.other_copies == Copies::Proved => {
+        _ if entry.other_copies == OtherCopies::Proved => {
             (Severity::Routine, "Kafka will refetch them from the leader", String::new())
         }
         Since::Unchanged => (

@@ -1,23 +1,19 @@
 //! Finds the records that a broker lacks although Kafka loads its files without an error.
 
-mod commits;
-mod head;
 pub(crate) mod logged;
-mod middle;
-mod old_disk;
-mod own_writes;
+mod lost_ends;
+mod removed_segments;
 pub(crate) mod replicas;
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::cluster::MetadataImage;
 use crate::format::file_name::{DirName, FileKind, segment_file_name};
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
-use crate::host::Network;
-use crate::host::{Host, HostAccess};
+use crate::host::{Host, HostAccess, Network};
+use crate::metadata::MetadataImage;
 use crate::ops::Context;
 use crate::ops::check::rule_facts;
 use crate::ops::offline::repeated_options;
@@ -98,15 +94,17 @@ impl MissingRecords {
             return Self::while_running(context, host, facts).unwrap_or_default();
         }
         let mut found = Self::search(context, host, facts, |broker, replicas, found| {
-            head::report(broker, replicas, found);
-            middle::report(broker, replicas, found);
-            let old = old_disk::report(broker, replicas, last_stop, found);
+            removed_segments::report_removed_head(broker, replicas, found);
+            removed_segments::report_removed_middle(broker, replicas, found);
+            let old = lost_ends::report_old_dirs(broker, replicas, last_stop, found);
             if old.is_empty() {
                 let dirs = facts.dirs.iter();
-                found.problems.extend(dirs.filter_map(|dir| own_writes::problem(broker, dir, replicas, plan?)));
+                found
+                    .problems
+                    .extend(dirs.filter_map(|dir| lost_ends::own_writes_problem(broker, dir, replicas, plan?)));
                 found.awaits_commits = host.has_cluster_answer() || !host.skips_batches();
             } else if let Some(plan) = plan {
-                commits::report(broker, replicas, plan, &old, found);
+                lost_ends::report_commits_beyond_end(broker, replicas, plan, &old, found);
             }
         });
         if let Some(plan) = plan {
@@ -117,10 +115,10 @@ impl MissingRecords {
 
     /// Finds the followers without their oldest segments. It reads the metadata log only on a suspicion.
     fn while_running(context: &Context, host: &Host, facts: &StartupFacts) -> Option<Self> {
-        facts.dirs.iter().flat_map(LogDirFacts::logs).find(|log| head::is_suspect(log))?;
+        facts.dirs.iter().flat_map(LogDirFacts::logs).find(|log| removed_segments::is_suspect(log))?;
         let search = |host: &Host| {
             Self::search(context, host, facts, |broker, replicas, found| {
-                head::report(broker, replicas, found);
+                removed_segments::report_removed_head(broker, replicas, found);
             })
         };
         if host.topics().image.is_some() {
@@ -134,7 +132,7 @@ impl MissingRecords {
     /// Warns of the commits beyond a log end, where no log dir is known to be old.
     pub(crate) fn by_commits(context: &Context, host: &Host, facts: &StartupFacts, plan: &RecoveryPlan) -> Self {
         Self::search(context, host, facts, |broker, replicas, found| {
-            commits::report(broker, replicas, plan, &old_disk::OldDirs::default(), found);
+            lost_ends::report_commits_beyond_end(broker, replicas, plan, &lost_ends::OldDirs::default(), found);
         })
     }
 
@@ -147,9 +145,9 @@ impl MissingRecords {
     ) -> Vec<LossEntry> {
         let mut found = Self::search(context, host, facts, |broker, replicas, found| {
             let last_stop = rule_facts(host, facts).last_stop;
-            let old = old_disk::report(broker, replicas, last_stop.as_ref(), found);
+            let old = lost_ends::report_old_dirs(broker, replicas, last_stop.as_ref(), found);
             if !old.is_empty() {
-                commits::report(broker, replicas, plan, &old, found);
+                lost_ends::report_commits_beyond_end(broker, replicas, plan, &old, found);
             }
         });
         logged::report(host, plan, &mut found);

@@ -7,16 +7,16 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use super::logged::created_partitions;
-use crate::cluster::{MetadataImage, PartitionImage};
 use crate::engine::CommitReach;
 use crate::format::meta_properties::MetaProperties;
 use crate::format::quantity::{counted, short_list};
 use crate::host::Host;
 use crate::host::ports::is_dedicated_controller;
 use crate::log::{FindingCode, Severity};
-use crate::plan::loss::{Cause, LossAccount, RecordState};
+use crate::metadata::{MetadataImage, PartitionImage};
+use crate::plan::loss::{LossAccount, LossCause, RecordState};
 use crate::plan::preflight::{
-    DirState, History, LogDirFacts, Problem, ProblemKind, StartupEffect, StartupFacts, not_checked,
+    DirListing, LogDirFacts, PartitionHistory, Problem, ProblemKind, StartupEffect, StartupFacts, not_checked,
 };
 use crate::terms::{Offset, TopicPartition, Uuid};
 
@@ -97,7 +97,7 @@ pub(crate) fn missing_replicas(host: &Host, facts: &StartupFacts) -> Vec<Missing
     let is_dropped = |dir: Uuid| !dir.is_reserved() && configured.as_ref().is_some_and(|ids| !ids.contains(&dir));
     // The controller chooses the log dir of a broker that has only one. Other brokers report it after the creation.
     let reports_dirs = image.broker(node).is_some_and(|broker| broker.log_dirs.len() > 1);
-    let history = LazyCell::new(|| History::of(facts));
+    let history = LazyCell::new(|| PartitionHistory::of(facts));
     let created = LazyCell::new(|| created_partitions(host));
     let commits = LazyCell::new(|| host.commit_reader(host.context(), Some(CommitReach::Newest))().committed);
 
@@ -134,7 +134,7 @@ pub(crate) fn missing_replicas(host: &Host, facts: &StartupFacts) -> Vec<Missing
 }
 
 fn meta_properties(dir: &LogDirFacts) -> Option<MetaProperties> {
-    if dir.state != DirState::Listed {
+    if dir.state != DirListing::Listed {
         return None;
     }
     MetaProperties::parse(dir.meta.bytes()?).ok()
@@ -217,7 +217,8 @@ pub(crate) fn empty_leader(
     loss: &LossAccount,
     followed: &BTreeSet<String>,
 ) -> Option<Problem> {
-    let gone = loss.of_cause(Cause::AlreadyLost).filter(|entry| entry.state == RecordState::Missing && !entry.accepted);
+    let gone =
+        loss.of_cause(LossCause::AlreadyLost).filter(|entry| entry.state == RecordState::Missing && !entry.accepted);
     let open: BTreeSet<&String> = gone.map(|entry| &entry.partition).filter(|name| !followed.contains(*name)).collect();
     if open.is_empty() {
         return None;

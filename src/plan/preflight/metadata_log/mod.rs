@@ -1,51 +1,51 @@
 //! Predicts what a KRaft node does with its metadata log at startup.
 //!
-//! `cluster::inspection` reads the log. `node` works out the node's role. `files`, `damage` and
-//! `compatibility` decide on a `Prediction` for each cause. `report` turns it into a problem, with
-//! the texts of `wording` and `remedy`.
+//! `metadata::inspection` reads the log. `node` works out the node's role. `rules` decides on a `Prediction` for each
+//! cause, and `report` turns it into a problem. [`diagnose`] sums up the predictions for one node, as the input of
+//! `metadata check` and of the repairs.
+
+mod node;
+mod prediction;
+mod report;
+mod rules;
 
 use std::collections::HashSet;
 
-mod compatibility;
-mod damage;
-mod diagnosis;
-mod files;
-mod node;
-mod prediction;
-mod remedy;
-mod report;
-mod wording;
+use serde::Serialize;
 
-pub(crate) use diagnosis::{Diagnosis, LogRemedy, MetadataStartup, diagnose};
-pub(crate) use node::{Distribution, LogContents, MetadataLogFacts, QuorumConfig, Role, Traces};
-
-use self::node::Node;
-use self::prediction::{Cause, Outcome, Prediction};
-use super::facts::{PartitionFacts, SmallFile, StartupFacts};
+use self::node::MetadataNode;
+use self::prediction::{ManualRepair, MetadataLogCause, PredictedStartup, Prediction};
+use self::report::can_merge;
+use super::facts::{LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
 use super::problem::{Problem, StartupEffect};
 use super::stray::{stray_except, unknown_topic_id};
-use crate::log::FindingCode;
+use crate::format::file_name::{PartitionFile, leading_offset};
+use crate::log::{FindingCode, Severity};
+use crate::metadata::inspection::{BOOTSTRAP_FILE, BatchLocation, LogInspection};
+use crate::terms::Offset;
+
+pub(crate) use node::{Distribution, LogContents, MetadataLogFacts, QuorumConfig, QuorumRole, Traces};
 
 /// The name of the metadata log's directory.
 pub(crate) const METADATA_LOG_DIR: &str = "__cluster_metadata-0";
 
 /// The problems of the metadata log, and the stray partitions that it does not explain.
-pub(super) struct Checked {
+pub(super) struct MetadataLogProblems {
     pub(super) problems: Vec<Problem>,
     pub(super) strays: Vec<Problem>,
 }
 
 /// Checks the metadata log. Partitions that become stray because the log is damaged are listed in
 /// the problem that names the damage, and not as problems of their own.
-pub(super) fn check_metadata_log(facts: &StartupFacts, log: &MetadataLogFacts) -> Checked {
+pub(super) fn check_metadata_log(facts: &StartupFacts, log: &MetadataLogFacts) -> MetadataLogProblems {
     if !facts.config.is_kraft() {
-        return Checked { problems: Vec::new(), strays: Vec::new() };
+        return MetadataLogProblems { problems: Vec::new(), strays: Vec::new() };
     }
-    let node = Node::of(facts, log);
+    let node = MetadataNode::of(facts, log);
     let (predictions, unknown) = predictions(&node);
     let is_loaded =
         !node.is_being_repaired() && !node.is_of_vendor && !predictions.iter().any(Prediction::replaces_local_metadata);
-    let loss = predictions.iter().position(|of| of.outcome == Outcome::LosesMetadata);
+    let loss = predictions.iter().position(|of| of.outcome == PredictedStartup::LosesMetadata);
 
     let mut problems = misplaced(facts);
     for (index, prediction) in predictions.iter().enumerate() {
@@ -60,27 +60,27 @@ pub(super) fn check_metadata_log(facts: &StartupFacts, log: &MetadataLogFacts) -
     };
     let is_deleted = |id| node.inspection.is_some_and(|log| log.replayed.deleted_topics.contains_key(&id));
     let strays = stray_except(facts, node.image(), &is_explained, &is_deleted);
-    Checked { problems, strays }
+    MetadataLogProblems { problems, strays }
 }
 
 /// Returns all predictions, and the partitions that the node will not find in its metadata.
-fn predictions<'a>(node: &Node<'a>) -> (Vec<Prediction<'a>>, Vec<&'a PartitionFacts>) {
+fn predictions<'a>(node: &MetadataNode<'a>) -> (Vec<Prediction<'a>>, Vec<&'a PartitionFacts>) {
     if node.is_being_repaired() {
-        return (vec![Prediction::new(Cause::Interrupted, Outcome::Exits)], Vec::new());
+        return (vec![Prediction::new(MetadataLogCause::Interrupted, PredictedStartup::Exits)], Vec::new());
     }
-    let mut predictions = files::predict(node);
+    let mut predictions = rules::predict_from_files(node);
     let unknown = unknown_partitions(node);
     if let Some(inspection) = node.inspection {
-        predictions.extend(damage::predict(node, inspection, !unknown.is_empty()));
+        predictions.extend(rules::predict_damage(node, inspection, !unknown.is_empty()));
     }
-    let is_damaged = predictions.iter().any(|of| of.outcome == Outcome::LosesMetadata || of.breaks_replay());
-    predictions.extend(compatibility::predict(node, is_damaged));
+    let is_damaged = predictions.iter().any(|of| of.outcome == PredictedStartup::LosesMetadata || of.breaks_replay());
+    predictions.extend(rules::predict_incompatibility(node, is_damaged));
     (predictions, unknown)
 }
 
 /// Returns the partitions that the node will not find in its metadata, and that were not deleted.
-fn unknown_partitions<'a>(node: &Node<'a>) -> Vec<&'a PartitionFacts> {
-    let partitions = node.facts.dirs.iter().flat_map(super::LogDirFacts::logs);
+fn unknown_partitions<'a>(node: &MetadataNode<'a>) -> Vec<&'a PartitionFacts> {
+    let partitions = node.facts.dirs.iter().flat_map(LogDirFacts::logs);
     if !node.has_records() {
         return partitions.collect();
     }
@@ -118,4 +118,139 @@ fn misplaced(facts: &StartupFacts) -> Vec<Problem> {
                 )
         })
         .collect()
+}
+
+/// What the node does at its next startup, from best to worst. The JSON names are stable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum MetadataStartup {
+    Starts,
+    Refetches,
+    Unknown,
+    MayLoseMetadata,
+    LosesMetadata,
+    Hangs,
+    Exits,
+}
+
+/// What the segments and snapshots need.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum LogRemedy {
+    None,
+    /// The other files hold all metadata once `files` are gone. If `keep_from` is set, the batches from there on
+    /// become a new segment first.
+    Remove {
+        files: Vec<String>,
+        keep_from: Option<BatchLocation>,
+    },
+    /// No choice of files is enough, but the valid records have an intact snapshot or the start of the log before them.
+    Merge,
+    /// The log is lost, or its newest snapshot is.
+    Replace,
+}
+
+/// The state of a node's metadata log.
+#[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
+pub(crate) struct MetadataDiagnosis {
+    pub(crate) role: QuorumRole,
+    pub(crate) startup: MetadataStartup,
+    /// The small files in the log's directory that Kafka fails on and does not need.
+    pub(crate) bad_files: Vec<String>,
+    pub(crate) remedy: LogRemedy,
+    /// A problem that rules out every repair.
+    pub(crate) obstacle: Option<Problem>,
+    /// A serious problem that no repair of the log solves.
+    pub(crate) other_problem: Option<Problem>,
+    /// Whether the log holds more than formatting writes.
+    pub(crate) has_records: bool,
+    /// Whether other files show that the log once was longer.
+    pub(crate) lacks_end: bool,
+    /// Whether the metadata is that of Confluent Server, which is never repaired.
+    pub(crate) is_of_vendor: bool,
+}
+
+/// Diagnoses the metadata log of a KRaft node.
+pub(crate) fn diagnose(facts: &StartupFacts, log: &MetadataLogFacts) -> MetadataDiagnosis {
+    let node = MetadataNode::of(facts, log);
+    let mut diagnosis = MetadataDiagnosis {
+        role: node.role,
+        startup: MetadataStartup::Starts,
+        bad_files: Vec::new(),
+        remedy: LogRemedy::None,
+        obstacle: misplaced(facts).pop(),
+        other_problem: None,
+        has_records: node.has_records(),
+        lacks_end: false,
+        is_of_vendor: node.is_of_vendor,
+    };
+    if diagnosis.obstacle.is_some() {
+        diagnosis.startup = MetadataStartup::Exits;
+    }
+    for prediction in &predictions(&node).0 {
+        diagnosis.startup = diagnosis.startup.max(startup(prediction.outcome));
+        diagnosis.lacks_end |=
+            matches!(prediction.cause, MetadataLogCause::EndMissing { .. } | MetadataLogCause::Forgotten(_));
+        let problem = report::problem(&node, prediction, &[]);
+        match (&prediction.repair, remedy(&node, prediction)) {
+            _ if matches!(prediction.outcome, PredictedStartup::NotChecked { .. }) => {
+                diagnosis.obstacle = Some(problem);
+            }
+            (ManualRepair::RemoveFile(file), _) if *file != BOOTSTRAP_FILE => {
+                diagnosis.bad_files.push((*file).to_owned());
+            }
+            (_, LogRemedy::None) if problem.finding.severity >= Severity::Loss => {
+                diagnosis.other_problem = Some(problem);
+            }
+            (_, LogRemedy::None) => {}
+            (_, remedy) if diagnosis.remedy == LogRemedy::None || diagnosis.remedy == remedy => {
+                diagnosis.remedy = remedy;
+            }
+            _ => diagnosis.remedy = LogRemedy::Replace,
+        }
+    }
+    if diagnosis.remedy == LogRemedy::Replace && can_merge(&node) {
+        diagnosis.remedy = LogRemedy::Merge;
+    }
+    diagnosis
+}
+
+fn startup(outcome: PredictedStartup) -> MetadataStartup {
+    match outcome {
+        PredictedStartup::Normal | PredictedStartup::Tolerated => MetadataStartup::Starts,
+        PredictedStartup::Refetches => MetadataStartup::Refetches,
+        PredictedStartup::DependsOnRelease | PredictedStartup::NotChecked { .. } => MetadataStartup::Unknown,
+        PredictedStartup::MayLoseMetadata => MetadataStartup::MayLoseMetadata,
+        PredictedStartup::LosesMetadata | PredictedStartup::Misbehaves => MetadataStartup::LosesMetadata,
+        PredictedStartup::Hangs => MetadataStartup::Hangs,
+        PredictedStartup::Exits => MetadataStartup::Exits,
+    }
+}
+
+fn remedy(node: &MetadataNode<'_>, prediction: &Prediction<'_>) -> LogRemedy {
+    let covered = |end: Offset| node.inspection.map_or_default(|log| files_below(node, log, end));
+    let (files, keep_from) = match &prediction.repair {
+        ManualRepair::Refetch | ManualRepair::RestoreCopy => return LogRemedy::Replace,
+        ManualRepair::None if prediction.breaks_replay() => {
+            return LogRemedy::Replace;
+        }
+        ManualRepair::None | ManualRepair::RemoveFile(_) => return LogRemedy::None,
+        ManualRepair::RemoveSnapshots(snapshots) => {
+            (snapshots.iter().map(|snapshot| snapshot.name.clone()).collect(), None)
+        }
+        ManualRepair::RemoveCoveredSegments { first_kept } => (covered(first_kept.base_offset), None),
+        ManualRepair::KeepFrom(place) => (covered(place.offset), Some((*place).clone())),
+    };
+    LogRemedy::Remove { files, keep_from }
+}
+
+/// Returns the files of the segments that begin before `end`, and all snapshots except the newest.
+fn files_below(node: &MetadataNode<'_>, log: &LogInspection, end: Offset) -> Vec<String> {
+    let is_below = |name: &&String| match PartitionFile::parse(name) {
+        PartitionFile::MetadataSnapshot { .. } => log.snapshots.last().is_some_and(|newest| newest.name != **name),
+        PartitionFile::Segment { .. } => leading_offset(name).is_some_and(|offset| offset < end),
+        _ => false,
+    };
+    let entries = node.dir.iter().flat_map(|dir| &dir.entries);
+    entries.map(|entry| &entry.name).filter(is_below).cloned().collect()
 }

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::cluster::MetadataImage;
-use crate::cluster::inspection::{BootstrapContents, LogInspection, inspect_bootstrap};
-use crate::cluster::release_support::is_vendor_feature;
 use crate::format::file_name::PartitionFile;
 use crate::format::metadata_record::Voter;
 use crate::format::quorum_state::QuorumState;
+use crate::metadata::MetadataImage;
+use crate::metadata::inspection::{BootstrapContents, LogInspection, inspect_bootstrap};
+use crate::metadata::release_support::is_vendor_feature;
 use crate::plan::metadata::GUARD_FILE;
 use crate::plan::preflight::{LogDirFacts, MetadataStore, PartitionFacts, SmallFile, StartupFacts};
 use crate::terms::{FileError, Offset};
@@ -83,7 +83,7 @@ pub(crate) enum LogContents {
 /// The part that a node plays in the metadata quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Role {
+pub(crate) enum QuorumRole {
     /// The node's log is the cluster's metadata. Nothing restores what the node loses.
     OnlyVoter,
     /// The node is one of several voters.
@@ -95,7 +95,7 @@ pub(crate) enum Role {
 }
 
 /// One node, as the predictions see it.
-pub(super) struct Node<'a> {
+pub(super) struct MetadataNode<'a> {
     pub(super) facts: &'a StartupFacts,
     pub(super) log: &'a MetadataLogFacts,
     /// The log dir that holds the metadata log, or should hold it.
@@ -104,12 +104,12 @@ pub(super) struct Node<'a> {
     pub(super) dir: Option<&'a PartitionFacts>,
     pub(super) inspection: Option<&'a LogInspection>,
     pub(super) quorum_state: Option<QuorumState>,
-    pub(super) role: Role,
+    pub(super) role: QuorumRole,
     /// Whether the metadata is that of Confluent Server, which krescue does not understand.
     pub(super) is_of_vendor: bool,
 }
 
-impl<'a> Node<'a> {
+impl<'a> MetadataNode<'a> {
     pub(super) fn of(facts: &'a StartupFacts, log: &'a MetadataLogFacts) -> Self {
         let home = facts.config.metadata_dir.as_ref();
         let home = facts.dirs.iter().find(|dir| Some(&dir.path) == home);
@@ -124,7 +124,7 @@ impl<'a> Node<'a> {
                 _ => None,
             },
             quorum_state,
-            role: Role::Unknown,
+            role: QuorumRole::Unknown,
             is_of_vendor: false,
         };
         node.role = node.find_role();
@@ -139,10 +139,10 @@ impl<'a> Node<'a> {
             || self.log.installed == Distribution::ConfluentServer
     }
 
-    fn find_role(&self) -> Role {
+    fn find_role(&self) -> QuorumRole {
         let config = self.log.quorum.as_ref();
         if config.is_some_and(|config| !config.is_controller) {
-            return Role::Observer;
+            return QuorumRole::Observer;
         }
         // Voter records take precedence over the configuration.
         let voters: Vec<i32> = match (self.dynamic_voters(), config, &self.quorum_state) {
@@ -152,13 +152,13 @@ impl<'a> Node<'a> {
             (None, None, None) => Vec::new(),
         };
         match (voters.as_slice(), self.facts.config.node_id, config) {
-            ([], _, Some(config)) if config.bootstraps_from_itself => Role::OnlyVoter,
-            ([], _, Some(config)) if config.bootstrap_servers > 0 => Role::Voter,
-            ([], ..) if self.facts.config.metadata == MetadataStore::HereAlone => Role::OnlyVoter,
-            ([], ..) | (_, None, _) => Role::Unknown,
-            (_, Some(id), _) if !voters.contains(&id) => Role::Observer,
-            ([_], ..) => Role::OnlyVoter,
-            _ => Role::Voter,
+            ([], _, Some(config)) if config.bootstraps_from_itself => QuorumRole::OnlyVoter,
+            ([], _, Some(config)) if config.bootstrap_servers > 0 => QuorumRole::Voter,
+            ([], ..) if self.facts.config.metadata == MetadataStore::HereAlone => QuorumRole::OnlyVoter,
+            ([], ..) | (_, None, _) => QuorumRole::Unknown,
+            (_, Some(id), _) if !voters.contains(&id) => QuorumRole::Observer,
+            ([_], ..) => QuorumRole::OnlyVoter,
+            _ => QuorumRole::Voter,
         }
     }
 
@@ -175,12 +175,12 @@ impl<'a> Node<'a> {
 
     /// Returns whether other nodes hold the log, so that this node can fetch it again.
     pub(super) fn can_refetch(&self) -> bool {
-        matches!(self.role, Role::Voter | Role::Observer)
+        matches!(self.role, QuorumRole::Voter | QuorumRole::Observer)
     }
 
     pub(super) fn is_controller(&self) -> bool {
         let config = self.log.quorum.as_ref();
-        config.map_or(self.role != Role::Observer, |config| config.is_controller)
+        config.map_or(self.role != QuorumRole::Observer, |config| config.is_controller)
     }
 
     pub(super) fn is_broker(&self) -> bool {

@@ -2,22 +2,24 @@
 
 use std::ops::RangeInclusive;
 
-use super::node::Node;
-use crate::cluster::inspection::{BatchLocation, Damage, SegmentFile, SnapshotDamage, SnapshotFile, Truncation};
-use crate::cluster::replay::ReplayFault;
+use super::node::MetadataNode;
+use crate::metadata::inspection::{
+    BatchLocation, MetadataLogDamage, MetadataSegmentFile, MetadataSnapshotFile, MetadataTruncation, SnapshotDamage,
+};
+use crate::metadata::replay::ReplayFault;
 use crate::terms::{FileError, LeaderEpoch, Offset, Uuid};
 
 /// One cause and its consequences.
 #[derive(Debug)]
 pub(super) struct Prediction<'a> {
-    pub(super) cause: Cause<'a>,
-    pub(super) outcome: Outcome,
+    pub(super) cause: MetadataLogCause<'a>,
+    pub(super) outcome: PredictedStartup,
     pub(super) repair: ManualRepair<'a>,
 }
 
 /// What is wrong with the metadata log.
 #[derive(Debug)]
-pub(super) enum Cause<'a> {
+pub(super) enum MetadataLogCause<'a> {
     /// None of the named log dirs holds the metadata log, and no configuration says where it is.
     NotFound,
     /// A broker is using the log, or may be.
@@ -46,17 +48,17 @@ pub(super) enum Cause<'a> {
         file: &'a str,
     },
     Snapshot {
-        file: &'a SnapshotFile,
+        file: &'a MetadataSnapshotFile,
         damage: SnapshotDamage,
     },
     /// The log begins after offset 0, and no snapshot reaches its first offset.
     NoSnapshot {
-        first: &'a SegmentFile,
+        first: &'a MetadataSegmentFile,
     },
     /// A range of the log is damaged. `truncation` is set if Kafka truncates the log there.
     Damage {
-        damage: &'a Damage,
-        truncation: Option<&'a Truncation>,
+        damage: &'a MetadataLogDamage,
+        truncation: Option<&'a MetadataTruncation>,
     },
     /// A batch has a higher leader epoch than the quorum ever had.
     EpochTooHigh {
@@ -125,7 +127,7 @@ pub(super) enum QuorumMismatch {
 
 /// What the node does at startup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub(super) enum PredictedStartup {
     /// The node starts, and there is nothing to do.
     Normal,
     /// The node starts with all its metadata, but the operator should know.
@@ -157,9 +159,9 @@ pub(super) enum ManualRepair<'a> {
     /// Move one file away.
     RemoveFile(&'a str),
     /// Move these snapshots away, so that Kafka loads an older one.
-    RemoveSnapshots(&'a [SnapshotFile]),
+    RemoveSnapshots(&'a [MetadataSnapshotFile]),
     /// Move away the segments before `first_kept`, and the older snapshots.
-    RemoveCoveredSegments { first_kept: &'a SegmentFile },
+    RemoveCoveredSegments { first_kept: &'a MetadataSegmentFile },
     /// Keep the log from this batch on, which is the first after the newest snapshot.
     KeepFrom(&'a BatchLocation),
     /// Replace the directory with the quorum leader's log.
@@ -169,7 +171,7 @@ pub(super) enum ManualRepair<'a> {
 }
 
 impl<'a> Prediction<'a> {
-    pub(super) fn new(cause: Cause<'a>, outcome: Outcome) -> Self {
+    pub(super) fn new(cause: MetadataLogCause<'a>, outcome: PredictedStartup) -> Self {
         Self { cause, outcome, repair: ManualRepair::None }
     }
 
@@ -181,26 +183,27 @@ impl<'a> Prediction<'a> {
     pub(super) fn breaks_replay(&self) -> bool {
         let is_of_records = matches!(
             self.cause,
-            Cause::NoRecords
-                | Cause::Snapshot { .. }
-                | Cause::NoSnapshot { .. }
-                | Cause::Damage { .. }
-                | Cause::EndMissing { .. }
-                | Cause::Forgotten(_)
+            MetadataLogCause::NoRecords
+                | MetadataLogCause::Snapshot { .. }
+                | MetadataLogCause::NoSnapshot { .. }
+                | MetadataLogCause::Damage { .. }
+                | MetadataLogCause::EndMissing { .. }
+                | MetadataLogCause::Forgotten(_)
         );
-        is_of_records && !matches!(self.outcome, Outcome::Normal | Outcome::Tolerated)
+        is_of_records && !matches!(self.outcome, PredictedStartup::Normal | PredictedStartup::Tolerated)
     }
 
     /// Returns whether the node will not run on the metadata that is on its disk now. That metadata
     /// then says nothing about which partitions become stray.
     pub(super) fn replaces_local_metadata(&self) -> bool {
-        self.breaks_replay() && !matches!(self.outcome, Outcome::LosesMetadata | Outcome::MayLoseMetadata)
+        self.breaks_replay()
+            && !matches!(self.outcome, PredictedStartup::LosesMetadata | PredictedStartup::MayLoseMetadata)
     }
 }
 
 impl ManualRepair<'_> {
     /// Returns the repair for a log that cannot be repaired in place.
-    pub(super) fn replace_log(node: &Node<'_>) -> Self {
+    pub(super) fn replace_log(node: &MetadataNode<'_>) -> Self {
         if node.can_refetch() { Self::Refetch } else { Self::RestoreCopy }
     }
 }

@@ -1,27 +1,48 @@
-//! Turns a prediction into a problem: its code, severity and location.
+//! Turns a prediction into a problem: its code, severity, location, message and next step.
+//!
+//! A message gives the cause, and then what Kafka will do. A next step names the conditions under which it is safe.
+
+use std::fmt::Write as _;
+use std::ops::RangeInclusive;
 
 use super::METADATA_LOG_DIR;
-use super::node::Node;
-use super::prediction::{Cause, Outcome, Prediction};
-use super::remedy::next_step;
-use super::wording::message;
-use crate::cluster::inspection::{BOOTSTRAP_FILE, BatchLocation};
-use crate::format::file_name::{META_PROPERTIES, QUORUM_STATE};
+use super::node::{LogContents, MetadataNode, QuorumRole};
+use super::prediction::{Forgotten, ManualRepair, MetadataLogCause, PredictedStartup, Prediction, QuorumMismatch};
+use crate::format::file_name::{FileKind, META_PROPERTIES, QUORUM_STATE, segment_file_name};
+use crate::format::quantity::{counted, short_list};
 use crate::log::{FindingCode, Severity};
+use crate::metadata::inspection::{
+    BOOTSTRAP_FILE, BadKind, BatchLocation, LogInspection, MetadataLogDamage, MetadataLogDamageKind,
+    MetadataTruncation, SnapshotDamage, SnapshotFault,
+};
+use crate::metadata::release_support::{METADATA_VERSION, first_release_with, is_newer_than_known};
+use crate::metadata::replay::ReplayFault;
 use crate::plan::metadata::GUARD_FILE;
 use crate::plan::preflight::{PartitionFacts, Problem, StartupEffect};
-use crate::terms::Position;
+use crate::terms::{CommandLine, KafkaVersion, Placeholder, Position, rights, shell};
+
+/// The most topics or partitions that one message names.
+const MAX_NAMES: usize = 6;
+
+const BACK_UP: &str = "With the node stopped, back up __cluster_metadata-0.";
+const OTHER_VOTERS_UP: &str = "all other voters are up and have a leader";
+const LEADER_KNOWS_TOPICS: &str = "the quorum has a leader that knows this host's topics (kafka-topics.sh --describe)";
+const ALL_VOTERS_DOWN: &str = "If all voters are down, copy __cluster_metadata-0 from the voter with the highest epoch \
+     and end offset instead, without quorum-state.";
+const NO_VENDOR_REPAIR: &str =
+    "krescue repairs no metadata of Confluent Server. If the node needs a repair, follow the vendor's procedure.";
+const NAME_THE_RELEASE: &str = "Name the installed release with --kafka-version to check it.";
 
 /// Returns the problem for `prediction`. `strays` are the partitions that become stray because of it.
-pub(super) fn problem(node: &Node<'_>, prediction: &Prediction<'_>, strays: &[&PartitionFacts]) -> Problem {
+pub(super) fn problem(node: &MetadataNode<'_>, prediction: &Prediction<'_>, strays: &[&PartitionFacts]) -> Problem {
     let (at_boot, severity) = effect(node, prediction, strays);
     let text = message(node, prediction, strays);
     let mut problem =
         Problem::new(code(prediction), at_boot, text).severity(severity).next(next_step(node, prediction));
-    if let Cause::Unreadable(error) = &prediction.cause {
+    if let MetadataLogCause::Unreadable(error) = &prediction.cause {
         problem = problem.caused_by(Some(error));
     }
-    if severity >= Severity::Loss && prediction.outcome == Outcome::LosesMetadata {
+    if severity >= Severity::Loss && prediction.outcome == PredictedStartup::LosesMetadata {
         problem = problem.loses(strays.iter().map(|partition| partition.bytes()).sum());
     }
     match node.home {
@@ -32,89 +53,625 @@ pub(super) fn problem(node: &Node<'_>, prediction: &Prediction<'_>, strays: &[&P
 
 fn code(prediction: &Prediction<'_>) -> FindingCode {
     match prediction.cause {
-        _ if matches!(prediction.outcome, Outcome::NotChecked { .. }) => FindingCode::NotLookedAt,
-        Cause::NotFound | Cause::InUse | Cause::Unreadable(_) => FindingCode::Unreadable,
-        Cause::OfVendor => FindingCode::NotLookedAt,
-        Cause::NoRecords | Cause::QuorumState { .. } | Cause::VoteLost => FindingCode::MetadataLog,
-        Cause::FileName { .. } => FindingCode::ForeignName,
-        Cause::Interrupted
-        | Cause::SmallFile { .. }
-        | Cause::Snapshot { .. }
-        | Cause::NoSnapshot { .. }
-        | Cause::Damage { .. }
-        | Cause::EpochTooHigh { .. }
-        | Cause::EndMissing { .. }
-        | Cause::Forgotten(_) => FindingCode::MetadataDamaged,
-        Cause::Record { .. }
-        | Cause::RecordType { .. }
-        | Cause::Feature { .. }
-        | Cause::NoMetadataVersion
-        | Cause::QuorumMismatch(_)
-        | Cause::NoVoters
-        | Cause::DirectoryId { .. } => FindingCode::MetadataIncompatible,
+        _ if matches!(prediction.outcome, PredictedStartup::NotChecked { .. }) => FindingCode::NotLookedAt,
+        MetadataLogCause::NotFound | MetadataLogCause::InUse | MetadataLogCause::Unreadable(_) => {
+            FindingCode::Unreadable
+        }
+        MetadataLogCause::OfVendor => FindingCode::NotLookedAt,
+        MetadataLogCause::NoRecords | MetadataLogCause::QuorumState { .. } | MetadataLogCause::VoteLost => {
+            FindingCode::MetadataLog
+        }
+        MetadataLogCause::FileName { .. } => FindingCode::ForeignName,
+        MetadataLogCause::Interrupted
+        | MetadataLogCause::SmallFile { .. }
+        | MetadataLogCause::Snapshot { .. }
+        | MetadataLogCause::NoSnapshot { .. }
+        | MetadataLogCause::Damage { .. }
+        | MetadataLogCause::EpochTooHigh { .. }
+        | MetadataLogCause::EndMissing { .. }
+        | MetadataLogCause::Forgotten(_) => FindingCode::MetadataDamaged,
+        MetadataLogCause::Record { .. }
+        | MetadataLogCause::RecordType { .. }
+        | MetadataLogCause::Feature { .. }
+        | MetadataLogCause::NoMetadataVersion
+        | MetadataLogCause::QuorumMismatch(_)
+        | MetadataLogCause::NoVoters
+        | MetadataLogCause::DirectoryId { .. } => FindingCode::MetadataIncompatible,
     }
 }
 
-fn effect(node: &Node<'_>, prediction: &Prediction<'_>, strays: &[&PartitionFacts]) -> (StartupEffect, Severity) {
-    let is_whole_log = matches!(prediction.cause, Cause::NoRecords);
+fn effect(
+    node: &MetadataNode<'_>,
+    prediction: &Prediction<'_>,
+    strays: &[&PartitionFacts],
+) -> (StartupEffect, Severity) {
+    let is_whole_log = matches!(prediction.cause, MetadataLogCause::NoRecords);
     match prediction.outcome {
-        Outcome::Normal | Outcome::NotChecked { is_expected: true } => (StartupEffect::Nothing, Severity::Routine),
-        Outcome::MayLoseMetadata if is_whole_log => (StartupEffect::MarksStray, Severity::Warning),
-        Outcome::Tolerated
-        | Outcome::Refetches
-        | Outcome::MayLoseMetadata
-        | Outcome::DependsOnRelease
-        | Outcome::NotChecked { .. } => (StartupEffect::Nothing, Severity::Warning),
-        Outcome::LosesMetadata if is_whole_log && !node.can_refetch() => (StartupEffect::MarksStray, Severity::Fatal),
-        Outcome::LosesMetadata if strays.is_empty() => (StartupEffect::Nothing, Severity::Loss),
-        Outcome::LosesMetadata => (StartupEffect::MarksStray, Severity::Loss),
-        Outcome::Exits | Outcome::Misbehaves | Outcome::Hangs => (StartupEffect::Exits, Severity::Fatal),
+        PredictedStartup::Normal | PredictedStartup::NotChecked { is_expected: true } => {
+            (StartupEffect::Nothing, Severity::Routine)
+        }
+        PredictedStartup::MayLoseMetadata if is_whole_log => (StartupEffect::MarksStray, Severity::Warning),
+        PredictedStartup::Tolerated
+        | PredictedStartup::Refetches
+        | PredictedStartup::MayLoseMetadata
+        | PredictedStartup::DependsOnRelease
+        | PredictedStartup::NotChecked { .. } => (StartupEffect::Nothing, Severity::Warning),
+        PredictedStartup::LosesMetadata if is_whole_log && !node.can_refetch() => {
+            (StartupEffect::MarksStray, Severity::Fatal)
+        }
+        PredictedStartup::LosesMetadata if strays.is_empty() => (StartupEffect::Nothing, Severity::Loss),
+        PredictedStartup::LosesMetadata => (StartupEffect::MarksStray, Severity::Loss),
+        PredictedStartup::Exits | PredictedStartup::Misbehaves | PredictedStartup::Hangs => {
+            (StartupEffect::Exits, Severity::Fatal)
+        }
     }
 }
 
-fn locate(problem: Problem, cause: &Cause<'_>) -> Problem {
+fn locate(problem: Problem, cause: &MetadataLogCause<'_>) -> Problem {
     let at = |problem: Problem, place: &BatchLocation| {
         let mut problem = problem.partition(METADATA_LOG_DIR).file(&place.file);
         problem.finding = problem.finding.at(Position(place.position)).offset(place.offset);
         problem
     };
     let file = match cause {
-        Cause::SmallFile { file: BOOTSTRAP_FILE, .. } | Cause::Feature { place: None, .. } => {
+        MetadataLogCause::SmallFile { file: BOOTSTRAP_FILE, .. } | MetadataLogCause::Feature { place: None, .. } => {
             return problem.file(BOOTSTRAP_FILE);
         }
-        Cause::DirectoryId { .. } => return problem.file(META_PROPERTIES),
-        Cause::Damage { damage, .. } => return at(problem, &damage.place),
-        Cause::EpochTooHigh { place, .. }
-        | Cause::Record { place, .. }
-        | Cause::RecordType { place, .. }
-        | Cause::Feature { place: Some(place), .. } => return at(problem, place),
-        Cause::Snapshot { file, damage } => {
+        MetadataLogCause::DirectoryId { .. } => return problem.file(META_PROPERTIES),
+        MetadataLogCause::Damage { damage, .. } => return at(problem, &damage.place),
+        MetadataLogCause::EpochTooHigh { place, .. }
+        | MetadataLogCause::Record { place, .. }
+        | MetadataLogCause::RecordType { place, .. }
+        | MetadataLogCause::Feature { place: Some(place), .. } => return at(problem, place),
+        MetadataLogCause::Snapshot { file, damage } => {
             let mut problem = problem.partition(METADATA_LOG_DIR).file(&file.name);
             problem.finding = problem.finding.at(Position(damage.position));
             return problem;
         }
-        Cause::QuorumState { .. } | Cause::QuorumMismatch(_) => {
+        MetadataLogCause::QuorumState { .. } | MetadataLogCause::QuorumMismatch(_) => {
             return problem.partition(METADATA_LOG_DIR).file(QUORUM_STATE).line(Some(1));
         }
-        Cause::EndMissing { end_offset, .. } => {
+        MetadataLogCause::EndMissing { end_offset, .. } => {
             let mut problem = problem.partition(METADATA_LOG_DIR);
             problem.finding = problem.finding.offset(*end_offset);
             return problem;
         }
-        Cause::SmallFile { file, .. } | Cause::FileName { file } => Some(*file),
-        Cause::Interrupted => Some(GUARD_FILE),
-        Cause::VoteLost => Some(QUORUM_STATE),
-        Cause::NoSnapshot { first } => Some(first.name.as_str()),
-        Cause::NotFound
-        | Cause::InUse
-        | Cause::Unreadable(_)
-        | Cause::OfVendor
-        | Cause::NoRecords
-        | Cause::Forgotten(_)
-        | Cause::NoMetadataVersion
-        | Cause::NoVoters => None,
+        MetadataLogCause::SmallFile { file, .. } | MetadataLogCause::FileName { file } => Some(*file),
+        MetadataLogCause::Interrupted => Some(GUARD_FILE),
+        MetadataLogCause::VoteLost => Some(QUORUM_STATE),
+        MetadataLogCause::NoSnapshot { first } => Some(first.name.as_str()),
+        MetadataLogCause::NotFound
+        | MetadataLogCause::InUse
+        | MetadataLogCause::Unreadable(_)
+        | MetadataLogCause::OfVendor
+        | MetadataLogCause::NoRecords
+        | MetadataLogCause::Forgotten(_)
+        | MetadataLogCause::NoMetadataVersion
+        | MetadataLogCause::NoVoters => None,
     };
     let mut problem = problem.partition(METADATA_LOG_DIR);
     problem.finding.file = file.map(str::to_owned);
     problem
+}
+
+/// Returns the message for `prediction`. `strays` are the partitions that become stray because of it.
+fn message(node: &MetadataNode<'_>, prediction: &Prediction<'_>, strays: &[&PartitionFacts]) -> String {
+    let sentences = [cause_text(node, &prediction.cause), outcome_text(node, prediction), strays_text(strays)];
+    let text: Vec<String> = sentences.into_iter().filter(|text| !text.is_empty()).collect();
+    text.join(" ")
+}
+
+fn cause_text(node: &MetadataNode<'_>, cause: &MetadataLogCause<'_>) -> String {
+    let version = node.facts.version;
+    let is_unknown = is_newer_than_known(version);
+    let duplicate = node.inspection.and_then(|log| log.replayed.duplicate_topic.as_deref());
+    match cause {
+        MetadataLogCause::VoteLost => {
+            format!("This voter's {QUORUM_STATE} is missing, so it has forgotten its vote.")
+        }
+        MetadataLogCause::Record { place, fault: ReplayFault::DuplicateTopic } => format!(
+            "The metadata record at offset {} creates a topic that already exists: {}.",
+            place.offset,
+            printable(duplicate.unwrap_or_default())
+        ),
+        MetadataLogCause::RecordType { place, key, version, .. } if is_unknown => format!(
+            "The metadata record at offset {} has type {key} and version {version}, which krescue does not know.",
+            place.offset
+        ),
+        MetadataLogCause::Feature { name, level, .. } if is_unknown => format!(
+            "The metadata sets {} to level {level}, which Kafka {} cannot load.",
+            printable(name),
+            KafkaVersion::NEWEST_KNOWN
+        ),
+        MetadataLogCause::NoMetadataVersion if is_unknown => {
+            format!("The metadata has topics but no {METADATA_VERSION}.")
+        }
+        MetadataLogCause::NotFound => {
+            format!("The metadata log was not checked: none of the log dirs holds {METADATA_LOG_DIR}.")
+        }
+        MetadataLogCause::InUse if matches!(node.log.contents, LogContents::BrokerRunning) => {
+            "The metadata log was not checked because the broker is running.".to_owned()
+        }
+        MetadataLogCause::InUse => "The metadata log was not checked because the broker may be running.".to_owned(),
+        MetadataLogCause::Unreadable(error) => format!("{error}."),
+        MetadataLogCause::OfVendor => {
+            "The metadata records were not checked, because they are those of Confluent Server. krescue \
+             checked only the checksums and offsets of their batches."
+                .to_owned()
+        }
+        MetadataLogCause::Interrupted => "A repair of the metadata log has not finished.".to_owned(),
+        MetadataLogCause::NoRecords if node.dir.is_none() => {
+            format!("The metadata log {METADATA_LOG_DIR} is missing.")
+        }
+        MetadataLogCause::NoRecords => format!("The metadata log {METADATA_LOG_DIR} holds no records."),
+        MetadataLogCause::QuorumState { error } => {
+            format!("Kafka cannot read the node's election state: {error}.")
+        }
+        MetadataLogCause::SmallFile { file, error } => {
+            format!("The metadata log's {file} is damaged: {}.", printable(error))
+        }
+        MetadataLogCause::FileName { file } => {
+            format!("Kafka takes {file:?} for a file of the metadata log and cannot parse the offset in its name.")
+        }
+        MetadataLogCause::Snapshot { damage, .. } => snapshot_text(*damage),
+        MetadataLogCause::NoSnapshot { first } => format!(
+            "The metadata log begins at offset {}, and no snapshot holds the records before that offset.",
+            first.base_offset
+        ),
+        MetadataLogCause::Damage { damage, .. } => damage_text(damage),
+        MetadataLogCause::EpochTooHigh { place, epoch, known } => format!(
+            "The metadata batch at offset {} has leader epoch {epoch}, but the quorum reached only epoch {known}. \
+             The node will adopt the corrupt epoch.",
+            place.offset
+        ),
+        MetadataLogCause::EndMissing { file, offset, end_offset } => format!(
+            "The end of the metadata log is missing: the log ends at offset {end_offset}, but {file} refers to offset {offset}."
+        ),
+        MetadataLogCause::Forgotten(forgotten) => {
+            format!("The end of the metadata log is missing: {}", forgotten_text(forgotten))
+        }
+        MetadataLogCause::Record { place, fault } => {
+            format!("The metadata record at offset {} {}.", place.offset, fault_text(*fault))
+        }
+        MetadataLogCause::RecordType { place, key, newest: None, .. } => format!(
+            "The metadata record at offset {} has type {key}, which Kafka {version} does not know.",
+            place.offset
+        ),
+        MetadataLogCause::RecordType { place, key, version: found, newest: Some(newest) } => format!(
+            "The metadata record at offset {} has version {found} of type {key}, but Kafka {version} knows only version {newest}.",
+            place.offset
+        ),
+        MetadataLogCause::Feature { name, level, supported, .. } => feature_text(name, *level, supported, version),
+        MetadataLogCause::NoMetadataVersion => {
+            format!("The metadata has topics but no {METADATA_VERSION}, which Kafka {version} requires.")
+        }
+        MetadataLogCause::QuorumMismatch(mismatch) => mismatch_text(mismatch, version),
+        MetadataLogCause::NoVoters => {
+            "The metadata log belongs to a static quorum, but controller.quorum.voters is not set. \
+             This controller will not be a voter."
+                .to_owned()
+        }
+        MetadataLogCause::DirectoryId { recorded, actual } => format!(
+            "The quorum knows this controller by directory id {recorded}, but {META_PROPERTIES} has {actual}. \
+             This controller will not be a voter."
+        ),
+    }
+}
+
+fn forgotten_text(forgotten: &Forgotten<'_>) -> String {
+    match forgotten {
+        Forgotten::ProducerId { dir_name, id, next } => format!(
+            "partition {} has producer id {id}, but the log has allocated only the ids below {next}. Kafka would give \
+             that id to a new producer, and then reject or drop its records.",
+            printable(dir_name)
+        ),
+        Forgotten::LeaderEpoch { dir_name, epoch, recorded } => format!(
+            "partition {} has leader epoch {epoch}, but the log reaches only epoch {recorded}.",
+            printable(dir_name)
+        ),
+        Forgotten::BrokerEpoch { epoch, end_offset } => {
+            format!("the log ends at offset {end_offset}, but the broker last registered at offset {epoch}.")
+        }
+    }
+}
+
+fn mismatch_text(mismatch: &QuorumMismatch, version: KafkaVersion) -> String {
+    match mismatch {
+        QuorumMismatch::Voters { stored, configured } => {
+            format!("{QUORUM_STATE} lists the voters {stored:?}, but controller.quorum.voters lists {configured:?}.")
+        }
+        QuorumMismatch::VoteOfObserver => {
+            format!("{QUORUM_STATE} holds a vote, but this node is not a voter.")
+        }
+        QuorumMismatch::DataVersion(found) => {
+            format!("{QUORUM_STATE} has data_version {found}, which Kafka {version} cannot read.")
+        }
+    }
+}
+
+fn feature_text(name: &str, level: i16, supported: &RangeInclusive<i16>, version: KafkaVersion) -> String {
+    let supported = match supported.end() {
+        0 => "level 0 (off)".to_owned(),
+        highest => format!("levels {} to {highest}", supported.start()),
+    };
+    let name = printable(name);
+    format!("The metadata sets {name} to level {level}, but Kafka {version} supports only {supported}.")
+}
+
+/// Names the releases that support a feature level.
+fn release_text(feature: &str, level: i16) -> String {
+    match first_release_with(feature, level) {
+        Some((major, minor)) => format!("Kafka {major}.{minor} or newer"),
+        None => "the release that wrote it".to_owned(),
+    }
+}
+
+fn snapshot_text(damage: SnapshotDamage) -> String {
+    let position = damage.position;
+    let fault = match damage.fault {
+        SnapshotFault::Empty => "is empty".to_owned(),
+        SnapshotFault::NoHeader => "does not begin with a snapshot header".to_owned(),
+        SnapshotFault::Corrupt(kind) => {
+            format!("is corrupt at byte {position} ({})", bad_text(kind))
+        }
+        SnapshotFault::Incomplete => {
+            format!("is incomplete: its records end at byte {position}, without a footer")
+        }
+        SnapshotFault::RaggedEnd => {
+            format!("holds all its records but ends in an incomplete batch at byte {position}")
+        }
+    };
+    format!("The newest metadata snapshot {fault}.")
+}
+
+fn bad_text(kind: BadKind) -> String {
+    match kind {
+        BadKind::Incomplete => "incomplete batch".to_owned(),
+        BadKind::Zeros => "zeros instead of a batch".to_owned(),
+        BadKind::Checksum => "wrong checksum".to_owned(),
+        BadKind::Length => "wrong length field".to_owned(),
+        BadKind::Magic(magic) => format!("magic {magic} instead of 2"),
+        BadKind::Garbage => "not a record batch".to_owned(),
+    }
+}
+
+fn damage_text(damage: &MetadataLogDamage) -> String {
+    let offset = damage.place.offset;
+    let corrupt = |detail: String| format!("Corrupt metadata batch at offset {offset} ({detail}).");
+    match damage.kind {
+        MetadataLogDamageKind::Bytes(bad) if bad.kind == BadKind::Incomplete => {
+            format!("The metadata batch at offset {offset} is incomplete.")
+        }
+        MetadataLogDamageKind::Bytes(bad) => corrupt(bad_text(bad.kind)),
+        MetadataLogDamageKind::NewerMagic(magic) => corrupt(bad_text(BadKind::Magic(magic))),
+        MetadataLogDamageKind::BaseOffset { found, .. } => corrupt(format!("its base offset says {found}")),
+        MetadataLogDamageKind::LeaderEpoch(epoch) => corrupt(format!("leader epoch {epoch} is out of order")),
+        MetadataLogDamageKind::Gap | MetadataLogDamageKind::GapAtEnd => {
+            let last = damage.next_offset.map_or(offset, |next| next.plus(-1));
+            format!("Offsets {offset} to {last} are missing from the metadata log.")
+        }
+    }
+}
+
+fn fault_text(fault: ReplayFault) -> &'static str {
+    match fault {
+        ReplayFault::Malformed => "cannot be parsed",
+        ReplayFault::UnknownTarget => "changes a topic, partition or broker that does not exist",
+        ReplayFault::DuplicateTopic => "creates a topic that already exists",
+        ReplayFault::WrongBrokerEpoch => "changes a broker registration with the wrong broker epoch",
+        ReplayFault::TransactionOrder => "begins or ends a transaction out of order",
+    }
+}
+
+fn outcome_text(node: &MetadataNode<'_>, prediction: &Prediction<'_>) -> String {
+    let truncation = match prediction.cause {
+        MetadataLogCause::Damage { truncation: Some(truncation), .. }
+            if prediction.outcome != PredictedStartup::Misbehaves =>
+        {
+            truncation_text(truncation, prediction.outcome)
+        }
+        _ => String::new(),
+    };
+    let outcome = match (prediction.outcome, &prediction.cause) {
+        (PredictedStartup::NotChecked { .. }, _) => "",
+        (PredictedStartup::Normal, MetadataLogCause::Damage { truncation: None, .. }) => {
+            "The newest snapshot holds these records."
+        }
+        (PredictedStartup::Normal, _) => "This is normal after a crash.",
+        (PredictedStartup::Tolerated, MetadataLogCause::VoteLost) => {
+            "It will start, and may vote twice in one epoch. The quorum could then elect two leaders."
+        }
+        (PredictedStartup::Tolerated, MetadataLogCause::QuorumState { .. }) => {
+            "This release discards the file and starts."
+        }
+        (PredictedStartup::Tolerated, MetadataLogCause::NoVoters | MetadataLogCause::DirectoryId { .. }) => {
+            "It will start as an observer."
+        }
+        (PredictedStartup::Tolerated, _) => "The node will start with all its topics and settings.",
+        (PredictedStartup::Refetches, _) => "The node will fetch the missing records from the quorum leader.",
+        (PredictedStartup::MayLoseMetadata, MetadataLogCause::NoRecords) if node.role == QuorumRole::Unknown => {
+            "If this node is the only voter, it will start an empty cluster and rename every partition dir to -stray."
+        }
+        (PredictedStartup::MayLoseMetadata, MetadataLogCause::NoRecords) => {
+            "That is normal only before the first startup. Otherwise this controller has lost the cluster's metadata."
+        }
+        (PredictedStartup::MayLoseMetadata, MetadataLogCause::RecordType { .. }) => {
+            "Kafka ignores the fields that it does not know."
+        }
+        (PredictedStartup::MayLoseMetadata, MetadataLogCause::QuorumMismatch(_)) => {
+            "Kafka will use the configured voters, and they may not hold every committed record."
+        }
+        (PredictedStartup::MayLoseMetadata, _) => "The node will start. Any changes in the missing records are lost.",
+        (PredictedStartup::LosesMetadata, _) => loss_text(node, &prediction.cause),
+        (PredictedStartup::Exits, MetadataLogCause::QuorumState { .. }) => {
+            "The node will exit at startup (\"Error while reading the Quorum status\")."
+        }
+        (PredictedStartup::Exits, MetadataLogCause::Snapshot { .. }) => {
+            "The node will exit at startup, because Kafka never falls back to an older snapshot."
+        }
+        (
+            PredictedStartup::Exits,
+            MetadataLogCause::Damage {
+                damage: MetadataLogDamage { kind: MetadataLogDamageKind::Gap | MetadataLogDamageKind::Bytes(_), .. },
+                ..
+            },
+        ) => "The node will exit at startup, because later records depend on the missing ones.",
+        (PredictedStartup::Exits, _) => "The node will exit at startup.",
+        (PredictedStartup::Misbehaves, MetadataLogCause::EpochTooHigh { .. }) => {
+            "It may then reject the real leader or replace it."
+        }
+        (PredictedStartup::Misbehaves, _) => "The node will fail to start or will load wrong metadata.",
+        (PredictedStartup::Hangs, MetadataLogCause::NoRecords) => {
+            "The log named the voters of this dynamic quorum, so no leader can be elected. The node will not finish starting."
+        }
+        (PredictedStartup::Hangs, _) => "The node will not finish starting.",
+        (PredictedStartup::DependsOnRelease, MetadataLogCause::QuorumMismatch(_)) => {
+            "Kafka 3.7 and older exit at startup."
+        }
+        (PredictedStartup::DependsOnRelease, _) => {
+            "krescue does not know the installed Kafka well enough to say whether the node will start."
+        }
+    };
+    format!("{truncation} {outcome}").trim().to_owned()
+}
+
+fn loss_text(node: &MetadataNode<'_>, cause: &MetadataLogCause<'_>) -> &'static str {
+    let is_shortened = matches!(
+        cause,
+        MetadataLogCause::NoRecords
+            | MetadataLogCause::EndMissing { .. }
+            | MetadataLogCause::Damage { truncation: Some(_), .. }
+    );
+    match (node.role, cause) {
+        (QuorumRole::Voter, _) if is_shortened => {
+            "Another voter is unreachable, so this node could help elect a leader that lacks committed records."
+        }
+        (QuorumRole::Voter | QuorumRole::Observer, _) => {
+            "Kafka does not notice this and does not fetch the missing records."
+        }
+        (QuorumRole::OnlyVoter, MetadataLogCause::NoRecords) => {
+            "This node is the only voter, so it will start an empty cluster. Every broker loses its topics."
+        }
+        (QuorumRole::OnlyVoter, _) if node.serves_other_brokers() => {
+            "This node is the only voter, so the missing changes are lost. Brokers rename the partitions of lost topics to -stray."
+        }
+        (QuorumRole::OnlyVoter, _) => "This node is the only voter, so the missing changes are lost.",
+        (QuorumRole::Unknown, _) => "If this node is the only voter, the missing changes are lost.",
+    }
+}
+
+fn truncation_text(truncation: &MetadataTruncation, outcome: PredictedStartup) -> String {
+    let mut text = "Kafka will truncate the log here".to_owned();
+    if truncation.later_segments > 0 {
+        let _ = write!(text, " and delete {}", counted(truncation.later_segments as u64, "later segment"));
+    }
+    text.push('.');
+    if outcome == PredictedStartup::LosesMetadata && truncation.lost_changes > 0 {
+        let records = counted(truncation.lost_changes, "valid record");
+        let _ = write!(text, " That removes {records} that no snapshot holds");
+        if !truncation.lost_topics.is_empty() {
+            let _ = write!(text, ", including the creation of {}", names(&truncation.lost_topics));
+        }
+        text.push('.');
+    }
+    text
+}
+
+fn strays_text(strays: &[&PartitionFacts]) -> String {
+    if strays.is_empty() {
+        return String::new();
+    }
+    let mut dirs: Vec<String> = strays.iter().map(|partition| partition.dir_name.clone()).collect();
+    dirs.sort();
+    format!("Kafka would rename {} to -stray: {}.", counted(dirs.len() as u64, "partition dir"), names(&dirs))
+}
+
+fn names(all: &[String]) -> String {
+    short_list(all.iter().map(|name| printable(name)), MAX_NAMES)
+}
+
+/// Escapes the control characters in text that comes from a file.
+fn printable(text: &str) -> String {
+    let escape = |c: char| {
+        if c.is_control() { c.escape_default().to_string() } else { c.to_string() }
+    };
+    text.chars().map(escape).collect()
+}
+
+/// Returns what the operator should do, or an empty text if nothing is needed.
+fn next_step(node: &MetadataNode<'_>, prediction: &Prediction<'_>) -> String {
+    if node.is_of_vendor && prediction.repair != ManualRepair::None {
+        return format!("{BACK_UP} {NO_VENDOR_REPAIR}");
+    }
+    let steps = [
+        command_step(node, prediction),
+        cause_step(node, prediction),
+        match prediction.outcome {
+            PredictedStartup::DependsOnRelease => String::new(),
+            _ => repair_step(node, &prediction.repair),
+        },
+    ];
+    let steps: Vec<String> = steps.into_iter().filter(|step| !step.is_empty()).collect();
+    steps.join(" ")
+}
+
+/// Names the command that plans the repair. The manual steps follow it.
+fn command_step(node: &MetadataNode<'_>, prediction: &Prediction<'_>) -> String {
+    match prediction.repair {
+        _ if prediction.outcome == PredictedStartup::DependsOnRelease => String::new(),
+        ManualRepair::None | ManualRepair::RemoveFile(BOOTSTRAP_FILE) => String::new(),
+        ManualRepair::RestoreCopy if is_newer_than_known(node.facts.version) => String::new(),
+        // The repair also skips the epochs in which the node may have voted. Removing the file does not.
+        ManualRepair::RemoveFile(QUORUM_STATE) if node.role == QuorumRole::Voter => {
+            format!("Run {}.", CommandLine::metadata_repair())
+        }
+        ManualRepair::Refetch => format!("Run {}, which fetches the log again.", CommandLine::metadata_repair()),
+        ManualRepair::RestoreCopy if node.serves_other_brokers() => {
+            format!(
+                "Run {} with a broker's copy, or else {}. By hand:",
+                CommandLine::metadata_repair().from(Placeholder::Dir),
+                CommandLine::metadata_rebuild()
+            )
+        }
+        ManualRepair::RestoreCopy if !can_merge(node) => format!("Run {}. By hand:", CommandLine::metadata_rebuild()),
+        _ => format!("Run {}. By hand:", CommandLine::metadata_repair()),
+    }
+}
+
+/// Returns the step that follows from the cause, apart from any repair of files.
+fn cause_step(node: &MetadataNode<'_>, prediction: &Prediction<'_>) -> String {
+    let outcome = prediction.outcome;
+    match &prediction.cause {
+        MetadataLogCause::NotFound => "Name the broker's server.properties with --config, or add metadata.log.dir to --log-dirs.".to_owned(),
+        MetadataLogCause::Interrupted => format!("Do not remove {GUARD_FILE}. Run {}, which prints the commands that resume or undo the repair.", CommandLine::metadata_check()),
+        MetadataLogCause::OfVendor => NO_VENDOR_REPAIR.to_owned(),
+        MetadataLogCause::InUse => format!("Check it with: {}", CommandLine::verify().partition(METADATA_LOG_DIR)),
+        MetadataLogCause::Unreadable(_) if outcome == PredictedStartup::Misbehaves => "Check the disk.".to_owned(),
+        MetadataLogCause::Unreadable(_) => rights::access_advice().to_owned(),
+        _ if outcome == PredictedStartup::DependsOnRelease && is_newer_than_known(node.facts.version) => {
+            "Check it with a version of krescue that supports this release.".to_owned()
+        }
+        _ if outcome == PredictedStartup::DependsOnRelease => {
+            format!("Start the node with the release that last ran on it. {NAME_THE_RELEASE}")
+        }
+        MetadataLogCause::Feature { name, level, supported, .. } if level < supported.start() && *name == METADATA_VERSION => {
+            format!(
+                "Start the node with Kafka 3.9 and raise {METADATA_VERSION} with kafka-features.sh upgrade. \
+                 Wait until every node has written a new metadata snapshot, then upgrade Kafka."
+            )
+        }
+        MetadataLogCause::Feature { name, level, .. } => format!(
+            "Start the node with {}. Kafka cannot be downgraded below the release that its {} needs.",
+            release_text(name, *level),
+            printable(name)
+        ),
+        MetadataLogCause::RecordType { .. } | MetadataLogCause::NoMetadataVersion => {
+            "Start the node with the release that wrote this metadata.".to_owned()
+        }
+        MetadataLogCause::QuorumMismatch(QuorumMismatch::Voters { .. }) if prediction.repair == ManualRepair::None => {
+            "Restore controller.quorum.voters, unless the change is intended and the same on every node.".to_owned()
+        }
+        MetadataLogCause::QuorumMismatch(QuorumMismatch::Voters { .. }) => {
+            "Restore controller.quorum.voters. If the change is intended, do this instead:".to_owned()
+        }
+        MetadataLogCause::NoVoters => "Set controller.quorum.voters again.".to_owned(),
+        MetadataLogCause::DirectoryId { recorded, .. } if node.role == QuorumRole::OnlyVoter => {
+            format!("Restore the original meta.properties of this log dir, with directory.id={recorded}.")
+        }
+        MetadataLogCause::DirectoryId { .. } => "After the startup, replace the voter with kafka-metadata-quorum.sh \
+             remove-controller and add-controller."
+            .to_owned(),
+        MetadataLogCause::NoRecords if outcome == PredictedStartup::MayLoseMetadata && node.role == QuorumRole::Unknown => {
+            "Name server.properties with --config, so that krescue knows the node's role. If it is the only voter:".to_owned()
+        }
+        MetadataLogCause::NoRecords if outcome == PredictedStartup::MayLoseMetadata && node.role == QuorumRole::Voter => {
+            format!("If this controller has run before, start it only while {OTHER_VOTERS_UP}. {ALL_VOTERS_DOWN}")
+        }
+        MetadataLogCause::NoRecords if outcome == PredictedStartup::MayLoseMetadata => "If this controller has run before:".to_owned(),
+        MetadataLogCause::Damage { truncation: Some(_), .. } if outcome == PredictedStartup::Tolerated && node.serves_other_brokers() => {
+            "Stop the broker-only nodes first, because they must truncate their copies to match. Check the disk for errors.".to_owned()
+        }
+        _ if prediction.repair != ManualRepair::None => String::new(),
+        _ => match (outcome, node.role) {
+            (PredictedStartup::Refetches | PredictedStartup::LosesMetadata, QuorumRole::Voter) => {
+                format!("Start this node only while {OTHER_VOTERS_UP}. {ALL_VOTERS_DOWN}")
+            }
+            (PredictedStartup::Refetches, _) => format!("Before the startup, check that {LEADER_KNOWS_TOPICS}."),
+            (PredictedStartup::Tolerated, _) => "No repair is needed. Check the disk for errors.".to_owned(),
+            _ => String::new(),
+        },
+    }
+}
+
+fn repair_step(node: &MetadataNode<'_>, repair: &ManualRepair<'_>) -> String {
+    match repair {
+        ManualRepair::None => String::new(),
+        ManualRepair::RemoveFile(QUORUM_STATE) if node.role == QuorumRole::Voter => {
+            format!("Without {QUORUM_STATE}, the node may start only while {OTHER_VOTERS_UP}.")
+        }
+        ManualRepair::RemoveFile(QUORUM_STATE) if node.role == QuorumRole::Unknown => format!(
+            "Move {QUORUM_STATE} out of the log dirs. If the node is one of several voters, do this only while \
+             {OTHER_VOTERS_UP}."
+        ),
+        ManualRepair::RemoveFile(BOOTSTRAP_FILE) if node.has_records() => {
+            format!("Move {BOOTSTRAP_FILE} out of the log dirs. Only the first startup of a cluster needs its records.")
+        }
+        ManualRepair::RemoveFile(BOOTSTRAP_FILE) => {
+            format!("Copy {BOOTSTRAP_FILE} from another log dir or node of this cluster.")
+        }
+        ManualRepair::RemoveFile(file) => {
+            format!("Move {} out of the log dirs. Kafka starts without it.", printable(file))
+        }
+        ManualRepair::RemoveSnapshots(snapshots) => {
+            let names: Vec<&str> = snapshots.iter().map(|snapshot| snapshot.name.as_str()).collect();
+            format!(
+                "{BACK_UP} Then move {} out of the log dirs. The remaining files are intact and hold all metadata.",
+                names.join(" and ")
+            )
+        }
+        ManualRepair::RemoveCoveredSegments { first_kept } => format!(
+            "{BACK_UP} Then move the segments before {}, their indexes, and all snapshots except the newest out of the \
+             log dirs. The remaining files are intact and hold all metadata.",
+            first_kept.name
+        ),
+        ManualRepair::KeepFrom(place) => format!(
+            "{BACK_UP} In that directory, copy the batches after the newest snapshot into a new segment: \
+             tail -c +{} {} > {}. Give the new file the broker's owner. Then move the segments before it, their \
+             indexes, and all snapshots except the newest out of the log dirs.",
+            place.position + 1,
+            shell::quote(&place.file),
+            segment_file_name(place.offset, FileKind::Log)
+        ),
+        ManualRepair::Refetch if node.role == QuorumRole::Voter => format!(
+            "First check that {OTHER_VOTERS_UP}. Never empty a voter while another voter is down. {ALL_VOTERS_DOWN}"
+        ),
+        ManualRepair::Refetch => format!(
+            "First check that {LEADER_KNOWS_TOPICS}. Do not remove {METADATA_LOG_DIR} by hand: a broker that starts \
+             without it can create its newest partitions again, empty."
+        ),
+        ManualRepair::RestoreCopy => format!(
+            "Stop all broker-only nodes before this controller starts, because they hold the only other copies. \
+             Keep a backup of {METADATA_LOG_DIR}, and replace it with the longest copy from a broker, without \
+             {QUORUM_STATE}. Without a copy or a backup, {} If the node already ran on the damaged log: restore it, \
+             rename the -stray dirs back, and start again.",
+            last_resort(node)
+        ),
+    }
+}
+
+/// Returns whether an intact snapshot, or the start of the log, is there to add the later records to.
+pub(super) fn can_merge(node: &MetadataNode<'_>) -> bool {
+    let is_usable = |log: &LogInspection| log.snapshot_damage.is_none() && log.start_without_snapshot().is_none();
+    node.has_records() && node.inspection.is_some_and(is_usable)
+}
+
+/// Describes the repair that remains if no other copy of the log exists.
+fn last_resort(node: &MetadataNode<'_>) -> &'static str {
+    if can_merge(node) {
+        "one new snapshot must be written from the newest snapshot and all valid batches after it, with any lost \
+         topics added from the partition dirs."
+    } else {
+        "one new snapshot must be written from the partition dirs. That loses topic settings, ACLs, SCRAM \
+         credentials and quotas."
+    }
 }

@@ -29,10 +29,10 @@ const COMMAND_INTERVAL: Duration = Duration::from_secs(7);
 const JUDGED: u64 = 10;
 
 #[derive(Debug)]
-pub(in crate::drills) struct Observer {
+pub(crate) struct Observer {
     /// The id of the watched broker.
-    pub(in crate::drills) node: u32,
-    pub(in crate::drills) causes: Vec<Cause>,
+    pub(crate) node: u32,
+    pub(crate) causes: Vec<Cause>,
     /// The operator's options. The last one is the state dir.
     options: Vec<String>,
     begin: Instant,
@@ -47,7 +47,7 @@ pub(in crate::drills) struct Observer {
 
 impl Observer {
     /// Begins to sample the volumes of `dirs`.
-    pub(in crate::drills) fn new(node: u32, options: Vec<String>, dirs: Vec<PathBuf>, timeline: PathBuf) -> Self {
+    pub(crate) fn new(node: u32, options: Vec<String>, dirs: Vec<PathBuf>, timeline: PathBuf) -> Self {
         let begin = Instant::now();
         let read = move || dirs.iter().filter_map(|dir| Usage::of(dir)).collect();
         Self {
@@ -66,35 +66,35 @@ impl Observer {
     }
 
     /// Opens the dashboard that sees the fault happen. It has its own state dir, so the late operator learns nothing from it.
-    pub(in crate::drills) fn open_early(&mut self) {
+    pub(crate) fn open_early(&mut self) {
         let mut options = self.options.clone();
         *options.last_mut().unwrap() = self.early_state();
         self.early = Some(Watch::open(options, self.begin));
     }
 
     /// Forgets the early dashboard, because the drill was only setting up the host.
-    pub(in crate::drills) fn discard_early(&mut self) {
+    pub(crate) fn discard_early(&mut self) {
         self.early.take().map(Watch::close);
         let _ = fs::remove_dir_all(self.early_state());
     }
 
-    pub(in crate::drills) fn open_late(&mut self) {
+    pub(crate) fn open_late(&mut self) {
         self.late = Some(Watch::open(self.options.clone(), self.begin));
         thread::sleep(Duration::from_secs(GRACE + JUDGED));
     }
 
     /// Lets the late operator run the command `name`, whose step is judged.
-    pub(in crate::drills) fn consult(&mut self, name: &str) {
+    pub(crate) fn consult(&mut self, name: &str) {
         let (said, shown) = run_command(&self.options, name);
         self.late.as_mut().unwrap().steps.push(Moment { at: self.begin.elapsed().as_secs(), said, shown });
     }
 
-    pub(in crate::drills) fn has_late(&self) -> bool {
+    pub(crate) fn has_late(&self) -> bool {
         self.late.is_some()
     }
 
     /// Lets the early dashboard see the operator's jobs and decisions from now on, as it would on a real host.
-    pub(in crate::drills) fn share_state(&mut self) {
+    pub(crate) fn share_state(&mut self) {
         if !std::mem::replace(&mut self.shares_state, true) {
             let dirs = [self.options.last().unwrap().clone(), self.early_state()];
             for dir in &dirs {
@@ -108,11 +108,11 @@ impl Observer {
         format!("{}-early", self.options.last().unwrap())
     }
 
-    pub(in crate::drills) fn truth(&self) -> Truth {
+    pub(crate) fn truth(&self) -> Truth {
         self.periods.last().unwrap().truth
     }
 
-    pub(in crate::drills) fn declare(&mut self, truth: Truth, down: Vec<u32>) {
+    pub(crate) fn declare(&mut self, truth: Truth, down: Vec<u32>) {
         if truth != self.truth() {
             let from = self.begin.elapsed().as_secs();
             eprintln!("truth at {from} s: {}", truth.name);
@@ -121,7 +121,7 @@ impl Observer {
     }
 
     /// States that a producer now adds `rate` bytes per second to the `history` bytes of `topic`.
-    pub(in crate::drills) fn declare_producer(&mut self, topic: &'static str, rate: u64, history: u64) {
+    pub(crate) fn declare_producer(&mut self, topic: &'static str, rate: u64, history: u64) {
         let from = self.begin.elapsed().as_secs();
         // A producer that resumes after a pause is already known.
         if self.space.producers.iter().all(|producer| producer.topic != topic) {
@@ -130,7 +130,7 @@ impl Observer {
     }
 
     /// States that the drill makes no more bursts, and that the topics among `limited` now have a limit.
-    pub(in crate::drills) fn declare_bounds(&mut self, limited: &[String]) {
+    pub(crate) fn declare_bounds(&mut self, limited: &[String]) {
         let now = self.begin.elapsed().as_secs();
         self.space.bounded_from.get_or_insert(now);
         for producer in
@@ -141,18 +141,18 @@ impl Observer {
     }
 
     /// Lets the current period last `seconds`, and at least long enough to be judged.
-    pub(in crate::drills) fn hold(&self, seconds: u64) {
+    pub(crate) fn hold(&self, seconds: u64) {
         let Period { from, truth, .. } = self.periods.last().unwrap();
         let end = from + seconds.max(truth.timeout + GRACE + JUDGED);
         thread::sleep(Duration::from_secs(end).saturating_sub(self.begin.elapsed()));
     }
 
-    pub(in crate::drills) fn timeline(&self) -> &Path {
+    pub(crate) fn timeline(&self) -> &Path {
         &self.timeline
     }
 
     /// Closes the dashboards, judges each moment and writes the timeline.
-    pub(in crate::drills) fn finish(&mut self) -> Tally {
+    pub(crate) fn finish(&mut self) -> Tally {
         let watches = [("early", self.early.take()), ("late", self.late.take())];
         let recordings: Vec<_> = watches.into_iter().filter_map(|(name, watch)| Some((name, watch?.close()))).collect();
         for (at, volumes) in self.usage.take().unwrap().stop() {

@@ -1,11 +1,10 @@
 //! The Segments pane explains an unexpected verdict, and offers its steps.
 
-use crate::cluster::{CleanupPolicy, LogConfig};
+use super::host::{facts, log, on_pane, with_facts};
 use crate::dashboard::effect::Effect;
+use crate::metadata::{CleanupPolicy, LogConfig};
 use crate::plan::{AdminRequest, RecordsTo};
 use crate::terms::{Offset, TopicPartition};
-
-use super::host::{facts, log, on_pane, with_facts};
 
 #[test]
 fn f_plans_the_deletion_that_unblocks_retention() {

@@ -5,16 +5,16 @@ use crossterm::event::KeyCode;
 use super::super::screens::keep;
 use super::super::session::Session;
 use super::host::{MIB, facts, line_with, log, on_pane, set_presence, with_facts};
-use crate::cluster::{CleanupPolicy, ConfigSource, LogConfig};
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
-use crate::dashboard::query::{Answer, Question};
+use crate::dashboard::query::{Query, QueryAnswer};
 use crate::dashboard::state::world::FinishedJob;
 use crate::engine::JobOutcome;
+use crate::metadata::{CleanupPolicy, ConfigSource, LogConfig};
 use crate::plan::retention::compacted_size::KeyBytes;
 use crate::plan::retention::kept_share::KeptShare;
 use crate::plan::retention::{OpenTransaction, RetainedLog};
-use crate::present::facts::Presence;
+use crate::present::facts::BrokerRunState;
 use crate::terms::{Offset, ProducerId};
 
 const UNREAD: &str = "Press K to count the live, overwritten and deleted records.";
@@ -44,13 +44,13 @@ fn with_new_keys(log: &mut RetainedLog) {
 fn press_k(session: &mut Session) -> (u64, bool) {
     session.type_keys("K");
     match &session.take_acts()[..] {
-        [Effect::Ask(Question::Keys { id, log, is_stopped })] if log.1 == "users-0" => (*id, *is_stopped),
+        [Effect::Ask(Query::Keys { id, log, is_stopped })] if log.1 == "users-0" => (*id, *is_stopped),
         other => panic!("{other:?}"),
     }
 }
 
 fn answer(session: &mut Session, id: u64, result: Result<KeyBytes, String>) {
-    session.event(Event::Answered(Answer::Keys(id, result)));
+    session.event(Event::Answered(QueryAnswer::Keys(id, result)));
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn k_reads_the_keys_with_progress_and_the_count_replaces_the_estimate() {
     let mut session = open(with_new_keys);
     let (id, is_stopped) = press_k(&mut session);
     assert!(is_stopped);
-    session.event(Event::Answered(Answer::KeysProgress { id, percent: 42 }));
+    session.event(Event::Answered(QueryAnswer::KeysProgress { id, percent: 42 }));
     session.assert_readable("Reading: 42%. Press Esc to cancel.");
     session.type_keys("Kj1");
     assert_eq!(session.take_acts(), []);
@@ -108,7 +108,7 @@ fn esc_cancels_the_read_and_its_late_answer_is_dropped() {
     let mut session = open(|_| ());
     let (first, _) = press_k(&mut session);
     session.press(KeyCode::Esc);
-    assert_eq!(session.take_acts(), [Effect::Ask(Question::StopKeys)]);
+    assert_eq!(session.take_acts(), [Effect::Ask(Query::StopKeys)]);
     session.assert_readable(UNREAD);
     let (second, _) = press_k(&mut session);
     answer(&mut session, first, Ok(COUNTED));
@@ -121,9 +121,9 @@ fn esc_cancels_the_read_and_its_late_answer_is_dropped() {
 fn a_read_at_full_speed_ends_when_the_broker_starts() {
     let mut session = open(|_| ());
     press_k(&mut session);
-    set_presence(&mut session, Presence::Running { pid: Some(7) });
+    set_presence(&mut session, BrokerRunState::Running { pid: Some(7) });
     session.later(100);
-    assert!(session.take_acts().contains(&Effect::Ask(Question::StopKeys)));
+    assert!(session.take_acts().contains(&Effect::Ask(Query::StopKeys)));
     assert!(!press_k(&mut session).1);
     session.later(100);
     session.assert_readable("Reading at a limited rate: 0%.");

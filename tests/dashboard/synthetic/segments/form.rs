@@ -2,36 +2,36 @@
 
 use std::sync::Arc;
 
-use crate::cluster::LogConfig;
-use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::Effect;
-use crate::dashboard::event::Event;
-use crate::dashboard::state::plan_request::{PlanRequest, Scope};
-use crate::plan::cleanup::BackupPlace;
-use crate::plan::retention::WhatIf;
-use crate::plan::{AdminRequest, ChangeRequest};
-use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, Shorten};
-use crate::present::facts::Presence;
 use crossterm::event::KeyCode;
 
 use super::super::fixtures::listed;
 use super::super::screens::keep;
 use super::super::session::Session;
 use super::host::{assert_shows, facts, line_with, log, map_of, on_pane, set_presence, with_facts};
+use crate::dashboard::action::PaneId;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
+use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
+use crate::metadata::LogConfig;
+use crate::plan::cleanup::BackupVolume;
+use crate::plan::retention::WhatIf;
+use crate::plan::{AdminRequest, ChangeRequest};
+use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup, Shorten};
+use crate::present::facts::BrokerRunState;
 
 /// Returns the cleanups that were asked for since the last call.
 fn cleanups(session: &mut Session) -> Vec<CleanupRequest> {
     let cleanup = |effect| match effect {
-        Effect::Plan(PlanRequest { scope: Scope::Cleanup(request), .. }) => Some(request),
+        Effect::Plan(PlanRequest { scope: PlanScope::Cleanup(request), .. }) => Some(request),
         _ => None,
     };
     session.take().into_iter().filter_map(cleanup).collect()
 }
 
 /// Returns the cleanup of `names` under a retention of one day.
-fn one_day(names: &[&str], copies: Copies) -> CleanupRequest {
+fn one_day(names: &[&str], copies: BackupChoice) -> CleanupRequest {
     CleanupRequest {
-        ask: CleanupAsk::Shorten(Shorten {
+        ask: RequestedCleanup::Shorten(Shorten {
             names: names.iter().map(|name| (*name).to_owned()).collect(),
             limits: WhatIf { retention_ms: Some(86_400_000), retention_bytes: None },
             copies,
@@ -58,7 +58,7 @@ fn the_form_never_opens_on_all_topics() {
         let mut session = with_facts(facts);
         session.type_keys(keys);
         session.type_keys("1d\n");
-        assert_eq!(cleanups(&mut session), [one_day(&["clicks"], Copies::Kept)], "{keys:?}");
+        assert_eq!(cleanups(&mut session), [one_day(&["clicks"], BackupChoice::Kept)], "{keys:?}");
     }
 }
 
@@ -68,7 +68,7 @@ fn the_form_opens_on_the_partition_of_the_record_viewer() {
     session.type_keys("2:orders-2\nV");
     assert!(!session.screen(120, 32).contains("┌ 2 Recovery"));
     session.type_keys("W1d\n");
-    assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], Copies::Kept)]);
+    assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], BackupChoice::Kept)]);
 }
 
 #[test]
@@ -159,7 +159,7 @@ fn a_limit_for_one_partition_leaves_the_rest_of_its_topic_alone() {
     assert_shows(&mut session, "720 MiB in 9 segments");
     session.press(KeyCode::Left);
     session.type_keys("\n");
-    assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], Copies::Kept)]);
+    assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], BackupChoice::Kept)]);
 }
 
 #[test]
@@ -172,7 +172,7 @@ fn a_scope_can_be_typed() {
     assert_eq!(cleanups(&mut session), []);
     session.press(KeyCode::Backspace);
     session.type_keys("dit\n");
-    assert_eq!(cleanups(&mut session), [one_day(&["audit"], Copies::Kept)]);
+    assert_eq!(cleanups(&mut session), [one_day(&["audit"], BackupChoice::Kept)]);
 }
 
 #[test]
@@ -182,10 +182,10 @@ fn with_a_stopped_broker_enter_plans_a_cleanup_and_the_headline_returns() {
     widen(&mut session);
     session.assert_readable("Stopped broker: deletes once, changes no setting");
     session.type_keys("\n");
-    assert_eq!(cleanups(&mut session), [one_day(&[], Copies::Kept)]);
+    assert_eq!(cleanups(&mut session), [one_day(&[], BackupChoice::Kept)]);
     assert_shows(&mut session, "retention will delete 300 MiB");
     session.type_keys(":shorten no-copies\n");
-    assert_eq!(cleanups(&mut session), [one_day(&[], Copies::None)]);
+    assert_eq!(cleanups(&mut session), [one_day(&[], BackupChoice::None)]);
     session.type_keys("y");
     let screen = session.screen(200, 50);
     let command = "cleanup --past-retention --what-if retention.ms=86400000";
@@ -195,7 +195,7 @@ fn with_a_stopped_broker_enter_plans_a_cleanup_and_the_headline_returns() {
     let menu = session.screen(200, 50);
     assert!(menu.contains("retention.ms=86400000"), "{menu}");
     session.type_keys("X");
-    assert_eq!(cleanups(&mut session), [one_day(&[], Copies::Kept)]);
+    assert_eq!(cleanups(&mut session), [one_day(&[], BackupChoice::Kept)]);
     session.type_keys("1");
     assert_shows(&mut session, "retention will delete 300 MiB");
 }
@@ -211,11 +211,15 @@ fn the_form_says_that_a_cleanup_skips_active_segments() {
 #[test]
 fn a_backup_is_proposed_only_if_the_plan_can_have_one() {
     // One day deletes 700 MiB of the partition.
-    for (mib, copies) in [(0, Copies::None), (600, Copies::None), (800, Copies::Kept)] {
+    for (mib, copies) in [(0, BackupChoice::None), (600, BackupChoice::None), (800, BackupChoice::Kept)] {
         let mut session = on_pane();
-        session.event(Event::BackupPlace(BackupPlace { free: mib << 20, log_dirs: Vec::new() }));
+        session.event(Event::BackupPlace(BackupVolume { free: mib << 20, log_dirs: Vec::new() }));
         session.type_keys("W1d");
-        session.assert_readable(if copies == Copies::None { "cannot be undone" } else { "Copying takes about 8 s." });
+        session.assert_readable(if copies == BackupChoice::None {
+            "cannot be undone"
+        } else {
+            "Copying takes about 8 s."
+        });
         session.type_keys("\n");
         assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], copies)]);
     }
@@ -245,13 +249,13 @@ fn a_failed_plan_returns_to_the_form_with_the_reason() {
     session.event(Event::PlanFailed(cause.to_owned()));
     session.assert_readable(cause);
     session.type_keys(" \n");
-    assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], Copies::None)]);
+    assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], BackupChoice::None)]);
 }
 
 #[test]
 fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
     let mut session = on_pane();
-    set_presence(&mut session, Presence::Running { pid: Some(7) });
+    set_presence(&mut session, BrokerRunState::Running { pid: Some(7) });
     session.type_keys("W1d");
     session.take();
     session.press(KeyCode::Up);
@@ -279,7 +283,7 @@ fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
 #[test]
 fn a_comma_adds_a_topic_to_the_plan() {
     let mut session = on_pane();
-    set_presence(&mut session, Presence::Running { pid: Some(7) });
+    set_presence(&mut session, BrokerRunState::Running { pid: Some(7) });
     session.type_keys("W1d");
     session.take();
     session.press(KeyCode::Up);
@@ -298,7 +302,7 @@ fn a_comma_adds_a_topic_to_the_plan() {
 fn on_a_running_broker_only_the_plan_bounds_the_lost_records() {
     for (keys, amount) in [("W1d", "whole segments on this broker"), ("W9999d", "nothing on this broker")] {
         let mut session = on_pane();
-        set_presence(&mut session, Presence::Running { pid: Some(7) });
+        set_presence(&mut session, BrokerRunState::Running { pid: Some(7) });
         session.type_keys(keys);
         session.assert_readable(amount);
         session.assert_readable("The plan counts all data past the limit.");
@@ -309,7 +313,7 @@ fn on_a_running_broker_only_the_plan_bounds_the_lost_records() {
 fn no_plan_is_made_on_a_guess() {
     let mut session = on_pane();
     let why = "the lock file cannot be read".to_owned();
-    set_presence(&mut session, Presence::Unknown { why });
+    set_presence(&mut session, BrokerRunState::Unknown { why });
     session.type_keys("W1d\n");
     session.assert_readable("it is unknown whether the broker is running: the lock file cannot be read");
     assert_eq!(cleanups(&mut session), []);
@@ -343,7 +347,7 @@ fn up_and_down_never_change_the_scope_and_left_never_widens_it() {
             session.press(key);
         }
         session.type_keys("\n");
-        assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], Copies::Kept)], "{keys:?}");
+        assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], BackupChoice::Kept)], "{keys:?}");
     }
 }
 
@@ -366,14 +370,14 @@ fn the_right_arrow_completes_a_part_of_a_name_and_does_not_widen_it() {
     session.press(KeyCode::Right);
     session.press(KeyCode::Right);
     session.type_keys("\n");
-    assert_eq!(cleanups(&mut session), [one_day(&["audit"], Copies::Kept)]);
+    assert_eq!(cleanups(&mut session), [one_day(&["audit"], BackupChoice::Kept)]);
 }
 
 #[test]
 fn a_recording_previews_a_limit_and_waits_for_no_broker() {
     let mut session = on_pane();
-    set_presence(&mut session, Presence::Running { pid: Some(7) });
-    session.state.setup.subject = crate::dashboard::state::Subject::Recording;
+    set_presence(&mut session, BrokerRunState::Running { pid: Some(7) });
+    session.state.setup.subject = crate::dashboard::state::ScreenSource::Recording;
     session.type_keys("W1d");
     session.take();
     session.type_keys("\n");

@@ -3,18 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::cluster::{CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, LogConfig, SettingsTable};
-use crate::dashboard::event::Event;
-use crate::dashboard::panes::segments::state::facts::RetentionFacts;
-use crate::plan::retention::{
-    BrokerRules, CheckpointTimes, FactSources, HighWatermark, HostRetention, LogFacts, LogRole, Placement, RetainedLog,
-    RetentionLimits, SegmentFacts, TimeSource,
-};
-use crate::present::facts::Presence;
-use crate::terms::{Offset, Timestamp, TopicPartition};
-
 use super::super::fixtures::{NOW, broker, dirs, listed};
 use super::super::session::Session;
+use crate::dashboard::event::Event;
+use crate::dashboard::panes::segments::state::facts::RetentionFacts;
+use crate::metadata::{CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, LogConfig, SettingsTable};
+use crate::plan::retention::{
+    BrokerRules, CheckpointTimes, FactSources, HighWatermark, HostRetention, LogFacts, LogRole, RetainedLog,
+    RetentionLimits, SegmentFacts, TimeSource, TopicPlacement,
+};
+use crate::present::facts::BrokerRunState;
+use crate::terms::{Offset, Timestamp, TopicPartition};
 
 pub(super) const HOUR: i64 = 3_600_000;
 pub(super) const MIB: u64 = 1 << 20;
@@ -55,7 +54,7 @@ pub(crate) fn log(name: &str, dir: usize, segments: &[(u64, i64)], config: &LogC
         },
         config: Arc::new(*config),
         leads: Some(dir == 1),
-        placement: Some(Placement { partitions: 12, replicas: 3 }),
+        placement: Some(TopicPlacement { partitions: 12, replicas: 3 }),
         gave_up: None,
     }
 }
@@ -137,7 +136,7 @@ pub(super) fn on_pane() -> Session {
     session
 }
 
-pub(super) fn set_presence(session: &mut Session, presence: Presence) {
+pub(super) fn set_presence(session: &mut Session, presence: BrokerRunState) {
     let mut broker = broker();
     broker.presence = presence;
     session.event(Event::Opened(Box::new(broker)));

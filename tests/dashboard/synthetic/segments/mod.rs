@@ -9,31 +9,32 @@ mod rows;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::cluster::LogConfig;
-use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::Effect;
-use crate::dashboard::event::Event;
-use crate::dashboard::panes::segments::state::facts::{HostRow, RetentionFacts};
-use crate::dashboard::panes::segments::state::marks::{OpenPlan, SegmentMarks};
-use crate::dashboard::panes::segments::text::explain_row;
-use crate::dashboard::screen::root::Charset;
-use crate::dashboard::state::world::FinishedJob;
-use crate::dashboard::state::{Setup, Subject};
-use crate::engine::JobOutcome;
-use crate::plan::StopState;
-use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
-use crate::plan::retention::{
-    BrokerRules, CleanerGaveUp, FactSources, HighWatermark, Placement, RetentionLimits, StaleSegment, StaleSegmentKind,
-};
-use crate::present::facts::Presence;
-use crate::terms::{Offset, Timestamp};
 use crossterm::event::KeyCode;
+use host::{MIB, assert_shows, facts, line_with, log, map_of, on_pane, set_presence, with_facts};
 
 use super::fixtures::{NOW, broker, listed, listing};
 use super::screens::keep;
 use super::session::{SIZES, Session, look, setup};
 use super::sizes;
-use host::{MIB, assert_shows, facts, line_with, log, map_of, on_pane, set_presence, with_facts};
+use crate::dashboard::action::PaneId;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
+use crate::dashboard::panes::segments::state::facts::{HostRow, RetentionFacts};
+use crate::dashboard::panes::segments::state::map::{OpenPlan, SegmentMarks};
+use crate::dashboard::panes::segments::text::explain_row;
+use crate::dashboard::screen::root::Charset;
+use crate::dashboard::state::world::FinishedJob;
+use crate::dashboard::state::{ScreenSource, Setup};
+use crate::engine::JobOutcome;
+use crate::metadata::LogConfig;
+use crate::plan::StopState;
+use crate::plan::loss::{LossAccount, LossCause, LossEntry, RecordState};
+use crate::plan::retention::{
+    BrokerRules, CleanerGaveUp, FactSources, HighWatermark, RetentionLimits, StaleSegment, StaleSegmentKind,
+    TopicPlacement,
+};
+use crate::present::facts::BrokerRunState;
+use crate::terms::{Offset, Timestamp};
 
 /// Returns how many reads were asked for since the last call.
 fn reads(session: &mut Session) -> usize {
@@ -90,7 +91,7 @@ fn the_facts_are_read_again_after_a_job_even_if_it_ends_during_a_read() {
 #[test]
 fn an_idle_dashboard_reads_at_most_once_a_minute_and_less_often_if_that_is_slow() {
     let mut session = with_facts(facts());
-    set_presence(&mut session, Presence::Running { pid: Some(7) });
+    set_presence(&mut session, BrokerRunState::Running { pid: Some(7) });
     session.later(59_000);
     assert_eq!(reads(&mut session), 0);
     session.later(1_000);
@@ -117,7 +118,7 @@ fn a_read_that_no_broker_answered_is_repeated_once_when_the_broker_answers() {
     let mut unanswered = facts();
     unanswered.sources.silence = Some("Connection refused".to_owned());
     let mut session = listed();
-    set_presence(&mut session, Presence::Running { pid: Some(7) });
+    set_presence(&mut session, BrokerRunState::Running { pid: Some(7) });
     answer(&mut session, unanswered.clone());
     // The slow read would otherwise be followed by a pause of several minutes.
     session.later(2_000);
@@ -138,9 +139,9 @@ fn the_role_of_a_replica_follows_the_cluster() {
     let mut leaderless = facts();
     leaderless.host.logs.truncate(1);
     leaderless.host.logs[0].leads = Some(false);
-    leaderless.host.logs[0].placement = Some(Placement { partitions: 12, replicas: 1 });
+    leaderless.host.logs[0].placement = Some(TopicPlacement { partitions: 12, replicas: 1 });
     let mut session = with_facts(leaderless);
-    set_presence(&mut session, Presence::Running { pid: Some(7) });
+    set_presence(&mut session, BrokerRunState::Running { pid: Some(7) });
     let explanation = |session: &mut Session| {
         session.state.refresh();
         let state = &session.state;
@@ -170,7 +171,7 @@ fn a_refresh_logs_only_new_findings_and_a_failed_one_marks_the_map_as_outdated()
 
 #[test]
 fn a_recording_says_why_it_has_no_map() {
-    let setup = Setup { subject: Subject::Recording, ..setup() };
+    let setup = Setup { subject: ScreenSource::Recording, ..setup() };
     let mut session = Session::with(setup, look(Charset::Unicode, true));
     session.event(Event::Opened(Box::new(broker())));
     list(&mut session);
@@ -227,7 +228,7 @@ fn the_size_of_a_partition_includes_its_torn_tail_and_says_so() {
     orders.recovered_from = Some(Offset(7_000));
     let mut dirs = listing(StopState::Unclean);
     let dir = dirs.iter_mut().find(|dir| dir.path == orders.log_dir);
-    dir.unwrap().partitions = vec![crate::present::facts::PartitionFacts {
+    dir.unwrap().partitions = vec![crate::present::facts::PartitionOverview {
         dir_name: "orders-2".to_owned(),
         segments: 8,
         bytes: 765 * MIB,
@@ -464,7 +465,7 @@ fn the_map_fills_any_width_and_ends_with_the_active_segment() {
     use crate::dashboard::panes::segments::state::facts::MapScale;
     use crate::dashboard::panes::segments::state::map::{Block, SegmentMap};
     use crate::plan::retention::RetentionVerdict::{Delete, Keep};
-    use crate::present::retention::fate::Fate;
+    use crate::present::retention::fate::SegmentFate;
     for count in [2, 3, 40, 1_000] {
         let mut segments = vec![(5, 200); count];
         segments[count - 1] = (0, 0);
@@ -473,7 +474,8 @@ fn the_map_fills_any_width_and_ends_with_the_active_segment() {
         let mut session = with_facts(facts.clone());
         session.state.refresh();
         let judged = &session.state.view.segments.judged().logs[0];
-        let verdict = |block: &Block| (block.fate != Fate::Soon).then(|| judged.segments[block.segments.start].verdict);
+        let verdict =
+            |block: &Block| (block.fate != SegmentFate::Soon).then(|| judged.segments[block.segments.start].verdict);
         for scale in [MapScale::Bytes, MapScale::Time] {
             for width in 2..100 {
                 let blocks = SegmentMap::new(&facts.host.logs[0].facts, judged, scale, facts.host.now, width).blocks;
@@ -538,7 +540,7 @@ fn the_help_and_the_menu_show_one_key_for_retention() {
 #[test]
 fn a_new_retention_marks_only_the_segments_that_expire_whole() {
     let log = &facts().host.logs[0].facts;
-    let entry = LossEntry::new("orders-2", (Some(Offset(0)), Some(Offset(2500))), Cause::Plan, RecordState::Valid);
+    let entry = LossEntry::new("orders-2", (Some(Offset(0)), Some(Offset(2500))), LossCause::Plan, RecordState::Valid);
     for (changes_retention, count) in [(true, 2), (false, 3)] {
         let loss = LossAccount { entries: vec![entry.clone()], ..LossAccount::default() };
         let plan = OpenPlan { loss, changes_retention, ..OpenPlan::default() };

@@ -1,13 +1,12 @@
 //! The levels of the Segments pane, the actions on their rows, and long names.
 
-use crate::cluster::LogConfig;
-use crate::dashboard::event::Event;
-use crate::plan::StopState;
-use crate::present::facts::PartitionFacts;
-
 use super::super::fixtures::listing;
 use super::super::session::Session;
 use super::host::{assert_shows, facts, line_with, log, with_facts};
+use crate::dashboard::event::Event;
+use crate::metadata::LogConfig;
+use crate::plan::StopState;
+use crate::present::facts::PartitionOverview;
 
 /// Returns the Segments pane of a stopped broker with these partitions.
 fn with_partitions(names: &[impl AsRef<str>]) -> Session {
@@ -20,7 +19,7 @@ fn with_partitions(names: &[impl AsRef<str>]) -> Session {
     for name in names.iter().map(AsRef::as_ref) {
         let segments = [(4, 200), (4, 100), (4, 1)];
         facts.host.logs.push(log(name, 0, &segments, &LogConfig::default()));
-        dirs[0].partitions.push(PartitionFacts { dir_name: name.to_owned(), ..Default::default() });
+        dirs[0].partitions.push(PartitionOverview { dir_name: name.to_owned(), ..Default::default() });
     }
     let mut session = with_facts(facts);
     session.event(Event::Listed(dirs));

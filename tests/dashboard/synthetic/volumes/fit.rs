@@ -12,7 +12,7 @@ use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::free_space::state::FreeFacts;
 use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
-use crate::plan::volumes::{Cause, Pressure, ReplicaLoad, SegmentTimes, SizeLimits, TopicChoices, VolumeLoad};
+use crate::plan::volumes::{Pressure, ReplicaLoad, SegmentTimes, SizeLimits, TopicChoices, UsageCause, VolumeLoad};
 use crate::terms::Timestamp;
 
 /// Returns a volume of 1,800 GiB on which three topics have written 12 GiB an hour for 140 hours.
@@ -25,7 +25,7 @@ fn growing(days: u64) -> (Session, Pressure) {
             .collect(),
         begun: Some(hour(0)),
         limits: Some(SizeLimits { ms: Some(days * 86_400_000), deletes: true, ..SizeLimits::NONE }),
-        ..ReplicaLoad::new(format!("{topic}-0").into(), Cause::Topic(topic.to_owned()))
+        ..ReplicaLoad::new(format!("{topic}-0").into(), UsageCause::Topic(topic.to_owned()))
     };
     let facts = volume(0, 120 << 10, orders(1_680 << 10));
     let replicas = Some([("clicks", 6), ("orders", 4), ("audit", 2)].map(replica).into());

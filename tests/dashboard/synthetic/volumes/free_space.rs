@@ -7,18 +7,18 @@ use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::state::plan_request::Scope;
+use crate::dashboard::state::plan_request::PlanScope;
 use crate::dashboard::state::work::WorkKind;
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageKind};
 use crate::plan::cleanup::{
-    Alternative, AlternativeAction, CleanupGoal, Deletion, DeletionCost, FreeableLog, FreeableSegment, GroupCommits,
-    StaleFiles, StaleProof, plan_cleanup,
+    Alternative, AlternativeAction, CleanupGoal, DeletionCost, DeletionTotals, FreeableLog, FreeableSegment,
+    GroupCommits, StaleFiles, StaleProof, plan_cleanup,
 };
 use crate::plan::retention::WhatIf;
 use crate::plan::volumes::FileUsage;
 use crate::plan::{Class, PlanKind, Verdict};
 use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer, KeptLeftover, free_lines};
-use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
+use crate::present::cleanup::request::{BackupChoice, CleanupRequest, FreeChoice, FreeWhat, RequestedCleanup};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 use crossterm::event::KeyCode;
 
@@ -150,7 +150,7 @@ fn requested(session: &mut Session) -> CleanupRequest {
         _ => None,
     });
     match (plans.next(), plans.next()) {
-        (Some(Scope::Cleanup(request)), None) => request,
+        (Some(PlanScope::Cleanup(request)), None) => request,
         _ => panic!("{effects:?}"),
     }
 }
@@ -165,7 +165,7 @@ fn the_proposed_amount_loses_no_record() {
     let mut session = form();
     assert_shows(&mut session, (80, 24), &["Amount    71.0 GiB", "Frees 71.0 GiB. No record is deleted."]);
     session.press(KeyCode::Enter);
-    assert_eq!(requested(&mut session).ask, CleanupAsk::Free(71 * GIB));
+    assert_eq!(requested(&mut session).ask, RequestedCleanup::Free(71 * GIB));
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn typing_replaces_the_proposal_and_shows_the_effect_without_reading_again() {
         assert_eq!(screen.contains(" or more"), typed != "73 GiB", "{screen}");
         assert_eq!(session.take_acts(), []);
         session.press(KeyCode::Enter);
-        assert_eq!(requested(&mut session).ask, CleanupAsk::Free(bytes));
+        assert_eq!(requested(&mut session).ask, RequestedCleanup::Free(bytes));
     }
 }
 
@@ -237,7 +237,7 @@ fn the_form_works_before_the_volumes_are_known_and_during_a_scan() {
     assert_eq!(session.take_acts(), [offer_free(0, 512_000)]);
     session.event(Event::CleanupCandidates(Arc::new(candidates())));
     session.event(Event::FreeOffer(Ok(Arc::new(offer(512_000)))));
-    assert_eq!(requested(&mut session).ask, CleanupAsk::Free(512_000));
+    assert_eq!(requested(&mut session).ask, RequestedCleanup::Free(512_000));
 }
 
 #[test]
@@ -342,15 +342,19 @@ fn lines_are_ranked_and_can_be_marked_by_hand() {
     assert_shows(&mut session, (120, 32), &["still unread by billing (at 1200)"]);
     session.type_keys("k\n");
     // Without a change it is the plan of `cleanup --free`.
-    let want = CleanupRequest { ask: CleanupAsk::Free(76 * GIB), on: Some(dirs()[0].clone()), copies: Copies::Kept };
+    let want = CleanupRequest {
+        ask: RequestedCleanup::Free(76 * GIB),
+        on: Some(dirs()[0].clone()),
+        copies: BackupChoice::Kept,
+    };
     assert_eq!(requested(&mut session), want);
     // Keep the valid records, and make no backup.
     session.type_keys("jj n");
     assert_shows(&mut session, (120, 32), &["cannot be undone"]);
     session.press(KeyCode::Enter);
     let request = requested(&mut session);
-    assert_eq!(request.copies, Copies::None);
-    let CleanupAsk::Marked(choices) = request.ask else { panic!("{:?}", request.ask) };
+    assert_eq!(request.copies, BackupChoice::None);
+    let RequestedCleanup::Marked(choices) = request.ask else { panic!("{:?}", request.ask) };
     let what: Vec<FreeWhat> = choices.iter().map(|choice| choice.what).collect();
     let leftover = FreeWhat::Leftover(UsageKind::DeleteDirs);
     assert_eq!(what, [leftover, FreeWhat::Segments(3)]);
@@ -368,7 +372,7 @@ fn a_backup_of_segments_on_the_same_volume_is_refused() {
     assert_eq!(session.take_acts(), []);
     session.assert_readable("A copy needs space on another volume.");
     session.type_keys(" \n");
-    assert_eq!(requested(&mut session).copies, Copies::None);
+    assert_eq!(requested(&mut session).copies, BackupChoice::None);
 }
 
 #[test]
@@ -417,7 +421,7 @@ fn marked_segments_are_selected_only_from_the_oldest_on() {
     session.assert_readable("Not selected: 00000000000000003000.");
     session.press(KeyCode::Enter);
     let want = FreeChoice { log_dir: dirs()[0].clone(), dir_name: "audit-0".to_owned(), what: FreeWhat::Segments(2) };
-    assert_eq!(requested(&mut session).ask, CleanupAsk::Marked(vec![want]));
+    assert_eq!(requested(&mut session).ask, RequestedCleanup::Marked(vec![want]));
 }
 
 #[test]
@@ -452,10 +456,10 @@ fn the_menu_of_the_pane_offers_cleanups() {
     session.type_keys("xs");
     let effects = session.take_acts();
     let [Effect::Plan(request)] = effects.as_slice() else { panic!("{effects:?}") };
-    let want = Scope::Cleanup(CleanupRequest {
-        ask: CleanupAsk::Leftovers,
+    let want = PlanScope::Cleanup(CleanupRequest {
+        ask: RequestedCleanup::Leftovers,
         on: Some(dirs()[0].clone()),
-        copies: Copies::Kept,
+        copies: BackupChoice::Kept,
     });
     assert_eq!(request.scope, want);
     session.type_keys(":cleanup past-retention orders\n");
@@ -471,7 +475,7 @@ fn a_plan_without_a_backup_says_that_the_loss_is_final() {
     let dirs = plan.log_dirs.iter_mut();
     let log = dirs.flat_map(|dir| &mut dir.partitions).next().unwrap();
     log.steps.clear();
-    log.verdict = Verdict::Delete(Deletion {
+    log.verdict = Verdict::Delete(DeletionTotals {
         cost: DeletionCost::Records,
         freed: 2 * MIB,
         lost_bytes: MIB,

@@ -14,10 +14,10 @@ use crate::dashboard::forms::overlay::Overlay;
 use crate::log::{FindingCode, Usage, UsageByKind, UsageKind};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::volumes::{
-    Cause, DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, Past, ReplicaLoad, SegmentTimes,
-    SizeLimits, SpaceFacts, UsedSample, VolumeFacts, VolumeLoad, VolumeReport, Written,
+    DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, Past, ReplicaLoad, SegmentTimes,
+    SizeLimits, SpaceFacts, UsageCause, UsedSample, VolumeFacts, VolumeLoad, VolumeReport, Written,
 };
-use crate::present::facts::{BrokerFacts, Presence};
+use crate::present::facts::{BrokerFacts, BrokerRunState};
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
 use crossterm::event::KeyCode;
@@ -167,7 +167,10 @@ pub(super) fn fill_in(session: &mut Session, seconds: u64) {
 }
 
 fn start_broker(session: &mut Session) {
-    session.event(Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
+    session.event(Event::Opened(Box::new(BrokerFacts {
+        presence: BrokerRunState::Running { pid: Some(812) },
+        ..broker()
+    })));
 }
 
 /// Measures the first volume with this much free space.
@@ -367,7 +370,7 @@ fn a_volume_at_its_retention_limit_is_steady_and_has_a_day_of_writes() {
         segments: (0..168).map(segment).collect(),
         begun: Some(hour(0)),
         limits: Some(SizeLimits { ms: Some(7 * 86_400_000), deletes: true, ..SizeLimits::NONE }),
-        ..ReplicaLoad::new(facts.dir.join("orders-0"), Cause::Topic("orders".to_owned()))
+        ..ReplicaLoad::new(facts.dir.join("orders-0"), UsageCause::Topic("orders".to_owned()))
     };
     let load = VolumeLoad::new(vec![facts.dir.clone()], facts.space.unwrap(), NOW);
     let mut session = with_volumes(vec![facts]);

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::Write as _;
 use std::process::Stdio;
 
-use krescue::testing::observe::server_log::{BootEnd, Boots, LogReader};
+use krescue::testing::observe::server_log::{LoggedStartups, ServerLogReader, StartupEnd};
 use test_support::golden_archive::unpack;
 use test_support::program::{RunOutput, program, run_output};
 
@@ -241,10 +241,10 @@ fn watch_ends_on_a_hang_although_the_log_stays_open() {
 fn a_signal_that_ends_a_hang_is_not_the_cause() {
     let signal = "[2026-12-26 07:10:00,000] INFO Terminating process due to signal SIGTERM (org.apache.kafka.common.utils.LoggingSignalHandler)\n";
     let text = damaged("4.4.0-broker-only-snapshot-empty") + signal;
-    let mut boots = Boots::default();
-    LogReader::new().feed(text.as_bytes(), |event| boots.take(event));
+    let mut boots = LoggedStartups::default();
+    ServerLogReader::new().feed(text.as_bytes(), |event| boots.take(event));
     let end = &boots.last().unwrap().end;
-    assert!(matches!(end, Some(BootEnd::Died { cause }) if cause.contains("hangs")), "{end:?}");
+    assert!(matches!(end, Some(StartupEnd::Died { cause }) if cause.contains("hangs")), "{end:?}");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::fs;
 
 use krescue::terms::KafkaVersion;
-use krescue::testing::settings::{ConfigCheck, ConfigOrigin};
+use krescue::testing::settings::{ConfigCheck, SettingLocation};
 use serde_json::Value;
 use test_support::host::Host;
 
@@ -80,7 +80,7 @@ fn an_override_replaces_the_value_of_the_file() {
     let overrides = overrides.map(|(key, value)| (key.to_owned(), value.to_owned()));
     let issues = ConfigCheck::new(&file, overrides.into()).issues(KafkaVersion::new(4, 4, 0));
     let found: Vec<_> = issues.iter().map(|issue| (issue.key.as_str(), issue.origin)).collect();
-    assert_eq!(found, [("num.io.threads", ConfigOrigin::Override)]);
+    assert_eq!(found, [("num.io.threads", SettingLocation::Override)]);
 }
 
 #[test]

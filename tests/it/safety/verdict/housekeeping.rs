@@ -8,7 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use krescue::engine::{JobEvent, PlanSpec, Reading, start_plan};
 use krescue::log::{FindingCode, Severity};
 use krescue::terms::{KafkaVersion, Offset, Timestamp};
-use krescue::testing::engine::BrokerActivity;
+use krescue::testing::engine::LogDirUse;
 use test_support::fixture::{BatchSpec, Tree, set_modified};
 use test_support::lock::hold_lock_as_broker;
 use test_support::program::program;
@@ -181,7 +181,7 @@ fn files_that_change_under_a_live_scan_neither_fake_nor_hide_damage() {
     corrupt(&tree, 2500);
     let mut spec = PlanSpec::new(vec![tree.path("d1")], KafkaVersion::NEWEST_KNOWN, Timestamp(1_700_000_400_000));
     (spec.reading, spec.verify, spec.threads) = (Reading::Everything, true, 1.try_into().ok());
-    spec.beside = BrokerActivity::LiveBroker { bytes_per_second: Some(150_000) };
+    spec.beside = LogDirUse::LiveBroker { bytes_per_second: Some(150_000) };
     let scan = start_plan(spec).unwrap();
     assert!(scan.events().iter().any(|event| matches!(event, JobEvent::Segment { .. })));
     for base in [0, 1000] {

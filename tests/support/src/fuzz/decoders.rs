@@ -14,7 +14,7 @@ use krescue::testing::format::metadata_record::{
     MetadataRecord, decode_kraft_version, decode_leader_change, decode_snapshot_header, decode_voters,
 };
 use krescue::testing::format::offset_checkpoint::OffsetCheckpoint;
-use krescue::testing::format::partition_metadata::PartitionMetadata;
+use krescue::testing::format::partition_metadata::PartitionMetadataFile;
 use krescue::testing::format::producer_snapshot::{decode, encode};
 use krescue::testing::format::properties::Properties;
 use krescue::testing::format::quorum_state::QuorumState;
@@ -126,8 +126,8 @@ pub(crate) fn properties(bytes: &[u8]) {
 pub(crate) fn small_files(bytes: &[u8]) {
     let _ = parse_broker_epoch(bytes);
     let _ = QuorumState::parse(bytes);
-    if let Ok(metadata) = PartitionMetadata::parse(bytes) {
-        assert_eq!(PartitionMetadata::parse(&metadata.encode()), Ok(metadata));
+    if let Ok(metadata) = PartitionMetadataFile::parse(bytes) {
+        assert_eq!(PartitionMetadataFile::parse(&metadata.encode()), Ok(metadata));
     }
 }
 

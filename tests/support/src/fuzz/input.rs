@@ -11,7 +11,7 @@ use krescue::testing::format::properties::Properties;
 use krescue::testing::format::quantity::{parse_rate, parse_size};
 use krescue::testing::format::text::{decode, host_output as find_hosts};
 use krescue::testing::mirror::{ConnectFile, NamePattern};
-use krescue::testing::observe::server_log::LogReader;
+use krescue::testing::observe::server_log::ServerLogReader;
 use krescue::testing::observe::{MetricsAgent, seconds_of, version_of_jar_name};
 use krescue::testing::settings::{ConfigCheck, parse_topic_config};
 
@@ -55,7 +55,7 @@ pub(crate) fn text_encoding(bytes: &[u8]) {
 /// Reads a log whole and in pieces, with the same events.
 pub(crate) fn log_layouts(bytes: &[u8]) {
     let read = |size: usize| {
-        let mut reader = LogReader::new();
+        let mut reader = ServerLogReader::new();
         let mut events = Vec::new();
         for piece in bytes.chunks(size) {
             reader.feed(piece, |event| events.push(event));

@@ -7,7 +7,7 @@ use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, Timestamp, TopicPartitio
 use krescue::testing::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use krescue::testing::format::record_batch::{BatchHeader, encode_batch};
 use krescue::testing::log::{ScanStop, SegmentLimits, SegmentScan, SegmentScanner};
-use krescue::testing::plan::{LogConfig, RecoveryInputs, StopState};
+use krescue::testing::plan::{RecoveryConfig, RecoveryInputs, StopState};
 use krescue::testing::terms::{ProducerEpoch, ProducerId};
 
 use crate::batch::plain_header;
@@ -113,7 +113,7 @@ fn inputs(recovery_point: Offset) -> RecoveryInputs {
         recovery_point: Some(recovery_point),
         log_start_offset: None,
         high_watermark: None,
-        config: LogConfig { index_interval_bytes: 100, segment_index_bytes: 4096, ..LogConfig::default() },
+        config: RecoveryConfig { index_interval_bytes: 100, segment_index_bytes: 4096, ..RecoveryConfig::default() },
         on_loss: OnLoss::LikeKafka,
         checkpoint_io_error: false,
         hand_over: krescue::plan::HandOver::Verify,

@@ -2,7 +2,7 @@
 
 use krescue::testing::format::connect_record::{SourcePosition, connect_status, connector_config};
 use krescue::testing::format::group_record::{ClassicGroupValue, GroupRecordKey, OffsetCommitValue};
-use krescue::testing::format::mirror_record::{Heartbeat, MirrorCheckpoint, OffsetSync};
+use krescue::testing::format::mirror_record::{MirrorCheckpoint, MirrorHeartbeat, OffsetSync};
 use krescue::testing::format::transaction_record::transactional_id;
 use krescue::testing::ops::fuzzing::remote_log_record;
 
@@ -34,9 +34,9 @@ pub(crate) fn mirror_records(bytes: &[u8]) {
         let (_, again) = MirrorCheckpoint::decode(&key, Some(&value)).unwrap();
         assert_eq!(again, Some(checkpoint));
     }
-    if let Ok(Some(heartbeat)) = Heartbeat::decode(key, value) {
+    if let Ok(Some(heartbeat)) = MirrorHeartbeat::decode(key, value) {
         let (key, value) = heartbeat.encode();
-        assert_eq!(Heartbeat::decode(&key, Some(&value)), Ok(Some(heartbeat)));
+        assert_eq!(MirrorHeartbeat::decode(&key, Some(&value)), Ok(Some(heartbeat)));
     }
     let _ = SourcePosition::parse(key, value);
     let _ = connector_config(key, value);

@@ -2,9 +2,9 @@
 
 use std::path::{Component, Path};
 
-use krescue::testing::format::archive::{Node, entries};
+use krescue::testing::format::archive::{ArchiveNode, entries};
 use krescue::testing::ops::fuzzing;
-use krescue::testing::plan::Content;
+use krescue::testing::plan::StepContent;
 use krescue::testing::present::recording::{Header, Recorded};
 
 /// The length of the last line of a backup.
@@ -17,7 +17,7 @@ pub(crate) fn metadata_backup(bytes: &[u8]) {
     let header = covered.iter().position(|byte| *byte == b'\n');
     let (header, files) = covered.split_at(header.map_or(0, |end| end + 1));
     let covered = [header, &super::sealed(files)].concat();
-    let checksum = format!("sha256:{}\n", Content::new(covered.clone()).sha256);
+    let checksum = format!("sha256:{}\n", StepContent::new(covered.clone()).sha256);
     for bytes in [bytes, &[&covered, checksum.as_bytes()].concat()] {
         if let Some(read) = fuzzing::metadata_backup(bytes) {
             assert!(!read.1.contains('/'));
@@ -51,7 +51,7 @@ pub(crate) fn archive(bytes: &[u8]) {
     for entry in entries(&bytes).flatten() {
         let mut names = Path::new(&*entry.path).components();
         assert!(names.all(|name| matches!(name, Component::Normal(_) | Component::CurDir)));
-        if let Node::File { length, parts } = entry.node {
+        if let ArchiveNode::File { length, parts } = entry.node {
             assert!(parts.iter().all(|(at, part)| at + part.len() as u64 <= length));
         }
     }

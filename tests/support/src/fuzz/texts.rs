@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
 
 use krescue::testing::cli::grammar;
-use krescue::testing::observe::server_log::{BootEvent, LogLine, cause};
+use krescue::testing::observe::server_log::{LogLine, StartupEvent, cause};
 
 /// Parses one argument per line. The result must be a command or a usage error.
 pub(crate) fn arguments(bytes: &[u8]) {
@@ -19,7 +19,7 @@ pub(crate) fn server_log(bytes: &[u8]) {
     for line in String::from_utf8_lossy(bytes).lines() {
         let _ = cause(line);
         if let Some(line) = LogLine::parse(line) {
-            let _ = BootEvent::parse(&line);
+            let _ = StartupEvent::parse(&line);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::dashboard::state::logs::row::{LogId, LogRow};
+use crate::dashboard::state::logs::row::{LogId, PartitionRow};
 use crate::dashboard::state::world::World;
 use crate::terms::Position;
 
@@ -19,14 +19,14 @@ pub struct BytesView {
     /// The file's length when it was read.
     pub file_len: u64,
     /// The fields decoded from the bytes at `position`.
-    pub fields: Vec<Field>,
+    pub fields: Vec<DecodedField>,
     /// The error if the read failed.
     pub error: Option<String>,
 }
 
 /// One decoded field.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Field {
+pub struct DecodedField {
     /// The name of the field in Kafka's source.
     pub name: &'static str,
     /// The formatted value.
@@ -46,7 +46,7 @@ pub enum DetailItem {
 
 /// A partition that is open in the Recovery pane.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Detail {
+pub struct PartitionDetail {
     /// The id of the open partition.
     pub log: LogId,
     pub cursor: usize,
@@ -56,14 +56,14 @@ pub struct Detail {
     pub asked: Option<(PathBuf, Position)>,
 }
 
-impl Detail {
+impl PartitionDetail {
     /// Returns the view of a partition, with the cursor on its first line.
     pub fn new(log: LogId) -> Self {
         Self { log, cursor: 0, bytes: None, asked: None }
     }
 
     /// Returns the lines of the partition: its findings, then its segments.
-    pub fn items(world: &World, row: &LogRow) -> Vec<DetailItem> {
+    pub fn items(world: &World, row: &PartitionRow) -> Vec<DetailItem> {
         let segments = world.planned(row).map_or(0, |plan| plan.segments.len());
         (0..row.findings.len()).map(DetailItem::Finding).chain((0..segments).map(DetailItem::Segment)).collect()
     }

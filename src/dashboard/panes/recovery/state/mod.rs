@@ -1,20 +1,26 @@
 //! The rows of the Recovery pane: their order, the fold of healthy partitions, the selection and the marks.
+//!
+//! The sums and the most urgent rows of the whole host are computed once for each change.
 
 pub(crate) mod column;
 pub(crate) mod detail;
-pub(crate) mod digest;
 pub(crate) mod progress;
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use self::column::LogColumn;
-use self::digest::{Digest, Entry, with_findings};
-use crate::dashboard::kit::{Direction, Filter, Fold, MIN_FOLDED, cursor};
+use crate::dashboard::kit::{Direction, Filter, MIN_FOLDED, RowFold, cursor};
 use crate::dashboard::state::logs::Logs;
-use crate::dashboard::state::logs::row::{LogId, LogRow};
-use crate::dashboard::state::logs::status::Status;
+use crate::dashboard::state::logs::row::{DirRow, LogId, PartitionRow};
+use crate::dashboard::state::logs::status::RowStatus;
+use crate::log::{Finding, Severity};
 use crate::terms::Order;
+
+/// No summary has room for more rows or names than this.
+const MAX_TOP_ROWS: usize = 200;
+/// This many data loss findings of log dirs come before the partitions in progress.
+const MAX_ABOVE_PROGRESS: usize = 2;
 
 /// The view state of the Recovery pane.
 #[derive(Debug, Clone, PartialEq)]
@@ -26,37 +32,19 @@ pub struct LogTable {
     pub filter: Filter,
     pub marks: BTreeSet<LogId>,
     /// The page of text that replaces the table, if one is open.
-    pub(crate) page: Option<Page>,
+    pub(crate) page: Option<RecoveryPage>,
     /// The first visible line of the open page, or of the text of the open partition.
     pub(crate) scroll: usize,
-    selected: Option<Entry>,
-    anchor: Anchor,
-    fold: Fold,
+    selected: Option<RecoveryRow>,
+    anchor: CursorAnchor,
+    fold: RowFold,
     /// All partitions by name. It is kept between refreshes, because sorting a sorted list takes one pass.
     by_name: Vec<LogId>,
     order: Vec<LogId>,
-    entries: Vec<Entry>,
+    entries: Vec<RecoveryRow>,
     folded: Vec<LogId>,
     digest: Digest,
     pub(crate) is_stale: bool,
-}
-
-/// A page of text.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Page {
-    /// The facts about the broker and its startup.
-    Broker,
-    /// The whole explanation of the selected row.
-    Selected,
-}
-
-/// Where the cursor stays when rows move.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Anchor {
-    /// On the first row, until the operator moves it.
-    Top,
-    /// On the selected row.
-    Row,
 }
 
 impl Default for LogTable {
@@ -69,8 +57,8 @@ impl Default for LogTable {
             page: None,
             scroll: 0,
             selected: None,
-            anchor: Anchor::Top,
-            fold: Fold::Closed,
+            anchor: CursorAnchor::Top,
+            fold: RowFold::Closed,
             by_name: Vec::new(),
             order: Vec::new(),
             entries: Vec::new(),
@@ -95,17 +83,17 @@ impl LogTable {
     /// Returns the selected partition; `None` if the cursor is on another kind of row.
     pub(crate) fn selected(&self) -> Option<LogId> {
         match self.selected? {
-            Entry::Partition(id) => Some(id),
-            Entry::Finding { .. } | Entry::Healthy | Entry::Minor => None,
+            RecoveryRow::Partition(id) => Some(id),
+            RecoveryRow::Finding { .. } | RecoveryRow::Healthy | RecoveryRow::Minor => None,
         }
     }
 
     /// Returns the rows of the table.
-    pub(crate) fn entries(&self) -> &[Entry] {
+    pub(crate) fn entries(&self) -> &[RecoveryRow] {
         &self.entries
     }
 
-    pub(crate) fn selected_entry(&self) -> Option<Entry> {
+    pub(crate) fn selected_entry(&self) -> Option<RecoveryRow> {
         self.selected
     }
 
@@ -120,7 +108,7 @@ impl LogTable {
         &self.folded
     }
 
-    pub(crate) fn fold(&self) -> Fold {
+    pub(crate) fn fold(&self) -> RowFold {
         self.fold
     }
 
@@ -142,8 +130,8 @@ impl LogTable {
         self.order = rows.iter().map(|row| row.id).collect();
         self.marks.retain(|&id| logs.row(id).is_some());
         self.arrange(logs, &rows);
-        if self.anchor == Anchor::Top {
-            let is_metadata = |row: &LogRow| row.status() == Status::MetadataLog;
+        if self.anchor == CursorAnchor::Top {
+            let is_metadata = |row: &PartitionRow| row.status() == RowStatus::MetadataLog;
             let first = self.entries.first().copied();
             self.selected = first.filter(|entry| !entry.row(logs).is_some_and(is_metadata));
         } else if self.entry_cursor().is_none() {
@@ -151,7 +139,7 @@ impl LogTable {
         }
     }
 
-    fn passes(&self, logs: &Logs, row: &LogRow) -> bool {
+    fn passes(&self, logs: &Logs, row: &PartitionRow) -> bool {
         if !self.filter.is_active() {
             return true;
         }
@@ -162,14 +150,14 @@ impl LogTable {
     }
 
     /// Sorts `rows`, which come in the order of their names. The sort is stable, so names break ties.
-    fn sort_rows(&self, logs: &Logs, rows: &mut [&LogRow]) {
+    fn sort_rows(&self, logs: &Logs, rows: &mut [&PartitionRow]) {
         let direction = self.direction;
         match self.sort {
             LogColumn::Partition if direction == Direction::Turned => rows.reverse(),
             LogColumn::Partition => {}
             LogColumn::Dir => direction.sort(rows, |row| logs.dir_of(row).map(|dir| &dir.label)),
             LogColumn::State => {
-                let crash_cost = |row: &LogRow| if logs.sample.is_some() { row.boot_reads } else { None };
+                let crash_cost = |row: &PartitionRow| if logs.sample.is_some() { row.boot_reads } else { None };
                 direction.sort(rows, |row| (row.priority(), row.is_minor(), Reverse(crash_cost(row))));
             }
             LogColumn::Segments => direction.sort(rows, |row| Reverse(row.segments)),
@@ -181,10 +169,10 @@ impl LogTable {
     }
 
     /// Builds the rows of the table. Only the default order without a filter has folds.
-    fn arrange(&mut self, logs: &Logs, rows: &[&LogRow]) {
+    fn arrange(&mut self, logs: &Logs, rows: &[&PartitionRow]) {
         self.folded.clear();
         let is_default = (self.sort, self.direction) == (LogColumn::State, Direction::Natural);
-        let passes = |entry: &Entry| {
+        let passes = |entry: &RecoveryRow| {
             entry.finding(logs).is_none_or(|(dir, finding)| {
                 let texts = [dir.label.as_str(), finding.text.as_str()];
                 self.filter.lets_pass(texts.into_iter())
@@ -194,24 +182,24 @@ impl LogTable {
         entries.retain(passes);
         self.entries = entries;
         if is_default && !self.filter.is_active() {
-            self.fold_into(Entry::Healthy, logs, |row| row.status() == Status::Ok);
-            self.fold_into(Entry::Minor, logs, LogRow::is_unread_minor);
+            self.fold_into(RecoveryRow::Healthy, logs, |row| row.status() == RowStatus::Ok);
+            self.fold_into(RecoveryRow::Minor, logs, PartitionRow::is_unread_minor);
         }
     }
 
     /// Puts the row `fold` before the partitions that it stands for, and hides them while it is closed.
-    fn fold_into(&mut self, fold: Entry, logs: &Logs, belongs: fn(&LogRow) -> bool) {
-        let is_member = |entry: &Entry| entry.row(logs).is_some_and(belongs);
+    fn fold_into(&mut self, fold: RecoveryRow, logs: &Logs, belongs: fn(&PartitionRow) -> bool) {
+        let is_member = |entry: &RecoveryRow| entry.row(logs).is_some_and(belongs);
         let Some(first) = self.entries.iter().position(is_member) else { return };
         if self.entries.iter().filter(|entry| is_member(entry)).count() < MIN_FOLDED {
             return;
         }
-        if self.fold == Fold::Closed {
+        if self.fold == RowFold::Closed {
             // A partition never disappears from under the cursor, and neither does a mark.
-            let pinned = if self.anchor == Anchor::Row { self.selected() } else { None };
+            let pinned = if self.anchor == CursorAnchor::Row { self.selected() } else { None };
             self.entries.retain(|entry| match *entry {
-                Entry::Partition(id) if is_member(entry) && pinned != Some(id) && !self.marks.contains(&id) => {
-                    self.folded.extend((fold == Entry::Healthy).then_some(id));
+                RecoveryRow::Partition(id) if is_member(entry) && pinned != Some(id) && !self.marks.contains(&id) => {
+                    self.folded.extend((fold == RecoveryRow::Healthy).then_some(id));
                     false
                 }
                 _ => true,
@@ -222,8 +210,8 @@ impl LogTable {
 
     /// Puts the cursor on a partition. A folded partition gets its own row.
     pub fn select(&mut self, id: LogId) {
-        self.anchor = Anchor::Row;
-        self.selected = Some(Entry::Partition(id));
+        self.anchor = CursorAnchor::Row;
+        self.selected = Some(RecoveryRow::Partition(id));
         self.page = None;
         self.scroll = 0;
         self.touch();
@@ -231,14 +219,14 @@ impl LogTable {
 
     /// Moves the cursor by `rows`, and stops at both ends.
     pub(crate) fn move_by(&mut self, rows: isize) {
-        self.anchor = Anchor::Row;
+        self.anchor = CursorAnchor::Row;
         self.selected = cursor::moved_row(&self.entries, self.entry_cursor(), rows).copied();
     }
 
     /// Opens a page at its first line.
-    pub(crate) fn open(&mut self, page: Page) {
-        if page == Page::Selected {
-            self.anchor = Anchor::Row;
+    pub(crate) fn open(&mut self, page: RecoveryPage) {
+        if page == RecoveryPage::Selected {
+            self.anchor = CursorAnchor::Row;
         }
         (self.page, self.scroll) = (Some(page), 0);
     }
@@ -260,21 +248,206 @@ impl LogTable {
     }
 }
 
+/// A page of text.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RecoveryPage {
+    /// The facts about the broker and its startup.
+    Broker,
+    /// The whole explanation of the selected row.
+    Selected,
+}
+
+/// Where the cursor stays when rows move.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum CursorAnchor {
+    /// On the first row, until the operator moves it.
+    Top,
+    /// On the selected row.
+    Row,
+}
+
+/// A row of the table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RecoveryRow {
+    Partition(LogId),
+    /// A finding about a log dir or the host.
+    Finding {
+        dir: usize,
+        index: usize,
+    },
+    /// The line that stands for all healthy partitions.
+    Healthy,
+    /// The line that stands for the empty and internal partitions that have no result yet.
+    Minor,
+}
+
+impl RecoveryRow {
+    pub(crate) fn row(self, logs: &Logs) -> Option<&PartitionRow> {
+        match self {
+            Self::Partition(id) => logs.row(id),
+            Self::Finding { .. } | Self::Healthy | Self::Minor => None,
+        }
+    }
+
+    pub(crate) fn finding(self, logs: &Logs) -> Option<(&DirRow, &Finding)> {
+        let Self::Finding { dir, index } = self else {
+            return None;
+        };
+        let dir = logs.dirs.get(dir)?;
+        Some((dir, dir.findings.get(index)?))
+    }
+}
+
+/// The sums of a set of partitions. The metadata log is not one of them.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(crate) struct PartitionTally {
+    pub(crate) by_status: BTreeMap<RowStatus, u64>,
+    pub(crate) partitions: u64,
+    pub(crate) segments: u64,
+    /// The size of the `.log` files.
+    pub(crate) bytes: u64,
+    /// Whether `bytes` lacks a partition that was not listed because Kafka cannot load it.
+    pub(crate) lacks_bytes: bool,
+    /// The bytes that Kafka reads at startup, of the partitions for which that is known.
+    pub(crate) startup_bytes: u64,
+}
+
+impl PartitionTally {
+    fn add(&mut self, row: &PartitionRow, status: RowStatus) {
+        *self.by_status.entry(status).or_default() += 1;
+        self.partitions += 1;
+        self.segments = self.segments.saturating_add(row.segments.unwrap_or(0));
+        self.bytes = self.bytes.saturating_add(row.bytes.unwrap_or(0));
+        self.lacks_bytes |= row.bytes.is_none() && status.is_problem();
+        let reads = row.boot_reads.unwrap_or(0);
+        self.startup_bytes = self.startup_bytes.saturating_add(reads);
+    }
+
+    pub(crate) fn count(&self, status: RowStatus) -> u64 {
+        self.by_status.get(&status).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn problems(&self) -> u64 {
+        let problems = self.by_status.iter().filter(|(status, _)| status.is_problem());
+        problems.map(|(_, count)| count).sum()
+    }
+}
+
+/// The state of all partitions at a glance.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(crate) struct Digest {
+    pub(crate) total: PartitionTally,
+    /// One tally for each log dir.
+    pub(crate) dirs: Vec<PartitionTally>,
+    pub(crate) healthy: PartitionTally,
+    /// The partitions of [`RecoveryRow::Minor`].
+    pub(crate) unread_minor: PartitionTally,
+    pub(crate) undecided: Vec<LogId>,
+    /// The findings about log dirs and the host that block startup or lose data.
+    pub(crate) host_problems: u64,
+    pub(crate) host_warnings: u64,
+    /// The first rows that are neither healthy nor waiting, most urgent first.
+    pub(crate) notable: Vec<RecoveryRow>,
+    /// The other partitions, healthy ones first.
+    pub(crate) quiet: Vec<LogId>,
+    /// The first partitions that Kafka would recover after a crash, the most bytes first. None is empty or internal.
+    pub(crate) costliest: Vec<LogId>,
+    pub(crate) in_progress: Vec<LogId>,
+}
+
+impl Digest {
+    /// Sums up `rows`, which are all listed rows in the order of their names.
+    fn of_rows(logs: &Logs, rows: &[&PartitionRow]) -> Self {
+        let mut digest = Self { dirs: vec![PartitionTally::default(); logs.dirs.len()], ..Self::default() };
+        let mut notable = Vec::new();
+        let mut unread = Vec::new();
+        for &row in rows {
+            let status = row.status();
+            match status {
+                RowStatus::MetadataLog => continue,
+                RowStatus::Ok => digest.quiet.push(row.id),
+                RowStatus::Waiting | RowStatus::NotScanned | RowStatus::Skipped => unread.push(row.id),
+                _ => notable.push(row),
+            }
+            digest.add(row, status);
+        }
+        digest.quiet.extend(unread);
+        let mut costly: Vec<&PartitionRow> =
+            rows.iter().copied().filter(|row| row.boot_reads > Some(0) && !row.is_minor()).collect();
+        costly.order_by_key(|row| Reverse(row.boot_reads));
+        digest.costliest = costly.iter().take(MAX_TOP_ROWS).map(|row| row.id).collect();
+        notable.order_by_cached_key(|row| row.priority());
+        notable.truncate(MAX_TOP_ROWS);
+        digest.notable = with_findings(logs, &notable, true);
+        for finding in logs.dirs.iter().flat_map(|dir| &dir.findings) {
+            digest.host_problems += u64::from(finding.severity >= Severity::Loss);
+            digest.host_warnings += u64::from(finding.severity == Severity::Warning);
+        }
+        digest
+    }
+
+    fn add(&mut self, row: &PartitionRow, status: RowStatus) {
+        self.total.add(row, status);
+        if let Some(dir) = self.dirs.get_mut(row.dir) {
+            dir.add(row, status);
+        }
+        if row.is_unread_minor() {
+            self.unread_minor.add(row, status);
+        }
+        match status {
+            RowStatus::Ok => self.healthy.add(row, status),
+            RowStatus::InProgress => self.in_progress.push(row.id),
+            RowStatus::NeedsDecision | RowStatus::Postponed => self.undecided.push(row.id),
+            _ => {}
+        }
+    }
+}
+
+/// Returns `rows` together with the findings of the log dirs.
+///
+/// If the rows are sorted by urgency, each finding goes to its place among them. Otherwise the findings come last, so
+/// that the rows that the operator sorted for are on top.
+fn with_findings(logs: &Logs, rows: &[&PartitionRow], is_by_urgency: bool) -> Vec<RecoveryRow> {
+    let findings = |severity: Severity| {
+        logs.dirs.iter().enumerate().flat_map(move |(dir, row)| {
+            let all = row.findings.iter().enumerate();
+            all.filter(move |(_, finding)| finding.severity == severity)
+                .map(move |(index, _)| RecoveryRow::Finding { dir, index })
+        })
+    };
+    let mut rest = rows.iter().peekable();
+    let mut entries = Vec::with_capacity(rows.len());
+    // A long list of findings must not push the progress bars off the screen.
+    for (severity, before, range) in [
+        (Severity::Fatal, RowStatus::NeedsDecision, 0..usize::MAX),
+        (Severity::Loss, RowStatus::InProgress, 0..MAX_ABOVE_PROGRESS),
+        (Severity::Loss, RowStatus::ToTrim, MAX_ABOVE_PROGRESS..usize::MAX),
+        (Severity::Warning, RowStatus::Ok, 0..usize::MAX),
+    ] {
+        while let Some(row) = rest.next_if(|row| !is_by_urgency || row.status() < before) {
+            entries.push(RecoveryRow::Partition(row.id));
+        }
+        entries.extend(findings(severity).take(range.end).skip(range.start));
+    }
+    entries.extend(rest.map(|row| RecoveryRow::Partition(row.id)));
+    entries
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::present::facts::{LogDirFacts, PartitionFacts};
+    use crate::present::facts::{LogDirOverview, PartitionOverview};
 
     fn logs(names: &[(&str, u64)]) -> Logs {
         let mut logs = Logs::default();
-        logs.on_listed(&[LogDirFacts {
+        logs.on_listed(&[LogDirOverview {
             path: "/d1".into(),
             stop: None,
             why: String::new(),
             findings: Vec::new(),
             partitions: names
                 .iter()
-                .map(|&(name, bytes)| PartitionFacts {
+                .map(|&(name, bytes)| PartitionOverview {
                     dir_name: name.to_owned(),
                     segments: 1,
                     bytes,

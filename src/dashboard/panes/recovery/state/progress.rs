@@ -1,20 +1,20 @@
 //! The progress of a scan, an apply or a startup, in one form for all three.
 
-use super::digest::Digest;
-use crate::dashboard::state::boot::Boot;
-use crate::dashboard::state::logs::row::{DirRow, LogRow};
-use crate::dashboard::state::work::{Work, WorkKind, seconds};
+use super::Digest;
+use crate::dashboard::state::logs::row::{DirRow, PartitionRow};
+use crate::dashboard::state::startup::WatchedStartup;
+use crate::dashboard::state::work::{RunningWork, WorkKind, seconds};
 use crate::dashboard::state::world::World;
 use crate::engine::{LogState, Phase};
-use crate::observe::{BootProgress, DirReport as BootDir};
+use crate::observe::{DirReport, RecoveryProgress};
 
 /// What is working through the partitions now.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Activity<'a> {
-    Preflight(&'a Work),
-    Scan(&'a Work),
-    Apply(&'a Work),
-    Startup(&'a Boot),
+    Preflight(&'a RunningWork),
+    Scan(&'a RunningWork),
+    Apply(&'a RunningWork),
+    Startup(&'a WatchedStartup),
 }
 
 /// An amount that is done, out of a total.
@@ -50,7 +50,7 @@ impl Meter {
         self.bytes.or(self.items)
     }
 
-    fn of_startup(progress: Option<BootProgress>, items: Option<Fraction>) -> Self {
+    fn of_startup(progress: Option<RecoveryProgress>, items: Option<Fraction>) -> Self {
         // The estimate is about bytes, and a clean startup reads none.
         let left = progress
             .filter(|progress| progress.bytes_total > 0)
@@ -114,7 +114,7 @@ impl<'a> Activity<'a> {
                 if !boot.has_logs_to_load() {
                     return None;
                 }
-                let dir: &BootDir = boot.dir(row)?;
+                let dir: &DirReport = boot.dir(row)?;
                 // After a clean shutdown Kafka opens the segments without reading them.
                 let progress = if dir.unclean == Some(false) { None } else { dir.progress };
                 let items = Fraction::of(dir.logs_done, dir.logs_total);
@@ -138,7 +138,7 @@ impl<'a> Activity<'a> {
 }
 
 /// Returns the progress of a partition that is being read.
-pub(crate) fn of_partition(world: &World, row: &LogRow) -> Option<Meter> {
+pub(crate) fn of_partition(world: &World, row: &PartitionRow) -> Option<Meter> {
     if row.state != Some(LogState::Scanning) {
         return None;
     }
@@ -159,7 +159,7 @@ pub(crate) fn of_partition(world: &World, row: &LogRow) -> Option<Meter> {
 }
 
 /// Returns the partition in progress that will finish last. Until all have a rate, that is the one with the most bytes left.
-pub(crate) fn slowest<'a>(world: &'a World, digest: &Digest) -> Option<(&'a LogRow, Meter)> {
+pub(crate) fn slowest<'a>(world: &'a World, digest: &Digest) -> Option<(&'a PartitionRow, Meter)> {
     let rows = digest.in_progress.iter().filter_map(|&id| {
         let row = world.logs.row(id)?;
         Some((row, of_partition(world, row)?))

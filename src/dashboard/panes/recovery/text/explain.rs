@@ -1,19 +1,18 @@
 //! The whole text about a row of the Recovery pane: what was found, what Kafka would do, and the options.
 
-use super::{Note, severity_urgency};
-use crate::dashboard::panes::recovery::state::digest::Tally;
-use crate::dashboard::panes::recovery::state::progress;
+use super::{LabelledNote, severity_urgency};
+use crate::check::verdict::Urgency;
+use crate::dashboard::panes::recovery::state::{PartitionTally, progress};
 use crate::dashboard::state::State;
-use crate::dashboard::state::boot::Boot;
-use crate::dashboard::state::logs::row::{DirRow, LogRow};
-use crate::dashboard::state::logs::status::Status;
+use crate::dashboard::state::logs::row::{DirRow, PartitionRow};
+use crate::dashboard::state::logs::status::RowStatus;
+use crate::dashboard::state::startup::WatchedStartup;
 use crate::dashboard::state::world::World;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::Count;
 use crate::plan::{LossDecision, OnLoss, SegmentSummary, Step, Verdict};
 use crate::present::recovery::{ask_reason, kept, offset, severity_label, step};
 use crate::present::text::{self, sentence};
-use crate::present::urgency::Urgency;
 
 /// A partition can have a finding and a file operation for each of thousands of segments.
 const MAX_LISTED: usize = 40;
@@ -49,37 +48,37 @@ fn partition_of(finding: &Finding) -> Option<&str> {
 }
 
 /// Returns the text, the remedy and the place of a finding.
-pub(crate) fn finding(finding: &Finding) -> Vec<Note> {
+pub(crate) fn finding(finding: &Finding) -> Vec<LabelledNote> {
     let label = match finding.severity {
         Severity::Fatal => "Fatal",
         severity => severity_label(severity),
     };
-    let text = Note::new(label, finding.text.clone());
+    let text = LabelledNote::new(label, finding.text.clone());
     let mut notes = vec![text.with(severity_urgency(finding.severity))];
     if !finding.next.is_empty() {
-        notes.push(Note::new("Fix", finding.next.clone()));
+        notes.push(LabelledNote::new("Fix", finding.next.clone()));
     }
     if let Some(file) = &finding.file {
         let at = finding.position.map(|position| format!(", byte {}", text::count(position.0)));
-        notes.push(Note::new("File", format!("{file}{}", at.unwrap_or_default())));
+        notes.push(LabelledNote::new("File", format!("{file}{}", at.unwrap_or_default())));
     }
     // The message of any other damage names the offset itself.
     let damage =
         finding.damage.filter(|damage| finding.code == FindingCode::BaseOffsetCorrupt && !damage.survives_startup);
     if let Some(resume) = damage.and_then(|damage| damage.resume_offset) {
         let text = format!("Consumers can resume at offset {resume}.");
-        notes.push(Note::new("Resume", text));
+        notes.push(LabelledNote::new("Resume", text));
     }
     notes
 }
 
 /// Checks whether a finding is about records that Kafka deletes and then fetches from the leader.
-pub(crate) fn is_refetched(world: &World, row: &LogRow, finding: &Finding) -> bool {
+pub(crate) fn is_refetched(world: &World, row: &PartitionRow, finding: &Finding) -> bool {
     finding.severity == Severity::Loss && !finding.survives_startup() && world.logs.is_refetched(row)
 }
 
 /// Does the same as [`finding`], but calls nothing a loss that Kafka refetches.
-pub(crate) fn partition_finding(world: &World, row: &LogRow, found: &Finding) -> Vec<Note> {
+pub(crate) fn partition_finding(world: &World, row: &PartitionRow, found: &Finding) -> Vec<LabelledNote> {
     let mut notes = finding(found);
     if is_refetched(world, row, found)
         && let Some(first) = notes.first_mut()
@@ -90,7 +89,7 @@ pub(crate) fn partition_finding(world: &World, row: &LogRow, found: &Finding) ->
 }
 
 /// Describes the healthy partitions together.
-pub(crate) fn healthy(world: &World, tally: &Tally) -> Vec<Note> {
+pub(crate) fn healthy(world: &World, tally: &PartitionTally) -> Vec<LabelledNote> {
     let result = match super::current_startup(world) {
         Some(_) => "Kafka reported no problem",
         None => "No damage was found",
@@ -101,11 +100,11 @@ pub(crate) fn healthy(world: &World, tally: &Tally) -> Vec<Note> {
         text::bytes(tally.bytes),
         text::plural(tally.segments, "segment", "segments"),
     );
-    vec![Note::new("", text).with(Urgency::Fine)]
+    vec![LabelledNote::new("", text).with(Urgency::Fine)]
 }
 
 /// Returns everything about a partition but its file operations, most important first.
-pub(crate) fn partition(state: &State, row: &LogRow) -> Vec<Note> {
+pub(crate) fn partition(state: &State, row: &PartitionRow) -> Vec<LabelledNote> {
     let world = state.shown();
     let mut notes = outcome(state, row);
     let is_current = |finding: &&Finding| row.boot.is_none() || finding.survives_startup();
@@ -123,78 +122,78 @@ pub(crate) fn partition(state: &State, row: &LogRow) -> Vec<Note> {
     notes
 }
 
-fn more(count: usize, one: &str, many: &str) -> Option<Note> {
+fn more(count: usize, one: &str, many: &str) -> Option<LabelledNote> {
     let more = count.checked_sub(MAX_LISTED).filter(|&more| more > 0)?;
-    Some(Note::new("", format!("And {}.", text::plural(more as u64, one, many))))
+    Some(LabelledNote::new("", format!("And {}.", text::plural(more as u64, one, many))))
 }
 
 /// Says what Kafka does or would do with a partition, and what krescue can do.
-pub(crate) fn outcome(state: &State, row: &LogRow) -> Vec<Note> {
+pub(crate) fn outcome(state: &State, row: &PartitionRow) -> Vec<LabelledNote> {
     let world = state.shown();
     let mut notes = startup_events(world, row);
     let (text, urgency) = match (row.status(), &row.verdict) {
-        (Status::NeedsDecision | Status::Postponed, Some(Verdict::Ask(ask))) => {
+        (RowStatus::NeedsDecision | RowStatus::Postponed, Some(Verdict::Ask(ask))) => {
             return decision(state, row, ask);
         }
-        (Status::CannotLoad, Some(Verdict::Refused { cause })) => (
+        (RowStatus::CannotLoad, Some(Verdict::Refused { cause })) => (
             format!("Kafka cannot load this partition. {} krescue leaves it unchanged.", sentence(cause)),
             Some(Urgency::Danger),
         ),
-        (Status::Unreadable, Some(Verdict::Unreadable { cause })) => {
+        (RowStatus::Unreadable, Some(Verdict::Unreadable { cause })) => {
             (format!("krescue could not read this partition. {}", sentence(cause)), Some(Urgency::Danger))
         }
-        (Status::Skipped, Some(Verdict::Skipped { why })) => {
+        (RowStatus::Skipped, Some(Verdict::Skipped { why })) => {
             (format!("The scan skipped this partition. {}", sentence(why)), None)
         }
-        (Status::InProgress, _) => (in_progress(world, row), Some(Urgency::Busy)),
+        (RowStatus::InProgress, _) => (in_progress(world, row), Some(Urgency::Busy)),
         _ => match plain_outcome(row) {
             Some(text) => (text.to_owned(), super::status_urgency(row.status())),
             None => return notes,
         },
     };
-    notes.insert(0, Note::new("", text).with(urgency));
-    if let (Status::ToTrim, Some(count)) = (row.status(), row.corrupt_records()) {
+    notes.insert(0, LabelledNote::new("", text).with(urgency));
+    if let (RowStatus::ToTrim, Some(count)) = (row.status(), row.corrupt_records()) {
         let records = text::plural(count, "corrupt record", "corrupt records");
         let size = text::bytes(row.loss().bytes);
         let text = format!("At least {records} in {size}, and no valid ones.");
         let label = if world.logs.is_refetched(row) { "Refetches" } else { "Loses" };
-        notes.push(Note::new(label, text).with(Urgency::Work));
+        notes.push(LabelledNote::new(label, text).with(Urgency::Work));
     }
     notes
 }
 
-fn plain_outcome(row: &LogRow) -> Option<&'static str> {
+fn plain_outcome(row: &PartitionRow) -> Option<&'static str> {
     let is_startup = row.boot.is_some();
     Some(match (row.status(), &row.verdict) {
-        (Status::MetadataLog, _) => {
+        (RowStatus::MetadataLog, _) => {
             "This is the KRaft metadata log. Preflight checks it, and Kafka reads all of it at every startup."
         }
-        (Status::NotScanned, _) => "This partition was not scanned yet. Press S to scan.",
-        (Status::Waiting, _) if is_startup => "Kafka has not loaded this partition yet.",
-        (Status::Waiting, _) => "This partition is waiting for its turn.",
-        (Status::Damaged, _) if row.findings.iter().any(Finding::survives_startup) => {
+        (RowStatus::NotScanned, _) => "This partition was not scanned yet. Press S to scan.",
+        (RowStatus::Waiting, _) if is_startup => "Kafka has not loaded this partition yet.",
+        (RowStatus::Waiting, _) => "This partition is waiting for its turn.",
+        (RowStatus::Damaged, _) if row.findings.iter().any(Finding::survives_startup) => {
             "Kafka starts without repairing this damage."
         }
-        (Status::Ok, _) if is_startup => "Kafka loaded this partition and reported no problem.",
-        (Status::ToTrim, _) => {
+        (RowStatus::Ok, _) if is_startup => "Kafka loaded this partition and reported no problem.",
+        (RowStatus::ToTrim, _) => {
             "Kafka will trim the end of this partition at startup. Press R to do that now, with a backup."
         }
-        (Status::Trimmed, _) if !is_startup => "krescue trimmed the end of this partition.",
-        (Status::ToChange, Some(Verdict::TakeBack)) => "The plan restores this partition to its earlier state.",
-        (Status::Ok, Some(Verdict::Recover)) => {
+        (RowStatus::Trimmed, _) if !is_startup => "krescue trimmed the end of this partition.",
+        (RowStatus::ToChange, Some(Verdict::TakeBack)) => "The plan restores this partition to its earlier state.",
+        (RowStatus::Ok, Some(Verdict::Recover)) => {
             "No damage was found. Recovery only rewrites files that Kafka derives from the records, such as indexes."
         }
-        (Status::Ok, _) => "No damage was found.",
+        (RowStatus::Ok, _) => "No damage was found.",
         _ => return None,
     })
 }
 
-fn in_progress(world: &World, row: &LogRow) -> String {
+fn in_progress(world: &World, row: &PartitionRow) -> String {
     let Some(meter) = progress::of_partition(world, row) else {
         return "krescue is changing the files of this partition.".to_owned();
     };
     let read = meter.bytes.map(|bytes| format!(" {} are read.", text::bytes_of(bytes.done, bytes.total)));
-    let mut works = world.booting().into_iter().flat_map(Boot::works);
+    let mut works = world.booting().into_iter().flat_map(WatchedStartup::works);
     let who = match works.find(|(_, work)| work.name == row.dir_name) {
         Some((_, work)) => {
             format!("Kafka's recovery thread {} is reading {:020}.log.", work.thread, work.base_offset.0)
@@ -205,21 +204,21 @@ fn in_progress(world: &World, row: &LogRow) -> String {
     format!("{who}{}", read.unwrap_or_default())
 }
 
-fn startup_events(world: &World, row: &LogRow) -> Vec<Note> {
+fn startup_events(world: &World, row: &PartitionRow) -> Vec<LabelledNote> {
     let events = world.boot.iter().flat_map(|boot| &boot.troubles);
     let events = events.filter(|event| row.boot.is_some() && event.log == Some(row.id));
     let mut notes = Vec::new();
     for event in events.take(MAX_LISTED) {
-        let text = Note::new("Startup", sentence(&event.told.text));
+        let text = LabelledNote::new("Startup", sentence(&event.told.text));
         notes.push(text.with(severity_urgency(event.severity)));
         if !event.told.next.is_empty() {
-            notes.push(Note::new("Fix", sentence(event.told.next)));
+            notes.push(LabelledNote::new("Fix", sentence(event.told.next)));
         }
     }
     notes
 }
 
-fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
+fn decision(state: &State, row: &PartitionRow, ask: &LossDecision) -> Vec<LabelledNote> {
     let cut = state.shown().logs.loss_of(row);
     let bytes = text::bytes(cut.bytes);
     let amount = match cut.records {
@@ -229,28 +228,28 @@ fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
     let logs = &state.shown().logs;
     let verb = if logs.is_refetched(row) { "delete and refetch" } else { "delete" };
     let text = format!("Kafka would {verb} {amount} at startup.");
-    let mut notes = vec![Note::new("", text).with(super::loss_urgency(logs, row))];
+    let mut notes = vec![LabelledNote::new("", text).with(super::loss_urgency(logs, row))];
     notes.extend(options(state.shown(), row));
     // An undamaged replica can be set aside too.
     if (ask.decided, ask.reason) != (OnLoss::SetAside, crate::plan::LossReason::NotLoaded) {
-        notes.push(Note::new("Reason", sentence(ask_reason(ask.reason))));
+        notes.push(LabelledNote::new("Reason", sentence(ask_reason(ask.reason))));
     }
     if let Some(why) = &ask.no_set_aside {
-        notes.push(Note::new("Refetch", format!("Not available. {}", sentence(why))));
+        notes.push(LabelledNote::new("Refetch", format!("Not available. {}", sentence(why))));
     }
     if let Some(replicas) = &ask.replicas {
-        notes.push(Note::new("Replicas", sentence(&replicas.elsewhere(state.now))));
+        notes.push(LabelledNote::new("Replicas", sentence(&replicas.elsewhere(state.now))));
     }
     notes
 }
 
 /// Lists the repairs that the check has compared. The repair dialog shows the same values.
-fn options(world: &World, row: &LogRow) -> Vec<Note> {
+fn options(world: &World, row: &PartitionRow) -> Vec<LabelledNote> {
     let dir = world.logs.dir_of(row).map(|dir| &dir.path);
     let mut compared = world.logs.advice().into_iter().flat_map(|advice| &advice.repairs);
     let Some(repairs) = compared.find(|repairs| repairs.dir_name == row.dir_name && Some(&repairs.log_dir) == dir)
     else {
-        return vec![Note::new("Options", "Not compared yet.")];
+        return vec![LabelledNote::new("Options", "Not compared yet.")];
     };
     let mut label = "Options";
     let options = (repairs.options.iter()).filter(|repair| repair.decision != OnLoss::Ask);
@@ -262,20 +261,20 @@ fn options(world: &World, row: &LogRow) -> Vec<Note> {
             _ => (format!("loses {}", option.lost_text()), Some(Urgency::Work)),
         };
         let text = format!("{:<OPTION_WIDTH$}  {loss}", option.label());
-        Note::new(std::mem::replace(&mut label, " "), text).with(urgency)
+        LabelledNote::new(std::mem::replace(&mut label, " "), text).with(urgency)
     });
     notes.collect()
 }
 
 /// Returns the size and the offsets of a partition, each with its label.
-pub(crate) fn sizes(world: &World, row: &LogRow) -> Vec<Note> {
+pub(crate) fn sizes(world: &World, row: &PartitionRow) -> Vec<LabelledNote> {
     let mut notes = Vec::new();
     if let Some((bytes, segments)) = row.bytes.zip(row.segments) {
         let reads = row.boot_reads.filter(|&bytes| bytes > 0);
         let reads = reads.map(|bytes| format!(" Recovery reads {}.", text::bytes(bytes)));
         let segments = text::plural(segments, "segment", "segments");
         let text = format!("{} in {segments}.{}", text::bytes(bytes), reads.unwrap_or_default());
-        notes.push(Note::new("Size", text));
+        notes.push(LabelledNote::new("Size", text));
     }
     if row.boot.is_some() {
         return notes;
@@ -297,19 +296,19 @@ pub(crate) fn sizes(world: &World, row: &LogRow) -> Vec<Note> {
     let known = offsets.into_iter().filter_map(|(label, number)| Some(format!("{label} {}", offset(number?))));
     let known: Vec<String> = known.collect();
     if !known.is_empty() {
-        notes.push(Note::new("Offsets", sentence(&known.join(", "))));
+        notes.push(LabelledNote::new("Offsets", sentence(&known.join(", "))));
     }
     notes
 }
 
 /// Describes a segment of the open partition.
-pub(crate) fn segment(state: &State, segment: &SegmentSummary) -> Vec<Note> {
+pub(crate) fn segment(state: &State, segment: &SegmentSummary) -> Vec<LabelledNote> {
     let mut notes = Vec::new();
     if let Some(valid) = segment.valid_bytes.filter(|&valid| valid < segment.bytes) {
         let valid = text::count(valid);
         let size = text::count(segment.bytes);
         let text = format!("The batches are valid up to byte {valid} of {size}.");
-        notes.push(Note::new("Damage", text).with(Urgency::Work));
+        notes.push(LabelledNote::new("Damage", text).with(Urgency::Work));
     }
     let next_offset = if segment.scanned { segment.next_offset } else { None };
     let text = match next_offset {
@@ -326,14 +325,14 @@ pub(crate) fn segment(state: &State, segment: &SegmentSummary) -> Vec<Note> {
         ),
         None => "Not read, because Kafka does not read this segment at startup.".to_owned(),
     };
-    notes.push(Note::new("Segment", text));
+    notes.push(LabelledNote::new("Segment", text));
     let newest = segment.largest_timestamp.map(|at| text::date_time(at, &state.setup.zone));
-    notes.extend(newest.map(|time| Note::new("Newest", format!("{time} (largest timestamp)"))));
+    notes.extend(newest.map(|time| LabelledNote::new("Newest", format!("{time} (largest timestamp)"))));
     notes
 }
 
 /// Lists the file operations of a partition. Those on the segment of `file` come first.
-pub(crate) fn operations(world: &World, row: &LogRow, file: Option<&str>) -> Vec<Note> {
+pub(crate) fn operations(world: &World, row: &PartitionRow, file: Option<&str>) -> Vec<LabelledNote> {
     if row.boot.is_some() {
         return Vec::new();
     }
@@ -352,9 +351,9 @@ pub(crate) fn operations(world: &World, row: &LogRow, file: Option<&str>) -> Vec
     let describe = |operation: &Step| {
         let backup = if is_ours { kept(operation) } else { "" };
         let text = format!("{}{backup}: {}", step(operation), operation.reason);
-        Note::new(std::mem::replace(&mut label, " "), sentence(&text))
+        LabelledNote::new(std::mem::replace(&mut label, " "), sentence(&text))
     };
-    let mut notes: Vec<Note> = steps.take(MAX_LISTED).map(describe).collect();
+    let mut notes: Vec<LabelledNote> = steps.take(MAX_LISTED).map(describe).collect();
     notes.extend(more(plan.steps.len(), "more file operation", "more file operations"));
     notes
 }

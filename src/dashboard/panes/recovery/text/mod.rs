@@ -1,32 +1,30 @@
 //! Short texts for findings, plan steps and the Recovery pane.
 
-pub(crate) mod broker;
 pub(crate) mod explain;
-pub(crate) mod progress;
+pub(crate) mod host;
 
-use crate::dashboard::state::boot::Boot;
+use crate::check::verdict::Urgency;
 use crate::dashboard::state::logs::Logs;
-use crate::dashboard::state::logs::row::LogRow;
-use crate::dashboard::state::logs::row::StartupDamage;
-use crate::dashboard::state::logs::status::{Loss, Status};
+use crate::dashboard::state::logs::row::{PartitionRow, StartupDamage};
+use crate::dashboard::state::logs::status::{RowLoss, RowStatus};
+use crate::dashboard::state::startup::WatchedStartup;
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::World;
 use crate::log::{Finding, Severity};
 use crate::present::recovery::{finding, finding_label};
 use crate::present::text::{self, capitalized};
-use crate::present::urgency::Urgency;
 use crate::terms::Timestamp;
 
 /// A paragraph with an optional label before it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Note {
+pub(crate) struct LabelledNote {
     pub(crate) label: &'static str,
     pub(crate) text: String,
     /// `None` for neutral text.
     pub(crate) urgency: Option<Urgency>,
 }
 
-impl Note {
+impl LabelledNote {
     pub(crate) fn new(label: &'static str, text: impl Into<String>) -> Self {
         Self { label, text: text.into(), urgency: None }
     }
@@ -45,47 +43,50 @@ pub(crate) fn severity_urgency(severity: Severity) -> Option<Urgency> {
     }
 }
 
-pub(crate) fn status_urgency(status: Status) -> Option<Urgency> {
+pub(crate) fn status_urgency(status: RowStatus) -> Option<Urgency> {
     match status {
-        Status::Postponed | Status::ToTrim | Status::ToChange | Status::Trimmed | Status::Changed | Status::Warning => {
-            Some(Urgency::Work)
-        }
+        RowStatus::Postponed
+        | RowStatus::ToTrim
+        | RowStatus::ToChange
+        | RowStatus::Trimmed
+        | RowStatus::Changed
+        | RowStatus::Warning => Some(Urgency::Work),
         _ if status.is_problem() => Some(Urgency::Danger),
-        Status::InProgress => Some(Urgency::Busy),
-        Status::Ok => Some(Urgency::Fine),
+        RowStatus::InProgress => Some(Urgency::Busy),
+        RowStatus::Ok => Some(Urgency::Fine),
         _ => None,
     }
 }
 
 /// Returns the urgency of what a partition loses. Records that Kafka refetches are no loss.
-pub(crate) fn loss_urgency(logs: &Logs, row: &LogRow) -> Option<Urgency> {
+pub(crate) fn loss_urgency(logs: &Logs, row: &PartitionRow) -> Option<Urgency> {
     if logs.is_refetched(row) { Some(Urgency::Work) } else { status_urgency(row.status()) }
 }
 
 /// Returns a label for the worst finding of a partition that always fits a table cell.
-pub(crate) fn row_finding_label(row: &LogRow) -> String {
+pub(crate) fn row_finding_label(row: &PartitionRow) -> String {
     row_label(row, |row_finding| capitalized(&finding(row_finding)))
 }
 
 /// Returns [`row_finding_label`] without the place of the finding.
-pub(crate) fn row_finding_kind(row: &LogRow) -> String {
+pub(crate) fn row_finding_kind(row: &PartitionRow) -> String {
     row_label(row, finding_label)
 }
 
-fn row_label(row: &LogRow, describe: fn(&Finding) -> String) -> String {
+fn row_label(row: &PartitionRow, describe: fn(&Finding) -> String) -> String {
     match (row.boot.as_ref().map(|boot| boot.damage), row.status()) {
-        (_, Status::MetadataLog) => "Not part of a scan".to_owned(),
+        (_, RowStatus::MetadataLog) => "Not part of a scan".to_owned(),
         (Some(Some(StartupDamage::Truncated)), _) => "Truncated by Kafka".to_owned(),
         (Some(Some(StartupDamage::SegmentEmptied)), _) => "Segment emptied".to_owned(),
         (Some(Some(StartupDamage::SegmentsDeleted)), _) => "Segments deleted".to_owned(),
-        (Some(_), status) if status != Status::Damaged => String::new(),
-        (_, Status::Waiting) => String::new(),
+        (Some(_), status) if status != RowStatus::Damaged => String::new(),
+        (_, RowStatus::Waiting) => String::new(),
         _ => row.worst().map_or_default(describe),
     }
 }
 
 /// Returns a loss in records, or in bytes if it has no valid records or they were not counted. `None` if nothing is lost.
-pub(crate) fn loss_label(loss: Loss) -> Option<String> {
+pub(crate) fn loss_label(loss: RowLoss) -> Option<String> {
     match (loss.records, loss.bytes) {
         (Some(records @ 1..), _) => Some(text::plural(records, "record", "records")),
         (_, 0) => None,
@@ -94,7 +95,7 @@ pub(crate) fn loss_label(loss: Loss) -> Option<String> {
 }
 
 /// Returns the startup that the rows describe: one in progress, or one that no scan has followed.
-pub(crate) fn current_startup(world: &World) -> Option<&Boot> {
+pub(crate) fn current_startup(world: &World) -> Option<&WatchedStartup> {
     let boot = world.boot.as_ref()?;
     let work = world.work.as_ref();
     let is_replaced = work.is_some_and(|work| work.kind != WorkKind::Preflight && work.started > boot.seen);

@@ -7,10 +7,10 @@ use ratatui::text::Span;
 use super::notes::TextBox;
 use crate::dashboard::kit::view::canvas::width;
 use crate::dashboard::kit::view::names::cut_middle;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, Theme, size_bar};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Rows, TableRow, Theme, size_bar};
 use crate::dashboard::state::State;
 use crate::plan::preflight::ASSUMED_RATES;
-use crate::present::crash_cost::{CrashCost, remedies};
+use crate::present::prescan::{CrashCost, faster_recovery_hint};
 use crate::present::text;
 
 const TITLES: [&str; 4] = ["LOG DIR", "KAFKA ALONE", "WITH SAVED SCAN", "SCAN AGE"];
@@ -36,7 +36,7 @@ pub(super) fn text_box(state: &State, theme: &Theme) -> Option<TextBox> {
         }
     }
     let mut prose = Prose::default();
-    if let Some(text) = remedies(costs, state.now) {
+    if let Some(text) = faster_recovery_hint(costs, state.now) {
         prose.text(text, theme.text);
     }
     for (row, style) in rows {
@@ -80,13 +80,13 @@ pub(super) fn render_costliest(state: &State, theme: &Theme, area: Rect, buf: &m
     columns.extend(has_titles.then(|| Column::number("SIZE")));
     columns.extend([Column::flexible("", 4, u16::MAX), Column::number(title(COLUMN))]);
     let row = |index: usize| {
-        let Some(row) = partition(index) else { return Row::new(Vec::new()) };
+        let Some(row) = partition(index) else { return TableRow::new(Vec::new()) };
         let bytes = row.boot_reads.unwrap_or(0);
         let mut cells = vec![Cell::text(&row.dir_name, theme.text)];
         cells.extend(has_titles.then(|| Cell::text(row.bytes.map_or_default(text::bytes), theme.text)));
         cells.push(Cell::drawn(move |width| size_bar(bytes, most, width, theme.bar, theme)));
         cells.push(Cell::text(text::bytes(bytes), theme.text));
-        Row::new(cells)
+        TableRow::new(cells)
     };
     if !ids.is_empty() {
         DataTable::default().render(&Rows { columns: &columns, len: ids.len(), cursor: None, row }, theme, area, buf);

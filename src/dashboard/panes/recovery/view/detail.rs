@@ -1,19 +1,23 @@
-//! An open partition: its findings and segments, and the explanation and the bytes of the selected one.
+//! Draws an open partition: its findings and segments, and the explanation and the bytes of the selected one.
+//!
+//! The bytes are shown in hex, with the fields that they decode to.
+//!
+//! ```text
+//! 31744  00 00 00 00 00 00 04 b1 00 00 04 73 00 00 00 03  ...........s....
+//! ```
 
 use crossterm::event::KeyCode;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect, Spacing};
 use ratatui::text::{Line, Span};
 
-use super::notes::Viewport;
-use super::{hex, notes};
+use super::notes::{self, Viewport};
 use crate::dashboard::action::PaneId;
-use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Row, Rows, Theme};
-use crate::dashboard::panes;
-use crate::dashboard::panes::recovery::state::detail::{Detail, DetailItem};
-use crate::dashboard::panes::recovery::text::{Note, explain};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, PaneFrame, Prose, Rows, TableRow, Theme};
+use crate::dashboard::panes::recovery::state::detail::{BytesView, DetailItem, PartitionDetail};
+use crate::dashboard::panes::recovery::text::{LabelledNote, explain, loss_urgency, severity_urgency};
 use crate::dashboard::state::State;
-use crate::dashboard::state::logs::row::LogRow;
+use crate::dashboard::state::logs::row::PartitionRow;
 use crate::dashboard::state::world::World;
 use crate::log::Finding;
 use crate::plan::SegmentSummary;
@@ -25,6 +29,14 @@ const WIDE: u16 = 156;
 const BYTES_WIDTH: u16 = 82;
 /// The header and the rows that the list gets on a low screen.
 const MIN_LIST_LINES: u16 = 4;
+
+/// The bytes in one line of a wide and of a narrow dump.
+const WIDE_HEX_ROW: usize = 16;
+const NARROW_HEX_ROW: usize = 8;
+/// The width of a field's name, gap included.
+const FIELD_NAME_WIDTH: usize = 22;
+/// The fields stand beside the dump if this many columns are left for them.
+const FIELDS_WIDTH: usize = 50;
 
 /// The scroll positions of an open partition.
 #[derive(Debug, Default)]
@@ -48,11 +60,11 @@ impl DetailView {
         let world = state.shown();
         let Some((detail, row)) = state.view.detail.as_ref().zip(state.selected_log()) else {
             let frame = PaneFrame::of_sizes(PaneId::Recovery, state).border(theme.key);
-            let note = Note::new("", "This partition no longer exists. Press Esc to go back.");
+            let note = LabelledNote::new("", "This partition no longer exists. Press Esc to go back.");
             notes::prose(&[note], theme).render(frame.render(theme, area, buf), buf);
             return;
         };
-        let items = Detail::items(world, row);
+        let items = PartitionDetail::items(world, row);
         let sizes = notes::prose(&explain::sizes(world, row), theme);
         let sizes_height = sizes.height(PaneFrame::inner_width(area.width));
         let rows = u16::try_from(items.len()).unwrap_or(u16::MAX);
@@ -61,7 +73,7 @@ impl DetailView {
         let [top, bottom] = Layout::vertical(heights).spacing(Spacing::Overlap(1)).areas(area);
 
         let dir = world.logs.dir_of(row).map(|dir| format!(" on {}", dir.label));
-        let status = notes::style(panes::recovery::text::loss_urgency(&world.logs, row), theme);
+        let status = notes::style(loss_urgency(&world.logs, row), theme);
         let inner = PaneFrame::of_sizes(PaneId::Recovery, state)
             .inside(&format!("{}{}", row.dir_name, dir.unwrap_or_default()))
             .headline(Span::styled(row.label(), status))
@@ -78,7 +90,7 @@ impl DetailView {
             columns: &columns,
             len: items.len(),
             cursor: Some(detail.cursor.min(items.len().saturating_sub(1))),
-            row: |index: usize| Row::new(cells(world, row, items.get(index).copied(), theme)),
+            row: |index: usize| TableRow::new(cells(world, row, items.get(index).copied(), theme)),
         };
         self.list.render(&content, theme, list, buf);
         let explanation = Explanation::of(state, row, items.get(detail.cursor).copied());
@@ -95,7 +107,7 @@ impl DetailView {
             (left, right) = (text, Some(PaneFrame::titled("Bytes").render(theme, bytes, buf)));
         }
         let inner = PaneFrame::titled(text.title).render(theme, left, buf);
-        let bytes = |width| detail.map(|detail| hex::lines(detail.bytes.as_ref(), theme, width));
+        let bytes = |width| detail.map(|detail| hex_lines(detail.bytes.as_ref(), theme, width));
         let parts = [
             Some(notes::prose(&text.notes, theme).lines(inner.width)),
             if right.is_none() { bytes(inner.width) } else { None },
@@ -115,12 +127,12 @@ impl DetailView {
 /// The text about the selected finding or segment.
 struct Explanation {
     title: &'static str,
-    notes: Vec<Note>,
-    operations: Vec<Note>,
+    notes: Vec<LabelledNote>,
+    operations: Vec<LabelledNote>,
 }
 
 impl Explanation {
-    fn of(state: &State, row: &LogRow, item: Option<DetailItem>) -> Self {
+    fn of(state: &State, row: &PartitionRow, item: Option<DetailItem>) -> Self {
         let world = state.shown();
         let (title, mut notes, file) = match (finding(row, item), segment(world, row, item)) {
             (Some(finding), _) => ("Finding", explain::partition_finding(world, row, finding), finding.file.clone()),
@@ -132,14 +144,14 @@ impl Explanation {
     }
 }
 
-fn finding(row: &LogRow, item: Option<DetailItem>) -> Option<&Finding> {
+fn finding(row: &PartitionRow, item: Option<DetailItem>) -> Option<&Finding> {
     match item? {
         DetailItem::Finding(index) => row.findings.get(index),
         DetailItem::Segment(_) => None,
     }
 }
 
-fn segment<'a>(world: &'a World, row: &LogRow, item: Option<DetailItem>) -> Option<&'a SegmentSummary> {
+fn segment<'a>(world: &'a World, row: &PartitionRow, item: Option<DetailItem>) -> Option<&'a SegmentSummary> {
     match item? {
         DetailItem::Segment(index) => world.planned(row)?.segments.get(index),
         DetailItem::Finding(_) => None,
@@ -150,13 +162,13 @@ fn file_name(segment: &SegmentSummary) -> String {
     format!("{:020}.log", segment.base_offset.0)
 }
 
-fn cells(world: &World, row: &LogRow, item: Option<DetailItem>, theme: &Theme) -> Vec<Cell<'static>> {
+fn cells(world: &World, row: &PartitionRow, item: Option<DetailItem>, theme: &Theme) -> Vec<Cell<'static>> {
     let plain = |text: String| Cell::text(text, theme.text);
     if let Some(finding) = finding(row, item) {
         let (label, style) = if explain::is_refetched(world, row, finding) {
             (explain::REFETCHED, theme.warn)
         } else {
-            let urgency = panes::recovery::text::severity_urgency(finding.severity);
+            let urgency = severity_urgency(finding.severity);
             (recovery::severity_label(finding.severity), notes::style(urgency, theme))
         };
         let lost = (finding.lost_bytes > 0).then(|| format!("−{}", text::bytes(finding.lost_bytes)));
@@ -176,4 +188,73 @@ fn cells(world: &World, row: &LogRow, item: Option<DetailItem>, theme: &Theme) -
         None => plain("Not read".to_owned()),
     };
     vec![plain("Segment".to_owned()), plain(file_name(segment)), plain(text::bytes(segment.bytes)), result]
+}
+
+/// Returns the lines of the dump. The bytes from the position on are highlighted.
+fn hex_lines(view: Option<&BytesView>, theme: &Theme, width: u16) -> Vec<Line<'static>> {
+    let mut title = Prose::default();
+    let Some(view) = view else {
+        return title.text("Reading the bytes.", theme.text).lines(width);
+    };
+    if let Some(error) = &view.error {
+        let text = format!("Could not read the bytes: {error}");
+        return title.text(text, theme.warn).lines(width);
+    }
+    let name = view.file.file_name().unwrap_or_default().to_string_lossy();
+    let position = text::count(view.position.0);
+    let len = text::count(view.file_len);
+    title.text(format!("{name} at byte {position} of {len}"), theme.title);
+    let mut lines = title.lines(width);
+
+    let digits = view.from.0.saturating_add(view.bytes.len() as u64).to_string().len();
+    let dump_width = |row: usize| digits + 3 + 4 * row;
+    let row_len = if dump_width(WIDE_HEX_ROW) <= width.into() { WIDE_HEX_ROW } else { NARROW_HEX_ROW };
+    let starts = (view.from.0..).step_by(row_len);
+    let rows = starts.zip(view.bytes.chunks(row_len));
+    let mut dump = rows.map(|(start, bytes)| {
+        let mut line = Line::from(Span::styled(format!("{start:>digits$}  "), theme.dim));
+        line.extend(hex_row(view, start, bytes, row_len, theme));
+        line
+    });
+    let indent = dump_width(row_len) + 3;
+    let Some(beside) = usize::from(width).checked_sub(indent).filter(|&beside| beside >= FIELDS_WIDTH) else {
+        lines.extend(dump);
+        lines.extend(decoded_fields(view, theme).lines(width));
+        return lines;
+    };
+    for field in decoded_fields(view, theme).lines(u16::try_from(beside).unwrap_or(width)) {
+        let mut line = dump.next().unwrap_or_default();
+        line.push_span(" ".repeat(indent.saturating_sub(line.width())));
+        line.extend(field);
+        lines.push(line);
+    }
+    lines.extend(dump);
+    lines
+}
+
+/// Returns the hex and the text of the bytes at `start`.
+fn hex_row(view: &BytesView, start: u64, bytes: &[u8], row_len: usize, theme: &Theme) -> Vec<Span<'static>> {
+    let style = |at: u64| {
+        if at >= view.position.0 { theme.warn } else { theme.text }
+    };
+    let printable = |byte: u8| match byte {
+        b' '..=b'~' => char::from(byte),
+        _ => '.',
+    };
+    let all = || (start..).zip(bytes.iter().copied());
+    let mut spans: Vec<_> = all().map(|(at, byte)| Span::styled(format!("{byte:02x} "), style(at))).collect();
+    spans.push(Span::raw(" ".repeat(3 * (row_len - bytes.len()) + 1)));
+    spans.extend(all().map(|(at, byte)| Span::styled(printable(byte).to_string(), style(at))));
+    spans
+}
+
+fn decoded_fields(view: &BytesView, theme: &Theme) -> Prose {
+    let mut prose = Prose::default();
+    for field in &view.fields {
+        let name = Span::styled(format!("{:<FIELD_NAME_WIDTH$}", field.name), theme.heading());
+        let mut value = vec![Span::styled(field.value.clone(), theme.text)];
+        value.extend(field.wrong.iter().map(|problem| Span::styled(format!(" {problem}"), theme.danger)));
+        prose.hanging(vec![name], value);
+    }
+    prose
 }

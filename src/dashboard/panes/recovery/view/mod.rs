@@ -1,4 +1,4 @@
-//! Pane 2: the progress and the results of a scan, an apply or a startup.
+//! Draws pane 2: the progress and the results of a scan, an apply or a startup.
 //!
 //! ```text
 //! ┌ 2 Recovery ───────────────────────────────── 205 records at risk ┐
@@ -11,42 +11,37 @@
 //! └──────────────────────────────────────────────────────────────────┘
 //! ```
 
-mod bars;
 mod crash_cost;
 mod detail;
-mod grid;
 mod head;
-mod hex;
-mod keys;
 pub(crate) mod notes;
-mod rows;
 pub(crate) mod summary;
+mod table;
 
-use crossterm::event::{KeyCode, KeyEvent};
+use crossterm::event::KeyCode::{self, Char, Enter, Esc};
+use crossterm::event::KeyEvent;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Margin, Rect, Spacing};
 use ratatui::text::{Line, Span};
 
 use self::detail::DetailView;
-use self::grid::Grid;
 use self::head::{Head, Trend, lines};
 use self::notes::{TextBox, Viewport};
-use self::rows::Listing;
-use super::state::Page;
-use super::state::digest::Entry;
-use super::text::{Note, broker, explain, progress};
-use crate::dashboard::action::FormKind;
-use crate::dashboard::action::{Action, PaneId};
+use self::table::{Grid, Listing};
+use super::state::{RecoveryPage, RecoveryRow};
+use super::text::{LabelledNote, explain, host};
+use crate::check::verdict::Urgency;
+use crate::dashboard::action::{Action, FormKind, PaneId};
 use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme};
-use crate::dashboard::kit::{Fold, minor_label};
-use crate::dashboard::panes::segments::view::preview;
-use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::Binding;
+use crate::dashboard::kit::{RowFold, minor_label};
+use crate::dashboard::panes::segments::view::partition;
+use crate::dashboard::screen::keymap::{
+    self, Binding, FOLD, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding,
+};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
-use crate::dashboard::state::logs::status::Status;
+use crate::dashboard::state::logs::status::RowStatus;
 use crate::present::text;
-use crate::present::urgency::Urgency;
 
 /// From this width on, the Broker box stands beside the box of the selected row.
 const WIDE: u16 = 116;
@@ -60,6 +55,34 @@ const MIN_BOX_HEIGHT: u16 = 13;
 const MIN_BOX_LINES: u16 = 5;
 /// The header and the rows that the table keeps before the lines above it get any.
 const MIN_TABLE_LINES: u16 = 4;
+
+/// Keys of the table of partitions.
+static TABLE_KEYS: [Binding; 10] = [
+    binding(&[Enter], "Enter", "Show the findings and segments of the partition", act(Action::Enter)),
+    binding(&[Char(' ')], "Space", "Mark or unmark the partition", act(Action::ToggleMark)),
+    NEXT_COLUMN,
+    PREVIOUS_COLUMN,
+    REVERSE_ORDER,
+    binding(&[Char('/')], "/", "Filter by a regular expression (! inverts it)", act(Action::OpenFilter)),
+    binding(&[Esc], "Esc", "Clear the filter, or go back to the overview", act(Action::Back)),
+    binding(&[Char('d'), Char('i')], "d", "Show the findings, segments and bytes of the row", act(Action::Choose('d'))),
+    FOLD,
+    binding(&[Char('b')], "b", "Show the broker, its startups and the last job", act(Action::Choose('b'))),
+];
+
+/// Keys of an open partition.
+static DETAIL_KEYS: [Binding; 4] = [
+    binding(&[Esc], "Esc", "Go back to the table", act(Action::Back)),
+    binding(&[Enter], "Enter", "Show the records of the finding, or the batches of the segment", act(Action::Enter)),
+    binding(&[Char('J')], "J", "Scroll the text down", act(Action::Choose('J'))),
+    binding(&[Char('K')], "K", "Scroll the text up", act(Action::Choose('K'))),
+];
+
+/// The keys of a page of text.
+static PAGE_KEYS: [Binding; 2] = [
+    binding(&[Esc], "Esc", "Go back to the table", act(Action::Back)),
+    binding(&[Char('b')], "b", "Show or close the broker's facts", act(Action::Choose('b'))),
+];
 
 /// The Recovery pane.
 #[derive(Debug, Default)]
@@ -136,10 +159,10 @@ impl Pane for RecoveryPane {
             return vec![hint("↑↓", "Scroll"), back];
         }
         let mut hints = match (table.selected_entry(), table.fold()) {
-            (Some(Entry::Healthy | Entry::Minor), Fold::Closed) => vec![hint("Enter", "Unfold")],
-            (Some(Entry::Healthy | Entry::Minor), Fold::Open) => vec![hint("Enter", "Fold")],
-            (Some(Entry::Partition(_)), _) => vec![hint("Enter", "Open"), hint("V", "Records")],
-            (Some(Entry::Finding { .. }), _) => vec![hint("Enter", "Details")],
+            (Some(RecoveryRow::Healthy | RecoveryRow::Minor), RowFold::Closed) => vec![hint("Enter", "Unfold")],
+            (Some(RecoveryRow::Healthy | RecoveryRow::Minor), RowFold::Open) => vec![hint("Enter", "Fold")],
+            (Some(RecoveryRow::Partition(_)), _) => vec![hint("Enter", "Open"), hint("V", "Records")],
+            (Some(RecoveryRow::Finding { .. }), _) => vec![hint("Enter", "Details")],
             (None, _) => Vec::new(),
         };
         hints.extend([recover, hint("x", "Actions"), hint("b", "Broker"), back]);
@@ -148,15 +171,17 @@ impl Pane for RecoveryPane {
 }
 
 impl RecoveryPane {
-    fn render_page(&mut self, state: &State, page: Page, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    fn render_page(&mut self, state: &State, page: RecoveryPage, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let (title, notes) = match page {
-            Page::Broker => ("Broker".to_owned(), [broker::startup_alerts(state), broker::facts(state)].concat()),
-            Page::Selected => selected(state).unwrap_or_default(),
+            RecoveryPage::Broker => {
+                ("Broker".to_owned(), [host::startup_alerts(state), host::broker_facts(state)].concat())
+            }
+            RecoveryPage::Selected => selected(state).unwrap_or_default(),
         };
         let frame = PaneFrame::of_sizes(PaneId::Recovery, state).inside(&title).border(theme.key);
         let inner = frame.render(theme, area, buf);
         let mut lines = notes::prose(&notes, theme).lines(inner.width);
-        if let (Page::Broker, Some(cost)) = (page, crash_cost::text_box(state, theme)) {
+        if let (RecoveryPage::Broker, Some(cost)) = (page, crash_cost::text_box(state, theme)) {
             lines.extend([Line::default(), Line::styled(crash_cost::TITLE, theme.heading())]);
             lines.extend(cost.prose.lines(inner.width));
         }
@@ -202,16 +227,16 @@ impl RecoveryPane {
         let heights = [Constraint::Length(grid.height(names.width)), Constraint::Fill(1)];
         let [_, unused] = Layout::vertical(heights).areas(rest);
         if let Some((dir, row)) = state.selected_log().and_then(|row| Some((world.logs.dir_of(row)?, row))) {
-            preview::render(state, &(dir.path.clone(), row.dir_name.clone()), theme, unused, buf);
+            partition::render_preview(state, &(dir.path.clone(), row.dir_name.clone()), theme, unused, buf);
         }
     }
 }
 
 fn key_tables(state: &State) -> [&'static [Binding]; 2] {
     match (&state.view.detail, state.view.table.page) {
-        (Some(_), _) => [&keys::DETAIL, &keymap::MOVES],
-        (None, Some(_)) => [&keys::PAGE, &keymap::MOVES],
-        (None, None) => [&keys::TABLE, &keymap::MOVES],
+        (Some(_), _) => [&DETAIL_KEYS, &keymap::MOVES],
+        (None, Some(_)) => [&PAGE_KEYS, &keymap::MOVES],
+        (None, None) => [&TABLE_KEYS, &keymap::MOVES],
     }
 }
 
@@ -234,7 +259,7 @@ fn needs_decision(state: &State) -> bool {
 }
 
 /// Says why the table is empty, or what the filter and the marks select.
-fn notice(state: &State) -> Option<Note> {
+fn notice(state: &State) -> Option<LabelledNote> {
     let view = &state.view.table;
     let mut parts = Vec::new();
     if view.filter.is_active() {
@@ -244,23 +269,23 @@ fn notice(state: &State) -> Option<Note> {
     if !view.marks.is_empty() {
         parts.push(format!("{} marked.", text::count(view.marks.len() as u64)));
     }
-    let selection = (!parts.is_empty()).then(|| Note::new("", parts.join(" ")));
-    progress::empty(state.shown(), view.digest()).or(selection)
+    let selection = (!parts.is_empty()).then(|| LabelledNote::new("", parts.join(" ")));
+    host::empty(state.shown(), view.digest()).or(selection)
 }
 
 /// Returns the title and the whole text of the selected row.
-fn selected(state: &State) -> Option<(String, Vec<Note>)> {
+fn selected(state: &State) -> Option<(String, Vec<LabelledNote>)> {
     let logs = &state.shown().logs;
     let view = &state.view.table;
     let entry = view.selected_entry()?;
     Some(match (entry.row(logs), entry.finding(logs)) {
         (Some(row), _) => (row.dir_name.clone(), explain::partition(state, row)),
         (_, Some((dir, finding))) => (explain::subject(dir, finding), explain::finding(finding)),
-        (None, None) if entry == Entry::Minor => {
+        (None, None) if entry == RecoveryRow::Minor => {
             let label = minor_label(view.digest().unread_minor.partitions);
             (
                 "Empty and internal partitions".to_owned(),
-                vec![Note::new("", format!("Press Enter to list or fold {label}."))],
+                vec![LabelledNote::new("", format!("Press Enter to list or fold {label}."))],
             )
         }
         (None, None) => ("Healthy partitions".to_owned(), explain::healthy(state.shown(), &view.digest().healthy)),
@@ -279,17 +304,17 @@ fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
         }
     });
     let has_nothing_to_explain = match state.view.table.selected_entry() {
-        Some(Entry::Finding { .. }) => false,
+        Some(RecoveryRow::Finding { .. }) => false,
         _ => state
             .selected_log()
-            .is_none_or(|row| matches!(row.status(), Status::Ok | Status::NotScanned | Status::MetadataLog)),
+            .is_none_or(|row| matches!(row.status(), RowStatus::Ok | RowStatus::NotScanned | RowStatus::MetadataLog)),
     };
     let cost_box = if has_nothing_to_explain { crash_cost::text_box(state, theme) } else { None };
-    let mut facts = broker::startup_alerts(state);
+    let mut facts = host::startup_alerts(state);
     // Once the broker is up, only a danger matters more than the cost of a crash.
     let has_alerts =
         !facts.is_empty() && (cost_box.is_none() || facts.iter().any(|note| note.urgency == Some(Urgency::Danger)));
-    facts.extend(broker::facts(state));
+    facts.extend(host::broker_facts(state));
     let broker_box = TextBox {
         frame: PaneFrame::titled(if has_alerts { "Startup" } else { "Broker" }),
         prose: notes::prose(&facts, theme),
@@ -297,7 +322,7 @@ fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
         on_click: None,
     };
     let is_problem = match state.view.table.selected_entry() {
-        Some(Entry::Finding { .. }) => true,
+        Some(RecoveryRow::Finding { .. }) => true,
         _ => state.selected_log().is_some_and(|row| row.status().is_problem()),
     };
     match cost_box.or(row_box) {

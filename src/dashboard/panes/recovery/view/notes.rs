@@ -7,12 +7,12 @@ use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Paragraph, Widget as _};
 
+use crate::check::verdict::Urgency;
 use crate::dashboard::action::{Action, FormKind};
 use crate::dashboard::kit::view::canvas::put_right;
-use crate::dashboard::kit::view::drawn::{Target, clickable};
+use crate::dashboard::kit::view::drawn::{ClickTarget, clickable};
 use crate::dashboard::kit::view::{PaneFrame, Prose, Theme, with_keys};
-use crate::dashboard::panes::recovery::text::Note;
-use crate::present::urgency::Urgency;
+use crate::dashboard::panes::recovery::text::LabelledNote;
 
 /// The width of the label column, gap included.
 const LABEL_WIDTH: usize = 11;
@@ -24,7 +24,7 @@ pub(super) fn style(urgency: Option<Urgency>, theme: &Theme) -> Style {
 }
 
 /// Returns the text of a note with the key after each "Press" highlighted.
-pub(super) fn spans(note: &Note, theme: &Theme) -> Vec<Span<'static>> {
+pub(super) fn spans(note: &LabelledNote, theme: &Theme) -> Vec<Span<'static>> {
     let style = style(note.urgency, theme);
     let spans = with_keys(&note.text, theme).into_iter();
     let styled = |span: Span<'static>| {
@@ -33,7 +33,7 @@ pub(super) fn spans(note: &Note, theme: &Theme) -> Vec<Span<'static>> {
     spans.map(styled).collect()
 }
 
-pub(super) fn prose(notes: &[Note], theme: &Theme) -> Prose {
+pub(super) fn prose(notes: &[LabelledNote], theme: &Theme) -> Prose {
     let mut prose = Prose::default();
     for note in notes {
         if note.label.is_empty() {
@@ -70,7 +70,7 @@ impl TextBox {
     pub(crate) fn render(self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let inner = self.frame.render(theme, area, buf);
         if let Some(form) = self.on_click {
-            clickable(area, Target::Act(Action::OpenForm(form)));
+            clickable(area, ClickTarget::Act(Action::OpenForm(form)));
         }
         let height = usize::from(inner.height);
         let mut lines: Vec<Line<'static>> = Vec::new();
@@ -82,7 +82,7 @@ impl TextBox {
             }
             if free > 2 {
                 lines.extend(paragraph.into_iter().take(free - 1));
-                let rest = Note::new("", format!("Press {} to read the rest.", self.key));
+                let rest = LabelledNote::new("", format!("Press {} to read the rest.", self.key));
                 lines.push(spans(&rest, theme).into());
             }
             let hint = format!(" {} More ▼ ", self.key);
@@ -96,7 +96,7 @@ impl TextBox {
 /// Writes a hint on the bottom border of the frame at `area`. A click on that border presses `key`.
 fn border_hint(hint: &str, key: KeyCode, theme: &Theme, area: Rect, buf: &mut Buffer) {
     if let Some(bottom) = area.rows().next_back() {
-        clickable(bottom, Target::Key(key));
+        clickable(bottom, ClickTarget::Key(key));
     }
     let border = Rect { width: area.width.saturating_sub(1), ..area };
     put_right(buf, border, (1, area.height.saturating_sub(1)), hint, theme.key);

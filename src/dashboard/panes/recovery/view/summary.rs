@@ -7,17 +7,16 @@ use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Paragraph, Widget as _};
 
-use super::grid::Grid;
-use super::head::{Head, Trend, lines};
-use super::rows::Listing;
-use super::{bars, crash_cost, head, notes};
+use super::head::{self, Head, Trend, lines};
+use super::table::{Grid, Listing};
+use super::{crash_cost, notes};
+use crate::check::verdict::Urgency;
 use crate::dashboard::kit::view::{DataTable, Theme};
 use crate::dashboard::panes::recovery::state::progress::Activity;
-use crate::dashboard::panes::recovery::text::{Note, progress};
+use crate::dashboard::panes::recovery::text::{LabelledNote, host};
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
-use crate::dashboard::state::logs::status::Status;
-use crate::present::urgency::Urgency;
+use crate::dashboard::state::logs::status::RowStatus;
 
 /// From this height on, the summary has a table.
 const MIN_TABLE_HEIGHT: u16 = 5;
@@ -55,10 +54,10 @@ impl Summary for RecoverySummary {
         let world = state.shown();
         let digest = state.view.table.digest();
         if digest.notable.is_empty()
-            && let Some(note) = progress::empty(world, digest)
+            && let Some(note) = host::empty(world, digest)
         {
             notes::prose(&[note], theme).render(area, buf);
-        } else if bars::show_nothing(world, digest) && digest.notable.is_empty() {
+        } else if head::bars_show_nothing(world, digest) && digest.notable.is_empty() {
             render_crash_cost(state, theme, area, buf);
         } else if area.height < MIN_TABLE_HEIGHT {
             render_compact(state, theme, area, buf);
@@ -110,7 +109,7 @@ impl<'a> Filler<'a> {
 
 /// Draws the cost of a crash and the partitions that cause most of it. The other sentences follow if there is room.
 fn render_crash_cost(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let status = progress::status(state.shown(), state.view.table.digest(), state.now);
+    let status = host::status(state.shown(), state.view.table.digest(), state.now);
     let shown = if area.height < MIN_TABLE_HEIGHT { status.get(..1).unwrap_or_default() } else { &status };
     let rest = notes::prose(shown, theme).render(area, buf);
     crash_cost::render_costliest(state, theme, rest, buf);
@@ -195,7 +194,7 @@ fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let bar_lines = if dirs <= free - rows { dirs } else { (free - rows).min(1) };
     let heights = [Constraint::Length(bar_lines), Constraint::Length(rows), Constraint::Fill(1)];
     let [top, table, bottom] = Layout::vertical(heights).areas(area);
-    bars::render(world, digest, theme, top, buf);
+    head::render_bars(world, digest, theme, top, buf);
     if rows > 0 {
         Listing { world, digest, entries: &digest.notable, view: None, theme }.render(
             &mut DataTable::default(),
@@ -207,13 +206,13 @@ fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
 }
 
 /// Returns the candidates for the one sentence of a compact summary, best first.
-fn sentences(state: &State) -> Vec<Note> {
+fn sentences(state: &State) -> Vec<LabelledNote> {
     let world = state.shown();
     let digest = state.view.table.digest();
-    let slowest = progress::slowest_text(world, digest).map(|text| Note::new("", text));
-    let mut status = progress::status(world, digest, state.now);
+    let slowest = host::slowest_text(world, digest).map(|text| LabelledNote::new("", text));
+    let mut status = host::status(world, digest, state.now);
     // The header shows what is going on, and a notice the result of a job until it is dismissed.
-    let is_unscanned = digest.total.count(Status::NotScanned) > 0 && world.running().is_none();
+    let is_unscanned = digest.total.count(RowStatus::NotScanned) > 0 && world.running().is_none();
     status.retain(|note| {
         is_unscanned
             || note.urgency.is_some_and(|urgency| {

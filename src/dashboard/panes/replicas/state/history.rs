@@ -94,7 +94,7 @@ struct BrokerTrack {
 }
 
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct History {
+pub(crate) struct LagHistory {
     times: VecDeque<Timestamp>,
     /// The lag of the worst replica at each of `times`.
     peaks: VecDeque<u64>,
@@ -103,7 +103,7 @@ pub(crate) struct History {
     brokers: BTreeMap<i32, BrokerTrack>,
 }
 
-impl History {
+impl LagHistory {
     /// Adds a sample. Adding the same one again changes nothing.
     pub(super) fn record(&mut self, facts: &ClusterFacts) {
         if self.times.back().is_some_and(|last| facts.at < *last) {

@@ -1,9 +1,9 @@
-//! The samples of the running cluster, their history, and the view of the Replicas pane.
+//! What is known about the cluster: the last sample of the running cluster, and the leaders and ISRs in this host's
+//! copy of the metadata log.
+//!
+//! The submodules keep the history of the samples, and the table that the Replicas pane makes of them.
 
-pub(crate) mod column;
 pub(crate) mod history;
-pub(crate) mod stored;
-pub(crate) mod summary;
 pub(crate) mod table;
 
 use crate::observe::cluster::HiddenTopics;
@@ -24,12 +24,28 @@ pub struct ClusterView {
 /// The partition and the broker id of a replica.
 pub(crate) type ReplicaKey = (TopicPartition, i32);
 
+/// The leaders and ISRs that the metadata log on disk records. They are shown while no broker can be reached.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct StoredReplicas {
+    /// The state as a sample without offsets, dated by the last metadata record.
+    pub(crate) facts: ClusterFacts,
+}
+
+impl StoredReplicas {
+    /// Extracts the state from `image`. `node_id` is the id of this host's broker.
+    #[cfg(test)]
+    pub fn new(image: &crate::metadata::MetadataImage, node_id: Option<i32>) -> Self {
+        Self { facts: ClusterFacts::of_image(image, None, node_id) }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::dashboard::panes::replicas::state::table::{ReplicaScope, ReplicaTable};
+    use crate::dashboard::panes::replicas::state::table::{ReplicaListScope, ReplicaTable};
     use crate::observe::cluster::{InSyncIn, ReplicaRow};
     use crate::terms::TopicPartition;
 
@@ -120,9 +136,9 @@ mod tests {
         let mut table = ReplicaTable::default();
         table.open_list();
         for (scope, want) in [
-            (ReplicaScope::Following, &["a-0:2"][..]),
-            (ReplicaScope::Leading, &["b-0:3"]),
-            (ReplicaScope::Cluster, &["a-0:2", "a-0:3", "b-0:3"]),
+            (ReplicaListScope::Following, &["a-0:2"][..]),
+            (ReplicaListScope::Leading, &["b-0:3"]),
+            (ReplicaListScope::Cluster, &["a-0:2", "a-0:3", "b-0:3"]),
         ] {
             table.scope = scope;
             table.touch();

@@ -1,24 +1,29 @@
-//! The view of the Replicas pane: its page, the order of its rows and its cursors.
+//! The table of the Replicas pane: its page, its columns, the order of its rows and its cursors.
+//!
+//! The figures of the cluster and of each broker are computed once for each sample.
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::column::{Replica, ReplicaColumn, is_behind};
-use super::history::History;
-use super::stored::StoredReplicas;
-use super::summary::{BrokerSummary, ClusterSummary};
-use super::{ClusterView, ReplicaKey};
-use crate::dashboard::kit::{Direction, Filter, Fold, MIN_FOLDED, cursor, is_internal, is_minor, natural, sort_beside};
-use crate::observe::cluster::{BacklogMeter, ReplicaRow};
-use crate::present::replicas::facts::ClusterFacts;
+use super::history::{LagHistory, TotalLag, Track};
+use super::{ClusterView, ReplicaKey, StoredReplicas};
+use crate::dashboard::kit::{
+    Direction, Filter, MIN_FOLDED, RowFold, column_named, cursor, is_internal, is_minor, natural, sort_beside,
+};
+use crate::observe::cluster::{BacklogMeter, InSyncIn, LagCause, ReplicaRow};
+use crate::present::replicas::facts::{ClusterFacts, ClusterTotals};
 use crate::terms::Order;
 
 /// The number of problem replicas that are kept for the overview.
 const MAX_WORST: usize = 40;
 
+/// With more brokers than this, those with a problem are listed first.
+const FEW_BROKERS: usize = 4;
+
 /// The replicas that the list shows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum ReplicaScope {
+pub enum ReplicaListScope {
     /// All replicas in the cluster.
     #[default]
     Cluster,
@@ -28,7 +33,7 @@ pub enum ReplicaScope {
     Leading,
 }
 
-impl ReplicaScope {
+impl ReplicaListScope {
     /// Returns the next scope, and wraps around.
     #[must_use]
     pub fn next(self) -> Self {
@@ -59,11 +64,91 @@ pub(crate) enum ReplicaPage {
     List,
 }
 
+/// A column of the list of replicas, from left to right.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum ReplicaColumn {
+    Partition,
+    Leader,
+    Isr,
+    /// The broker that holds the replica.
+    Replica,
+    LagRecords,
+    LagBytes,
+    /// The bytes that the replica writes per second.
+    Rate,
+    /// The time until the replica is in sync.
+    InSyncIn,
+    /// The most important fact about the replica.
+    Note,
+}
+
+impl ReplicaColumn {
+    /// All columns, from left to right.
+    pub const ALL: [Self; 9] = [
+        Self::Partition,
+        Self::Leader,
+        Self::Isr,
+        Self::Replica,
+        Self::LagRecords,
+        Self::LagBytes,
+        Self::Rate,
+        Self::InSyncIn,
+        Self::Note,
+    ];
+
+    pub(crate) fn title(self) -> &'static str {
+        match self {
+            Self::Partition => "PARTITION",
+            Self::Leader => "LEADER",
+            Self::Isr => "ISR",
+            Self::Replica => "BROKER",
+            Self::LagRecords => "RECORDS",
+            Self::LagBytes => "LAG",
+            Self::Rate => "RATE",
+            Self::InSyncIn => "ETA",
+            Self::Note => "STATUS",
+        }
+    }
+
+    /// Returns whether the column sorts in descending order by default.
+    pub(crate) fn descends(self) -> bool {
+        matches!(self, Self::LagRecords | Self::LagBytes | Self::Rate | Self::InSyncIn | Self::Note)
+    }
+
+    /// Returns the column whose name starts with `name`, ignoring case.
+    pub fn parse(name: &str) -> Option<Self> {
+        column_named(Self::ALL, name, Self::title)
+    }
+
+    /// Compares two replicas in the column's default direction. The caller orders ties by name.
+    fn compare(self, a: SortableReplica<'_>, b: SortableReplica<'_>) -> Ordering {
+        match self {
+            Self::Partition => a.name_rank.cmp(&b.name_rank),
+            Self::Leader => a.row.leader.cmp(&b.row.leader),
+            Self::Isr => a.row.isr.len().cmp(&b.row.isr.len()),
+            Self::Replica => a.row.broker.cmp(&b.row.broker),
+            Self::LagRecords => b.records().cmp(&a.records()),
+            Self::LagBytes => (b.bytes(), b.records()).cmp(&(a.bytes(), a.records())),
+            Self::Rate => {
+                let rate =
+                    |replica: SortableReplica<'_>| replica.row.log_end.and(replica.row.bytes_per_s).unwrap_or(-1.0);
+                rate(b).total_cmp(&rate(a))
+            }
+            Self::InSyncIn => b.row.in_sync_in.rank().cmp(&a.row.in_sync_in.rank()),
+            Self::Note => {
+                let urgency =
+                    |replica: SortableReplica<'_>| (severity(replica.row), replica.truncated, replica.records());
+                urgency(b).cmp(&urgency(a))
+            }
+        }
+    }
+}
+
 /// The view of the Replicas pane.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ReplicaTable {
     /// The replicas that the list shows.
-    pub scope: ReplicaScope,
+    pub scope: ReplicaListScope,
     /// The column that decides the order. Replicas outside the ISR always come first.
     pub sort: ReplicaColumn,
     /// The direction of the order.
@@ -84,10 +169,10 @@ pub struct ReplicaTable {
     /// On the page of brokers: the order of each broker's rows, so that moving the cursor sorts nothing.
     orders_by_broker: BTreeMap<i32, Vec<usize>>,
     worst: Vec<usize>,
-    fold: Fold,
+    fold: RowFold,
     /// For each broker, the replicas of empty and internal partitions that the list leaves out.
     folded: BTreeMap<i32, u64>,
-    history: History,
+    history: LagHistory,
     summary: ClusterSummary,
     stored: Option<Arc<StoredReplicas>>,
     stale: bool,
@@ -96,7 +181,7 @@ pub struct ReplicaTable {
 impl Default for ReplicaTable {
     fn default() -> Self {
         Self {
-            scope: ReplicaScope::default(),
+            scope: ReplicaListScope::default(),
             sort: ReplicaColumn::Note,
             direction: Direction::Natural,
             filter: Filter::default(),
@@ -108,9 +193,9 @@ impl Default for ReplicaTable {
             order: Vec::new(),
             orders_by_broker: BTreeMap::new(),
             worst: Vec::new(),
-            fold: Fold::Closed,
+            fold: RowFold::Closed,
             folded: BTreeMap::new(),
-            history: History::default(),
+            history: LagHistory::default(),
             summary: ClusterSummary::default(),
             stored: None,
             stale: true,
@@ -137,7 +222,7 @@ impl ReplicaTable {
 
     /// Returns the page. A filter or a scope shows the list instead of the brokers.
     pub(crate) fn page(&self) -> ReplicaPage {
-        let is_narrowed = self.filter.is_active() || self.scope != ReplicaScope::Cluster;
+        let is_narrowed = self.filter.is_active() || self.scope != ReplicaListScope::Cluster;
         match self.page {
             ReplicaPage::Brokers if is_narrowed => ReplicaPage::List,
             page => page,
@@ -148,7 +233,7 @@ impl ReplicaTable {
         &self.summary
     }
 
-    pub(crate) fn history(&self) -> &History {
+    pub(crate) fn history(&self) -> &LagHistory {
         &self.history
     }
 
@@ -205,7 +290,7 @@ impl ReplicaTable {
         let ranks = topic_ranks(&facts.rows);
         let replica = |(index, (row, rank))| {
             let row: &ReplicaRow = row;
-            let replica = Replica {
+            let replica = SortableReplica {
                 row,
                 track: self.history.track(index)?,
                 truncated: facts.forecast(row).map_or(0, |truncation| truncation.forecast.unexpired_records()),
@@ -214,7 +299,7 @@ impl ReplicaTable {
             Some((index, replica))
         };
         let all = facts.rows.iter().zip(ranks).enumerate().filter_map(replica);
-        let sorted = |mut rows: Vec<(usize, Replica<'_>)>, column: ReplicaColumn, direction: Direction| {
+        let sorted = |mut rows: Vec<(usize, SortableReplica<'_>)>, column: ReplicaColumn, direction: Direction| {
             rows.sort_unstable_by(|(_, a), (_, b)| {
                 let by_column = direction.apply(column.compare(*a, *b));
                 let by_name = (a.name_rank, a.row.broker).cmp(&(b.name_rank, b.row.broker));
@@ -250,7 +335,7 @@ impl ReplicaTable {
     fn fold_minor(&mut self, facts: &ClusterFacts) {
         self.folded.clear();
         let is_default = (self.sort, self.direction) == (ReplicaColumn::Note, Direction::Natural);
-        if self.fold == Fold::Open || !is_default || self.filter.is_active() {
+        if self.fold == RowFold::Open || !is_default || self.filter.is_active() {
             return;
         }
         let is_pinned = |row: &ReplicaRow| {
@@ -339,7 +424,7 @@ impl ReplicaTable {
             Some((_, broker)) => (ReplicaPage::Broker(broker), Some(broker)),
             None => (ReplicaPage::Brokers, id().or(self.pinned_broker)),
         };
-        self.scope = ReplicaScope::Cluster;
+        self.scope = ReplicaListScope::Cluster;
         self.touch();
     }
 
@@ -392,7 +477,7 @@ impl ReplicaTable {
             return false;
         }
         if !self.filter.clear() {
-            (self.page, self.scope) = (ReplicaPage::Brokers, ReplicaScope::Cluster);
+            (self.page, self.scope) = (ReplicaPage::Brokers, ReplicaListScope::Cluster);
         }
         self.touch();
         true
@@ -413,4 +498,206 @@ fn topic_ranks(rows: &[ReplicaRow]) -> Vec<usize> {
         std::iter::repeat_n(rank, rows.len())
     });
     ranks.collect()
+}
+
+/// A replica with everything that it is sorted by. An unknown value sorts as the worst.
+#[derive(Clone, Copy)]
+struct SortableReplica<'a> {
+    row: &'a ReplicaRow,
+    track: &'a Track,
+    /// The records that the replica will truncate at startup.
+    truncated: u64,
+    /// The place of the topic in natural order, and the partition number.
+    name_rank: (usize, i32),
+}
+
+impl SortableReplica<'_> {
+    fn records(self) -> u64 {
+        self.track.lag.map_or(u64::MAX, |lag| lag.records)
+    }
+
+    fn bytes(self) -> u64 {
+        self.track.lag.and_then(|lag| lag.bytes).unwrap_or(u64::MAX)
+    }
+}
+
+/// Returns whether a replica is outside the ISR, or its partition has no leader.
+fn is_behind(row: &ReplicaRow) -> bool {
+    !row.is_in_sync() || row.leader.is_none()
+}
+
+/// Returns how urgently a replica needs attention. Zero means not at all.
+fn severity(row: &ReplicaRow) -> u8 {
+    let is_below_min = row.is_under_min_isr() == Some(true);
+    match row {
+        _ if row.leader.is_none() => 5,
+        _ if !row.is_in_sync() && row.isr.len() <= 1 => 4,
+        _ if !row.is_in_sync() && is_below_min => 3,
+        _ if !row.is_in_sync() => 2,
+        _ if is_below_min || !row.causes.is_empty() => 1,
+        _ => 0,
+    }
+}
+
+/// The state of a broker as the cluster reports it, best first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum BrokerSyncState {
+    /// All its replicas are in sync.
+    Up,
+    /// Its replicas outside the ISR have no leader to fetch from.
+    Waiting,
+    /// Some of its replicas are outside the ISR.
+    CatchingUp,
+    /// Some of its replicas are outside the ISR, and the lag does not shrink.
+    Lagging,
+    /// One of its log dirs is offline.
+    DirOffline,
+    /// The cluster lists it, but it did not answer.
+    Silent,
+    /// The cluster does not list it: it is stopped or fenced.
+    Down,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct BrokerSummary {
+    pub(crate) id: i32,
+    /// Whether this is the broker of this host.
+    pub(crate) is_local: bool,
+    pub(crate) state: BrokerSyncState,
+    /// The error of a broker that did not answer.
+    pub(crate) failure: Option<String>,
+    pub(crate) replicas: u64,
+    pub(crate) in_sync: u64,
+    pub(crate) lag: TotalLag,
+    /// The time until all its replicas are in sync.
+    pub(crate) eta: InSyncIn,
+    /// The lowest replication throttle on its lagging replicas, in bytes per second.
+    pub(crate) throttle: Option<u64>,
+}
+
+/// What this host's broker will truncate when it starts to follow its leaders.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct FollowerTruncation {
+    pub(crate) records: u64,
+    pub(crate) acknowledged: u64,
+}
+
+/// The figures of the cluster and of each broker in one sample.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct ClusterSummary {
+    /// The brokers in the order in which they are shown.
+    pub(crate) brokers: Vec<BrokerSummary>,
+    pub(crate) sums: ClusterTotals,
+    /// The number of partitions with a replica outside the ISR.
+    pub(crate) under_replicated: u64,
+    /// How many of these have an unknown `min.insync.replicas`.
+    pub(crate) unknown_min_isr: u64,
+    pub(crate) truncation: FollowerTruncation,
+    /// The highest point in the history of any broker. All trends share this scale.
+    pub(crate) peak_lag: u64,
+    /// The broker that holds the replica most in need of attention.
+    most_urgent: Option<i32>,
+}
+
+impl ClusterSummary {
+    fn new(facts: &ClusterFacts, history: &LagHistory) -> Self {
+        let brokers = brokers(facts, history);
+        let points = brokers.iter().flat_map(|broker| history.broker_points(broker.id));
+        let states: BTreeMap<_, _> = brokers.iter().map(|broker| (broker.id, broker.state)).collect();
+        let problems = facts.rows.iter().filter(|row| severity(row) > 0);
+        let most_urgent = problems.max_by_key(|row| (severity(row), states.get(&row.broker)));
+        let mut summary = Self {
+            peak_lag: points.map(|(_, lag)| lag).max().unwrap_or(0),
+            most_urgent: most_urgent.map(|row| row.broker),
+            sums: facts.sums(),
+            brokers,
+            ..Self::default()
+        };
+        for replicas in facts.rows.chunk_by(|a, b| a.partition == b.partition) {
+            if let Some(row) = replicas.iter().find(|row| !row.is_in_sync()) {
+                summary.under_replicated += 1;
+                summary.unknown_min_isr += u64::from(row.min_isr.is_none());
+            }
+        }
+        let sum = &mut summary.truncation;
+        for forecast in facts.forecasts.values().map(|truncation| &truncation.forecast) {
+            sum.records = sum.records.saturating_add(forecast.unexpired_records());
+            sum.acknowledged = sum.acknowledged.saturating_add(forecast.acknowledged);
+        }
+        summary
+    }
+
+    /// Returns the brokers that have a problem, worst first.
+    pub(crate) fn troubled(&self) -> Vec<&BrokerSummary> {
+        let all = self.brokers.iter();
+        let mut troubled: Vec<_> = all.filter(|broker| broker.state != BrokerSyncState::Up).collect();
+        troubled.order_by_key(|broker| std::cmp::Reverse((broker.state, broker.is_local, broker.lag.records)));
+        troubled
+    }
+}
+
+fn brokers(facts: &ClusterFacts, history: &LagHistory) -> Vec<BrokerSummary> {
+    let new = |id: i32, state: BrokerSyncState, failure: Option<String>| {
+        let (lag, eta) = history.broker(id);
+        BrokerSummary {
+            id,
+            is_local: Some(id) == facts.node_id,
+            state,
+            failure,
+            replicas: 0,
+            in_sync: 0,
+            lag,
+            eta,
+            throttle: None,
+        }
+    };
+    let mut by_id = BTreeMap::new();
+    for (id, failure) in &facts.brokers {
+        let state = match failure {
+            Some(_) => BrokerSyncState::Silent,
+            None => BrokerSyncState::Up,
+        };
+        by_id.insert(*id, new(*id, state, failure.clone()));
+    }
+    for row in &facts.rows {
+        let unlisted = || new(row.broker, BrokerSyncState::Down, None);
+        let broker = by_id.entry(row.broker).or_insert_with(unlisted);
+        broker.replicas += 1;
+        broker.in_sync += u64::from(row.is_in_sync());
+        broker.state = broker.state.max(match broker.eta {
+            _ if row.offline => BrokerSyncState::DirOffline,
+            _ if row.is_in_sync() => BrokerSyncState::Up,
+            _ if row.leader.is_none() => BrokerSyncState::Waiting,
+            InSyncIn::Never => BrokerSyncState::Lagging,
+            _ => BrokerSyncState::CatchingUp,
+        });
+        for cause in &row.causes {
+            if let LagCause::Throttled { rate } = *cause {
+                broker.throttle = Some(broker.throttle.map_or(rate, |other| other.min(rate)));
+            }
+        }
+    }
+    let mut brokers: Vec<_> = by_id.into_values().collect();
+    // A partial sample asks only the brokers that hold its partitions.
+    brokers.retain(|broker| broker.replicas > 0 || broker.is_local || !facts.is_partial);
+    if brokers.len() > FEW_BROKERS {
+        brokers.order_by_key(|broker| std::cmp::Reverse(broker.state));
+    }
+    brokers
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_column_is_found_by_the_start_of_its_title() {
+        for column in ReplicaColumn::ALL {
+            assert_eq!(ReplicaColumn::parse(column.title()), Some(column));
+        }
+        assert_eq!(ReplicaColumn::parse("re"), Some(ReplicaColumn::LagRecords));
+        assert_eq!(ReplicaColumn::parse("eta"), Some(ReplicaColumn::InSyncIn));
+        assert_eq!(ReplicaColumn::parse("stat"), Some(ReplicaColumn::Note));
+        assert_eq!(ReplicaColumn::parse(""), None);
+    }
 }

@@ -9,7 +9,7 @@ use ratatui::text::Span;
 use crate::dashboard::action::Action;
 use crate::dashboard::kit::view::{Cell, Prose, SortOrder, Theme, with_keys};
 use crate::dashboard::kit::{Direction, Filter};
-use crate::dashboard::panes::replicas::text::{Note, Tone};
+use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
 use crate::dashboard::screen::keymap::{Binding, KeyEffect};
 
 pub(crate) const DETAILS: Binding = Binding {
@@ -19,29 +19,29 @@ pub(crate) const DETAILS: Binding = Binding {
     does: KeyEffect::Act(Action::Choose('d')),
 };
 
-pub(crate) fn style(tone: Tone, theme: &Theme) -> Style {
+pub(crate) fn style(tone: TextTone, theme: &Theme) -> Style {
     match tone {
-        Tone::Plain | Tone::Next => theme.text,
-        Tone::Good => theme.good,
-        Tone::Busy => theme.busy,
-        Tone::Warn => theme.warn,
-        Tone::Danger => theme.danger,
+        TextTone::Plain | TextTone::Next => theme.text,
+        TextTone::Good => theme.good,
+        TextTone::Busy => theme.busy,
+        TextTone::Warn => theme.warn,
+        TextTone::Danger => theme.danger,
     }
 }
 
-pub(crate) fn span(note: Note, theme: &Theme) -> Span<'static> {
+pub(crate) fn span(note: TonedText, theme: &Theme) -> Span<'static> {
     Span::styled(note.text, style(note.tone, theme))
 }
 
-pub(crate) fn cell<'a>(note: Note, theme: &Theme) -> Cell<'a> {
+pub(crate) fn cell<'a>(note: TonedText, theme: &Theme) -> Cell<'a> {
     Cell::Text(span(note, theme))
 }
 
-pub(crate) fn prose(notes: &[Note], theme: &Theme) -> Prose {
+pub(crate) fn prose(notes: &[TonedText], theme: &Theme) -> Prose {
     let mut text = Prose::default();
     for note in notes {
         match note.tone {
-            Tone::Next => text.hanging(vec![Span::styled("→ ", theme.key)], with_keys(&note.text, theme)),
+            TextTone::Next => text.hanging(vec![Span::styled("→ ", theme.key)], with_keys(&note.text, theme)),
             tone => text.text(&note.text, style(tone, theme)),
         };
     }
@@ -49,7 +49,7 @@ pub(crate) fn prose(notes: &[Note], theme: &Theme) -> Prose {
 }
 
 /// Draws the notes and returns the area below them. Notes that do not fit whole give way to a pointer to the details dialog.
-pub(crate) fn render(notes: &[Note], theme: &Theme, area: Rect, buf: &mut Buffer) -> Rect {
+pub(crate) fn render(notes: &[TonedText], theme: &Theme, area: Rect, buf: &mut Buffer) -> Rect {
     let shortened = |len: usize| {
         let mut text = prose(notes.get(..len).unwrap_or_default(), theme);
         if len < notes.len() {

@@ -4,11 +4,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::Span;
 
-use super::tables::{ReplicaList, Tables, trend_cell};
-use super::{chart, notes};
-use crate::dashboard::kit::view::{Cell, Column, DataTable, Prose, Row, Rows, Theme, cells};
+use super::{ReplicaList, ReplicaTables, notes, trend_cell};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, Prose, Rows, TableRow, Theme, cells};
 use crate::dashboard::panes::replicas::state::history::Points;
-use crate::dashboard::panes::replicas::text::{Note, Sample, Tone, connection, freshness, lag_size};
+use crate::dashboard::panes::replicas::text::{ShownSample, TextTone, TonedText, connection, freshness, lag_size};
+use crate::dashboard::panes::replicas::view;
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
 use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
@@ -29,14 +29,14 @@ impl Summary for ReplicasSummary {
     }
 
     fn height(&self, state: &State, width: u16) -> Height {
-        let lines = |notes: &[Note]| {
+        let lines = |notes: &[TonedText]| {
             let mut text = Prose::default();
             for note in notes {
                 text.text(&note.text, ratatui::style::Style::new());
             }
             text.height(width)
         };
-        let wanted = match Sample::of(state) {
+        let wanted = match ShownSample::of(state) {
             None => lines(&status(state)),
             Some(sample) => {
                 let text = lines(&status(state)) + lines(&sentences(sample));
@@ -49,7 +49,7 @@ impl Summary for ReplicasSummary {
                 cells(sample.summary.brokers.len() + 2).saturating_add(text).saturating_add(below)
             }
         };
-        let calm = Sample::of(state).filter(|sample| sample.is_current() && sample.summary.troubled().is_empty());
+        let calm = ShownSample::of(state).filter(|sample| sample.is_current() && sample.summary.troubled().is_empty());
         match calm.filter(|sample| status(state).is_empty() && lines(&sentences(*sample)) == 1) {
             // One line says that all is well, and only the table of the brokers says more.
             Some(sample) => Height { min: 1, wanted, next: 2 + cells(sample.summary.brokers.len()).min(4) },
@@ -58,11 +58,11 @@ impl Summary for ReplicasSummary {
     }
 
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let Some(sample) = Sample::of(state) else {
+        let Some(sample) = ShownSample::of(state) else {
             render_whole(&status(state), theme, area, buf);
             return;
         };
-        let tables = Tables { sample, theme };
+        let tables = ReplicaTables { sample, theme };
         let essential = [status(state), vec![sample.health()]].concat();
         let text_height = notes::prose(&essential, theme).height(area.width);
         let available = area.height.saturating_sub(text_height);
@@ -85,28 +85,28 @@ impl Summary for ReplicasSummary {
 }
 
 /// Says why there is no current answer. The pane itself has the cause.
-fn status(state: &State) -> Vec<Note> {
+fn status(state: &State) -> Vec<TonedText> {
     if state.shown().cluster.lost.is_some() {
-        return vec![Tone::Warn.note(match state.view.broker_login.offer() {
+        return vec![TextTone::Warn.note(match state.view.broker_login.offer() {
             LoginOffer::Connection => format!("Press {LOGIN_KEY} to {PURPOSE}."),
             LoginOffer::Permissions | LoginOffer::Nothing => "No broker answers.".to_owned(),
         })];
     }
-    if state.shown().logs.node_kind.is_controller() && Sample::of(state).is_some() {
+    if state.shown().logs.node_kind.is_controller() && ShownSample::of(state).is_some() {
         return Vec::new();
     }
     connection(state)
 }
 
 /// Returns the counts and the dangers. The pane itself has the other notes.
-fn sentences(sample: Sample<'_>) -> Vec<Note> {
-    let dangers = sample.risks().into_iter().filter(|note| note.tone == Tone::Danger);
-    let quorum = sample.quorum().filter(|note| note.tone != Tone::Plain);
+fn sentences(sample: ShownSample<'_>) -> Vec<TonedText> {
+    let dangers = sample.risks().into_iter().filter(|note| note.tone == TextTone::Danger);
+    let quorum = sample.quorum().filter(|note| note.tone != TextTone::Plain);
     [sample.health()].into_iter().chain(dangers).chain(quorum).collect()
 }
 
 /// Draws each note that fits whole, and returns the area below them.
-fn render_whole(notes: &[Note], theme: &Theme, mut area: Rect, buf: &mut Buffer) -> Rect {
+fn render_whole(notes: &[TonedText], theme: &Theme, mut area: Rect, buf: &mut Buffer) -> Rect {
     for note in notes {
         let text = notes::prose(std::slice::from_ref(note), theme);
         if text.height(area.width) <= area.height {
@@ -117,7 +117,7 @@ fn render_whole(notes: &[Note], theme: &Theme, mut area: Rect, buf: &mut Buffer)
 }
 
 /// Draws a line for each broker that is behind, worst first, and the counts.
-fn render_compact(Tables { sample, theme }: Tables<'_>, area: Rect, buf: &mut Buffer) {
+fn render_compact(ReplicaTables { sample, theme }: ReplicaTables<'_>, area: Rect, buf: &mut Buffer) {
     let mut troubled = sample.summary.troubled();
     troubled.retain(|_| sample.is_current());
     let shown = troubled.len().min(area.height.saturating_sub(1).max(1).into());
@@ -137,7 +137,7 @@ fn render_compact(Tables { sample, theme }: Tables<'_>, area: Rect, buf: &mut Bu
                 Cell::text(more, theme.warn),
             ]
         });
-        Row::new(cells.unwrap_or_default())
+        TableRow::new(cells.unwrap_or_default())
     };
     let text = || Column::text("");
     let trend = Column::flexible("", 4, TREND_WIDTH).optional(2);
@@ -149,19 +149,19 @@ fn render_compact(Tables { sample, theme }: Tables<'_>, area: Rect, buf: &mut Bu
 }
 
 /// Returns the id and the history of the worst broker, or else of this one, if it has had any lag.
-fn charted(sample: Sample<'_>) -> Option<(i32, Points)> {
+fn charted(sample: ShownSample<'_>) -> Option<(i32, Points)> {
     let local = sample.summary.brokers.iter().find(|broker| broker.is_local);
     let broker = sample.summary.troubled().first().copied().or(local)?;
     let points = sample.state.view.replicas.history().broker_points(broker.id);
-    chart::has_lag(&points).then_some((broker.id, points))
+    view::has_lag(&points).then_some((broker.id, points))
 }
 
 /// Fills the rest with the worst partitions and the chart of the worst broker.
-fn render_pictures(tables: Tables<'_>, area: Rect, buf: &mut Buffer) {
-    let Tables { sample, theme } = tables;
+fn render_pictures(tables: ReplicaTables<'_>, area: Rect, buf: &mut Buffer) {
+    let ReplicaTables { sample, theme } = tables;
     let view = &sample.state.view.replicas;
     let troubled = sample.summary.troubled();
-    let points = if area.height >= chart::MIN_HEIGHT { charted(sample) } else { None };
+    let points = if area.height >= view::MIN_CHART_HEIGHT { charted(sample) } else { None };
     let list_height = cells(view.worst().len() + 1);
     let [list, graph] = match (view.worst(), &points) {
         ([], _) => [Rect::ZERO, area],
@@ -169,7 +169,7 @@ fn render_pictures(tables: Tables<'_>, area: Rect, buf: &mut Buffer) {
             let widths = [Constraint::Fill(1); 2];
             Layout::horizontal(widths).spacing(3).areas(area)
         }
-        (_, Some(_)) if area.height > list_height + chart::MIN_HEIGHT => {
+        (_, Some(_)) if area.height > list_height + view::MIN_CHART_HEIGHT => {
             let heights = [Constraint::Length(list_height), Constraint::Fill(1)];
             Layout::vertical(heights).spacing(1).areas(area)
         }
@@ -182,6 +182,6 @@ fn render_pictures(tables: Tables<'_>, area: Rect, buf: &mut Buffer) {
     if !graph.is_empty()
         && let Some((broker, points)) = points
     {
-        chart::render(&format!("broker {broker}"), &points, theme, graph, buf);
+        view::render_lag_chart(&format!("broker {broker}"), &points, theme, graph, buf);
     }
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::cluster::SettingsTable;
+use crate::metadata::SettingsTable;
 use crate::plan::retention::{
     FactSources, HostRetention, LogRetention, RetainedLog, RetentionTotals, StaleSegmentKind, TopicRetention,
 };

@@ -1,12 +1,21 @@
-//! Divides the columns of a map among the segments of a partition.
+//! The segment map: it divides its columns among the segments of a partition, and marks some of them.
+//!
+//! The marks are drawn over the verdicts of retention. They show damage, and what a start or the open plan would
+//! delete.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::path::PathBuf;
 
 use super::facts::MapScale;
-use super::marks::SegmentMark;
-use crate::plan::retention::{LogFacts, LogRetention};
-use crate::present::retention::fate::Fate;
-use crate::terms::{Offset, Timestamp};
+use crate::dashboard::state::logs::Logs;
+use crate::dashboard::state::logs::row::PartitionRow;
+use crate::dashboard::state::logs::status::RowStatus;
+use crate::log::{Finding, FindingCode};
+use crate::plan::loss::{LossAccount, LossCause, LossEntry, OtherCopies, RecordState};
+use crate::plan::retention::{LogFacts, LogRetention, SegmentAmount};
+use crate::present::retention::fate::{FateTally, SegmentFate};
+use crate::terms::{Offset, Order, Timestamp};
 
 /// A stretch of a map: one segment, or the segments that share a column.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,7 +24,7 @@ pub(crate) struct Block {
     /// The columns that are drawn. The column between two blocks, if there is one, is their border.
     pub(crate) columns: Range<u16>,
     /// The most urgent fate among the segments.
-    pub(crate) fate: Fate,
+    pub(crate) fate: SegmentFate,
 }
 
 /// The map of one partition, oldest segment first.
@@ -41,7 +50,7 @@ impl SegmentMap {
         };
         let reserved = u16::try_from(count * usize::from(least)).unwrap_or(width);
         let spare = (width - reserved.saturating_sub(border)).min(last_column);
-        let ends = ends(log, scale, now);
+        let ends = segment_ends(log, scale, now);
         let total = u128::from(ends.last().copied().unwrap_or(0));
 
         let mut blocks: Vec<Block> = Vec::new();
@@ -56,7 +65,7 @@ impl SegmentMap {
                 _ => start.min(last_column.saturating_sub(1)),
             }
             .min(last_column);
-            let fate = Fate::of(judged, index);
+            let fate = SegmentFate::of(judged, index);
             match blocks.last_mut() {
                 Some(block) if block.columns.start == start => {
                     block.segments.end = index + 1;
@@ -83,7 +92,7 @@ impl SegmentMap {
         &self,
         log: &LogFacts,
         marks: impl Iterator<Item = &'a SegmentMark>,
-    ) -> Vec<Option<Fate>> {
+    ) -> Vec<Option<SegmentFate>> {
         let mut columns = Vec::new();
         for block in &self.blocks {
             columns.resize(block.columns.start.into(), None);
@@ -132,7 +141,7 @@ impl SegmentMap {
 }
 
 /// Returns where each segment ends on the scale, counted from 0.
-fn ends(log: &LogFacts, scale: MapScale, now: Timestamp) -> Vec<u64> {
+fn segment_ends(log: &LogFacts, scale: MapScale, now: Timestamp) -> Vec<u64> {
     let mut end = 0_u64;
     let segments = log.segments.iter();
     match scale {
@@ -154,4 +163,212 @@ fn ends(log: &LogFacts, scale: MapScale, now: Timestamp) -> Vec<u64> {
             times.map(advance).collect()
         }
     }
+}
+
+/// Why a range of a partition is marked. Where marks overlap, the later kind is drawn.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum MarkKind {
+    /// Kafka's recovery truncates the partition.
+    Recovery {
+        is_refetched: bool,
+    },
+    /// The replica truncates to its leader.
+    Diverged,
+    Plan {
+        /// Whether retention does the deleting, which spares a segment that the range covers only in part.
+        is_by_segment: bool,
+    },
+    Damage {
+        log_dir: PathBuf,
+        code: FindingCode,
+    },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SegmentMark {
+    pub(crate) kind: MarkKind,
+    pub(crate) first: Offset,
+    end: Option<Offset>,
+    /// Whether the cluster may lose records that its leader has or had.
+    is_loss: bool,
+}
+
+impl SegmentMark {
+    fn of_start(entry: &LossEntry) -> Option<Self> {
+        let kind = match (entry.cause, entry.state) {
+            (LossCause::StartupRecovery, _) | (LossCause::AlreadyLost, RecordState::Incomplete) => {
+                MarkKind::Recovery { is_refetched: entry.other_copies == OtherCopies::Proved }
+            }
+            (LossCause::StartupTruncation, _) => MarkKind::Diverged,
+            _ => return None,
+        };
+        Self::of_entry(entry, kind)
+    }
+
+    fn of_entry(entry: &LossEntry, kind: MarkKind) -> Option<Self> {
+        let (first, end) = match entry.state {
+            RecordState::Replica => (Offset::ZERO, None),
+            _ => (entry.first_offset?, entry.last_offset.map(|last| last.plus(1))),
+        };
+        let is_loss = entry.is_data_loss() && kind != MarkKind::Diverged;
+        Some(Self { kind, first, end, is_loss })
+    }
+
+    fn of_finding(finding: &Finding, others: &[Finding], log_dir: PathBuf) -> Option<Self> {
+        let (first, last) = match (finding.damage, finding.code) {
+            (Some(damage), _) => (damage.first_offset, damage.last_offset),
+            (_, FindingCode::SegmentMissing) => (finding.offset?, None),
+            // That is only the result of damage.
+            (_, FindingCode::SegmentDropped) => return None,
+            // A crash leaves such a tail in the last segment of a healthy log. In an earlier one, it costs the later segments.
+            (_, FindingCode::TornTail | FindingCode::ZeroTail) => {
+                others.iter().find(|other| other.code == FindingCode::SegmentDropped)?;
+                // The offset after the last batch may be the first one of the next segment.
+                let has_batches = finding.position?.0 > 0;
+                (finding.offset?.plus(-i64::from(has_batches)), None)
+            }
+            _ if finding.is_cut() => (finding.offset?, None),
+            _ => return None,
+        };
+        let kind = MarkKind::Damage { log_dir, code: finding.code };
+        Some(Self {
+            kind,
+            first,
+            end: Some(last.unwrap_or(first).max(first).plus(1)),
+            is_loss: finding.survives_startup(),
+        })
+    }
+
+    /// Returns the offset after the range; `None` if it reaches the end of the log.
+    pub(crate) fn end(&self, log: &LogFacts) -> Option<Offset> {
+        let end = self.end?;
+        if self.kind != (MarkKind::Plan { is_by_segment: true }) || log.log_end_offset.is_some_and(|last| last <= end) {
+            return Some(end);
+        }
+        let begun = log.segments.partition_point(|segment| segment.base_offset <= end);
+        Some(log.segments.get(begun.saturating_sub(1)).map_or(end, |segment| segment.base_offset))
+    }
+
+    pub(crate) fn fate(&self) -> SegmentFate {
+        match self.kind {
+            MarkKind::Recovery { .. } | MarkKind::Diverged => SegmentFate::StartCut,
+            MarkKind::Plan { .. } => SegmentFate::PlanCut,
+            MarkKind::Damage { .. } => SegmentFate::Damaged,
+        }
+    }
+
+    pub(crate) fn touches(&self, log: &LogFacts, index: usize) -> bool {
+        let base = |index: usize| log.segments.get(index).map(|segment| segment.base_offset);
+        base(index).is_some_and(|base| self.end(log).is_none_or(|end| end > base))
+            && base(index + 1).is_none_or(|next| self.first < next)
+    }
+
+    /// Checks whether the range includes every record of segment `index`.
+    pub(crate) fn covers(&self, log: &LogFacts, index: usize) -> bool {
+        let starts_before = |base: Offset| self.first <= base.max(log.log_start_offset);
+        log.segments.get(index).is_some_and(|segment| starts_before(segment.base_offset))
+            && self.end(log).is_none_or(|end| log.next_offset(index).is_some_and(|next| next <= end))
+    }
+}
+
+/// What the map needs of the open plan.
+#[derive(Debug, Default)]
+pub(crate) struct OpenPlan<'a> {
+    pub(crate) loss: LossAccount,
+    /// The partitions that the plan recovers, so that its account replaces that of Kafka's recovery.
+    pub(crate) recovered: BTreeSet<&'a str>,
+    /// Whether it changes the settings of topics.
+    pub(crate) changes_retention: bool,
+}
+
+/// The marks of each partition dir, in the order in which they are drawn.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct SegmentMarks(BTreeMap<String, Vec<SegmentMark>>);
+
+impl SegmentMarks {
+    /// Collects the marks from the scanned rows, and from the loss accounts of the verdict and of the open plan.
+    pub(crate) fn new(logs: &Logs, start: Option<&LossAccount>, plan: &OpenPlan<'_>) -> Self {
+        let mut all = BTreeMap::<String, Vec<SegmentMark>>::new();
+        let mut add = |name: &str, mark: Option<SegmentMark>| {
+            if let Some(mark) = mark.filter(|mark| all.get(name).is_none_or(|known| !known.contains(mark))) {
+                all.entry(name.to_owned()).or_default().push(mark);
+            }
+        };
+        let mut of_start: Vec<_> = start.iter().flat_map(|account| &account.entries).collect();
+        let is_replaced = |entry: &&LossEntry| {
+            entry.cause == LossCause::StartupRecovery && plan.recovered.contains(entry.partition.as_str())
+        };
+        of_start.retain(|entry| !is_replaced(entry));
+        of_start.extend(plan.loss.entries.iter().filter(is_replaced));
+        // The earliest truncation decides the end of the log, so it is drawn last.
+        of_start.order_by_key(|entry| std::cmp::Reverse(entry.first_offset));
+        for entry in of_start {
+            add(&entry.partition, SegmentMark::of_start(entry));
+        }
+        for entry in plan.loss.of_cause(LossCause::Plan) {
+            add(
+                &entry.partition,
+                SegmentMark::of_entry(entry, MarkKind::Plan { is_by_segment: plan.changes_retention }),
+            );
+        }
+        for row in logs.rows().filter(|row| has_current_findings(row)) {
+            let Some(dir) = logs.dir_of(row) else { continue };
+            for finding in row.findings.iter().filter(|finding| row.boot.is_none() || finding.survives_startup()) {
+                add(&row.dir_name, SegmentMark::of_finding(finding, &row.findings, dir.path.clone()));
+            }
+        }
+        // A scan sees no gap between the segments that it does not read. The rules find those.
+        for gap in logs
+            .report()
+            .iter()
+            .flat_map(|report| &report.problems)
+            .filter(|problem| problem.finding.code == FindingCode::SegmentMissing)
+        {
+            if let (Some(name), Some(dir), Some(_)) = (&gap.partition, &gap.dir, &gap.finding.file) {
+                add(name, SegmentMark::of_finding(&gap.finding, &[], dir.clone()));
+            }
+        }
+        Self(all)
+    }
+
+    pub(crate) fn of<'a>(&'a self, log: &'a LogFacts) -> impl DoubleEndedIterator<Item = &'a SegmentMark> {
+        let is_elsewhere =
+            |mark: &SegmentMark| matches!(&mark.kind, MarkKind::Damage { log_dir, .. } if *log_dir != log.log_dir);
+        self.0
+            .get(&log.dir_name)
+            .into_iter()
+            .flatten()
+            .filter(move |mark| !is_elsewhere(mark) && mark.end(log).is_none_or(|end| end > mark.first))
+    }
+
+    /// Returns the marks of segment `index`, the one on top first.
+    pub(crate) fn of_segment<'a>(&'a self, log: &'a LogFacts, index: usize) -> impl Iterator<Item = &'a SegmentMark> {
+        self.of(log).rev().filter(move |mark| mark.touches(log, index))
+    }
+
+    /// Counts each segment under the fate on top. The bytes of one that is marked in part keep their other fate.
+    pub(super) fn tally(&self, log: &LogFacts, judged: &LogRetention) -> Option<FateTally> {
+        self.of(log).next()?;
+        let mut tally = FateTally::default();
+        for (index, segment) in log.segments.iter().enumerate() {
+            let fate =
+                |mark: Option<&SegmentMark>| mark.map_or_else(|| SegmentFate::of(judged, index), SegmentMark::fate);
+            let whole = self.of_segment(log, index).find(|mark| mark.covers(log, index));
+            tally.add(fate(self.of_segment(log, index).next()), SegmentAmount { segments: 1, bytes: 0 });
+            tally.add(fate(whole), SegmentAmount { segments: 0, bytes: segment.bytes });
+        }
+        Some(tally)
+    }
+
+    /// Returns whether a partition is damaged, and whether it loses records. The open plan does not count.
+    pub(crate) fn danger(&self, log: &LogFacts) -> [bool; 2] {
+        let marks = || self.of(log).filter(|mark| mark.fate() != SegmentFate::PlanCut);
+        [marks().any(|mark| mark.fate() == SegmentFate::Damaged), marks().any(|mark| mark.is_loss)]
+    }
+}
+
+/// A row keeps its findings after a job or a startup has repaired them.
+fn has_current_findings(row: &PartitionRow) -> bool {
+    let status = row.status();
+    status.is_problem() || matches!(status, RowStatus::ToTrim | RowStatus::ToChange | RowStatus::Warning)
 }

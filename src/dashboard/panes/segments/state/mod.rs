@@ -1,28 +1,22 @@
-//! The state of the Segments pane: the verdicts on what was read, the selection and the retention form.
+//! The state of the Segments pane: the verdicts on what was read, the selection, the retention form, and the reads of a
+//! compacted partition's keys.
 
-pub(crate) mod expiry;
 pub(crate) mod facts;
-pub(crate) mod impact;
-pub(crate) mod keys;
 pub(crate) mod map;
-pub(crate) mod marks;
 pub(crate) mod outlook;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use self::facts::{HostKey, HostRow, Judged, LogKey, MapScale, RetentionFacts, SegmentKey, find, key, segment_keys};
-use self::impact::Impact;
-use self::keys::KeyReads;
-use self::marks::SegmentMarks;
-use self::outlook::Outlook;
-use crate::dashboard::forms::retention::state::RetentionForm;
-use crate::dashboard::forms::retention::what_if::{WhatIfEdit, WhatIfExtent};
-use crate::dashboard::kit::{Filter, Fold};
-use crate::plan::cleanup::BackupPlace;
-use crate::plan::retention::compacted_size::CompactedSize;
+use self::map::SegmentMarks;
+use self::outlook::{LimitsImpact, RetentionOutlook};
+use crate::dashboard::forms::retention::state::{RetentionForm, WhatIfEdit, WhatIfExtent};
+use crate::dashboard::kit::{Filter, RowFold};
+use crate::plan::cleanup::BackupVolume;
+use crate::plan::retention::compacted_size::{CompactedSize, KeyBytes};
 use crate::plan::retention::{LogRetention, RetainedLog, WhatIf, WhatIfScope};
-use crate::present::retention::fate::Fate;
+use crate::present::retention::fate::SegmentFate;
 use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// Records the last read of the facts, which decides when the next one is due.
@@ -67,17 +61,17 @@ pub struct SegmentsView {
     pub(crate) last_read: LastRead,
     pub(crate) keys: KeyReads,
     /// Where the backup of a cleanup goes, once that is known.
-    pub(crate) backup_place: Option<BackupPlace>,
+    pub(crate) backup_place: Option<BackupVolume>,
     facts: Option<Arc<RetentionFacts>>,
     marks: SegmentMarks,
     /// Whether the marks include the loss of a start, and the hash of the plan that they include.
     pub(crate) marked_for: (bool, Option<String>),
     /// The topics that fill a volume.
     growing: BTreeSet<String>,
-    actual: Outlook,
-    tried: Option<Outlook>,
+    actual: RetentionOutlook,
+    tried: Option<RetentionOutlook>,
     rows: Vec<HostRow>,
-    fold: Fold,
+    fold: RowFold,
     /// The empty and internal partitions that `rows` leaves out.
     folded: u64,
     is_stale: bool,
@@ -160,11 +154,11 @@ impl SegmentsView {
         self.facts = facts.cloned();
         self.tried = None;
         let Some(facts) = facts else {
-            self.actual = Outlook::default();
+            self.actual = RetentionOutlook::default();
             return self.rows.clear();
         };
         if are_new {
-            self.actual = Outlook::new(&facts.host, WhatIf::default(), &|_| true);
+            self.actual = RetentionOutlook::new(&facts.host, WhatIf::default(), &|_| true);
             if let Some(form) = &mut self.form {
                 form.propose(&facts.host);
             }
@@ -175,10 +169,10 @@ impl SegmentsView {
             let scope = self.scope(facts);
             let more = self.more_topics().to_vec();
             let covers = |partition: &TopicPartition| scope.contains(partition) || more.contains(&partition.topic);
-            let mut tried = Outlook::new(&facts.host, limits, &covers);
+            let mut tried = RetentionOutlook::new(&facts.host, limits, &covers);
             tried.mark(&facts.host, &self.marks, &self.growing);
             if let Some(form) = &mut self.form {
-                form.impact = Impact::new(&facts.host, &covers, &self.actual, &tried);
+                form.impact = LimitsImpact::new(&facts.host, &covers, &self.actual, &tried);
                 form.propose_backup(self.backup_place.as_ref());
             }
             self.tried = Some(tried);
@@ -189,7 +183,7 @@ impl SegmentsView {
         let is_top_level = self.listed_topic().is_none() && self.form.is_none() && !self.filter.is_active();
         // A row never disappears from under the cursor.
         let selected = self.selected_row(facts);
-        self.folded = if is_top_level && self.fold == Fold::Closed {
+        self.folded = if is_top_level && self.fold == RowFold::Closed {
             self.outlook().fold(&mut rows, selected.as_ref())
         } else {
             0
@@ -205,12 +199,12 @@ impl SegmentsView {
     }
 
     /// Returns the outlook under the current settings, whatever is tried.
-    pub(crate) fn actual(&self) -> &Outlook {
+    pub(crate) fn actual(&self) -> &RetentionOutlook {
         &self.actual
     }
 
     /// Returns the outlook that the pane shows.
-    pub(crate) fn outlook(&self) -> &Outlook {
+    pub(crate) fn outlook(&self) -> &RetentionOutlook {
         self.tried.as_ref().unwrap_or(&self.actual)
     }
 
@@ -249,7 +243,7 @@ impl SegmentsView {
         } else {
             let mut rows = outlook.by_topic.clone();
             if self.form.is_none() {
-                rows.order_by_cached_key(|row| outlook.drawn(row).get(Fate::Damaged).segments == 0);
+                rows.order_by_cached_key(|row| outlook.drawn(row).get(SegmentFate::Damaged).segments == 0);
             }
             rows
         }
@@ -346,5 +340,41 @@ impl SegmentsView {
         let selected = |wanted| segment_keys(log).position(|key| key == wanted);
         let first = || segment_keys(log).next().map(|_| 0);
         self.selected.and_then(selected).or_else(first)
+    }
+}
+
+/// The read of keys that is running. There is at most one.
+#[derive(Debug, Clone)]
+pub(crate) struct RunningRead {
+    pub(crate) id: u64,
+    pub(crate) log: LogKey,
+    /// Whether it reads at full speed, because the broker was stopped when it began.
+    pub(crate) is_unlimited: bool,
+    pub(crate) percent: u64,
+}
+
+/// The result of a read of keys, and when it ended.
+#[derive(Debug, Clone)]
+pub(crate) struct FinishedRead {
+    pub(crate) result: Result<KeyBytes, String>,
+    pub(crate) at: Timestamp,
+}
+
+/// The reads of the keys of compacted partitions.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct KeyReads {
+    pub(crate) last_id: u64,
+    pub(crate) running: Option<RunningRead>,
+    pub(crate) finished: BTreeMap<LogKey, FinishedRead>,
+}
+
+impl KeyReads {
+    pub(crate) fn running_for(&self, log: &LogKey) -> Option<&RunningRead> {
+        self.running.as_ref().filter(|read| read.log == *log)
+    }
+
+    /// Returns what the last read of a partition has counted.
+    pub(crate) fn bytes_of(&self, log: &LogKey) -> Option<KeyBytes> {
+        self.finished.get(log)?.result.as_ref().ok().copied()
     }
 }

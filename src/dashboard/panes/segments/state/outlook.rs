@@ -1,13 +1,21 @@
-//! The verdicts on a whole host under one set of limits, summed and ranked once so that drawing is cheap.
+//! What retention does on a whole host under one set of limits.
+//!
+//! The verdicts are summed and ranked once, so that drawing is cheap. They also show what tried limits would delete,
+//! compared with the current settings, and which segment retention deletes next.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use super::facts::{HostRow, Judged};
-use super::marks::SegmentMarks;
+use super::map::SegmentMarks;
 use crate::dashboard::kit::{MIN_FOLDED, is_minor};
-use crate::plan::retention::{HostRetention, RetainedLog, RetentionLimits, WhatIf, plan_retention};
-use crate::present::retention::fate::{Fate, Tally};
+use crate::dashboard::state::logs::write_rates::WriteRates;
+use crate::plan::retention::{
+    HostRetention, LogRetention, LogRole, PolicyEvidence, RetainedLog, RetentionLimits, RetentionReason,
+    RetentionVerdict, WhatIf, plan_retention,
+};
+use crate::present::retention::fate::{FateTally, SegmentFate};
 use crate::terms::{Order, TopicPartition};
 
 /// The overview lists a host with more partitions than this by topic.
@@ -15,9 +23,9 @@ const MAX_PARTITION_ROWS: usize = 100;
 
 /// What retention does on a host.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Outlook {
+pub(crate) struct RetentionOutlook {
     pub(crate) judged: Judged,
-    pub(crate) total: Tally,
+    pub(crate) total: FateTally,
     /// The bytes that wait for the log cleaner.
     pub(crate) compaction_backlog: u64,
     /// The top level of the pane, most to delete first. A topic with one partition on this host has the row of that partition.
@@ -32,16 +40,16 @@ pub(crate) struct Outlook {
     is_minor: Vec<bool>,
     /// The limits that each partition was judged by.
     limits: Vec<RetentionLimits>,
-    logs: Vec<Tally>,
-    topics: Vec<Tally>,
+    logs: Vec<FateTally>,
+    topics: Vec<FateTally>,
     ranked_topics: Vec<usize>,
     /// What the map shows of each partition that has marks.
-    marked: BTreeMap<usize, Tally>,
+    marked: BTreeMap<usize, FateTally>,
     /// What the map shows of the whole host.
-    pub(crate) total_drawn: Tally,
+    pub(crate) total_drawn: FateTally,
 }
 
-impl Outlook {
+impl RetentionOutlook {
     /// Judges the partitions that `covers` selects by `limits`, and the others by their settings. The former rank first.
     pub(crate) fn new(host: &HostRetention, limits: WhatIf, covers: &dyn Fn(&TopicPartition) -> bool) -> Self {
         let mut logs = Vec::new();
@@ -49,7 +57,7 @@ impl Outlook {
         for log in &host.logs {
             let own = if covers(&log.facts.topic_partition) { log.limits.what_if(limits) } else { log.limits };
             let judged = plan_retention(&log.facts, &own, host.now);
-            let tally = Tally::of(log, &judged);
+            let tally = FateTally::of(log, &judged);
             outlook.total += &tally;
             outlook.logs.push(tally);
             outlook.limits.push(own);
@@ -63,7 +71,7 @@ impl Outlook {
         for topic in &judged.topics {
             judged.totals += topic.totals;
             judged.followed = judged.followed.saturating_add(topic.followed.bytes);
-            let mut tally = Tally::default();
+            let mut tally = FateTally::default();
             for of_log in topic.logs.iter().filter_map(|&number| outlook.logs.get(number)) {
                 tally += of_log;
             }
@@ -101,9 +109,9 @@ impl Outlook {
         self.marked =
             logs.filter_map(|(number, (log, judged))| Some((number, marks.tally(&log.facts, judged)?))).collect();
         self.total_drawn = self.drawn_logs(&self.ranked_logs);
-        let is_minor = |(number, (log, tally)): (usize, (&RetainedLog, &Tally))| {
+        let is_minor = |(number, (log, tally)): (usize, (&RetainedLog, &FateTally))| {
             let has_problem = self.marked.contains_key(&number)
-                || tally.get(Fate::Blocked).segments > 0
+                || tally.get(SegmentFate::Blocked).segments > 0
                 || growing.contains(&log.facts.topic_partition.topic);
             !has_problem && is_minor(&log.facts.dir_name, Some(tally.all().bytes))
         };
@@ -145,11 +153,11 @@ impl Outlook {
     }
 
     /// Returns the sums of a row as the map shows it, with its marks.
-    pub(crate) fn drawn(&self, row: &HostRow) -> Tally {
+    pub(crate) fn drawn(&self, row: &HostRow) -> FateTally {
         if self.marked.is_empty() { self.tally(row) } else { self.drawn_logs(self.logs_of(row)) }
     }
 
-    fn drawn_logs(&self, numbers: &[usize]) -> Tally {
+    fn drawn_logs(&self, numbers: &[usize]) -> FateTally {
         numbers.iter().filter_map(|number| self.marked.get(number).or(self.logs.get(*number)).copied()).sum()
     }
 
@@ -174,11 +182,150 @@ impl Outlook {
         })
     }
 
-    pub(crate) fn tally(&self, row: &HostRow) -> Tally {
+    pub(crate) fn tally(&self, row: &HostRow) -> FateTally {
         let tally = match *row {
             HostRow::Topic(number) => self.topics.get(number),
             HostRow::Log(number) => self.logs.get(number),
         };
         tally.copied().unwrap_or_default()
     }
+}
+
+/// A number of segments with the bytes of their `.log` files.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct SegmentSums {
+    pub(crate) segments: u64,
+    pub(crate) bytes: u64,
+    /// The offsets that the segments span. Compaction and transaction markers make the number of records smaller.
+    pub(crate) offsets: u64,
+    /// The disk space of the segments with their index files.
+    pub(crate) on_disk: u64,
+}
+
+impl SegmentSums {
+    fn add(&mut self, log: &RetainedLog, indexes: std::ops::Range<usize>) {
+        let facts = &log.facts;
+        for (index, segment) in indexes.filter_map(|index| Some((index, facts.segments.get(index)?))) {
+            let first = segment.base_offset;
+            let next = facts.next_offset(index).unwrap_or(first).max(first);
+            self.segments += 1;
+            self.on_disk = self.on_disk.saturating_add(segment.freed);
+            self.bytes = self.bytes.saturating_add(segment.bytes);
+            self.offsets = self.offsets.saturating_add(next.0.abs_diff(first.0));
+        }
+    }
+}
+
+/// The effect of tried limits on the partitions in their scope.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct LimitsImpact {
+    /// What Kafka would delete under the tried limits.
+    pub(crate) deleted: SegmentSums,
+    /// The part of `deleted` that has not expired under the current settings.
+    pub(crate) additional: SegmentSums,
+    /// What has expired under the current settings, but not under the tried limits.
+    pub(crate) spared: SegmentSums,
+    /// The part of `deleted` that a cleanup can remove while the broker is stopped.
+    pub(crate) offline: SegmentSums,
+    /// The log dirs that hold `offline`.
+    pub(crate) offline_dirs: BTreeSet<PathBuf>,
+    pub(crate) blocked_bytes: u64,
+    pub(crate) unknown_bytes: u64,
+    pub(crate) partitions: u64,
+    /// The partitions whose cleanup policy ignores retention limits.
+    pub(crate) exempt_partitions: u64,
+}
+
+impl LimitsImpact {
+    pub(crate) fn new(
+        host: &HostRetention,
+        covers: &dyn Fn(&TopicPartition) -> bool,
+        actual: &RetentionOutlook,
+        tried: &RetentionOutlook,
+    ) -> Self {
+        let mut impact = Self::default();
+        let verdicts = actual.judged.logs.iter().zip(&tried.judged.logs);
+        for (number, (log, (before, after))) in host.logs.iter().zip(verdicts).enumerate() {
+            if !covers(&log.facts.topic_partition) {
+                continue;
+            }
+            let before = before.deleted();
+            let after = after.deleted();
+            impact.deleted.add(log, 0..after);
+            impact.additional.add(log, before..after);
+            impact.spared.add(log, after..before);
+            if allows_cleanup(log) {
+                let closed = log.facts.segments.len().saturating_sub(1);
+                impact.offline.add(log, 0..after.min(closed));
+                impact.offline_dirs.extend((after.min(closed) > 0).then(|| log.facts.log_dir.clone()));
+            }
+            let tally = tried.tally(&HostRow::Log(number));
+            impact.blocked_bytes += tally.get(SegmentFate::Blocked).bytes;
+            impact.unknown_bytes += tally.get(SegmentFate::Unknown).bytes;
+            impact.partitions += 1;
+            impact.exempt_partitions += u64::from(!log.limits.deletes());
+        }
+        impact
+    }
+}
+
+/// Checks whether a cleanup plan takes segments from `log` at all.
+fn allows_cleanup(log: &RetainedLog) -> bool {
+    log.facts.role == LogRole::Current
+        && !log.limits.may_be_tiered()
+        && log.limits.evidence.policy != PolicyEvidence::Unknown
+}
+
+/// The oldest segment of a partition, which has not expired yet.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Expiry<'a> {
+    pub(crate) log: &'a RetainedLog,
+    pub(crate) bytes: u64,
+    pub(crate) seconds: u64,
+    pub(crate) cause: ExpiryCause,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ExpiryCause {
+    /// The segment is closed, and passes the time limit then.
+    Time,
+    /// The segment is active, so each append moves the time.
+    TimeUnlessWritten,
+    /// The partition passes its size limit then, at the current write rate.
+    Size,
+}
+
+/// Returns the segment that expires first.
+pub(crate) fn next_expiry<'a>(
+    host: &'a HostRetention,
+    judged: &Judged,
+    writes: Option<&WriteRates>,
+) -> Option<Expiry<'a>> {
+    let rate = |log: &RetainedLog| writes.map_or(0, |writes| writes.of_partition(&log.facts.topic_partition));
+    let logs = host.logs.iter().zip(&judged.logs);
+    logs.filter_map(|(log, judged)| expiry_of_oldest(host, log, judged, rate(log))).min_by_key(|expiry| expiry.seconds)
+}
+
+fn expiry_of_oldest<'a>(
+    host: &HostRetention,
+    log: &'a RetainedLog,
+    judged: &LogRetention,
+    rate: u64,
+) -> Option<Expiry<'a>> {
+    let segment = log.facts.segments.first()?;
+    let verdict = judged.segments.first()?;
+    let is_kept = matches!(verdict.verdict, RetentionVerdict::Keep | RetentionVerdict::Compact);
+    if !is_kept || segment.bytes == 0 || verdict.reason == RetentionReason::RetentionUnknown {
+        return None;
+    }
+    let is_active = log.facts.segments.len() == 1;
+    let by_time = verdict.changes_at.map(|at| {
+        let cause = if is_active { ExpiryCause::TimeUnlessWritten } else { ExpiryCause::Time };
+        (at.0.abs_diff(host.now.0) / 1000, cause)
+    });
+    // An active segment grows with its partition, so the size limit reaches it only after it has rolled.
+    let missing = verdict.over_bytes.filter(|over| *over < 0 && !is_active).map(i64::unsigned_abs);
+    let by_size = missing.and_then(|bytes| bytes.checked_div(rate)).map(|seconds| (seconds, ExpiryCause::Size));
+    let (seconds, cause) = by_time.into_iter().chain(by_size).min_by_key(|(seconds, _)| *seconds)?;
+    Some(Expiry { log, bytes: segment.bytes, seconds, cause })
 }

@@ -1,27 +1,50 @@
-//! Pane 3: what retention does with each segment, and why.
+//! Draws pane 3: what retention does with each segment, and why.
+//!
+//! Its upper levels are the map of the host's topics, and that of the partitions of one topic.
+//!
+//! ```text
+//!   PARTITION     SIZE  OLDEST → NEWEST                 EXPIRED
+//! › clicks-3   310 GiB  ▇▇▇ ▇▇▇ ▇▇▇ ▅▅▅ ▃▃▃ ▃▃▃ ▃▃▃ ▃▶  120 GiB
+//!   audit-0     41 GiB  ▒▒▒▒▒▒▒▒ ▒▒▒▒▒▒▒▒ ▒▒▒▒▒▒▒▒ ▃▃▶  blocked
+//! ```
 
-mod compaction;
-mod host;
-mod legend;
-mod map;
-mod partition;
+pub(crate) mod partition;
 mod parts;
-pub(crate) mod preview;
-mod strip;
 pub(crate) mod summary;
+
+use std::cmp::Reverse;
 
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Margin, Rect};
+use ratatui::text::Span;
+use ratatui::widgets::{Paragraph, Widget as _};
 
-use self::parts::no_facts;
-use super::state::facts::MapScale;
+use self::parts::{add_freed, add_steps, cause_style, headline, no_facts, render_detail, take_bottom, take_top};
+use super::state::facts::{HostRow, MapScale, RetentionFacts, key};
+use super::state::map::SegmentMap;
+use super::state::outlook::RetentionOutlook;
+use super::text::torn_bytes;
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::kit::view::{DataTable, KeyHint, PaneFrame, Theme};
-use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::{Binding, act, binding};
+use crate::dashboard::kit::fold_line;
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Rows, TableRow, Theme, cells, names, with_keys,
+};
+use crate::dashboard::panes::segments;
+use crate::dashboard::screen::keymap::{self, Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
+use crate::dashboard::state::logs::write_rates::WriteRates;
+use crate::plan::retention::RetainedLog;
+use crate::present::retention::fate::{FateTally, SegmentFate};
+use crate::present::text;
+
+/// From this height on, the pane has a line about the whole host and blank lines between its parts.
+const SPACIOUS: u16 = 20;
+/// The names that decide the width of their column, so that it stays while the rows scroll.
+const MEASURED_NAMES: usize = 200;
+/// The map gives way to long names down to this width.
+const MIN_MAP: u16 = 10;
 
 static KEYS: [Binding; 10] = [
     binding(&[KeyCode::Enter], "Enter", "Open the topic, the partition or the segment", act(Action::Enter)),
@@ -53,7 +76,7 @@ impl Pane for SegmentsPane {
         };
         match partition::PartitionView::new(state, facts, theme) {
             Some(view) => view.render(&mut self.segments, area, buf),
-            None => host::HostMap::of_pane(state, facts, theme).render(&mut self.host, area, buf),
+            None => HostMap::of_pane(state, facts, theme).render(&mut self.host, area, buf),
         }
     }
 
@@ -94,4 +117,343 @@ impl Pane for SegmentsPane {
             vec![open, retention, KeyHint::new("/", "Filter"), settings]
         }
     }
+}
+
+/// The rows of the host map and everything that is needed to draw them.
+#[derive(Clone, Copy)]
+struct HostMap<'a> {
+    state: &'a State,
+    facts: &'a RetentionFacts,
+    theme: &'a Theme,
+    outlook: &'a RetentionOutlook,
+    rows: &'a [HostRow],
+    lists_topics: bool,
+    /// The write rates, if they have a column.
+    writes: Option<&'a WriteRates>,
+}
+
+impl<'a> HostMap<'a> {
+    /// Returns the map of the full pane, which follows the filter and the retention form.
+    fn of_pane(state: &'a State, facts: &'a RetentionFacts, theme: &'a Theme) -> Self {
+        let view = &state.view.segments;
+        Self {
+            outlook: view.outlook(),
+            rows: view.rows(),
+            lists_topics: view.listed_topic().is_none() && (view.form.is_some() || !view.filter.is_active()),
+            writes: state.shown().logs.writes(),
+            ..Self::of_overview(state, facts, theme)
+        }
+    }
+
+    /// Returns the map of the overview, which shows the host as it is.
+    fn of_overview(state: &'a State, facts: &'a RetentionFacts, theme: &'a Theme) -> Self {
+        let outlook = state.view.segments.actual();
+        Self { state, facts, theme, outlook, rows: &outlook.ranked, lists_topics: outlook.is_by_topic(), writes: None }
+    }
+
+    /// Draws the full pane.
+    fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
+        let view = &self.state.view.segments;
+        let theme = self.theme;
+        let mut frame = PaneFrame::of_sizes(PaneId::Segments, self.state).border(theme.key);
+        // The title and the legend count the rows below them.
+        let (tally, drawn) = if self.lists_topics {
+            (self.outlook.total, self.outlook.total_drawn)
+        } else {
+            (
+                self.rows.iter().map(|row| self.outlook.tally(row)).sum(),
+                self.rows.iter().map(|row| self.outlook.drawn(row)).sum(),
+            )
+        };
+        if let Some(topic) = view.listed_topic() {
+            frame = frame.inside(topic);
+        }
+        if view.filter.is_active() && view.form.is_none() {
+            frame = frame.inside(&format!("/{}", view.filter.text()));
+        }
+        if !self.facts.host.logs.is_empty() {
+            frame = frame.headline(headline(&tally, view.is_preview(), theme));
+        }
+        let mut area = frame.render(theme, area, buf);
+        let legend = parts::legend_with_counts(&drawn, area.width, theme);
+        let legend_height = cells(legend.len());
+        if view.form.is_some() {
+            // The form covers the bottom of the pane.
+            Paragraph::new(legend).render(take_top(&mut area, legend_height), buf);
+            if !self.rows.is_empty() {
+                self.render_table(table, None, area, buf);
+            }
+            return;
+        }
+        let is_spacious = area.height >= SPACIOUS;
+        let cursor = view.host_cursor(self.facts);
+        render_detail(&self.detail(cursor), 2, theme, &mut area, buf);
+        if is_spacious && view.listed_topic().is_none() {
+            area = self.totals().render(area, buf);
+            take_top(&mut area, 1);
+        }
+        // The legend follows the last row, also where the rows do not fill the pane.
+        let gap = u16::from(is_spacious);
+        let fold_height = u16::from(view.folded() > 0);
+        let needed = cells(self.rows.len().max(1)).saturating_add(1 + fold_height + gap + legend_height);
+        let unused = area.height.saturating_sub(needed.max(3));
+        let unused = take_bottom(&mut area, unused);
+        Paragraph::new(legend).render(take_bottom(&mut area, legend_height), buf);
+        take_bottom(&mut area, gap);
+        let fold = take_bottom(&mut area, fold_height).inner(Margin::new(2, 0));
+        Prose::default().line(with_keys(&fold_line(view.folded()), theme)).render(fold, buf);
+        self.render_table(table, cursor, area, buf);
+        let selected = cursor.and_then(|index| self.rows.get(index));
+        if let Some(largest) = selected.and_then(|row| self.logs(row).min_by_key(|log| Reverse(log.facts.bytes()))) {
+            partition::render_preview(self.state, &key(largest), theme, unused, buf);
+        }
+    }
+
+    /// Returns the size of the host and the age of the map.
+    fn totals(&self) -> Prose {
+        let judged = &self.outlook.judged;
+        let all = self.outlook.total.all();
+        let mut line = format!(
+            "{} in {} of {} in {}.",
+            text::bytes(all.bytes),
+            text::plural(all.segments, "segment", "segments"),
+            text::plural(judged.logs.len() as u64, "partition", "partitions"),
+            text::plural(judged.topics.len() as u64, "topic", "topics"),
+        );
+        if let bytes @ 1.. = self.outlook.total.before_log_start {
+            let size = text::bytes(bytes);
+            line = format!("{line} Kafka also deletes {size} before a log start.");
+        }
+        if self.outlook.compaction_backlog > 0 {
+            let backlog = text::bytes(self.outlook.compaction_backlog);
+            line = format!("{line} The compaction backlog is {backlog}.");
+        }
+        let age = if self.state.shown().logs.sample.is_some() {
+            format!("Settings read {}.", text::recent_age(self.facts.at, self.state.now))
+        } else if self.state.view.segments.is_reading {
+            "Refreshing…".to_owned()
+        } else {
+            format!("Updated {}.", text::age(self.facts.at, self.state.now))
+        };
+        let mut totals = Prose::default();
+        totals.text(format!("{line} {age}"), self.theme.text);
+        totals
+    }
+
+    /// Returns the full text of the selected row, and the warnings.
+    fn detail(&self, cursor: Option<usize>) -> Prose {
+        let theme = self.theme;
+        let mut detail = Prose::default();
+        if let Some(row) = cursor.and_then(|index| self.rows.get(index)) {
+            let text = segments::text::explain_row(self.state, self.facts, self.outlook, row);
+            detail
+                .line(vec![Span::styled(format!("{}: ", self.name(row)), theme.title), Span::styled(text, theme.text)]);
+            let marks = self.state.view.segments.marks();
+            let marked = self.logs(row).map(|log| &log.facts).filter(|log| marks.of(log).next().is_some());
+            if let Some(log) = marked.min_by_key(|log| Reverse(marks.danger(log))) {
+                let text = segments::text::explain_marks(marks.of(log).rev(), log, None);
+                let name = matches!(row, HostRow::Topic(_)).then(|| format!("{}: ", log.dir_name));
+                detail.text(name.unwrap_or_default() + &text, theme.danger);
+            }
+        }
+        if let Some(advice) = segments::text::selected(self.state).and_then(|(_, all)| all.into_iter().next()) {
+            detail.text(&advice.cause, cause_style(&advice, theme));
+            add_steps(&mut detail, self.state, &advice, theme);
+        }
+        add_freed(&mut detail, self.state, None, theme);
+        for warning in segments::text::warnings(self.state, self.facts) {
+            detail.hanging(vec![Span::styled("! ", theme.warn)], with_keys(&warning, theme));
+        }
+        detail
+    }
+
+    /// Draws the rows. In an area of up to three lines, the column titles give way to the rows.
+    fn render_table(&self, table: &mut DataTable, cursor: Option<usize>, area: Rect, buf: &mut Buffer) {
+        if self.rows.is_empty() {
+            let text = if self.facts.host.logs.is_empty() {
+                "No partitions were found in the log dirs. Press r to look again."
+            } else if cursor.is_none() && !self.state.view.segments.filter.is_active() {
+                "No topic has records on this broker."
+            } else {
+                "No partition matches the filter. Press Esc to clear it."
+            };
+            Prose::default().line(with_keys(text, self.theme)).render(area, buf);
+            return;
+        }
+        let has_titles = has_titles(area.height, self.rows.len());
+        let rows = Rows {
+            columns: &self.columns(has_titles, area.width),
+            len: self.rows.len(),
+            cursor,
+            row: |index| self.row(index, has_titles),
+        };
+        table.render(&rows, self.theme, area, buf);
+    }
+
+    /// Returns the columns. Titles are padded to the usual content, so that the map keeps its place while the rows scroll.
+    fn columns(&self, has_titles: bool, width: u16) -> Vec<Column> {
+        let names = self.rows.iter().take(MEASURED_NAMES).map(|row| names::listed_width(self.label(row)));
+        let name_width = names.max().unwrap_or(0).min(width * 2 / 5);
+        // At 80 columns the map leaves room for the names and the numbers, with their gaps and the cursor.
+        let numbers = if self.writes.is_some() { 46 } else { 34 };
+        let least_map =
+            if width < 90 { width.saturating_sub(name_width + numbers).clamp(MIN_MAP, 24) } else { width / 4 };
+        let map = |title| Column::flexible(title, least_map, u16::MAX);
+        if !has_titles {
+            return vec![Column::name(""), Column::number(""), map(""), Column::number("")];
+        }
+        let (by_size, by_time) =
+            if least_map < 18 { ("OLD → NEW", "BY TIME") } else { ("OLDEST → NEWEST", "OLD → NEW, BY TIME") };
+        let (name, map_title) = match (self.lists_topics, self.state.view.segments.scale) {
+            (true, _) => ("TOPIC", by_size),
+            (false, MapScale::Bytes) => ("PARTITION", by_size),
+            (false, MapScale::Time) => ("PARTITION", by_time),
+        };
+        let name_width = usize::from(name_width);
+        let size = |title| Column::number(format!("{title:>8}"));
+        let mut columns = vec![
+            Column::name(format!("{name:name_width$}")),
+            size("SIZE"),
+            map(map_title),
+            size("EXPIRED"),
+            size("IN 24 H").optional(2),
+        ];
+        columns.extend(self.writes.map(|_| Column::number(format!("{:>10}", "WRITES")).optional(1)));
+        columns.extend([Column::number("SEGMENTS").optional(4), Column::text("RETENTION").optional(3)]);
+        if self.outlook.total.get(SegmentFate::Blocked).segments > 0 {
+            columns.push(Column::text(format!("{:22}", "BLOCKED BY")).optional(5));
+        }
+        columns
+    }
+
+    fn row(&self, index: usize, has_titles: bool) -> TableRow<'a> {
+        let Some(row) = self.rows.get(index) else {
+            return TableRow::new(Vec::new());
+        };
+        let theme = self.theme;
+        let tally = self.outlook.tally(row);
+        let topic = self.outlook.topic(&self.facts.host, row);
+        let torn: u64 = self.logs(row).map(|log| torn_bytes(self.state.shown(), log)).sum();
+        let drawn = self.outlook.drawn(row);
+        let alert = if drawn.get(SegmentFate::Damaged).segments > 0 {
+            Some(("damaged", theme.danger))
+        } else {
+            topic.is_some_and(|topic| self.state.view.segments.is_growing(topic)).then_some(("growing", theme.warn))
+        };
+        let mut cells = vec![
+            Cell::text(self.label(row), alert.map_or(theme.text, |(_, style)| style)),
+            Cell::text(text::bytes(tally.all().bytes.saturating_add(torn)), theme.text),
+            self.map_cell(row, drawn),
+            match alert {
+                Some((label, style)) if !has_titles || tally.expired() == 0 => Cell::text(label, style),
+                _ => expired_cell(&tally, has_titles, theme),
+            },
+        ];
+        if has_titles {
+            let soon = tally.get(SegmentFate::Soon);
+            let blocker = segments::text::blocker(self.outlook, row).unwrap_or_default();
+            let limits = segments::text::limits_of_row(self.facts, self.outlook, row);
+            cells.push(match soon.segments {
+                0 => Cell::text("-", theme.dim),
+                _ => Cell::text(text::bytes(soon.bytes), parts::fate_style(SegmentFate::Soon, theme)),
+            });
+            cells.extend(self.writes.map(|writes| {
+                match self.logs(row).map(|log| writes.of_partition(&log.facts.topic_partition)).sum() {
+                    0 => Cell::text("-", theme.dim),
+                    rate => Cell::text(text::rate(rate), theme.text),
+                }
+            }));
+            cells.extend([
+                Cell::text(text::count(tally.all().segments), theme.text),
+                Cell::text(limits.unwrap_or_default(), theme.text),
+                Cell::text(blocker, theme.marked),
+            ]);
+        }
+        TableRow::new(cells)
+    }
+
+    /// Returns the name in the first column. A list of topics also names a topic that has only one partition.
+    fn label(&self, row: &HostRow) -> &'a str {
+        if self.lists_topics
+            && let Some(topic) = self.outlook.topic(&self.facts.host, row)
+        {
+            return topic;
+        }
+        self.name(row)
+    }
+
+    fn name(&self, row: &HostRow) -> &'a str {
+        let name = match *row {
+            HostRow::Topic(number) => self.outlook.judged.topics.get(number).map(|topic| &topic.topic),
+            HostRow::Log(number) => self.facts.host.logs.get(number).map(|log| &log.facts.dir_name),
+        };
+        name.map_or("", String::as_str)
+    }
+
+    fn logs<'b>(&'b self, row: &'b HostRow) -> impl Iterator<Item = &'b RetainedLog> {
+        self.outlook.logs_of(row).iter().filter_map(|&number| self.facts.host.logs.get(number))
+    }
+
+    fn map_cell(&self, row: &'a HostRow, tally: FateTally) -> Cell<'a> {
+        let map = *self;
+        Cell::drawn(move |width| {
+            // An empty partition is one arrow, not a row full of data.
+            let width = if tally.all().bytes == 0 { width.min(1) } else { width };
+            let columns = match *row {
+                HostRow::Log(number) => map.partition_columns(number, width),
+                HostRow::Topic(_) => map.topic_columns(row, &tally, width),
+            };
+            parts::partition_spans(&columns, map.theme)
+        })
+    }
+
+    fn partition_columns(&self, number: usize, width: u16) -> Vec<Option<SegmentFate>> {
+        let view = &self.state.view.segments;
+        let host = &self.facts.host;
+        let Some((log, judged)) = host.logs.get(number).zip(self.outlook.judged.logs.get(number)) else {
+            return Vec::new();
+        };
+        SegmentMap::new(&log.facts, judged, view.scale, host.now, width)
+            .columns(&log.facts, view.marks().of(&log.facts))
+    }
+
+    /// Damage stands where it does on the map of its partition.
+    fn topic_columns(&self, row: &HostRow, tally: &FateTally, width: u16) -> Vec<Option<SegmentFate>> {
+        let marks = self.state.view.segments.marks();
+        let loses_oldest = |log: &RetainedLog| {
+            marks.of(&log.facts).any(|mark| mark.fate() == SegmentFate::PlanCut && mark.covers(&log.facts, 0))
+        };
+        let plan_deletes_oldest = tally.get(SegmentFate::PlanCut).segments > 0 && self.logs(row).any(loses_oldest);
+        let mut columns = parts::tally_columns(tally, plan_deletes_oldest, width);
+        if tally.get(SegmentFate::Damaged).segments > 0 {
+            let is_damaged =
+                |number: &&usize| self.outlook.drawn(&HostRow::Log(**number)).get(SegmentFate::Damaged).segments > 0;
+            for &number in self.outlook.logs_of(row).iter().filter(is_damaged).take(width.into()) {
+                let pairs = columns.iter_mut().zip(self.partition_columns(number, width));
+                pairs.filter(|(_, fate)| *fate == Some(SegmentFate::Damaged)).for_each(|(column, fate)| *column = fate);
+            }
+        }
+        columns
+    }
+}
+
+/// Returns the expired bytes, or why there are none. Without a column title, the cell labels itself.
+fn expired_cell(tally: &FateTally, has_title: bool, theme: &Theme) -> Cell<'static> {
+    let has = |fate| tally.get(fate).segments > 0;
+    let size = |fate| text::bytes(tally.get(fate).bytes);
+    let (text, fate) = match () {
+        () if tally.expired() > 0 && has_title => (text::bytes(tally.expired()), SegmentFate::Delete),
+        () if tally.expired() > 0 => (format!("{} expired", text::bytes(tally.expired())), SegmentFate::Delete),
+        () if tally.unknown_partitions > 0 => ("unknown".to_owned(), SegmentFate::Unknown),
+        () if has(SegmentFate::Blocked) => ("blocked".to_owned(), SegmentFate::Blocked),
+        () if has_title => return Cell::text("-", theme.dim),
+        () if has(SegmentFate::Soon) => (format!("{} expiring", size(SegmentFate::Soon)), SegmentFate::Soon),
+        () => return Cell::text("", theme.text),
+    };
+    Cell::text(text, parts::fate_style(fate, theme))
+}
+
+/// Checks whether the table has a line of titles. A low table shows another row in its place.
+fn has_titles(height: u16, rows: usize) -> bool {
+    height > 3 || usize::from(height) > rows
 }

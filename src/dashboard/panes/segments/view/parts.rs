@@ -1,44 +1,203 @@
-//! The parts that the levels of the Segments pane share.
+//! The parts that the levels of the Segments pane share: the glyphs and colors of the map, its legend, and the text
+//! around it.
+//!
+//! The taller a block is, the sooner Kafka deletes it. The legend names the fates that occur, so its counts add up to
+//! the number of segments.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::style::Style;
-use ratatui::text::Span;
+use ratatui::style::{Modifier, Style};
+use ratatui::text::{Line, Span};
 
-use super::map;
+use crate::dashboard::kit;
 use crate::dashboard::kit::view::names::cut_middle;
-use crate::dashboard::kit::view::{Prose, Theme, with_keys};
-use crate::dashboard::panes::segments::text;
+use crate::dashboard::kit::view::{Prose, Theme, stacked_bar, with_keys};
+use crate::dashboard::panes::segments;
 use crate::dashboard::state::State;
 use crate::present::admin::freeing::Freeing;
-use crate::present::retention::advice::Advice;
-use crate::present::retention::fate::{Fate, Tally};
+use crate::present::retention::advice::RetentionAdvice;
+use crate::present::retention::fate::{FateTally, SegmentFate, fate_label};
+use crate::present::text;
+
+const LEGEND_GAP: &str = "  ";
+
+pub(super) fn fate_glyph(fate: SegmentFate) -> char {
+    match fate {
+        SegmentFate::Delete => '▇',
+        SegmentFate::Soon => '▅',
+        SegmentFate::Blocked => '▒',
+        SegmentFate::Unknown => '·',
+        SegmentFate::Compact => '≡',
+        SegmentFate::Keep => '▃',
+        SegmentFate::Active => '▶',
+        SegmentFate::Damaged => '!',
+        SegmentFate::StartCut => '×',
+        SegmentFate::PlanCut => '▓',
+    }
+}
+
+pub(super) fn fate_style(fate: SegmentFate, theme: &Theme) -> Style {
+    match fate {
+        // Retention is routine, so it must not look like a loss of data.
+        SegmentFate::Delete => theme.warn,
+        SegmentFate::Soon | SegmentFate::Compact => theme.busy,
+        SegmentFate::Blocked => theme.marked,
+        SegmentFate::Unknown => theme.warn.add_modifier(Modifier::BOLD),
+        SegmentFate::Keep | SegmentFate::Active => theme.good,
+        SegmentFate::Damaged => theme.danger.add_modifier(Modifier::BOLD | Modifier::REVERSED),
+        SegmentFate::StartCut | SegmentFate::PlanCut => theme.danger,
+    }
+}
+
+/// Returns `width` columns of one fate. The active segment is a kept one that ends in an arrow.
+fn run(fate: SegmentFate, width: usize) -> String {
+    let body = fate_glyph(if fate == SegmentFate::Active { SegmentFate::Keep } else { fate });
+    let mut run = body.to_string().repeat(width.saturating_sub(1));
+    run.extend((width > 0).then(|| fate_glyph(fate)));
+    run
+}
+
+/// Returns the map of a partition.
+pub(super) fn partition_spans(columns: &[Option<SegmentFate>], theme: &Theme) -> Vec<Span<'static>> {
+    spans_with(columns, theme, run)
+}
+
+/// Returns a line to go under [`partition_spans`] that makes the blocks taller.
+pub(super) fn base_spans(columns: &[Option<SegmentFate>], theme: &Theme) -> Vec<Span<'static>> {
+    spans_with(columns, theme, |fate, width| match fate {
+        SegmentFate::Blocked
+        | SegmentFate::Unknown
+        | SegmentFate::Compact
+        | SegmentFate::Damaged
+        | SegmentFate::StartCut
+        | SegmentFate::PlanCut => run(fate, width),
+        SegmentFate::Active => "█".repeat(width.saturating_sub(1)) + " ",
+        SegmentFate::Delete | SegmentFate::Soon | SegmentFate::Keep => "█".repeat(width),
+    })
+}
+
+fn spans_with(
+    columns: &[Option<SegmentFate>],
+    theme: &Theme,
+    run: impl Fn(SegmentFate, usize) -> String,
+) -> Vec<Span<'static>> {
+    let mut drawn = 0;
+    let span = |same: &[Option<SegmentFate>]| {
+        drawn += same.len();
+        match same.first().copied().flatten() {
+            // Only the end of the log has the arrow.
+            Some(SegmentFate::Active) if drawn < columns.len() => {
+                Span::styled(run(SegmentFate::Keep, same.len()), fate_style(SegmentFate::Keep, theme))
+            }
+            Some(fate) => Span::styled(run(fate, same.len()), fate_style(fate, theme)),
+            None => Span::raw(" ".repeat(same.len())),
+        }
+    };
+    columns.chunk_by(PartialEq::eq).map(span).collect()
+}
+
+/// Returns the columns of several partitions: their bytes by fate, oldest first. Damage has no place in that order.
+pub(super) fn tally_columns(tally: &FateTally, plan_deletes_oldest: bool, width: u16) -> Vec<Option<SegmentFate>> {
+    let mut fates = SegmentFate::ALL;
+    fates.rotate_right(usize::from(plan_deletes_oldest));
+    let part = |fate| {
+        let amount = tally.get(fate);
+        let weight = if fate == SegmentFate::Damaged { amount.bytes } else { amount.bytes.max(amount.segments) };
+        (weight, fate_glyph(fate), Style::new())
+    };
+    let parts = stacked_bar(&fates.map(part), width).into_iter().zip(fates);
+    parts.flat_map(|(span, fate)| std::iter::repeat_n(Some(fate), span.width())).collect()
+}
+
+/// How much the legend says about each fate.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LegendDetail {
+    Name,
+    Count,
+}
+
+/// Returns the legend with the counts of segments.
+pub(super) fn legend_with_counts(tally: &FateTally, width: u16, theme: &Theme) -> Vec<Line<'static>> {
+    legend_lines(tally, LegendDetail::Count, width, theme)
+}
+
+/// Returns the legend with the names alone.
+pub(super) fn compact_legend(tally: &FateTally, width: u16, theme: &Theme) -> Vec<Line<'static>> {
+    legend_lines(tally, LegendDetail::Name, width, theme)
+}
+
+/// Returns the number of lines of [`compact_legend`].
+pub(super) fn compact_legend_height(tally: &FateTally, width: u16) -> u16 {
+    let entries = occurring_fates(tally).map(|fate| 2 + fate_label(fate).len());
+    let breaks = line_starts(entries, width);
+    kit::view::cells(breaks.filter(|&starts| starts).count())
+}
+
+fn occurring_fates(tally: &FateTally) -> impl Iterator<Item = SegmentFate> {
+    SegmentFate::ALL.into_iter().filter(|&fate| tally.get(fate).segments > 0)
+}
+
+/// Returns for each entry whether it starts a line. An entry is never split.
+fn line_starts(widths: impl Iterator<Item = usize>, width: u16) -> impl Iterator<Item = bool> {
+    let mut used = None;
+    widths.map(move |entry| {
+        let joined = used.map(|used| used + LEGEND_GAP.len() + entry);
+        let joined = joined.filter(|&joined| joined <= usize::from(width));
+        used = joined.or(Some(entry));
+        joined.is_none()
+    })
+}
+
+fn legend_lines(tally: &FateTally, detail: LegendDetail, width: u16, theme: &Theme) -> Vec<Line<'static>> {
+    let entry = |fate| {
+        let amount = tally.get(fate);
+        let name = fate_label(fate);
+        let count = text::count(amount.segments);
+        let label = match detail {
+            LegendDetail::Name => format!(" {name}"),
+            LegendDetail::Count => format!(" {count} {name}"),
+        };
+        let glyph = Span::styled(fate_glyph(fate).to_string(), fate_style(fate, theme));
+        Line::from(vec![glyph, Span::styled(label, theme.text)])
+    };
+    let entries: Vec<Line<'static>> = occurring_fates(tally).map(entry).collect();
+    let starts: Vec<bool> = line_starts(entries.iter().map(Line::width), width).collect();
+    let mut lines: Vec<Line<'static>> = Vec::new();
+    for (entry, starts_line) in entries.into_iter().zip(starts) {
+        if !starts_line && let Some(line) = lines.last_mut() {
+            line.extend([Span::raw(LEGEND_GAP)].into_iter().chain(entry.spans));
+        } else {
+            lines.push(entry);
+        }
+    }
+    lines
+}
 
 /// Explains an empty pane.
 pub(super) fn no_facts(state: &State, theme: &Theme) -> Prose {
     let mut text = Prose::default();
-    text.line(with_keys(&text::no_facts(state), theme));
+    text.line(with_keys(&segments::text::no_facts(state), theme));
     text
 }
 
 /// Returns the headline of a frame in the color of the fate that it names.
-pub(super) fn headline(tally: &Tally, is_preview: bool, theme: &Theme) -> Span<'static> {
-    let (text, fate) = text::headline(tally, is_preview);
+pub(super) fn headline(tally: &FateTally, is_preview: bool, theme: &Theme) -> Span<'static> {
+    let (text, fate) = segments::text::headline(tally, is_preview);
     let style = match fate {
-        Fate::Keep => theme.text,
-        _ => map::style(fate, theme),
+        SegmentFate::Keep => theme.text,
+        _ => fate_style(fate, theme),
     };
     if is_preview { Span::styled(format!("Preview: {text}"), style) } else { Span::styled(text, style) }
 }
 
 /// Returns the style of a cause. The size of a partition that Kafka compacts as usual is no warning.
-pub(super) fn cause_style(advice: &Advice, theme: &Theme) -> Style {
+pub(super) fn cause_style(advice: &RetentionAdvice, theme: &Theme) -> Style {
     if advice.is_routine { theme.text } else { theme.warn }
 }
 
 /// Adds the steps that remove a cause.
-pub(super) fn add_steps(text: &mut Prose, state: &State, advice: &Advice, theme: &Theme) {
-    for step in text::steps(state, advice) {
+pub(super) fn add_steps(text: &mut Prose, state: &State, advice: &RetentionAdvice, theme: &Theme) {
+    for step in segments::text::steps(state, advice) {
         let arrow = vec![Span::styled("→ ", theme.key)];
         text.hanging(arrow, with_keys(&step.text, theme));
     }

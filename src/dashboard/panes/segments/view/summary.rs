@@ -7,21 +7,19 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::{Paragraph, Widget as _};
 
-use super::host::{HostMap, has_titles};
-use super::legend;
-use super::parts::{headline, no_facts, take_bottom, take_top};
+use super::parts::{self, headline, no_facts, take_bottom, take_top};
+use super::{HostMap, has_titles};
 use crate::dashboard::kit::minor_label;
 use crate::dashboard::kit::view::canvas::{put, width, wrap};
 use crate::dashboard::kit::view::{DataTable, Theme, cells, names};
 use crate::dashboard::panes::segments;
-use crate::dashboard::panes::segments::state::expiry::{self, ExpiryCause};
 use crate::dashboard::panes::segments::state::facts::HostRow;
-use crate::dashboard::panes::segments::state::outlook::Outlook;
+use crate::dashboard::panes::segments::state::outlook::{self, ExpiryCause, RetentionOutlook};
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
 use crate::plan::retention::{HostRetention, RetainedLog};
-use crate::present::pressure::rough_duration;
 use crate::present::text;
+use crate::present::volumes::rough_duration;
 
 /// The summary asks for no more rows than this.
 const MAX_ROWS: u16 = 20;
@@ -52,7 +50,7 @@ impl Summary for SegmentsSummary {
         let outlook = state.view.segments.actual();
         let rows = cells(outlook.ranked.len()).clamp(1, MAX_ROWS);
         let next = u16::from(state.shown().is_live());
-        let legend = legend::compact_height(&outlook.total_drawn, width);
+        let legend = parts::compact_legend_height(&outlook.total_drawn, width);
         Height::new(2 + next, next + rows + 2 + legend)
     }
 
@@ -67,7 +65,7 @@ impl Summary for SegmentsSummary {
         {
             next.render(theme, take_top(&mut area, 1), buf);
         }
-        let legend = legend::compact(&outlook.total_drawn, area.width, theme);
+        let legend = parts::compact_legend(&outlook.total_drawn, area.width, theme);
         let legend_height = cells(legend.len());
         // The parts follow each other, also where they do not fill the pane.
         let rows = cells(outlook.ranked.len()).max(1);
@@ -105,7 +103,7 @@ impl<'a> NextDeletion<'a> {
         if outlook.total.expired() > 0 {
             return Self::due(host, outlook);
         }
-        let next = expiry::next(host, &outlook.judged, world.logs.writes())?;
+        let next = outlook::next_expiry(host, &outlook.judged, world.logs.writes())?;
         let time = rough_duration(next.seconds);
         let end = match next.cause {
             ExpiryCause::Time => format!(", in {time}."),
@@ -116,7 +114,7 @@ impl<'a> NextDeletion<'a> {
     }
 
     /// Names the partition with the most expired bytes, and counts the others.
-    fn due(host: &'a HostRetention, outlook: &Outlook) -> Option<Self> {
+    fn due(host: &'a HostRetention, outlook: &RetentionOutlook) -> Option<Self> {
         let expired =
             host.logs.iter().enumerate().map(|(number, log)| (log, outlook.tally(&HostRow::Log(number)).expired()));
         let expired: Vec<_> = expired.filter(|(_, bytes)| *bytes > 0).collect();
@@ -136,7 +134,7 @@ impl<'a> NextDeletion<'a> {
 }
 
 /// Counts what follows the first `shown` rows.
-fn rest_text(outlook: &Outlook, shown: usize) -> String {
+fn rest_text(outlook: &RetentionOutlook, shown: usize) -> String {
     let hidden = outlook.ranked.get(shown..).unwrap_or_default();
     if hidden.is_empty() {
         return format!("▸ {}", minor_label(outlook.folded));

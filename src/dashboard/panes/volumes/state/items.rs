@@ -1,14 +1,16 @@
-//! The contents of a log dir by kind, topic, partition and segment.
+//! The contents of a log dir by kind, topic, partition and segment, and the order of the log dirs and of their
+//! contents.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::dashboard::kit::natural;
+use super::load::Loads;
+use crate::dashboard::kit::{Direction, natural};
 use crate::log::{Usage, UsageKind};
 use crate::plan::cleanup::is_outside_dir;
 use crate::plan::volumes::{FileUsage, LogUsage, VolumeFacts, VolumeRow};
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
 
 /// One step on the path from a log dir to a segment.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,15 +84,6 @@ pub struct UsageItem {
     pub note: Option<String>,
 }
 
-/// The files of a partition dir.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FilesOfLog {
-    pub dir: PathBuf,
-    pub name: String,
-    /// The files, or why they could not be listed.
-    pub files: Result<Arc<[FileUsage]>, String>,
-}
-
 impl UsageItem {
     /// Returns its name on screen.
     pub fn name(&self) -> String {
@@ -100,6 +93,15 @@ impl UsageItem {
     pub(crate) fn order(&self, other: &Self) -> std::cmp::Ordering {
         natural(&self.name(), &other.name()).then_with(|| self.key.cmp(&other.key))
     }
+}
+
+/// The files of a partition dir.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FilesOfLog {
+    pub dir: PathBuf,
+    pub name: String,
+    /// The files, or why they could not be listed.
+    pub files: Result<Arc<[FileUsage]>, String>,
 }
 
 /// The sizes of the records in an item.
@@ -115,12 +117,12 @@ pub(crate) struct ItemData {
 
 /// An item while it is summed and sorted.
 #[derive(Debug, Clone)]
-pub(super) struct Entry {
+pub(super) struct SummedItem {
     pub(crate) item: UsageItem,
     pub(super) data: ItemData,
 }
 
-impl Entry {
+impl SummedItem {
     pub(crate) fn new(key: UsageKey) -> Self {
         let item = UsageItem { key, usage: Usage::default(), logs: 0, segments: 0, written_at: None, note: None };
         let data = ItemData::default();
@@ -156,7 +158,7 @@ pub(crate) fn topic_of(log: &LogUsage) -> String {
 }
 
 /// Returns the contents at the end of `path` in a log dir, in any order.
-pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&FilesOfLog>) -> Vec<Entry> {
+pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&FilesOfLog>) -> Vec<SummedItem> {
     let usage = &row.facts.usage;
     // A partition dir on another file system uses no space on this one.
     let logs_with = |kind: UsageKind| {
@@ -166,7 +168,7 @@ pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&File
     match path {
         [] => {
             let of_kind = |(kind, total)| {
-                let mut entry = Entry::new(UsageKey::Kind(kind));
+                let mut entry = SummedItem::new(UsageKey::Kind(kind));
                 logs_with(kind).for_each(|log| entry.add_log(&row.facts, log, kind));
                 entry.item.usage = total;
                 entry
@@ -175,28 +177,28 @@ pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&File
         }
         &[UsageKey::Kind(kind @ UsageKind::Foreign)] => {
             let entries = usage.foreign.iter().map(|foreign| {
-                let mut entry = Entry::new(UsageKey::Entry(foreign.name.clone()));
+                let mut entry = SummedItem::new(UsageKey::Entry(foreign.name.clone()));
                 let note = "Kafka does not start with this directory in a log dir. Move it out.";
                 entry.item.usage = foreign.usage;
                 entry.item.note = foreign.stops_boot.then(|| note.to_owned());
                 entry
             });
-            let logs = logs_with(kind).map(|log| Entry::of_log(&row.facts, log, kind));
+            let logs = logs_with(kind).map(|log| SummedItem::of_log(&row.facts, log, kind));
             entries.chain(logs).collect()
         }
         &[UsageKey::Kind(kind)] => {
-            let mut topics: BTreeMap<String, Entry> = BTreeMap::new();
+            let mut topics: BTreeMap<String, SummedItem> = BTreeMap::new();
             for log in logs_with(kind) {
                 topics
                     .entry(topic_of(log))
-                    .or_insert_with_key(|topic| Entry::new(UsageKey::Topic(topic.clone())))
+                    .or_insert_with_key(|topic| SummedItem::new(UsageKey::Topic(topic.clone())))
                     .add_log(&row.facts, log, kind);
             }
             topics.into_values().collect()
         }
         [UsageKey::Kind(kind), UsageKey::Topic(topic)] => logs_with(*kind)
             .filter(|log| topic_of(log) == *topic)
-            .map(|log| Entry::of_log(&row.facts, log, *kind))
+            .map(|log| SummedItem::of_log(&row.facts, log, *kind))
             .collect(),
         [UsageKey::Kind(kind), .., UsageKey::Log(name)] => {
             let is_open = |of: &&FilesOfLog| of.dir == row.facts.dir && of.name == *name;
@@ -210,14 +212,14 @@ pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&File
 }
 
 /// Sums files by segment. A file that belongs to no segment gets its own entry.
-fn of_files(files: &[FileUsage], kind: UsageKind) -> Vec<Entry> {
-    let mut entries: BTreeMap<UsageKey, Entry> = BTreeMap::new();
+fn of_files(files: &[FileUsage], kind: UsageKind) -> Vec<SummedItem> {
+    let mut entries: BTreeMap<UsageKey, SummedItem> = BTreeMap::new();
     for file in files.iter().filter(|file| file.kind == kind) {
         let key = match file.base_offset {
             Some(base) => UsageKey::Segment(base),
             None => UsageKey::File(file.name.clone()),
         };
-        let Entry { item, data } = entries.entry(key).or_insert_with_key(|key| Entry::new(key.clone()));
+        let SummedItem { item, data } = entries.entry(key).or_insert_with_key(|key| SummedItem::new(key.clone()));
         item.usage.add(file.usage);
         item.written_at = item.written_at.max(Some(file.written_at));
         if file.is_log {
@@ -226,6 +228,134 @@ fn of_files(files: &[FileUsage], kind: UsageKind) -> Vec<Entry> {
         }
     }
     entries.into_values().collect()
+}
+
+/// A column that the Volumes pane can be sorted by.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum VolumeColumn {
+    /// The name. Log dirs are in the order of the configuration.
+    Name,
+    /// The state of a log dir.
+    State,
+    Size,
+    /// The free bytes of the volume.
+    Free,
+    /// The used share of the volume.
+    Used,
+    /// The allocated bytes of Kafka's files.
+    Kafka,
+    /// The bytes of other files.
+    Foreign,
+    /// Kafka's bytes compared with the mean of all log dirs.
+    Imbalance,
+    /// The time until the volume is full.
+    FullIn,
+    /// The allocated bytes, with indexes.
+    Bytes,
+    /// The length of the `.log` files.
+    Length,
+    Files,
+    /// The time of the last write.
+    Written,
+}
+
+impl VolumeColumn {
+    /// The columns of the table of log dirs.
+    pub(crate) const OF_DIRS: [Self; 9] = [
+        Self::Name,
+        Self::State,
+        Self::Size,
+        Self::Free,
+        Self::Used,
+        Self::Kafka,
+        Self::Foreign,
+        Self::Imbalance,
+        Self::FullIn,
+    ];
+    /// The columns of the contents of a log dir.
+    pub(crate) const OF_ITEMS: [Self; 5] = [Self::Name, Self::Bytes, Self::Length, Self::Files, Self::Written];
+
+    /// Returns the name that `:sort` accepts.
+    pub(crate) fn title(self) -> &'static str {
+        match self {
+            Self::Name => "NAME",
+            Self::State => "STATE",
+            Self::Size => "SIZE",
+            Self::Free => "FREE",
+            Self::Used => "USED",
+            Self::Kafka => "KAFKA",
+            Self::Foreign => "FOREIGN",
+            Self::Imbalance => "IMBALANCE",
+            Self::FullIn => "FULL IN",
+            Self::Bytes => "BYTES",
+            Self::Length => "LENGTH",
+            Self::Files => "FILES",
+            Self::Written => "WRITTEN",
+        }
+    }
+
+    /// Returns whether the natural order is descending, so that the largest or worst row comes first.
+    pub(crate) fn descends(self) -> bool {
+        !matches!(self, Self::Name | Self::Free | Self::FullIn)
+    }
+}
+
+/// A column and a direction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct VolumeSort {
+    /// The column that decides the order.
+    pub column: VolumeColumn,
+    /// Whether the column's natural order is reversed.
+    pub direction: Direction,
+}
+
+impl VolumeSort {
+    pub(super) fn natural(column: VolumeColumn) -> Self {
+        Self { column, direction: Direction::Natural }
+    }
+
+    /// Sorts log dirs, each with its index in the configuration. Unknown values come last.
+    pub(super) fn sort_dirs(self, rows: &mut [(usize, &VolumeRow)], loads: &Loads) {
+        let size = |row: &VolumeRow| row.facts.space.map(|space| space.total);
+        let free = |row: &VolumeRow| row.facts.space.map_or(u64::MAX, |space| space.free);
+        let used = |row: &VolumeRow| row.facts.space.map(|space| space.used_percent());
+        let full_in = |row: &VolumeRow| {
+            let seconds = loads
+                .of(row)
+                .filter(|pressure| pressure.is_served)
+                .and_then(|pressure| pressure.forecast.outlook.full_in());
+            (!row.is_exhausted(), seconds.unwrap_or(u64::MAX))
+        };
+        rows.order_by(|(first, a), (second, b)| {
+            let order = match self.column {
+                VolumeColumn::State => b.state.cmp(&a.state),
+                VolumeColumn::Size => size(b).cmp(&size(a)),
+                VolumeColumn::Free => free(a).cmp(&free(b)),
+                VolumeColumn::Used => used(b).cmp(&used(a)),
+                VolumeColumn::Kafka => b.kafka().cmp(&a.kafka()),
+                VolumeColumn::Foreign => b.foreign.cmp(&a.foreign),
+                VolumeColumn::Imbalance => b.imbalance.cmp(&a.imbalance),
+                VolumeColumn::FullIn => full_in(a).cmp(&full_in(b)),
+                _ => first.cmp(second),
+            };
+            self.direction.apply(order).then(first.cmp(second))
+        });
+    }
+
+    pub(super) fn sort_entries(self, entries: &mut [SummedItem]) {
+        entries.order_by(|first, second| {
+            let a = &first.item;
+            let b = &second.item;
+            let order = match self.column {
+                VolumeColumn::Name => a.order(b),
+                VolumeColumn::Length => second.data.log_bytes.cmp(&first.data.log_bytes),
+                VolumeColumn::Files => b.usage.files.cmp(&a.usage.files),
+                VolumeColumn::Written => b.written_at.cmp(&a.written_at),
+                _ => b.usage.allocated.cmp(&a.usage.allocated),
+            };
+            self.direction.apply(order).then_with(|| a.order(b))
+        });
+    }
 }
 
 #[cfg(test)]

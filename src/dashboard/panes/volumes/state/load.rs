@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use crate::plan::volumes::{
-    Cause, GrowthSource, Pressure, SOON_SECONDS, Sizes, VolumeLoad, VolumeReport, VolumeRow, WINDOWS_MS,
+    GrowthSource, Pressure, SOON_SECONDS, Sizes, UsageCause, VolumeLoad, VolumeReport, VolumeRow, WINDOWS_MS,
 };
 use crate::terms::Timestamp;
 
@@ -71,7 +71,7 @@ impl Loads {
             let used = self.used.entry(dir.clone()).or_default();
             used.note(report.at, space.used());
             if !self.pressures.iter().any(|pressure| pressure.holds(dir)) {
-                let others = vec![(Cause::Unexplained, used.trace())];
+                let others = vec![(UsageCause::Unexplained, used.trace())];
                 self.provisional
                     .push(Pressure::of(&VolumeLoad { others, ..VolumeLoad::new(vec![dir.clone()], space, report.at) }));
             }

@@ -1,26 +1,28 @@
 //! The state of the Volumes pane: the log dirs, and the drill-down by kind, topic, partition and segment.
+//!
+//! The drill-down also has what is on the volume but outside the open log dir. Its items can be marked, and then stand
+//! for rows of a cleanup.
 
-pub(crate) mod history;
 pub(crate) mod items;
 mod load;
-pub(crate) mod marks;
-pub(crate) mod model;
-pub(crate) mod outside;
-pub(crate) mod sort;
+pub(crate) mod usage;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use self::history::Samples;
-use self::items::{FilesOfLog, ItemData, UsageItem, UsageKey, entries_of};
+use self::items::{FilesOfLog, ItemData, SummedItem, UsageItem, UsageKey, VolumeColumn, VolumeSort, entries_of};
 use self::load::Loads;
-use self::model::{DirNotes, Volume};
-use self::sort::{VolumeColumn, VolumeSort};
+use self::usage::{DirNotes, Samples, VolumeSums};
 use crate::dashboard::kit::{Filter, cursor, sort_beside};
 use crate::log::UsageKind;
-use crate::plan::volumes::{FileUsage, Past, VolumeFacts, VolumeReport, VolumeRow};
+use crate::plan::cleanup::{Remedy, RemedyAction, RowName, outside_name};
+use crate::plan::volumes::{FileUsage, LogUsage, Past, VolumeFacts, VolumeReport, VolumeRow};
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
+
+/// The name of the entry for all rotated logs of a directory.
+pub(crate) const ROTATED_LOGS: &str = "*.log.*";
+const OTHER_FILES: UsageKey = UsageKey::Kind(UsageKind::Foreign);
 
 /// When the volumes are read and sampled next.
 #[derive(Debug, Clone, Copy, Default)]
@@ -83,7 +85,7 @@ pub struct VolumesView {
     item_data: Vec<ItemData>,
     /// The allocated bytes of all items together.
     items_total: u64,
-    volumes: Vec<Volume>,
+    volumes: Vec<VolumeSums>,
     notes: Vec<DirNotes>,
     outdated: Outdated,
 }
@@ -174,12 +176,12 @@ impl VolumesView {
     }
 
     /// Returns the file systems, in the order of the configuration.
-    pub(crate) fn volumes(&self) -> &[Volume] {
+    pub(crate) fn volumes(&self) -> &[VolumeSums] {
         &self.volumes
     }
 
     /// Returns the file system of the log dir at `row` of the report.
-    pub(crate) fn volume_of(&self, row: usize) -> Option<&Volume> {
+    pub(crate) fn volume_of(&self, row: usize) -> Option<&VolumeSums> {
         self.volumes.iter().find(|volume| volume.rows.contains(&row))
     }
 
@@ -227,7 +229,7 @@ impl VolumesView {
             return;
         };
         if outdated == Outdated::Everything {
-            self.volumes = Volume::all(report);
+            self.volumes = VolumeSums::all(report);
             self.refresh_items(report);
         }
         for volume in &mut self.volumes {
@@ -394,11 +396,187 @@ impl VolumesView {
         self.touch();
         true
     }
+
+    fn mark_of(&self, item: &UsageItem) -> Option<(PathBuf, Vec<UsageKey>)> {
+        let path = self.path.iter().chain([&item.key]).cloned().collect();
+        Some((self.open.clone()?, path))
+    }
+
+    /// Marks or unmarks the item under the cursor, and moves to the next one.
+    pub(crate) fn toggle_mark(&mut self, report: &VolumeReport) {
+        let Some(item) = self.item_cursor().and_then(|at| self.items.get(at)) else {
+            return;
+        };
+        let (Some(mark), bytes) = (self.mark_of(item), item.usage.allocated) else {
+            return;
+        };
+        if self.marks.remove(&mark).is_none() {
+            // A mark covers everything inside it.
+            self.marks.retain(|(dir, path), _| *dir != mark.0 || !path.starts_with(&mark.1));
+            self.marks.insert(mark, bytes);
+        }
+        self.move_by(report, 1);
+    }
+
+    fn has_mark_over(&self, dir: &Path, path: &[UsageKey]) -> bool {
+        let mut marks = self.marks.keys();
+        marks.any(|(marked_dir, marked)| marked_dir == dir && path.starts_with(marked))
+    }
+
+    /// Returns whether an item on screen is marked, or is inside something that is marked.
+    pub(crate) fn is_marked(&self, item: &UsageItem) -> bool {
+        let mark = self.mark_of(item);
+        mark.is_some_and(|(dir, path)| self.has_mark_over(&dir, &path))
+    }
+
+    /// Returns the marks in the log dirs that `is_wanted` accepts.
+    pub(crate) fn marks_in(&self, is_wanted: impl Fn(&Path) -> bool) -> Vec<MarkedItem> {
+        let marks = self.marks.keys().filter(|(dir, _)| is_wanted(dir)).cloned();
+        marks.map(|(log_dir, path)| MarkedItem { log_dir, path }).collect()
+    }
+
+    /// Returns the topic under the cursor, unless the cursor is on one of its partitions.
+    pub(crate) fn selected_topic(&self) -> Option<&str> {
+        match &self.items.get(self.item_cursor()?)?.key {
+            UsageKey::Topic(topic) if self.path == [UsageKey::Kind(UsageKind::Topics)] => Some(topic),
+            _ => None,
+        }
+    }
+
+    /// Forgets the marks and the listings of other files, which an applied plan outdates.
+    pub(crate) fn on_plan_applied(&mut self) {
+        self.marks.clear();
+        self.outside.clear();
+        if self.path.first() == Some(&OTHER_FILES) {
+            self.path.clear();
+        }
+        self.touch();
+    }
+
+    /// Returns the number of marks and their allocated bytes.
+    pub fn marked(&self) -> (u64, u64) {
+        let is_outermost = |((dir, path), _): &(&(PathBuf, Vec<UsageKey>), &u64)| {
+            let parent = path.split_last().map(|(_, parent)| parent);
+            !self.has_mark_over(dir, parent.unwrap_or_default())
+        };
+        let outermost = self.marks.iter().filter(is_outermost);
+        let bytes = outermost.map(|(_, bytes)| *bytes).fold(0, u64::saturating_add);
+        (self.marks.len() as u64, bytes)
+    }
+
+    /// Returns the directory outside the log dirs whose entries are on screen.
+    pub(crate) fn outside_dir(&self, row: &VolumeRow) -> Option<String> {
+        match self.path.as_slice() {
+            [UsageKey::Kind(UsageKind::Foreign)] => row.facts.mount_point.as_deref().map(outside_name),
+            [.., UsageKey::Entry(dir)] => Some(dir.clone()),
+            _ => None,
+        }
+    }
+
+    /// Adds the rest of the volume to the `entries` of the log dir, so that they add up to the used space.
+    fn add_outside(&self, report: &VolumeReport, row: &VolumeRow, entries: &mut Vec<SummedItem>) {
+        let other_bytes = row.foreign.unwrap_or(0);
+        if self.path.is_empty() {
+            if other_bytes > 0 && entries.iter().all(|entry| entry.item.key != OTHER_FILES) {
+                entries.push(SummedItem::new(OTHER_FILES));
+            }
+            for entry in entries.iter_mut().filter(|entry| entry.item.key == OTHER_FILES) {
+                entry.item.usage.allocated = entry.item.usage.allocated.max(other_bytes);
+            }
+            entries.extend(other_log_dirs(report, row));
+        }
+        let Some(dir) = self.outside_dir(row) else {
+            return;
+        };
+        let listed = self.outside.get(&dir);
+        for file in listed.into_iter().flatten().flatten() {
+            let mut entry = SummedItem::new(UsageKey::Entry(file.name.clone()));
+            (entry.item.usage, entry.item.written_at) = (file.usage, Some(file.written_at));
+            entries.push(entry);
+        }
+        let counted = entries.iter().map(|entry| entry.item.usage.allocated).sum();
+        let rest = if self.path.len() == 1 { other_bytes.saturating_sub(counted) } else { 0 };
+        let (name, note) = match listed {
+            None => ("(counting)", format!("Counting the files in {dir}")),
+            Some(Err(cause)) => ("(not listed)", format!("Cannot list {dir}: {cause}")),
+            Some(Ok(_)) if rest == 0 => return,
+            Some(Ok(_)) => (
+                "(not listed)",
+                "Deleted files that are still open, snapshots, unreadable directories, or the file system's tables."
+                    .to_owned(),
+            ),
+        };
+        entries.push(bytes_only_entry(name, rest, note));
+    }
 }
 
 /// Returns the row of a log dir.
 pub(crate) fn row_of<'a>(report: &'a VolumeReport, dir: &Path) -> Option<&'a VolumeRow> {
     report.rows.iter().find(|row| row.facts.dir == dir)
+}
+
+/// A marked item.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct MarkedItem {
+    pub(crate) log_dir: PathBuf,
+    pub(crate) path: Vec<UsageKey>,
+}
+
+impl MarkedItem {
+    /// Returns the topic that the item is, or is a part of.
+    pub(crate) fn topic(&self) -> Option<&str> {
+        match self.path.as_slice() {
+            [UsageKey::Kind(UsageKind::Topics | UsageKind::Internal), UsageKey::Topic(topic), ..] => Some(topic),
+            _ => None,
+        }
+    }
+
+    /// Checks whether the item contains the one at `path` in `log_dir`.
+    pub(crate) fn contains(&self, log_dir: &Path, path: &[UsageKey]) -> bool {
+        self.log_dir == log_dir && path.starts_with(&self.path)
+    }
+
+    /// Checks whether the item contains all files that `way` deletes. `real_dir` is the log dir without links.
+    pub(crate) fn contains_way(&self, way: &Remedy, real_dir: &Path) -> bool {
+        let path = match &way.action {
+            RemedyAction::Backup { dir, .. } => dir.clone(),
+            RemedyAction::Files { dir, names, .. } => match names.as_slice() {
+                [name] if matches!(way.name(), Some(RowName::File(_))) || dir == real_dir => dir.join(name),
+                _ => dir.join(ROTATED_LOGS),
+            },
+            _ => return false,
+        };
+        match self.path.last() {
+            Some(UsageKey::Entry(name)) => {
+                let marked = real_dir.join(name);
+                // A directory above the log dir is shown without it.
+                path.starts_with(&marked) && path.starts_with(real_dir) == marked.starts_with(real_dir)
+            }
+            last => last == Some(&OTHER_FILES),
+        }
+    }
+}
+
+/// Returns the path to the files of one kind in a partition dir.
+pub(crate) fn path_of_dir(kind: UsageKind, dir_name: &str) -> Vec<UsageKey> {
+    let topic = LogUsage::topic_of_dir(dir_name).unwrap_or_else(|| dir_name.to_owned());
+    vec![UsageKey::Kind(kind), UsageKey::Topic(topic), UsageKey::Log(dir_name.to_owned())]
+}
+
+fn other_log_dirs(report: &VolumeReport, row: &VolumeRow) -> Option<SummedItem> {
+    let volume = row.facts.volume.as_ref()?;
+    let is_other = |other: &&VolumeRow| other.facts.volume.as_ref() == Some(volume) && other.facts.dir != row.facts.dir;
+    let others = report.rows.iter().filter(is_other);
+    let bytes = others.map(VolumeRow::kafka).reduce(u64::saturating_add)?;
+    let note = "They share this volume. Press Esc to open one of them.";
+    Some(bytes_only_entry("(other log dirs)", bytes, note.to_owned()))
+}
+
+/// Returns an entry that only accounts for bytes.
+fn bytes_only_entry(name: &str, bytes: u64, note: String) -> SummedItem {
+    let mut entry = SummedItem::new(UsageKey::File(name.to_owned()));
+    (entry.item.usage.allocated, entry.item.note) = (bytes, Some(note));
+    entry
 }
 
 #[cfg(test)]

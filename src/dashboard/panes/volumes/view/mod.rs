@@ -1,4 +1,4 @@
-//! Pane 4: the volumes of the log dirs, what fills them, and when they will be full.
+//! Draws pane 4: the volumes of the log dirs, what fills them, and when they will be full.
 //!
 //! ```text
 //! ┌ 4 Volumes ─────────────────────────────────────────────── data1 is full in 3 h ┐
@@ -13,26 +13,44 @@
 //! └────────────────────────────────────────────────────────────────────────────────┘
 //! ```
 //!
-//! Enter drills down by kind, topic, partition and segment. Esc goes back up.
+//! The top level has the table of log dirs, and the volume of the selected one. Enter drills down by kind, topic,
+//! partition and segment. Esc goes back up.
 
-mod chart;
-mod contents;
-mod dirs;
 pub(crate) mod parts;
 pub(crate) mod summary;
 
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Constraint, Layout, Rect};
+use ratatui::text::{Line, Span};
+use ratatui::widgets::{Paragraph, Widget as _};
 
-use self::parts::frame;
+use self::parts::{frame, order, split};
 use crate::dashboard::action::{Action, FormKind, Operation};
-use crate::dashboard::kit::view::{DataTable, KeyHint, Theme};
-use crate::dashboard::screen::keymap;
-use crate::dashboard::screen::keymap::{Binding, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
+use crate::dashboard::kit::Direction;
+use crate::dashboard::kit::view::canvas::cut;
+use crate::dashboard::kit::view::{
+    Cell, Column, DataTable, KeyHint, PaneFrame, Prose, Rows, TableRow, Theme, cells, size_bar,
+};
+use crate::dashboard::panes::segments::view::partition;
+use crate::dashboard::panes::volumes;
+use crate::dashboard::panes::volumes::state::VolumesView;
+use crate::dashboard::panes::volumes::state::items::{ItemData, UsageItem, UsageKey, VolumeColumn};
+use crate::dashboard::panes::volumes::state::usage::VolumeSums;
+use crate::dashboard::screen::keymap::{self, Binding, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
+use crate::log::{Finding, Severity, UsageKind};
 use crate::plan::balance::is_uneven;
+use crate::plan::volumes::{SOON_SECONDS, VolumeRow};
+use crate::present::text;
+use crate::present::volumes::{UNKNOWN, VolumesFacts, known, rough_duration};
+
+/// The age in ms from which the age of the counts is shown.
+const OLD_COUNT_MS: i64 = 60_000;
+
+/// The detail area of the drill-down has at least this many lines, so that the table does not jump as the cursor moves.
+const MIN_DETAIL_HEIGHT: u16 = 3;
 
 static KEYS: [Binding; 12] = [
     binding(&[KeyCode::Enter], "Enter", "Drill down to topics, partitions and files", act(Action::Enter)),
@@ -86,9 +104,9 @@ impl Pane for VolumesPane {
             return;
         };
         if view.open.is_some() {
-            contents::render(&mut self.items, state, theme, area, buf);
+            render_contents(&mut self.items, state, theme, area, buf);
         } else {
-            let page = dirs::Page { state, facts, theme };
+            let page = LogDirsPage { state, facts, theme };
             page.render(&mut self.dirs, area, buf);
         }
     }
@@ -117,5 +135,346 @@ impl Pane for VolumesPane {
         });
         hints.extend([KeyHint::new("x", "Actions"), KeyHint::new(">", "Sort")]);
         hints
+    }
+}
+
+/// The inputs of the top level.
+struct LogDirsPage<'a> {
+    state: &'a State,
+    facts: &'a VolumesFacts,
+    theme: &'a Theme,
+}
+
+impl<'a> LogDirsPage<'a> {
+    fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
+        let view = &self.state.view.volumes;
+        let theme = self.theme;
+        let mut top = frame(self.state, theme).headline(parts::headline(self.state, theme));
+        if view.filter.is_active() {
+            top = top.inside(&format!("/{}", view.filter.text()));
+        }
+        let Some(selected) = view.dir_index(&self.facts.report) else {
+            let inner = top.render(theme, area, buf);
+            let text = "No log dir matches the filter. Press Esc to clear it.";
+            Prose::default().text(text, theme.text).render(inner, buf);
+            return;
+        };
+        let rows = cells(view.dirs().len()).min((area.height / 4).max(2));
+        let [upper, lower] = split(area, rows + 3);
+        let inner = top.render(theme, upper, buf);
+        self.volume(selected, lower, buf);
+        let rows = Rows {
+            columns: &self.columns(),
+            len: view.dirs().len(),
+            cursor: view.dir_cursor(&self.facts.report),
+            row: |at: usize| {
+                let cells = view.dirs().get(at).and_then(|&index| self.cells(index));
+                TableRow::new(cells.unwrap_or_default())
+            },
+        };
+        table.render(&rows, theme, inner, buf);
+    }
+
+    fn columns(&self) -> Vec<Column> {
+        let sort = self.state.view.volumes.of_dirs;
+        // The column that decides the order is never dropped.
+        let number = |title: &str, column, drop_order| {
+            let drop_order = if sort.column == column { 0 } else { drop_order };
+            Column::number(title).sorted(order(sort, column)).optional(drop_order)
+        };
+        let by_name = if sort.direction == Direction::Turned { order(sort, VolumeColumn::Name) } else { None };
+        vec![
+            Column::name("LOG DIR").sorted(by_name),
+            Column::text("STATE").sorted(order(sort, VolumeColumn::State)),
+            Column::flexible("USAGE", 24, 120),
+            number("SIZE", VolumeColumn::Size, 3),
+            number("    FREE", VolumeColumn::Free, 0),
+            number("USED", VolumeColumn::Used, 0),
+            number("KAFKA", VolumeColumn::Kafka, 2),
+            number("OTHER", VolumeColumn::Foreign, 4),
+            number("IMBALANCE", VolumeColumn::Imbalance, 5),
+            number("   FULL IN", VolumeColumn::FullIn, 1),
+        ]
+    }
+
+    fn cells(&self, index: usize) -> Option<Vec<Cell<'a>>> {
+        let world = self.state.shown();
+        let view = &self.state.view.volumes;
+        let theme = self.theme;
+        let row = self.facts.report.rows.get(index)?;
+        let volume = view.volume_of(index)?;
+        let plain = |text: String| Cell::text(text, theme.text);
+        let (urgency, condition) = volumes::text::condition(row);
+        let kafka = match view.notes_of(index)?.has_unreadable_parts {
+            true => UNKNOWN.to_owned(),
+            false if row.facts.usage.is_whole => text::bytes(row.kafka()),
+            false => format!("{}+", text::bytes(row.kafka())),
+        };
+        let imbalance = row.imbalance.map(|percent| format!("{percent:+}%"));
+        let [usage, size, free, used, other, full_in] = self.volume_cells(row, volume);
+        Some(vec![
+            plain(volumes::text::label(world, &row.facts.dir)),
+            Cell::text(condition, theme.urgency(urgency)),
+            usage,
+            size,
+            free,
+            used,
+            plain(kafka),
+            other,
+            plain(imbalance.unwrap_or_else(|| "-".to_owned())),
+            full_in,
+        ])
+    }
+
+    /// Returns the cells that describe the file system. They appear once, in the row of its first log dir.
+    fn volume_cells(&self, row: &VolumeRow, volume: &'a VolumeSums) -> [Cell<'a>; 6] {
+        let world = self.state.shown();
+        let theme = self.theme;
+        let plain = |text: String| Cell::text(text, theme.text);
+        if !self.state.view.volumes.filter.is_active()
+            && let Some(first) = &row.shares_with
+        {
+            let text = format!("same volume as {}", volumes::text::label(world, first));
+            let mut cells = [(); 6].map(|()| plain(String::new()));
+            cells[0] = Cell::drawn(move |width| vec![Span::raw(cut(&text, width))]);
+            return cells;
+        }
+        let used = row.facts.space.map(|space| space.used_percent());
+        let full_in = match volumes::text::forecast(self.state, row).and_then(|forecast| forecast.outlook.full_in()) {
+            _ if row.is_exhausted() => Cell::text("now", theme.danger),
+            Some(..60) => Cell::text("< 1 min", theme.danger),
+            Some(seconds @ ..=SOON_SECONDS) => Cell::text(rough_duration(seconds), theme.warn),
+            Some(seconds) => plain(rough_duration(seconds)),
+            None => plain("-".to_owned()),
+        };
+        [
+            Cell::drawn(move |width| parts::bar(volume, width, theme)),
+            plain(known(row.facts.space.map(|space| space.total))),
+            plain(known(row.facts.space.map(|space| space.free))),
+            match used {
+                Some(used) => Cell::text(format!("{used}%"), parts::usage_style(used, theme)),
+                None => plain("-".to_owned()),
+            },
+            plain(known(row.foreign)),
+            full_in,
+        ]
+    }
+
+    /// Draws the volume of the log dir at `index`: its legend, its problems, its largest topics and its history.
+    fn volume(&self, index: usize, area: Rect, buf: &mut Buffer) {
+        let view = &self.state.view.volumes;
+        let theme = self.theme;
+        let report = &self.facts.report;
+        let (Some(row), Some(volume)) = (report.rows.get(index), view.volume_of(index)) else {
+            return;
+        };
+        let label = volumes::text::volume_label(self.state.shown(), row);
+        let mount = row.facts.mount_point.as_ref();
+        let place = mount.map_or_else(String::new, |path| format!(" on {}", path.display()));
+        let inner = PaneFrame::titled(format!("{label}{place}"))
+            .headline(self.status(row))
+            .border(theme.key)
+            .render(theme, area, buf);
+        let mut lines = parts::legend(volume, true, inner.width, theme);
+        let available = usize::from(inner.height).saturating_sub(lines.len());
+        // The table says that a volume is full, and the details have the routine notes.
+        let full = row.full_finding();
+        let findings = view.notes_of(index).into_iter().flat_map(|notes| &notes.findings);
+        let findings: Vec<Finding> = findings
+            .filter(|finding| finding.severity > Severity::Routine && Some(*finding) != full.as_ref())
+            .cloned()
+            .collect();
+        lines.extend(self.findings(row, &findings, inner.width, available));
+        let spare = usize::from(inner.height).saturating_sub(lines.len());
+        let rows = [Constraint::Length(cells(lines.len())), Constraint::Fill(1)];
+        let gap = u16::from(spare >= usize::from(parts::MIN_CHART_HEIGHT) + 2);
+        let [top, middle] = Layout::vertical(rows).spacing(gap).areas(inner);
+        Paragraph::new(lines).render(top, buf);
+        let projection = parts::projection(self.state, self.facts, volume);
+        parts::pictures(volume, projection, theme, middle, buf);
+    }
+
+    /// Returns the file system, and how current the counts are.
+    fn status(&self, row: &VolumeRow) -> Span<'static> {
+        let view = &self.state.view.volumes;
+        let facts = self.facts;
+        if !facts.report.is_whole() {
+            let done = text::count(facts.dirs_done);
+            let total = text::count(facts.dirs_total);
+            return Span::styled(format!("counting, {done} of {total} dirs"), self.theme.busy);
+        }
+        let is_old = self.state.now.0 - facts.at.0 >= OLD_COUNT_MS;
+        let age = if view.is_sampled {
+            None
+        } else if view.is_reading {
+            Some("counting again".to_owned())
+        } else {
+            is_old.then(|| format!("counted {}", text::age(facts.at, self.state.now)))
+        };
+        let size = row.facts.space.map(|space| match space.reserved() {
+            0 => text::bytes(space.total),
+            reserved => format!("{} ({} reserved)", text::bytes(space.total), text::bytes(reserved)),
+        });
+        let facts = row.facts.fs_type.clone().into_iter().chain(size).chain(age);
+        Span::raw(facts.collect::<Vec<_>>().join(", "))
+    }
+
+    /// Returns the findings that fit whole into `available` lines, worst first, and a line that counts the others.
+    fn findings(&self, row: &VolumeRow, findings: &[Finding], width: u16, available: usize) -> Vec<Line<'static>> {
+        let theme = self.theme;
+        let mut lines = Vec::new();
+        let mut shown = 0;
+        for finding in findings {
+            let style = theme.severity(finding.severity);
+            let mut prose = Prose::default();
+            prose.text(volumes::text::finding_text(finding), style);
+            if let Some(remedy) = volumes::text::remedy(row, finding) {
+                prose.text(remedy, theme.key);
+            }
+            let more = prose.lines(width);
+            if lines.len() + more.len() + usize::from(shown + 1 < findings.len()) > available {
+                break;
+            }
+            lines.extend(more);
+            shown += 1;
+        }
+        if let Some(next) = findings.get(shown) {
+            let style = theme.severity(next.severity);
+            let count = text::plural((findings.len() - shown) as u64, "more finding", "more findings");
+            lines.push(Line::from(vec![
+                Span::styled("Press ", style),
+                Span::styled("d", theme.key.patch(theme.title)),
+                Span::styled(format!(" to read {count}."), style),
+            ]));
+        }
+        lines
+    }
+}
+
+/// Draws the drill-down: what fills a log dir, a kind, a topic or a partition.
+fn render_contents(table: &mut DataTable, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    let view = &state.view.volumes;
+    let dir = view.open.iter().map(|dir| volumes::text::label(state.shown(), dir));
+    let filter = view.filter.is_active().then(|| format!("/{}", view.filter.text()));
+    let names = dir.chain(view.path.iter().map(UsageKey::name)).chain(filter);
+    let top = names.fold(frame(state, theme), |frame, name| frame.inside(&name));
+    let total = format!("{} on disk", text::bytes(view.items_total()));
+    let top = top.headline(match view.marked() {
+        (0, _) => Span::raw(total),
+        (marks, bytes) => Span::styled(format!("{marks} marked, {}", text::bytes(bytes)), theme.marked),
+    });
+    let cursor = view.item_cursor();
+    let Some((item, data)) = cursor.and_then(|at| view.item(at)) else {
+        let inner = top.render(theme, area, buf);
+        Prose::default().text(no_items_text(view), theme.text).render(inner, buf);
+        return;
+    };
+    let detail = item_detail(item, data, theme);
+    let height = detail.height(PaneFrame::inner_width(area.width)).max(MIN_DETAIL_HEIGHT);
+    let [upper, lower] = split(area, area.height.saturating_sub(height.saturating_add(1)));
+    let inner = top.render(theme, upper, buf);
+    let below = PaneFrame::titled(item.name()).border(theme.key);
+    detail.render(below.render(theme, lower, buf), buf);
+    let rows = Rows {
+        columns: &item_columns(view),
+        len: view.items().len(),
+        cursor,
+        row: |at: usize| match view.item(at) {
+            Some((item, data)) => TableRow::new(item_cells(item, data, state, theme)).marked(view.is_marked(item)),
+            None => TableRow::new(Vec::new()),
+        },
+    };
+    table.render(&rows, theme, inner, buf);
+    if let (Some(dir), UsageKey::Log(name)) = (&view.open, &item.key) {
+        let used = u16::try_from(view.items().len() + 1).unwrap_or(u16::MAX);
+        let [_, unused] = Layout::vertical([Constraint::Length(used), Constraint::Fill(1)]).areas(inner);
+        partition::render_preview(state, &(dir.clone(), name.clone()), theme, unused, buf);
+    }
+}
+
+fn item_columns(view: &VolumesView) -> Vec<Column> {
+    let sort = view.of_items;
+    // The column that decides the order is never dropped.
+    let number = |title: &str, column, drop_order| {
+        let drop_order = if sort.column == column { 0 } else { drop_order };
+        Column::number(title).sorted(order(sort, column)).optional(drop_order)
+    };
+    vec![
+        Column::name("NAME").sorted(order(sort, VolumeColumn::Name)),
+        number("ON DISK", VolumeColumn::Bytes, 0),
+        Column::flexible("SHARE", 8, 90),
+        Column::number(""),
+        number("SIZE", VolumeColumn::Length, 0),
+        Column::number("LAST 24 H").optional(1),
+        number("FILES", VolumeColumn::Files, 2),
+        number("LAST WRITE", VolumeColumn::Written, 3),
+    ]
+}
+
+fn item_cells<'a>(item: &UsageItem, data: ItemData, state: &State, theme: &'a Theme) -> Vec<Cell<'a>> {
+    let view = &state.view.volumes;
+    let plain = |text: String| Cell::text(text, theme.text);
+    let or_dash = |text: Option<String>| text.map_or_else(|| Cell::text("-", theme.dim), plain);
+    // The bar has the color that its kind has in the bar of the volume.
+    let style = match view.path.first().unwrap_or(&item.key) {
+        UsageKey::Kind(kind) if kind.is_leftover() => theme.warn,
+        UsageKey::Kind(UsageKind::Foreign) => theme.busy,
+        _ => theme.bar,
+    };
+    let bytes = item.usage.allocated;
+    let total = view.items_total();
+    vec![
+        Cell::text(item.name(), if item.note.is_some() { theme.warn } else { theme.text }),
+        plain(text::bytes(bytes)),
+        Cell::drawn(move |width| size_bar(bytes, total, width, style, theme)),
+        parts::share_cell(bytes, total, theme),
+        or_dash((item.segments > 0).then(|| text::bytes(data.log_bytes))),
+        parts::growth_cell(data.written, theme),
+        or_dash(file_count(item).map(text::count)),
+        or_dash(item.written_at.map(|at| text::age(at, state.now))),
+    ]
+}
+
+/// The files outside the log dir are counted only when they are opened.
+fn file_count(item: &UsageItem) -> Option<u64> {
+    Some(item.usage.files).filter(|files| *files > 0 && item.key != UsageKey::Kind(UsageKind::Foreign))
+}
+
+/// Explains the sizes of the selected item, and what it is.
+fn item_detail(item: &UsageItem, data: ItemData, theme: &Theme) -> Prose {
+    let mut prose = Prose::default();
+    let label = |text: &'static str| Span::styled(text, theme.heading());
+    let size = text::bytes(item.usage.allocated);
+    let files = text::plural(item.usage.files, "file", "files");
+    if item.segments > 0 {
+        let on_disk = format!("{size} allocated by {files}, with indexes and in whole blocks");
+        prose.labelled(label("ON DISK"), Span::raw(on_disk));
+        let size = text::bytes(data.log_bytes);
+        let size = format!("{size} in .log files, as the other panes show it");
+        prose.labelled(label("SIZE"), Span::raw(size));
+        if data.preallocated > 0 {
+            let size = text::bytes(data.preallocated);
+            prose.text(format!("The file system has preallocated {size} for segments to grow into."), theme.text);
+        }
+    } else if file_count(item).is_some() {
+        prose.labelled(label("ON DISK"), Span::raw(format!("{size} allocated by {files}")));
+    }
+    let style = if item.note.is_some() { theme.warn } else { theme.text };
+    match &item.key {
+        UsageKey::Entry(path) if path.starts_with('/') => prose.text(path.clone(), style),
+        _ => prose.text(volumes::text::item_note(item), style),
+    };
+    prose
+}
+
+/// Says why there are no rows.
+fn no_items_text(view: &VolumesView) -> String {
+    if view.filter.is_active() {
+        return "Nothing matches the filter. Press Esc to clear it.".to_owned();
+    }
+    match (view.path.last(), view.files.as_ref().map(|listing| &listing.files)) {
+        (Some(UsageKey::Log(_)), None) => "Listing the files.".to_owned(),
+        (Some(UsageKey::Log(_)), Some(Err(cause))) => format!("Cannot list the files: {cause}"),
+        _ => "There are no files here. Press Esc to go back.".to_owned(),
     }
 }

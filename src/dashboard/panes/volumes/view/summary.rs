@@ -7,20 +7,19 @@ use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Paragraph, Widget as _};
 
-use super::{chart, parts};
+use super::parts;
+use crate::check::verdict::Urgency;
 use crate::dashboard::kit::view::canvas::width;
-use crate::dashboard::kit::view::drawn::{Target, clickable};
+use crate::dashboard::kit::view::drawn::{ClickTarget, clickable};
 use crate::dashboard::kit::view::names::cut_middle;
 use crate::dashboard::kit::view::{Prose, Theme, cells};
 use crate::dashboard::panes::volumes;
-use crate::dashboard::panes::volumes::state::model::Volume;
+use crate::dashboard::panes::volumes::state::usage::VolumeSums;
 use crate::dashboard::screen::pane::{Height, Summary};
 use crate::dashboard::state::State;
-use crate::plan::volumes::Outlook;
-use crate::present::pressure::outlook_text;
+use crate::plan::volumes::VolumeOutlook;
 use crate::present::text;
-use crate::present::urgency::Urgency;
-use crate::present::volumes::VolumesFacts;
+use crate::present::volumes::{VolumesFacts, outlook_text};
 use crate::terms::Order;
 
 /// The rows that the largest topics and the chart ask for.
@@ -72,7 +71,7 @@ struct Content<'a> {
 impl Content<'_> {
     fn render(&self, area: Rect, buf: &mut Buffer) {
         let view = &self.state.view.volumes;
-        let mut volumes: Vec<&Volume> = view.volumes().iter().collect();
+        let mut volumes: Vec<&VolumeSums> = view.volumes().iter().collect();
         let Some(&worst) = volumes.iter().min_by_key(|volume| Reverse(self.need(volume))) else {
             return;
         };
@@ -104,7 +103,7 @@ impl Content<'_> {
         for (bar, volume) in self.bars(&volumes).into_iter().zip(&volumes) {
             let first = volume.dirs(&self.facts.report).next();
             if let Some((line, row)) = area.rows().nth(lines.len()).zip(first) {
-                clickable(line, Target::Listed(0, row.facts.dir.display().to_string()));
+                clickable(line, ClickTarget::Listed(0, row.facts.dir.display().to_string()));
             }
             lines.extend(std::iter::once(bar).chain(trends.next()));
         }
@@ -117,7 +116,7 @@ impl Content<'_> {
     }
 
     /// Draws the largest topics and the chart of one volume, under its name if there are several.
-    fn pictures(&self, volume: &Volume, mut area: Rect, buf: &mut Buffer) {
+    fn pictures(&self, volume: &VolumeSums, mut area: Rect, buf: &mut Buffer) {
         if self.state.view.volumes.volumes().len() > 1 {
             if area.height < 3 {
                 return;
@@ -134,19 +133,19 @@ impl Content<'_> {
     }
 
     /// Returns the worst condition of a volume's log dirs, unless all are in order.
-    fn condition(&self, volume: &Volume) -> Option<(Urgency, &'static str)> {
+    fn condition(&self, volume: &VolumeSums) -> Option<(Urgency, &'static str)> {
         let rows = volume.dirs(&self.facts.report);
         volumes::text::worst_condition(rows).filter(|(urgency, _)| *urgency != Urgency::Fine)
     }
 
     /// Returns a key that is greater for a volume that needs more attention.
-    fn need(&self, volume: &Volume) -> (bool, u64) {
+    fn need(&self, volume: &VolumeSums) -> (bool, u64) {
         let is_in_danger = matches!(self.condition(volume), Some((Urgency::Danger, _)));
         (is_in_danger, volume.space.map_or(u64::MAX, |space| space.used_percent()))
     }
 
     /// Keeps the volumes that fit into `rows`, worst first, and returns a line that counts the others.
-    fn hide_healthiest(&self, volumes: &mut Vec<&Volume>, rows: usize) -> Vec<Line<'static>> {
+    fn hide_healthiest(&self, volumes: &mut Vec<&VolumeSums>, rows: usize) -> Vec<Line<'static>> {
         if volumes.len() <= rows {
             return Vec::new();
         }
@@ -160,20 +159,20 @@ impl Content<'_> {
         vec![Line::styled(text, style)]
     }
 
-    fn label(&self, volume: &Volume) -> String {
+    fn label(&self, volume: &VolumeSums) -> String {
         let row = volume.dirs(&self.facts.report).next();
         row.map_or_else(String::new, |row| volumes::text::volume_label(self.state.shown(), row))
     }
 
-    fn label_width(&self, volumes: &[&Volume]) -> u16 {
+    fn label_width(&self, volumes: &[&VolumeSums]) -> u16 {
         let longest = volumes.iter().map(|volume| width(&self.label(volume))).max();
         longest.unwrap_or(0).min(self.width / 4)
     }
 
     /// Returns a line for each volume: its name, its bar, its usage and its condition.
-    fn bars(&self, volumes: &[&Volume]) -> Vec<Line<'static>> {
+    fn bars(&self, volumes: &[&VolumeSums]) -> Vec<Line<'static>> {
         let theme = self.theme;
-        let numbers = |volume: &&Volume| {
+        let numbers = |volume: &&VolumeSums| {
             let mut line = Line::default();
             if let Some(space) = volume.space {
                 let percent = space.used_percent();
@@ -185,7 +184,7 @@ impl Content<'_> {
             } else if let Some(forecast) = parts::projection(self.state, self.facts, volume) {
                 let style = theme.urgency(volumes::text::outlook_urgency(forecast));
                 // The usage is on the same line.
-                let is_steady = matches!(forecast.outlook, Outlook::Steady { .. });
+                let is_steady = matches!(forecast.outlook, VolumeOutlook::Steady { .. });
                 let outlook = if is_steady { "steady".to_owned() } else { outlook_text(forecast) };
                 line.push_span(Span::styled(format!("  {outlook}"), style));
             }
@@ -195,7 +194,7 @@ impl Content<'_> {
         let label_width = self.label_width(volumes);
         let numbers_width = cells(numbers.iter().map(Line::width).max().unwrap_or(0));
         let bar_width = self.width.saturating_sub(label_width + 1 + numbers_width);
-        let line = |(volume, numbers): (&&Volume, Line<'static>)| {
+        let line = |(volume, numbers): (&&VolumeSums, Line<'static>)| {
             let label = cut_middle(&self.label(volume), label_width);
             let gap = " ".repeat(usize::from(label_width.saturating_sub(width(&label))) + 1);
             let mut spans = vec![Span::styled(label, theme.title), Span::raw(gap)];
@@ -206,8 +205,8 @@ impl Content<'_> {
         volumes.iter().zip(numbers).map(line).collect()
     }
 
-    fn trend(&self, volume: &Volume, indent: u16) -> Line<'static> {
-        let trend = chart::trend(volume, self.width.saturating_sub(indent), self.theme);
+    fn trend(&self, volume: &VolumeSums, indent: u16) -> Line<'static> {
+        let trend = parts::trend(volume, self.width.saturating_sub(indent), self.theme);
         let mut line = Line::raw(" ".repeat(indent.into()));
         line.extend(trend.unwrap_or_default());
         line

@@ -1,0 +1,983 @@
+//! `cleanup`: frees disk space, starting with the safest deletions.
+//!
+//! A bare `cleanup` lists what each kind of cleanup would free. For a volume that a running broker serves,
+//! `cleanup --free` lists the ways to free it.
+
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::str::FromStr as _;
+
+use clap::{ArgGroup, Args as ClapArgs};
+use serde::Serialize;
+
+use crate::cli::args::ApplyArgs;
+use crate::cli::args::value::{parse_topic, parse_topic_or_partition};
+use crate::cli::incomplete::{stopped_broker, try_plan, when_running, write_command};
+use crate::cli::output::{self, Align, Foldable, Style, Table, paragraph};
+use crate::cli::plan_run::{CleanupReports, PlanRun};
+use crate::cli::report::{JsonReport, Report as _, TextReport, path};
+use crate::disk::VolumeSpace;
+use crate::engine::CleanupDraft;
+use crate::host::{Host, HostAccess, names};
+use crate::log::{Finding, FindingCode, Severity, UsageKind};
+use crate::ops::cleanup::{
+    CleanupInspection, depends_on_given_time, dirs_of_volume, is_served, live_ways, space_needs, still_missing,
+    way_command, ways_for,
+};
+use crate::ops::deleted::ends_deleted_topic;
+use crate::ops::next_step::Advisor;
+use crate::ops::offline::planning_options;
+use crate::ops::offline::prepare::{Observer, Unobserved};
+use crate::ops::offline::request::Request;
+use crate::ops::volumes::pressure::pressures;
+use crate::ops::{Context, ErrorCode, Exit, OpError};
+use crate::plan::cleanup::{
+    Also, Choices, DeletionCost, Remedy, RemedyAction, RemedyList, RowName, StaleProof, VolumeGoal,
+};
+use crate::plan::loss::LossEvidence;
+use crate::plan::retention::WhatIf;
+use crate::plan::volumes::Fit;
+use crate::plan::{Class, GroupBelow, RecoveryPlan};
+use crate::present::cleanup::list::{self, CleanupList, CleanupRow};
+use crate::present::cleanup::offer::{FreeLine, FreeOffer};
+use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup, Shorten};
+use crate::present::cleanup::summary::{CleanupSummary, DeletionGroup, empty_headline, headline, record_class};
+use crate::present::cleanup::{self, shared_cost_text, short_dir};
+use crate::present::confirm::class_label;
+use crate::present::text::{bytes, capitalized, finding_sentence, plural, sentence};
+use crate::settings::{QuarantineSetting, parse_size};
+use crate::terms::{CommandLine, Order, Timestamp, shell};
+
+pub(in crate::cli) const HELP: &str = "\
+== cleanup
+Shows a plan that deletes files from the log dirs of a stopped broker. Changes
+nothing without --apply. Without an option, lists what can be deleted and exits
+with 2. On a running broker, --free lists the ways that need no stop.
+
+Examples:
+  krescue cleanup --stale-files --apply
+  krescue cleanup --free 20GiB --on /data1 --also compaction,moves --lossless
+  krescue cleanup --select file:/data1/java_pid7.hprof --on /data1
+
+{plan}
+";
+
+/// What to delete. At most one field is set, because `--select` is enough to say what is deleted.
+#[derive(Debug, Clone, ClapArgs)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+#[group(multiple = false)]
+pub(crate) struct CleanupWhat {
+    /// Free at least this much (50GiB, 10%) on the volume of --on: stale files first, valid records last
+    #[arg(long, value_name = "SIZE", value_parser = parse_size, requires = "on")]
+    pub free: Option<u64>,
+    /// Delete stale files: -delete dirs, -future dirs of unfinished moves, .deleted and .cleaned files, orphan indexes
+    #[arg(long = "stale-files", visible_alias = "leftovers")]
+    pub leftovers: bool,
+    /// Delete what Kafka's next retention check would delete, in all topics or in these topics and partitions
+    #[arg(long, value_name = "TOPIC", num_args = 0.., value_delimiter = ',', value_parser = parse_topic_or_partition)]
+    pub past_retention: Option<Vec<String>>,
+    /// Delete -stray dirs that this host's cluster metadata proves to be strays
+    #[arg(long)]
+    pub strays: bool,
+}
+
+#[derive(Debug, ClapArgs)]
+#[command(
+    group = ArgGroup::new("goal")
+        .args(["free", "leftovers", "past_retention", "strays", "select"])
+        .multiple(true)
+        .required(true)
+)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub(crate) struct CleanupArgs {
+    /// The files or segments to delete.
+    #[command(flatten)]
+    pub what: CleanupWhat,
+    /// A log dir or its mount point [default: the broker's only log dir]
+    #[arg(long, value_name = "DIR")]
+    pub on: Option<PathBuf>,
+    /// Work on the log dir of --on while the broker is running. That dir must be offline, unless --select names only files that are not Kafka's
+    #[arg(long = "while-running", requires = "on", visible_alias = "beside-broker")]
+    pub beside_broker: bool,
+    /// Delete by other limits, such as retention.ms=3d. This loses valid records
+    #[arg(long, value_name = "KEY=VALUE,..", requires = "past_retention", value_parser = WhatIf::parse)]
+    pub what_if: Option<WhatIf>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    #[command(flatten)]
+    pub answers: ApplyArgs,
+    /// Keep what is deleted in this dir on another volume, or "none" [default: quarantine in the state dir]
+    #[arg(long, value_name = "DIR|none")]
+    pub quarantine: Option<QuarantineSetting>,
+    /// Also free this much on another volume; can be repeated
+    #[arg(
+        long,
+        value_name = "SIZE:DIR",
+        value_parser = parse_goal,
+        requires = "free",
+        conflicts_with_all = ["select", "beside_broker", "leftovers", "past_retention", "strays"]
+    )]
+    and_free: Vec<VolumeGoal>,
+    /// With --free, use these ways too before any valid record: backups, compaction, moves, replicas
+    #[arg(long, value_name = "KIND,..", value_delimiter = ',', value_parser = parse_kind, requires = "free")]
+    also: Vec<Also>,
+    /// With --free, delete no valid record, even if that frees less
+    #[arg(long, requires = "free")]
+    lossless: bool,
+    /// With --free, take only this topic's records, active segments too
+    #[arg(long, value_name = "TOPIC", value_parser = parse_topic, requires = "free", conflicts_with = "lossless")]
+    from_topic: Option<String>,
+    /// With --free, delete no valid record of these topics
+    #[arg(long, value_name = "TOPIC,..", value_delimiter = ',', value_parser = parse_topic, requires = "free", conflicts_with = "from_topic")]
+    except_topic: Vec<String>,
+    /// On a running broker, shorten these protected topics too
+    #[arg(long, value_name = "TOPIC,..", value_delimiter = ',', value_parser = parse_topic, requires = "free", conflicts_with_all = ["from_topic", "lossless"])]
+    also_topic: Vec<String>,
+    /// Select this row of the list that --free prints; can be repeated
+    #[arg(
+        long,
+        value_name = "ROW",
+        value_parser = RowName::from_str,
+        requires = "on",
+        conflicts_with_all = ["leftovers", "past_retention", "strays"]
+    )]
+    select: Vec<RowName>,
+    /// With --past-retention, only these topics or partitions
+    #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', value_parser = parse_topic_or_partition)]
+    pub names: Vec<String>,
+}
+
+impl CleanupArgs {
+    fn choices(&self) -> Choices {
+        let added = self.also_topic.iter().map(|topic| (topic.clone(), true));
+        let left_out = self.except_topic.iter().map(|topic| (topic.clone(), false));
+        Choices {
+            topics: added.chain(left_out).collect(),
+            also: self.also.iter().copied().collect(),
+            is_lossless: self.lossless,
+            rows: self.select.clone(),
+            topic: self.from_topic.clone(),
+            volumes: self.and_free.clone(),
+        }
+    }
+
+    pub(crate) fn request(&self) -> CleanupRequest {
+        let copies = match self.quarantine {
+            Some(QuarantineSetting::None) => BackupChoice::None,
+            Some(QuarantineSetting::Dir(_)) | None => BackupChoice::Kept,
+        };
+        let ask = match (self.what.past_retention.clone(), self.what_if, self.what.free) {
+            (_, _, None) if !self.select.is_empty() => RequestedCleanup::Marked(Vec::new()),
+            (Some(names), Some(limits), _) => RequestedCleanup::Shorten(Shorten { names, limits, copies }),
+            (Some(names), None, _) => RequestedCleanup::PastRetention(names),
+            (None, _, Some(bytes)) => RequestedCleanup::Free(bytes),
+            (None, _, None) if self.what.strays => RequestedCleanup::Strays,
+            (None, _, None) => RequestedCleanup::Leftovers,
+        };
+        CleanupRequest { ask, on: self.on.clone(), copies }
+    }
+}
+
+fn parse_goal(text: &str) -> Result<VolumeGoal, String> {
+    let (amount, dir) = text.split_once(':').ok_or("expected SIZE:DIR or SIZE,TOPIC:DIR, such as 20GiB:/data2")?;
+    let (size, topic) = amount.split_once(',').map_or((amount, None), |(size, topic)| (size, Some(topic)));
+    let topic = topic.map(parse_topic).transpose()?;
+    Ok(VolumeGoal { dir: dir.into(), bytes: parse_size(size)?, topic })
+}
+
+fn parse_kind(text: &str) -> Result<Also, String> {
+    let found = Also::ALL.into_iter().find(|kind| kind.name() == text);
+    found.ok_or_else(|| "expected backups, compaction, moves or replicas".to_owned())
+}
+
+/// How many partitions of a group are named without `--verbose`.
+const MAX_NAMES: usize = 4;
+
+/// How many of a running broker's ways of one kind are listed without `--verbose`.
+const MAX_LIVE_WAYS: usize = 2;
+
+pub(in crate::cli) fn cleanup(context: &Context, args: &CleanupArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    let mut choices = args.choices();
+    for row in std::mem::take(&mut choices.rows) {
+        if let RowName::Move(name) = &row
+            && let Some(hash) = names::parse_name(name)
+        {
+            let list = names::load(context, hash)?;
+            choices.rows.extend(list.iter().map(|partition| RowName::Move(partition.to_string())));
+        } else {
+            choices.rows.push(row);
+        }
+    }
+    let request = Request::Cleanup { request: args.request(), choices, beside_broker: args.beside_broker };
+    let mut run = PlanRun::new(context, request, (&args.answers, args.json), out);
+    run.cleanup = Some(CleanupReports {
+        before_planning: report_live_ways,
+        on_draft: report_draft,
+        after_apply: report_afterwards,
+    });
+    run.run()
+}
+
+/// Prints what the cleanup deletes and keeps, its warnings, and what the next startup needs.
+fn report_draft(
+    run: &mut PlanRun<'_>,
+    host: &Host,
+    cleanup: &CleanupInspection,
+    made: &CleanupDraft,
+) -> Result<(), OpError> {
+    let Request::Cleanup { request, choices, .. } = run.request.clone() else {
+        return Ok(());
+    };
+    // "Nothing to delete" is not an all-clear while a topic's retention is unknown.
+    if cleanup.selection.is_empty() && cleanup.has_unknown_retention {
+        run.unfixed_problems = 1;
+    }
+    if run.hides_plan() {
+        return Ok(());
+    }
+    write_offer(run, host, &request, cleanup, made)?;
+    // No step can be planned for a time of --now.
+    if run.live_step.is_none() && !depends_on_given_time(run.context, made) {
+        let better =
+            Advisor::new(run.context, host, None, &mut Unobserved).with_less_loss((&request, &choices), cleanup);
+        run.better_step = better.map(|proposal| proposal.shown);
+    }
+    if depends_on_given_time(run.context, made) {
+        let text = "This is a preview for the time of --now. Remove --now to apply a cleanup.";
+        run.note(&output::lines(["", text]))?;
+    }
+    Ok(())
+}
+
+/// Prints the ways that need no stop, if the request is for an amount on a volume that the broker serves.
+fn report_live_ways(run: &mut PlanRun<'_>, host: &Host) -> Result<(), OpError> {
+    let Some(ways) = ways_for(run.context, host, &run.request) else {
+        return Ok(());
+    };
+    let write = if run.json { write_live_ways_json } else { write_live_ways_text };
+    write(run.out, run.context, &ways)?;
+    run.live_step = Some(Advisor::new(run.context, host, None, &mut Unobserved).after_list(&ways).shown);
+    Ok(())
+}
+
+fn write_offer(
+    run: &mut PlanRun<'_>,
+    host: &Host,
+    request: &CleanupRequest,
+    cleanup: &CleanupInspection,
+    made: &CleanupDraft,
+) -> Result<(), OpError> {
+    let first = cleanup.dirs().first().map(PathBuf::as_path);
+    let dir = request.on.as_deref().or(first).unwrap_or(Path::new(""));
+    let mut offer = cleanup.offer(run.context, host, made, dir);
+    cleanup.add_alternatives(run.context, host, &mut offer);
+    offer.notes.extend(shared_cost_text(&cleanup.list(), &offer.lines));
+    let mut shortfall = cleanup.shortfall_text();
+    offer.notes.extend(shortfall.take_if(|_| run.json || !cleanup.selection.is_empty()));
+    let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();
+    let too_full = cleanup.missing_after(made).filter_map(|(need, missing)| {
+        let finding = still_missing("After this cleanup", (need, missing), &program, offer.target > 0)?;
+        Some((need.dirs.first()?.as_path(), finding))
+    });
+    let too_full: Vec<_> = too_full.collect();
+    let is_listed = matches!(request.ask, RequestedCleanup::Free(_) | RequestedCleanup::Marked(_));
+    if run.json && is_listed {
+        offer.ways = cleanup.single_commands(made, offer.target);
+        offer.costless.extend(cleanup.selection.ways.iter().filter_map(file_finding));
+    } else if is_listed && cleanup.selection.deletes_records() {
+        // The rows that lose records can push the dump's row out of the list.
+        let ways = cleanup.selection.ways.iter();
+        let dumps = ways.filter(|way| way.is_heap_dump() && !way.is_marked);
+        let largest = dumps.max_by_key(|dump| dump.freed);
+        offer.costless.extend(largest.and_then(file_finding));
+    }
+    let list = CleanupList {
+        lines: &offer.lines,
+        ways: &cleanup.selection.ways,
+        candidates: Some(cleanup.list()),
+        now: run.context.now,
+    };
+    // The findings about the topics' settings are printed with the plan.
+    let findings = cleanup.findings.iter();
+    let findings = findings.filter(|(_, finding)| !host.topics().findings.contains(finding));
+    if !run.json {
+        let findings = findings.map(|(_, finding)| finding);
+        let findings: Vec<_> = findings.chain(too_full.iter().map(|(_, finding)| finding)).collect();
+        let text = CleanupText {
+            least_risk: if ends_deleted_topic(run.context, host, &run.request) { Class::B } else { Class::A },
+            ask: &request.ask,
+            why_empty: shortfall.as_deref(),
+            made,
+            offer: &offer,
+            list,
+            findings: &findings,
+        };
+        return Ok(text.write(run.out)?);
+    }
+    let mut json = JsonReport::new(run.out);
+    for (dir, finding) in findings {
+        json.finding(dir.as_deref(), None, finding)?;
+    }
+    for stale in &made.leftovers {
+        if let StaleProof::Missing(why) = &stale.proof {
+            let text = format!("{} ({}) is kept: {why}", stale.dir_name, bytes(stale.allocated));
+            let finding = Finding::new(FindingCode::Leftover, Severity::Routine, text);
+            json.finding(Some(&stale.log_dir), None, &finding)?;
+        }
+    }
+    for finding in &offer.costless {
+        json.finding(Some(&offer.dir), None, finding)?;
+    }
+    write_offer_json(&mut json, &offer, is_listed.then_some(&list))?;
+    for (dir, finding) in &too_full {
+        json.finding(Some(dir), None, finding)?;
+    }
+    Ok(())
+}
+
+/// Returns the finding that names a file. Only one of the broker's dumps comes with the command that deletes it.
+fn file_finding(way: &Remedy) -> Option<Finding> {
+    let Some(RowName::File(path)) = way.name() else {
+        return None;
+    };
+    let text = format!("{} is used by {path}, which is not Kafka's", bytes(way.freed));
+    let finding = Finding::new(FindingCode::Volume, Severity::Routine, text);
+    if way.is_unrecognized() {
+        return Some(finding.next("Ask its owner whether it is still needed."));
+    }
+    Some(finding.next(format!("rm {}", shell::quote(&path))))
+}
+
+/// Measures the volumes again after a cleanup was applied, and says how much space the broker still lacks.
+/// It also names the settings that keep them from filling in the same way.
+fn report_afterwards(run: &mut PlanRun<'_>, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
+    let Request::Cleanup { request, choices, .. } = &run.request else {
+        return Ok(());
+    };
+    let volume = if choices.volumes.is_empty() { request.on.as_deref() } else { None };
+    let on = dirs_of_volume(host, volume)?;
+    let is_for_amount = matches!(request.ask, RequestedCleanup::Free(_));
+    for finding in plan.partitions().flat_map(|log| &log.findings).filter(|finding| finding.code == FindingCode::Volume)
+    {
+        run.note(&output::lines(["", finding.text.as_str(), finding.next.as_str()]))?;
+    }
+    let needs = space_needs(host, &host.startup());
+    let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();
+    for need in needs.iter().filter(|need| need.dirs.iter().any(|dir| on.contains(dir))) {
+        if let Some(finding) =
+            still_missing("Do not start the broker yet:", (need, need.missing_after(0)), &program, is_for_amount)
+        {
+            run.note(&format!("{} {}", finding.text, finding.next))?;
+        }
+    }
+    Ok(())
+}
+
+/// What a trial plan of a cleanup found.
+#[derive(Default)]
+struct Freeable {
+    bytes: u64,
+    has_unknown_retention: bool,
+}
+
+impl Observer for Freeable {
+    fn on_cleanup(&mut self, read: &CleanupInspection, made: &CleanupDraft) -> Result<(), OpError> {
+        self.bytes = made.chosen.freed;
+        self.has_unknown_retention = read.has_unknown_retention;
+        Ok(())
+    }
+}
+
+/// Lists what each kind of cleanup would free, for a bare `cleanup`.
+pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<(), OpError> {
+    let host = match stopped_broker(context) {
+        Ok(host) => host,
+        Err(error) if error.code == ErrorCode::BrokerRunning && list_live_ways(context, on, err)? => {
+            return Ok(());
+        }
+        Err(error) => {
+            return Err(when_running(
+                error,
+                format!(
+                    "For a log dir that the broker has taken offline, use {}.",
+                    CommandLine::cleanup().while_running()
+                ),
+            ));
+        }
+    };
+    let mut choices = vec![
+        ("Stale files", RequestedCleanup::Leftovers, on),
+        ("Past retention", RequestedCleanup::PastRetention(Vec::new()), on),
+        ("Stray partitions", RequestedCleanup::Strays, on),
+    ];
+    let dirs = match on {
+        Some(dir) => vec![dir],
+        None => host.log_dirs.iter().map(PathBuf::as_path).collect(),
+    };
+    let volumes = dirs.into_iter().filter_map(|dir| Some((dir, VolumeSpace::of(dir).ok()?)));
+    if let Some((dir, space)) = volumes.min_by_key(|(_, space)| space.free) {
+        let ask = RequestedCleanup::Free((space.total / 10).next_multiple_of(1 << 20));
+        choices.push(("Up to a tenth of the volume, without loss", ask, Some(dir)));
+    }
+    for (label, ask, on) in choices {
+        // Its plan lists the other ways too, so it helps even if it frees nothing.
+        let has_list = matches!(ask, RequestedCleanup::Free(_));
+        let attempt = |copies| {
+            let request = Request::Cleanup {
+                request: CleanupRequest { ask: ask.clone(), on: on.map(Path::to_owned), copies },
+                choices: Choices { is_lossless: has_list, ..Choices::default() },
+                beside_broker: false,
+            };
+            let mut found = Freeable::default();
+            try_plan(context, &host, &request, &mut found).map(|_| (request, found))
+        };
+        // A backup on the same volume would free nothing, and is refused.
+        let (request, found) = match attempt(BackupChoice::Kept).or_else(|_| attempt(BackupChoice::None)) {
+            Ok(tried) => tried,
+            Err(error) => {
+                paragraph(err, 0, format!("{label}: {}", sentence(&error.in_one_line())))?;
+                continue;
+            }
+        };
+        let amount = match found.bytes {
+            0 if found.has_unknown_retention => "nothing, as far as retention is known".to_owned(),
+            0 => "nothing".to_owned(),
+            freed => bytes(freed),
+        };
+        paragraph(err, 0, format!("{label}: frees {amount}."))?;
+        if found.bytes > 0 || found.has_unknown_retention || has_list {
+            write_command(err, context, request.subcommand())?;
+        }
+    }
+    Ok(paragraph(err, 0, "Each command only shows a plan.")?)
+}
+
+/// Lists the ways to free the volume of `on`, or the fullest one. Returns `false` if the broker does not serve it.
+fn list_live_ways(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<bool, OpError> {
+    let host = Host::find(context, HostAccess::FILES)?;
+    let volumes = pressures(context, &host);
+    let fullest = volumes.first().and_then(|volume| volume.dirs.first()).map(PathBuf::as_path);
+    let Some(dir) = on.or(fullest).filter(|dir| is_served(&host, dir)) else {
+        return Ok(false);
+    };
+    write_live_way_rows(err, context, &live_ways(context, &host, dir, None)?)?;
+    writeln!(err, "\nEach command only shows a plan.")?;
+    Ok(true)
+}
+
+/// A cleanup as it is shown to people.
+struct CleanupText<'a> {
+    ask: &'a RequestedCleanup,
+    /// The first line of a plan that frees nothing of the requested amount.
+    why_empty: Option<&'a str>,
+    made: &'a CleanupDraft,
+    offer: &'a FreeOffer,
+    list: CleanupList<'a>,
+    findings: &'a [&'a Finding],
+    /// The lowest risk that the text may name.
+    least_risk: Class,
+}
+
+impl CleanupText<'_> {
+    /// Writes the answer, what is deleted and kept, the alternatives, and the warnings.
+    fn write(&self, out: &mut dyn Write) -> io::Result<()> {
+        let made = self.made;
+        let offer = self.offer;
+        let summary = CleanupSummary::of(&made.chosen, &made.leftovers, &made.logs);
+        let has_warnings = !self.findings.is_empty() || !offer.notes.is_empty();
+        if made.chosen.choices.is_empty() && !self.list.ways.iter().any(|way| way.is_marked) {
+            let is_about_segments = !matches!(self.ask, RequestedCleanup::Leftovers | RequestedCleanup::Strays);
+            let has_exceptions = (is_about_segments && has_warnings) || !offer.kept.is_empty();
+            let answer = self.why_empty.unwrap_or_else(|| empty_headline(self.ask, has_exceptions));
+            output::verdict::write(out, Style::Heading, answer)?;
+        } else {
+            let class = record_class(&made.chosen, &made.leftovers).max(self.least_risk);
+            let claim = LossEvidence::of_selection(class, self.list.ways.iter().filter(|way| way.is_marked)).claim();
+            output::verdict::write(out, risk_style(claim.class()), headline(made.chosen.freed, &claim))?;
+        }
+        if let RequestedCleanup::Free(_) | RequestedCleanup::Marked(_) = self.ask {
+            write_list(out, &self.list)?;
+            self.write_alternatives(out)?;
+        } else {
+            write_groups(out, "Will be deleted", &summary.selected, self.least_risk)?;
+        }
+        write_kept(out, offer)?;
+        if has_warnings {
+            writeln!(out)?;
+        }
+        for finding in self.findings {
+            TextReport::new(out).finding(None, None, finding)?;
+        }
+        for (index, note) in offer.notes.iter().enumerate() {
+            let note = finding_sentence(note);
+            let label = format!("{} ", output::warning("Warning:"));
+            Foldable::Item(index / 4).write(out, |out| output::hanging(out, label, note))?;
+        }
+        output::detail(out, format!("The next startup {}.", cleanup::startup_needs(offer)))
+    }
+
+    fn write_alternatives(&self, out: &mut dyn Write) -> io::Result<()> {
+        if self.offer.costless.is_empty() {
+            return Ok(());
+        }
+        Foldable::Detail(0).write(out, |out| {
+            writeln!(out, "\n{}", output::heading("Other ways to free space"))?;
+            for way in &self.offer.costless {
+                paragraph(out, 2, sentence(&way.text))?;
+                writeln!(out, "    {}", output::command(&way.next))?;
+            }
+            Ok(())
+        })
+    }
+}
+
+fn risk_style(class: Class) -> Style {
+    match class {
+        Class::A => Style::Good,
+        Class::B => Style::Warning,
+        Class::C => Style::Danger,
+    }
+}
+
+/// Writes groups under a title, with a subtitle for each risk.
+fn write_groups(out: &mut dyn Write, title: &str, groups: &[DeletionGroup<'_>], least_risk: Class) -> io::Result<()> {
+    if !groups.is_empty() {
+        writeln!(out, "\n{}", output::heading(title))?;
+    }
+    for (class, groups) in output::group_by(groups, |group| group.cost.class().max(least_risk)) {
+        writeln!(out, "  {}", risk_style(class).paint(class_label(Some(class))))?;
+        for (index, group) in groups.into_iter().enumerate() {
+            let mut text = group.text();
+            let is_harmless = matches!(group.cost, DeletionCost::Leftover(_));
+            let is_named = group.dirs.len() == 1 && group.cost != DeletionCost::Stray;
+            if output::verbose() || !(is_harmless || is_named) {
+                let names = output::name_some(group.dirs.iter().map(|dir| short_dir(dir)), MAX_NAMES);
+                text = output::lines([text, output::dim(names).to_string()]);
+            }
+            let size = format!("{:>12}  ", bytes(group.freed));
+            Foldable::Item(index).write(out, |out| output::hanging(out, size, text))?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes everything that frees space, least loss first. `--verbose` adds the hidden rows and the details of each one.
+fn write_list(out: &mut dyn Write, list: &CleanupList<'_>) -> io::Result<()> {
+    let rows = list.rows();
+    let name_of = list.names();
+    if rows.is_empty() {
+        return Ok(());
+    }
+    let title = "Ways to free space, least loss first";
+    writeln!(out)?;
+    paragraph(out, 0, output::heading(title))?;
+    let left = Align::Left;
+    let right = Align::Right;
+    let columns = [("", left), ("FREES", right), ("RISK", left), ("WHAT", left), ("ROW", left)];
+    let mut table = Table::new(&columns);
+    for group in rows.chunk_by(|a, b| a.group() == b.group()) {
+        let mut group = group.to_vec();
+        group.order_by_key(|row| !row.is_marked());
+        for (index, row) in group.iter().enumerate() {
+            let (risk, class) = row.risk();
+            let name = shell::quote(name_of(*row));
+            table.row(vec![
+                if row.is_marked() { "[x]" } else { "[ ]" }.to_owned(),
+                bytes(row.freed()),
+                risk_style(class).paint(risk).to_string(),
+                row.what(),
+                list.remark(*row).map_or(name.clone(), |remark| format!("{name} ({remark})")),
+            ]);
+            table.fold(Foldable::Item(match (row.is_marked(), class) {
+                (true, Class::C) => index / 4,
+                (true, _) => 2 * index,
+                (false, Class::C) => 6 + 14 * index,
+                (false, _) => 2 + 6 * index,
+            }));
+            for (label, text) in output::verbose().then(|| list.details(*row)).into_iter().flatten() {
+                table.under(format!("     {label}: {text}"));
+            }
+        }
+    }
+    table.write(out)?;
+    let legend = "[x] is in this plan. Add another row with --select ROW.";
+    paragraph(out, 0, output::dim(legend))
+}
+
+/// Writes the stale dirs that are not deleted, grouped by the reason.
+fn write_kept(out: &mut dyn Write, offer: &FreeOffer) -> io::Result<()> {
+    if offer.kept.is_empty() {
+        return Ok(());
+    }
+    Foldable::Detail(3).write(out, |out| {
+        writeln!(out, "\n{}", output::heading("Not deleted"))?;
+        let groups = output::group_by(&offer.kept, |kept| kept.why.clone());
+        for (index, (why, kept)) in groups.into_iter().enumerate() {
+            let size = bytes(kept.iter().map(|kept| kept.allocated).sum());
+            let names = output::name_some(kept.iter().map(|kept| short_dir(&kept.dir_name)), MAX_NAMES);
+            let text = output::lines([names, capitalized(&why)]);
+            let write = |out: &mut dyn Write| output::hanging(out, format!("{size:>12}  "), text);
+            // The first group is shown whenever the heading is.
+            if index == 0 {
+                write(out)?;
+            } else {
+                Foldable::Item(0).write(out, write)?;
+            }
+        }
+        Ok(())
+    })
+}
+
+fn has_command(way: &Remedy) -> bool {
+    way.fit().is_none() || way.request().is_some()
+}
+
+fn write_fit(out: &mut dyn Write, fit: &Fit) -> io::Result<()> {
+    let mut table = Table::without_headings(&[Align::Left; 2]).indented(4);
+    for topic in &fit.topics {
+        table.row(vec![topic.name.clone(), list::fit_topic_text(topic)]);
+    }
+    table.write(out)?;
+    let level = fit.shortened().next().map(|_| format!("The volume then levels off at {}%. ", fit.percent));
+    let choice = "Choose the topics with --except-topic and --also-topic.";
+    paragraph(out, 4, format!("{}{} {choice}", level.unwrap_or_default(), list::needed_size_text(fit)))
+}
+
+/// Writes the ways of a running broker, each with its command. Returns how many are hidden.
+fn write_live_way_rows(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<usize> {
+    let size = bytes(list.target);
+    let dir = list.dir.display();
+    let title = if list.ways.is_empty() {
+        format!("krescue found no way to free {dir} while the broker is running.")
+    } else {
+        format!("Ways to free {size} in {dir} while the broker is running, least loss first:")
+    };
+    for text in &list.warnings {
+        paragraph(out, 0, output::warning(text))?;
+    }
+    paragraph(out, 0, output::heading(title))?;
+    let limit = if output::verbose() { usize::MAX } else { MAX_LIVE_WAYS };
+    let groups = list.ways.chunk_by(|a, b| live_way_kind(a) == live_way_kind(b));
+    let shown: Vec<&Remedy> = groups.flat_map(|group| group.iter().take(limit)).collect();
+    for way in &shown {
+        let earlier = shown.iter().take_while(|other| !std::ptr::eq(**other, *way));
+        let rank = earlier.filter(|other| live_way_kind(other) == live_way_kind(way)).count();
+        Foldable::Detail(rank).write(out, |out| {
+            let (risk, class) = list::remedy_risk(way);
+            let what = sentence(&list::remedy_title(way));
+            let risk = risk_style(class).paint(capitalized(risk));
+            writeln!(out)?;
+            paragraph(out, 2, what)?;
+            if let Some(fit) = way.fit() {
+                write_fit(out, fit)?;
+            }
+            if !has_command(way) {
+                return Ok(());
+            }
+            let size = list::remedy_frees(way);
+            let when = list::remedy_when(way);
+            let brokers = list::remedy_brokers(way);
+            let effect = if way.deletes_only_later() {
+                "No record here is that old yet".to_owned()
+            } else {
+                format!("Frees {size} {when}")
+            };
+            paragraph(out, 4, format!("{risk}. {effect}. Affects {brokers}."))?;
+            let command = way_command(context, &list.dir, way);
+            writeln!(out, "    {}", output::command(command))
+        })?;
+    }
+    Ok(list.ways.len() - shown.len())
+}
+
+fn write_live_ways_text(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
+    let hidden = write_live_way_rows(out, context, list)?;
+    if list.ways.iter().map(|way| way.freed).max().is_some_and(|most| most < list.target) {
+        writeln!(out, "\n{}", output::warning(format!("No single way frees {}.", bytes(list.target))))?;
+    }
+    if output::verbose() {
+        return writeln!(out, "\n{}", output::heading("If the broker were stopped"));
+    }
+    let more = match hidden {
+        0 => String::new(),
+        count => format!("{} and ", plural(count as u64, "more way", "more ways")),
+    };
+    writeln!(out)?;
+    paragraph(out, 0, output::dim(format!("Add --verbose to see {more}the plan for a stopped broker.")))
+}
+
+/// A way to free space while the broker runs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct LiveWayLine<'a> {
+    what: &'static str,
+    text: String,
+    topic: Option<&'a str>,
+    class: Class,
+    allocated: u64,
+    within_ms: Option<u64>,
+    brokers: &'a [i32],
+    best: bool,
+    command: Vec<String>,
+    #[serde(flatten)]
+    fit: Option<FitFields<'a>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct FitFields<'a> {
+    level_percent: u64,
+    needed_size: u64,
+    topics: Vec<FitTopicFields<'a>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct FitTopicFields<'a> {
+    topic: &'a str,
+    kept_seconds: u64,
+    new_seconds: Option<u64>,
+}
+
+impl<'a> FitFields<'a> {
+    fn of(fit: &'a Fit) -> Self {
+        let topics = fit.topics.iter().map(|topic| FitTopicFields {
+            topic: &topic.name,
+            kept_seconds: topic.before,
+            new_seconds: topic.after,
+        });
+        Self { level_percent: fit.percent, needed_size: fit.needed_size, topics: topics.collect() }
+    }
+}
+
+fn live_way_kind(way: &Remedy) -> &'static str {
+    match way.action {
+        RemedyAction::Files { .. } | RemedyAction::Backup { .. } => "other_files",
+        RemedyAction::Balance(_) | RemedyAction::Move { .. } => "move",
+        RemedyAction::Compact { .. } => "compaction",
+        RemedyAction::Replica { .. } => "replica",
+        RemedyAction::LocalRetention { .. } => "local_retention",
+        RemedyAction::Roll { .. } => "roll",
+        RemedyAction::CompactionLag { .. } => "compaction_lag",
+        RemedyAction::KeepCompacted { .. } => "keep_compacted",
+        RemedyAction::Fit(_) => "fit",
+        RemedyAction::Retention(_) => "retention",
+        RemedyAction::DeleteRecords(_) => "delete_records",
+    }
+}
+
+fn write_live_ways_json(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
+    let mut report = JsonReport::new(out);
+    for (at, way) in list.ways.iter().enumerate().filter(|(_, way)| has_command(way)) {
+        report.line_of(
+            "live_way",
+            &LiveWayLine {
+                what: live_way_kind(way),
+                text: list::remedy_title(way),
+                topic: way.topic(),
+                class: list::remedy_risk(way).1,
+                allocated: way.freed,
+                within_ms: way.within_ms,
+                brokers: &way.brokers,
+                best: list.recommended() == Some(at),
+                fit: way.fit().map(FitFields::of),
+                command: way_command(context, &list.dir, way).arguments(),
+            },
+        )?;
+    }
+    Ok(())
+}
+
+/// Writes the warnings of an offer and what the next startup needs. With a `list`, its rows and the other ways
+/// to free space come first.
+fn write_offer_json(report: &mut JsonReport<'_>, offer: &FreeOffer, list: Option<&CleanupList<'_>>) -> io::Result<()> {
+    if let Some(list) = list {
+        let mut total = 0_u64;
+        let name_of = list.names();
+        for row in list.rows() {
+            match row {
+                CleanupRow::Line(at, line) => {
+                    total = total.saturating_add(line.freed());
+                    report.line_of("freeable", &freeable_line(&name_of(row), (at, line), total))?;
+                }
+                CleanupRow::Way(_, way) => report.line_of("freeable_other", &other_line(list, row, way))?,
+            }
+        }
+        for line in alternative_lines(offer) {
+            report.line_of("way", &line)?;
+        }
+    }
+    for text in &offer.notes {
+        report.line_of("doubt", &WarningLine { text })?;
+    }
+    report.line_of(
+        "boot_needs",
+        &StartupNeedsLine {
+            free_bytes: offer.boot_free,
+            read_bytes: offer.boot_reads,
+            seconds: offer.boot_seconds(),
+            bytes_per_s: offer.boot_rate,
+            measured: false,
+        },
+    )
+}
+
+/// A ranked candidate for deletion. If the plan does not select it, the numbers cover the whole candidate.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct FreeableLine<'a> {
+    /// The rank, from 1 for the safest.
+    rank: u64,
+    order: u8,
+    row: String,
+    dir: String,
+    dir_name: &'a str,
+    /// `leftover`, `past_retention` or `oldest_records`.
+    cost: &'static str,
+    leftover: Option<UsageKind>,
+    class: Class,
+    /// Whether the plan deletes it.
+    chosen: bool,
+    /// Bytes on the volume that become free.
+    allocated: u64,
+    /// Bytes that the plan has freed up to this line.
+    total: u64,
+    /// The number of segments; `null` for stale files.
+    segments: Option<u64>,
+    segments_of: Option<u64>,
+    log_start_offset: Option<i64>,
+    /// The bytes of valid batches that are lost.
+    lost_bytes: u64,
+    /// A description of the loss.
+    loses: String,
+    /// The other replicas; `null` if they are unknown, and for stale files.
+    elsewhere: Option<&'a str>,
+    /// Groups that have not read all of it; `null` if their offsets are unknown.
+    groups: Option<Vec<GroupBelow>>,
+    /// What Kafka does at the next startup.
+    at_boot: String,
+}
+
+/// Another command that frees space.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct AlternativeLine {
+    class: Class,
+    allocated: u64,
+    text: String,
+    command: String,
+}
+
+/// What the next startup needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+struct StartupNeedsLine {
+    /// The free space needed on each volume.
+    free_bytes: u64,
+    read_bytes: u64,
+    seconds: u64,
+    /// The read rate that `seconds` assumes.
+    bytes_per_s: u64,
+    /// Whether the rate was measured on this host.
+    measured: bool,
+}
+
+/// A warning about something that is assumed or unknown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+struct WarningLine<'a> {
+    text: &'a str,
+}
+
+/// A row that is neither stale files nor old segments.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct OtherLine {
+    order: u8,
+    row: String,
+    what: &'static str,
+    chosen: bool,
+    allocated: u64,
+    gain: u64,
+    loses: String,
+    modified: Option<String>,
+    to: Option<String>,
+    #[serde(flatten)]
+    files: Option<FileFields>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct FileFields {
+    owner: String,
+    recognized: bool,
+}
+
+fn other_line(list: &CleanupList<'_>, row: CleanupRow<'_>, way: &Remedy) -> OtherLine {
+    let (what, modified, to) = match &way.action {
+        RemedyAction::Backup { at, .. } => ("backup", Some(*at), None),
+        RemedyAction::Files { modified, .. } => ("other_files", Some(*modified), None),
+        RemedyAction::Move { to, .. } => ("move", None, Some(path(to))),
+        RemedyAction::Compact { .. } => ("compaction", None, None),
+        _ => ("replica", None, None),
+    };
+    let loses = list.details(row).into_iter().next();
+    OtherLine {
+        order: row.order(),
+        row: way.name().map_or_default(|name| name.to_string()),
+        what,
+        chosen: way.is_marked,
+        allocated: way.freed,
+        gain: way.gain(),
+        loses: loses.map_or_default(|(_, text)| text),
+        modified: modified.map(Timestamp::rfc3339),
+        to,
+        files: match &way.action {
+            RemedyAction::Files { owner, is_recognized, .. } => {
+                Some(FileFields { owner: owner.clone(), recognized: *is_recognized })
+            }
+            _ => None,
+        },
+    }
+}
+
+/// Returns a line of the offer. `total` is what the plan has freed up to it.
+fn freeable_line<'a>(name: &str, (at, line): (usize, &'a FreeLine), total: u64) -> FreeableLine<'a> {
+    let shown = selected_or_whole(line);
+    let (cost, leftover) = match line.cost {
+        DeletionCost::Leftover(kind) => ("leftover", Some(kind)),
+        DeletionCost::Uploaded => ("uploaded", None),
+        DeletionCost::Stray => ("stray", None),
+        DeletionCost::PastRetention => ("past_retention", None),
+        DeletionCost::Records => ("oldest_records", None),
+    };
+    let row = CleanupRow::Line(at, line);
+    let is_segments = line.log_start.is_some();
+    FreeableLine {
+        rank: at as u64 + 1,
+        order: row.order(),
+        row: name.to_string(),
+        dir: path(&line.log_dir),
+        dir_name: &line.dir_name,
+        cost,
+        leftover,
+        class: line.cost.class(),
+        chosen: line.marked > 0,
+        allocated: shown.freed(),
+        total,
+        segments: is_segments.then_some(shown.marked as u64),
+        segments_of: is_segments.then_some(line.pieces.len() as u64),
+        log_start_offset: shown.next_start().map(|offset| offset.0),
+        lost_bytes: shown.lost(),
+        loses: cleanup::loses(&shown),
+        elsewhere: line.elsewhere.as_deref(),
+        groups: shown.groups_below(),
+        at_boot: cleanup::startup_effect(&shown),
+    }
+}
+
+/// Returns the other ways of an offer.
+fn alternative_lines(offer: &FreeOffer) -> Vec<AlternativeLine> {
+    let line = |way| {
+        let (text, command) = cleanup::way(way);
+        AlternativeLine { class: way.class, allocated: way.freed, text, command }
+    };
+    offer.ways.iter().map(line).collect()
+}
+
+/// Returns the part of a line that the plan selects, or the whole line if it selects none.
+fn selected_or_whole(line: &FreeLine) -> FreeLine {
+    if line.marked > 0 { line.clone() } else { line.whole_line() }
+}

@@ -1,0 +1,197 @@
+//! The two ends that every decoder of `dump` works between: the file, and the report of its rows.
+//!
+//! The file is read by position. The report writes the rows as text or JSON, and counts the findings.
+
+use std::fmt::{self, Display, Write as _};
+use std::io::{self, BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+use serde::Serialize;
+
+use crate::disk::{DiskAction, DiskError, ReadAt, RealStorage, Storage as _};
+use crate::ops::{ErrorCode, OpError};
+use crate::present::dump::DumpRow;
+use crate::terms::printable::excerpt;
+
+/// How many bytes are read at once.
+pub(super) const WINDOW: usize = 1 << 20;
+
+/// How many characters of a finding are shown. It may quote a damaged file.
+const MAX_TEXT: usize = 4096;
+
+/// The most bytes of a row that are held in memory.
+const PIECE: usize = 16 << 10;
+
+/// A file and its length when it was opened.
+pub(super) struct DumpedFile {
+    path: PathBuf,
+    file: Box<dyn ReadAt>,
+    len: u64,
+}
+
+impl DumpedFile {
+    pub(super) fn open(path: &Path) -> Result<Self, OpError> {
+        let cannot =
+            |error: &DiskError| OpError::failed("cannot dump the file").code(ErrorCode::FileUnreadable).because(error);
+        let file = RealStorage.open(path).map_err(|error| cannot(&error))?;
+        let len = file.file_len().map_err(|error| cannot(&DiskError::new(DiskAction::Stat, path, error)))?;
+        file.advise_sequential();
+        Ok(Self { path: path.to_owned(), file, len })
+    }
+
+    pub(super) fn len(&self) -> u64 {
+        self.len
+    }
+
+    /// Reads `count` bytes at `position`, or fewer at the end of the file.
+    pub(super) fn read(&self, position: u64, count: usize) -> Result<Vec<u8>, OpError> {
+        let left = self.len.saturating_sub(position);
+        let mut bytes = vec![0; usize::try_from(left).unwrap_or(count).min(count)];
+        let done = self.file.fill(&mut bytes, position).map_err(|error| {
+            let error = DiskError::new(DiskAction::Read, &self.path, error).at(position);
+            OpError::failed("cannot read the file").code(ErrorCode::FileUnreadable).because(&error)
+        })?;
+        bytes.truncate(done);
+        Ok(bytes)
+    }
+
+    /// Reads the whole file. The caller has checked its length.
+    pub(super) fn read_all(&self) -> Result<Vec<u8>, OpError> {
+        self.read(0, usize::MAX)
+    }
+
+    /// Returns the position of the first non-zero byte at or after `position`, or the file's length if there is none.
+    pub(super) fn first_non_zero(&self, position: u64) -> Result<u64, OpError> {
+        let mut at = position;
+        loop {
+            let bytes = self.read(at, WINDOW)?;
+            if bytes.is_empty() {
+                return Ok(at);
+            }
+            if let Some(index) = bytes.iter().position(|byte| *byte != 0) {
+                return Ok(at + index as u64);
+            }
+            at += bytes.len() as u64;
+        }
+    }
+}
+
+/// A cached range of the file.
+#[derive(Default)]
+pub(super) struct CachedRange {
+    start: u64,
+    bytes: Vec<u8>,
+}
+
+impl CachedRange {
+    /// Returns `count` bytes at `position`, or fewer at the end of the file.
+    pub(super) fn get(&mut self, source: &DumpedFile, position: u64, count: usize) -> Result<&[u8], OpError> {
+        let left = source.len().saturating_sub(position);
+        let count = usize::try_from(left).unwrap_or(count).min(count);
+        let at = position.checked_sub(self.start).map(usize::try_from);
+        let mut range = match at {
+            Some(Ok(at)) => at..at.saturating_add(count),
+            _ => 0..usize::MAX,
+        };
+        if range.end > self.bytes.len() {
+            self.bytes = source.read(position, count.max(WINDOW))?;
+            self.start = position;
+            range = 0..count.min(self.bytes.len());
+        }
+        Ok(self.bytes.get(range).unwrap_or_default())
+    }
+}
+
+/// The severity of a finding. The names are those of the other commands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum DumpSeverity {
+    Warning,
+    Loss,
+    Fatal,
+}
+
+impl DumpSeverity {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Warning => "warning",
+            Self::Loss => "loss",
+            Self::Fatal => "fatal",
+        }
+    }
+}
+
+/// Writes rows and counts the findings.
+pub(super) struct DumpReport<'a> {
+    out: &'a mut dyn Write,
+    is_json: bool,
+    file: String,
+    findings: u64,
+}
+
+impl<'a> DumpReport<'a> {
+    /// Returns a report on the file called `file`.
+    pub(super) fn new(out: &'a mut dyn Write, is_json: bool, file: String) -> Self {
+        Self { out, is_json, file, findings: 0 }
+    }
+
+    pub(super) fn findings(&self) -> u64 {
+        self.findings
+    }
+
+    pub(super) fn row(&mut self, row: &(impl Display + Serialize)) -> io::Result<()> {
+        if self.is_json {
+            let mut out = BufWriter::with_capacity(PIECE, &mut *self.out);
+            serde_json::to_writer(&mut out, row)?;
+            out.write_all(b"\n")?;
+            // `flush` would also flush `out`, with a system call for each row.
+            out.into_inner()?;
+            return Ok(());
+        }
+        let mut pieces = Pieces { out: self.out, text: String::new(), written: Ok(()) };
+        let _ = write!(pieces, "{row}");
+        pieces.written?;
+        writeln!(pieces.out, "{}", pieces.text)
+    }
+
+    pub(super) fn finding(
+        &mut self,
+        code: &'static str,
+        severity: DumpSeverity,
+        position: u64,
+        text: impl Into<String>,
+    ) -> io::Result<()> {
+        self.findings += 1;
+        let row = DumpRow::new("finding")
+            .with("code", code)
+            .with("severity", severity.name())
+            .with("file", self.file.as_str())
+            .with("position", position)
+            .with("text", excerpt(&text.into(), MAX_TEXT).into_owned());
+        self.row(&row)
+    }
+}
+
+/// Passes a long row on in pieces. The terminal's writer holds all text of one `write!` in memory to escape it.
+struct Pieces<'a> {
+    out: &'a mut dyn Write,
+    text: String,
+    written: io::Result<()>,
+}
+
+impl fmt::Write for Pieces<'_> {
+    fn write_str(&mut self, mut rest: &str) -> fmt::Result {
+        while self.text.len() + rest.len() > PIECE {
+            let mut end = PIECE - self.text.len();
+            while !rest.is_char_boundary(end) {
+                end -= 1;
+            }
+            let (start, after) = rest.split_at(end);
+            self.written = write!(self.out, "{}{start}", self.text);
+            self.written.as_ref().map_err(|_| fmt::Error)?;
+            self.text.clear();
+            rest = after;
+        }
+        self.text.push_str(rest);
+        Ok(())
+    }
+}

@@ -1,0 +1,475 @@
+//! `volumes`: the state, usage and growth of each log dir and of its volume.
+//!
+//! With `--bootstrap`, it shows the log dirs of every broker of a cluster.
+
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+use std::ops::ControlFlow;
+use std::path::PathBuf;
+
+use clap::Args as ClapArgs;
+use serde::Serialize;
+
+use crate::cli::args::value::parse_whole_percent;
+use crate::cli::output::{self, Align, Style, Table};
+use crate::cli::report::findings::write_next_step;
+use crate::cli::report::{JsonLine, JsonReport, Report, StartupFindingLine, Summary, SummaryAdvice, TextReport};
+use crate::engine::Reading;
+use crate::host::{Host, HostAccess, has_problems};
+use crate::log::{Finding, Severity, UsageKind};
+use crate::ops::check::{CheckDepth, check};
+use crate::ops::listing::metadata_lines;
+use crate::ops::offline::planning_options;
+use crate::ops::offline::prepare::Unobserved;
+use crate::ops::volumes::cluster::ClusterVolumes;
+use crate::ops::volumes::pressure::{Examine, read_pressures_and_past};
+use crate::ops::volumes::usage::{self, Walk, growable};
+use crate::ops::{Context, Exit, OpError};
+use crate::plan::volumes::{
+    DirProblem, GrowthSource, LogDirState, Past, Pressure, UsageCause, VolumeForecast, VolumeRow,
+};
+use crate::present::text::{bytes, plural};
+use crate::present::volumes::{
+    self, CAVEAT, NEARLY_FULL, cause_fields, cells, cluster_headline, is_nearly_full, outlook_name, worst_text,
+};
+use crate::route;
+use crate::terms::{CommandLine, Timestamp};
+
+pub(in crate::cli) const HELP: &str = "\
+== volumes
+On a running broker it watches the volumes for 3 seconds, for the forecast,
+or for up to 35 seconds if a flood may just have begun.
+With --bootstrap, shows the log dirs of every broker in the cluster.
+
+Examples:
+  krescue volumes
+  krescue volumes --full-at 90
+  krescue volumes --bootstrap-server kafka-1:9092
+
+{inspect}
+";
+
+#[derive(Debug, ClapArgs)]
+pub(crate) struct VolumesArgs {
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+    /// Treat a volume as full at this usage
+    #[arg(long, value_name = "PERCENT", default_value_t = 100, value_parser = parse_whole_percent)]
+    pub full_at: u8,
+    /// The broker's server.log, to find why a log dir went offline [default: the running broker's]
+    #[arg(long, value_name = "FILE")]
+    pub log: Option<PathBuf>,
+}
+
+/// The width of a usage bar in the cluster's table. It is short so that the table fits 80 columns.
+const BAR_CELLS: usize = 10;
+
+pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    if context.bootstrap.is_some() {
+        return cluster_volumes(context, args, out);
+    }
+    // Which dirs are cordoned is a dynamic setting.
+    let host = Host::find(context, HostAccess::METADATA)?;
+    let (volumes, log_problem) = usage::inspect_volumes_and_log(&host, args.log.as_deref());
+    if let Some(problem) = log_problem {
+        output::warn(problem);
+    }
+    let mut walk = Walk::new(context, volumes);
+    walk.run(host.disk(), |_| ControlFlow::Continue(()));
+    let (pressures, past) = read_pressures_and_past(context, &host, Examine::UntilDecided);
+    for facts in &mut walk.facts {
+        Past::add_writes(&past, facts);
+    }
+    let report = walk.report(u64::from(args.full_at));
+    let is_stopped = host.presence.is_down();
+    let run = host.run_line(context, "volumes", Reading::Structure);
+    let findings: Vec<(&VolumeRow, Vec<Finding>)> = report.rows.iter().map(|row| (row, report.findings(row))).collect();
+    let has_problems = has_problems(findings.iter().flat_map(|(_, findings)| findings));
+    let exit = if has_problems { Exit::Findings } else { Exit::Ok };
+    let next = if pressures.iter().any(route::is_at_risk) || report.rows.iter().any(VolumeRow::is_exhausted) {
+        check(&host, CheckDepth::Structure, &mut Unobserved)?.report.next
+    } else {
+        None
+    };
+    if args.json {
+        let mut json = JsonReport::new(out);
+        json.run(&run)?;
+        for (row, found) in &findings {
+            let pressure = pressures.iter().find(|pressure| pressure.holds(&row.facts.dir));
+            json.line_of("volume", &VolumeLine::of(row, pressure, report.full_at, is_stopped))?;
+            for finding in found {
+                json.finding(Some(&row.facts.dir), None, finding)?;
+            }
+        }
+        json.end(&Summary {
+            exit,
+            advice: next.map_or_default(|step| SummaryAdvice::of(&step, None)),
+            ..Summary::empty()
+        })?;
+        return Ok(exit);
+    }
+    TextReport::new(out).run(&run)?;
+    for line in metadata_lines(&host) {
+        output::detail(out, format!("Metadata: {line}"))?;
+    }
+    write_volumes(out, &findings, &pressures, is_stopped)?;
+    let tidy_up = || Some(route::tidy_up(&report, is_stopped)?.with_options(planning_options(context)));
+    if let Some(next) = next.or_else(tidy_up) {
+        write_next_step(out, &next)?;
+    }
+    Ok(exit)
+}
+
+/// Asks every broker and prints its log dirs, the fullest first.
+fn cluster_volumes(context: &Context, args: &VolumesArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    let cluster = ClusterVolumes::read(context)?;
+    let has_problems = cluster.dirs.iter().any(|dir| dir.needs_attention(args.full_at));
+    let exit = if has_problems || !cluster.unanswered.is_empty() { Exit::Findings } else { Exit::Ok };
+    if args.json {
+        let mut json = JsonReport::new(out);
+        for line in cluster.dirs {
+            json.line_of("broker_volume", &line)?;
+        }
+        for (broker, cause) in &cluster.unanswered {
+            json.line(&JsonLine::BootFinding(StartupFindingLine {
+                base_offset: None,
+                code: "cluster_not_asked",
+                severity: Severity::Warning,
+                dir: None,
+                partition: None,
+                lost_bytes: None,
+                text: &format!("the log dirs of broker {broker} are unknown: {cause}"),
+                next: &CommandLine::replicas().to_string(),
+            }))?;
+        }
+        json.end(&Summary { exit, ..Summary::empty() })?;
+        return Ok(exit);
+    }
+    write_cluster_text(out, &cluster, args.full_at, exit)?;
+    Ok(exit)
+}
+
+fn write_cluster_text(out: &mut dyn Write, cluster: &ClusterVolumes, full_at: u8, exit: Exit) -> io::Result<()> {
+    let is_fine = exit == Exit::Ok && !cluster.dirs.iter().any(is_nearly_full);
+    let style = if is_fine { Style::Good } else { Style::Warning };
+    let answer = cluster_headline(&cluster.dirs, cluster.unanswered.len(), full_at);
+    output::verdict::write(out, style, answer)?;
+    writeln!(out)?;
+    let mut table = Table::new(&[
+        ("BROKER", Align::Right),
+        ("LOG DIR", Align::Left),
+        ("STATE", Align::Left),
+        ("USED", Align::Left),
+        ("FREE", Align::Right),
+        ("SIZE", Align::Right),
+        ("KAFKA", Align::Right),
+        ("REPLICAS", Align::Right),
+    ]);
+    for volume in &cluster.dirs {
+        let [broker, dir, state, size, free, mut used, kafka, replicas] = cells(volume);
+        let style =
+            if volume.needs_attention(full_at) || is_nearly_full(volume) { Style::Danger } else { Style::Plain };
+        if let Some(percent) = volume.used_percent {
+            used = format!("{} {used:>4}", style.paint(output::bar(percent, 100, BAR_CELLS)));
+        }
+        let state = style.paint(state).to_string();
+        table.row(vec![broker, dir, state, used, free, size, kafka, replicas]);
+    }
+    table.write(out)?;
+    writeln!(out)?;
+    output::paragraph(out, 0, output::dim(CAVEAT))?;
+    for (broker, cause) in &cluster.unanswered {
+        let code = output::dim("[cluster_not_asked]");
+        let text = format!("Broker {broker} did not answer: {cause} {code}");
+        output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
+    }
+    if !is_fine {
+        output::next_command(
+            out,
+            "On the host of an affected broker, find the cause:",
+            CommandLine::volumes().to_string(),
+        )?;
+    }
+    Ok(())
+}
+
+/// Writes the answer, a table of the log dirs, and the contents and findings of each.
+fn write_volumes(
+    out: &mut dyn Write,
+    dirs: &[(&VolumeRow, Vec<Finding>)],
+    pressures: &[Pressure],
+    is_stopped: bool,
+) -> io::Result<()> {
+    let worst = |findings: &[Finding]| findings.iter().map(|finding| finding.severity).max();
+    let rows: Vec<&VolumeRow> = dirs.iter().map(|(row, _)| *row).collect();
+    let troubled = dirs.iter().filter(|(_, findings)| worst(findings) > Some(Severity::Routine));
+    let troubled: Vec<&VolumeRow> = troubled.map(|(row, _)| *row).collect();
+    let filling = worst_text(&rows, pressures);
+    let style = match dirs.iter().filter_map(|(_, findings)| worst(findings)).max() {
+        None | Some(Severity::Routine) if filling.is_some() => Style::Warning,
+        None | Some(Severity::Routine) => Style::Good,
+        Some(Severity::Warning) => Style::Warning,
+        Some(Severity::Loss | Severity::Fatal) => Style::Danger,
+    };
+    let headline = match filling {
+        Some(filling) if troubled.is_empty() || rows.iter().any(|row| row.is_exhausted()) => filling,
+        Some(filling) => format!("{} {filling}", volumes::headline(&rows, &troubled)),
+        None => volumes::headline(&rows, &troubled),
+    };
+    output::verdict::write(out, style, headline)?;
+    writeln!(out)?;
+    write_overview(out, &rows)?;
+    let mut hidden = 0;
+    for (row, findings) in dirs {
+        write_contents(out, row, pressures.iter().find(|pressure| pressure.holds(&row.facts.dir)), is_stopped)?;
+        for finding in findings {
+            if finding.severity > Severity::Routine || is_row_nearly_full(row) || output::verbose() {
+                let mut finding = finding.clone();
+                // The last line has a command that can be pasted.
+                if row.full_finding().as_ref() == Some(&finding) && is_row_nearly_full(row) {
+                    finding.next.clear();
+                }
+                TextReport::new(out).finding(Some(&row.facts.dir), None, &finding)?;
+            } else {
+                hidden += 1;
+            }
+        }
+    }
+    if hidden > 0 {
+        let notes = plural(hidden, "harmless note is", "harmless notes are");
+        writeln!(out, "\n{}", output::dim(format!("{notes} hidden. Add --verbose to see all.")))?;
+    }
+    Ok(())
+}
+
+fn is_row_nearly_full(row: &VolumeRow) -> bool {
+    let space = row.facts.space;
+    space.is_some_and(|space| space.used_percent() >= NEARLY_FULL)
+}
+
+fn write_overview(out: &mut dyn Write, rows: &[&VolumeRow]) -> io::Result<()> {
+    let mut table = Table::new(&[
+        ("LOG DIR", Align::Left),
+        ("STATE", Align::Left),
+        ("USED", Align::Left),
+        ("FREE", Align::Right),
+        ("SIZE", Align::Right),
+    ]);
+    for row in rows {
+        let space = row.facts.space;
+        let style = match row.state {
+            LogDirState::Online => Style::Plain,
+            LogDirState::Cordoned | LogDirState::Unknown => Style::Warning,
+            _ => Style::Danger,
+        };
+        // The percentage is rounded up, as `df` does it.
+        let used = space.map(|space| output::usage_bar(space.used_percent(), 100));
+        table.row(vec![
+            row.facts.dir.display().to_string(),
+            style.paint(row.state.label()).to_string(),
+            used.unwrap_or_else(|| volumes::UNKNOWN.to_owned()),
+            volumes::known(space.map(|space| space.free)),
+            volumes::known(space.map(|space| space.total)),
+        ]);
+    }
+    table.write(out)
+}
+
+fn write_contents(
+    out: &mut dyn Write,
+    row: &VolumeRow,
+    pressure: Option<&Pressure>,
+    is_stopped: bool,
+) -> io::Result<()> {
+    let facts = &row.facts;
+    let mount = facts.fs_type.as_ref().zip(facts.mount_point.as_ref());
+    let mount = mount.map(|(fs, path)| format!(" ({fs}, mounted on {})", path.display()));
+    let dir = output::heading(facts.dir.display());
+    writeln!(out, "\n{dir}{}", mount.unwrap_or_default())?;
+    let mut table = Table::without_headings(&[Align::Right, Align::Left]).indented(2);
+    for (size, text) in volumes::contents(row) {
+        table.row(vec![bytes(size), text]);
+    }
+    // Log dirs on one volume have the same figures for the volume.
+    let has_own_volume = facts.space.is_some() && row.shares_with.is_none();
+    if has_own_volume {
+        let text = "other files on the whole volume, not Kafka's".to_owned();
+        table.row(vec![volumes::known(row.foreign), text]);
+    }
+    table.write(out)?;
+    if row.has_unreadable_parts() {
+        let text = "Some files could not be read, so these sizes are incomplete.";
+        output::paragraph(out, 2, output::warning(text))?;
+    }
+    if has_own_volume {
+        output::paragraph(out, 2, output::lines(volumes::growth(row, pressure, is_stopped)))?;
+    }
+    for sentence in volumes::details(row) {
+        output::detail(out, format!("  {sentence}"))?;
+    }
+    Ok(())
+}
+
+/// A log dir and its volume; all sizes in bytes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct VolumeLine {
+    dir: String,
+    state: LogDirState,
+    /// When the broker took the log dir offline, in RFC 3339.
+    since: Option<String>,
+    /// The first error that took it offline.
+    cause: Option<String>,
+    mount: Option<String>,
+    source: Option<String>,
+    fs: Option<String>,
+    /// The first log dir on the same volume: total and free are the same.
+    shares_with: Option<String>,
+    total: Option<u64>,
+    /// The space that a process without root privileges can use.
+    free: Option<u64>,
+    free_root: Option<u64>,
+    used_percent: Option<u64>,
+    inodes: Option<u64>,
+    free_inodes: Option<u64>,
+    /// The disk space of Kafka's files in this log dir.
+    kafka: Option<u64>,
+    kafka_logical: Option<u64>,
+    /// The part of `kafka` that the file system has reserved after the ends of segments.
+    preallocated: Option<u64>,
+    /// The used space on the volume that does not belong to Kafka's files.
+    foreign: Option<u64>,
+    /// The disk space of the files in this log dir that are not Kafka's.
+    foreign_in_dir: Option<u64>,
+    /// The disk space by kind of file.
+    kinds: BTreeMap<UsageKind, u64>,
+    leftovers: u64,
+    /// The length of the index files minus their disk space.
+    sparse_indexes: u64,
+    /// The bytes of `.log` files that have no disk block.
+    holes: u64,
+    /// The disk space of deleted files that a process keeps open.
+    held: u64,
+    dirs: u64,
+    segments: u64,
+    imbalance_percent: Option<i64>,
+    /// The current write rate in bytes per second, before deletions.
+    rate_now: Option<u64>,
+    /// The seconds until the volume is full at that rate, allowing for retention.
+    full_in_s: Option<u64>,
+    /// The growth in bytes per second.
+    rate_10m: Option<i64>,
+    rate_24h: Option<i64>,
+    /// `samples` (net) or `segments` (written, deletions not counted).
+    rate_10m_source: Option<GrowthSource>,
+    rate_24h_source: Option<GrowthSource>,
+    /// The seconds until the volume is full; 0 if it is full now.
+    full_in_10m_s: Option<u64>,
+    full_in_24h_s: Option<u64>,
+    /// Whether Kafka places the next new replica here.
+    takes_next: bool,
+    /// By how much the file system can grow on its device.
+    growable: Option<u64>,
+    /// What grows fastest on a volume that is filling, or else takes the most of one that is nearly full.
+    filled_by: Option<&'static str>,
+    filled_by_topic: Option<String>,
+    filled_by_path: Option<String>,
+    /// The sum of `retention.bytes` over the volume's replicas, if it exceeds `total`.
+    excess_limits: Option<u64>,
+    projection: Option<ProjectionFields>,
+}
+
+impl VolumeLine {
+    fn of(row: &VolumeRow, pressure: Option<&Pressure>, full_at: u64, is_stopped: bool) -> Self {
+        let served = pressure.filter(|pressure| pressure.is_served);
+        let tight = pressure.filter(|pressure| pressure.is_tight());
+        let share = tight.and_then(|pressure| pressure.fastest().or_else(|| pressure.largest()));
+        let (filled_by, topic) = share.map(|share| cause_fields(&share.cause)).unzip();
+        let facts = &row.facts;
+        let space = facts.space;
+        let kafka = row.kinds.kafka();
+        let is_counted = facts.usage.is_whole && !row.has_unreadable_parts();
+        let rates = row.growth.map(|growth| growth.map(|growth| growth.bytes_per_s));
+        let sources = row.growth.map(|growth| growth.map(|growth| growth.source));
+        Self {
+            dir: facts.dir.display().to_string(),
+            state: row.state,
+            since: facts.problems.iter().find_map(|problem| match problem {
+                DirProblem::Offline { since, .. } => since.map(Timestamp::rfc3339),
+                _ => None,
+            }),
+            cause: facts.problems.iter().find_map(|problem| match problem {
+                DirProblem::Offline { cause, .. } => cause.clone(),
+                _ => None,
+            }),
+            mount: facts.mount_point.as_ref().map(|path| path.display().to_string()),
+            source: facts.source.clone(),
+            fs: facts.fs_type.clone(),
+            shares_with: row.shares_with.as_ref().map(|path| path.display().to_string()),
+            total: space.map(|space| space.total),
+            free: space.map(|space| space.free),
+            free_root: space.map(|space| space.free_root),
+            used_percent: space.map(|space| space.used_percent()),
+            inodes: space.and_then(|space| space.inodes),
+            free_inodes: space.and_then(|space| space.free_inodes),
+            kafka: is_counted.then_some(kafka.allocated),
+            kafka_logical: is_counted.then_some(kafka.len),
+            preallocated: is_counted.then(|| facts.preallocated(|_| true)),
+            foreign: row.foreign,
+            foreign_in_dir: is_counted.then(|| row.kinds.of(UsageKind::Foreign).allocated),
+            kinds: row.kinds.kinds().map(|(kind, usage)| (kind, usage.allocated)).collect(),
+            leftovers: row.leftovers().allocated,
+            sparse_indexes: row.sparse_indexes(),
+            holes: row.holes(),
+            held: row.held(),
+            dirs: facts.usage.logs.len() as u64,
+            segments: facts.usage.logs.iter().map(|log| log.segments).sum(),
+            imbalance_percent: row.imbalance,
+            rate_now: (pressure.is_some() && !is_stopped).then(|| served.map_or(0, Pressure::bytes_per_s)),
+            full_in_s: served.and_then(|pressure| pressure.forecast.proved.lasts(pressure.space.free_below(full_at))),
+            projection: served.map(|pressure| ProjectionFields::of(&pressure.forecast)),
+            rate_10m: rates[0],
+            rate_24h: rates[1],
+            rate_10m_source: sources[0],
+            rate_24h_source: sources[1],
+            full_in_10m_s: row.full_in[0],
+            full_in_24h_s: row.full_in[1],
+            takes_next: row.takes_next,
+            growable: growable(row),
+            filled_by,
+            filled_by_topic: topic.flatten(),
+            filled_by_path: share.and_then(|share| {
+                if let UsageCause::File(path) = &share.cause { Some(path.display().to_string()) } else { None }
+            }),
+            excess_limits: pressure.and_then(|pressure| pressure.excess_limits),
+        }
+    }
+}
+
+/// Where the volume is heading while Kafka serves it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct ProjectionFields {
+    outlook: &'static str,
+    full_in_seconds: Option<u64>,
+    level_bytes: Option<u64>,
+    level_percent: Option<u64>,
+    level_in_seconds: Option<u64>,
+    /// How far the outlook reaches, and the used bytes by then.
+    horizon_seconds: u64,
+    horizon_bytes: u64,
+}
+
+impl ProjectionFields {
+    fn of(forecast: &VolumeForecast) -> Self {
+        let (level_bytes, level_in_seconds) = forecast.outlook.level().unzip();
+        Self {
+            outlook: outlook_name(forecast.outlook),
+            full_in_seconds: forecast.outlook.full_in(),
+            level_bytes,
+            level_percent: level_bytes.map(|bytes| forecast.percent(bytes)),
+            level_in_seconds,
+            horizon_seconds: forecast.view_s,
+            horizon_bytes: forecast.final_usage(),
+        }
+    }
+}

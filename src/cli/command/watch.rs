@@ -1,0 +1,442 @@
+//! `watch`: prints the progress of a broker's startup every second, and how it ended.
+
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use clap::Args as ClapArgs;
+use serde::Serialize;
+
+use crate::check::crash_loop::{OfflineReads, StartupForecast, forecast_report};
+use crate::check::health::diagnosis::Harm;
+use crate::cli::output::{self, Style, dim};
+use crate::cli::report::startup::StartupText;
+use crate::cli::report::{JsonLine, JsonReport, Report as _, StartupFindingLine, TextReport, time};
+use crate::context::clock;
+use crate::log::Severity;
+use crate::observe::server_log::{LoggedProblem, StartupEvent};
+use crate::observe::{ProgressSource, StartupHistory, StartupReport, TimeEstimate};
+use crate::ops::startup::follow::{Update, WatchRequest, follow_startup};
+use crate::ops::{Context, Exit, OpError};
+use crate::present::findings::printable;
+use crate::present::startup::last_stop::kill_risks;
+use crate::present::startup::outcome::StartupOutcome;
+use crate::present::startup::progress::{TroubleText, phase_name};
+use crate::present::text::sentence;
+use crate::terms::Timestamp;
+
+pub(in crate::cli) const HELP: &str = "\
+== watch
+Prints the progress of log recovery once a second, with the time remaining.
+
+Examples:
+  krescue watch
+  krescue watch --until-in-sync
+  krescue watch --log /var/log/kafka/server.log --record startup.rec
+
+Exit codes:
+  0  The broker is up
+  1  The broker died, or krescue failed
+  2  Usage error
+  3  The broker is up but lost data
+";
+
+#[derive(Debug, ClapArgs)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub(crate) struct WatchArgs {
+    /// The broker's server.log. "-" reads standard input [default: the file that the broker logs to]
+    #[arg(long, value_name = "FILE|-")]
+    pub log: Option<PathBuf>,
+    /// The broker's Prometheus exporter or Jolokia, as an HTTP URL [default: from its -javaagent options]
+    #[arg(long, value_name = "URL")]
+    pub metrics: Option<String>,
+    /// Keep watching after startup until all the broker's partitions are in sync
+    #[arg(long)]
+    pub until_in_sync: bool,
+    /// Print JSON lines
+    #[arg(long)]
+    pub json: bool,
+}
+
+pub(in crate::cli) fn watch(
+    context: &Context,
+    args: &WatchArgs,
+    record: Option<&Path>,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
+    let request = WatchRequest {
+        log: args.log.as_deref(),
+        metrics: args.metrics.as_deref(),
+        record,
+        until_in_sync: args.until_in_sync,
+    };
+    let mut text = StartupText::new();
+    let mut json = StartupJson::default();
+    let (outcome, exit) = follow_startup(context, request, &mut |update: Update<'_>| {
+        if matches!(update, Update::UnknownLayout) {
+            output::warn(
+                "The input so far fits no layout of a Kafka server log: no line has a timestamp and a log level. \
+                 krescue keeps reading, in case this is the output of a start script.",
+            );
+        }
+        if args.json {
+            json.update(out, update)?;
+        } else {
+            text.update(out, update)?;
+        }
+        Ok(out.flush()?)
+    })?;
+    if args.json {
+        write_outcome_json(out, &outcome, exit)?;
+    } else {
+        write_outcome_text(out, &outcome, exit)?;
+    }
+    out.flush()?;
+    Ok(exit)
+}
+
+/// Prints how the startup ended, the problems that block the next one, and the next step.
+fn write_outcome_text(out: &mut dyn Write, outcome: &StartupOutcome, exit: Exit) -> io::Result<()> {
+    let style = match exit {
+        Exit::Ok => Style::Good,
+        Exit::Findings => Style::Warning,
+        _ => Style::Danger,
+    };
+    writeln!(out)?;
+    output::verdict::write(out, style, sentence(&outcome.headline()))?;
+    if let Some(at) = outcome.logged_at {
+        output::paragraph(out, 0, format!("Kafka logged this at {at}."))?;
+    }
+    for caveat in outcome.caveats() {
+        output::paragraph(out, 0, sentence(&caveat))?;
+    }
+    if !outcome.problems.is_empty() {
+        writeln!(out, "\n{}", output::heading("These problems block the next startup:"))?;
+        for problem in &outcome.problems {
+            TextReport::new(out).problem(problem)?;
+        }
+        writeln!(out)?;
+    }
+    for found in &outcome.diagnoses {
+        let code = dim(format!("[{}]", found.code));
+        output::paragraph(out, 0, format!("{} {code}", printable(&found.reason)))?;
+        output::next(out, printable(&found.step_text()))?;
+    }
+    match (outcome.remedy, outcome.general_advice()) {
+        (Some(remedy), _) => output::next(out, sentence(remedy)),
+        (None, Some((text, command))) if outcome.diagnoses.is_empty() => output::next_command(out, text, command),
+        (None, _) => Ok(()),
+    }
+}
+
+/// Prints a startup as JSON lines.
+#[derive(Default)]
+struct StartupJson {
+    /// The earlier startups, which only the first report has.
+    history: Option<StartupHistory>,
+    reads: OfflineReads,
+    /// The step of the newest verdict, unless that is to wait.
+    step: Option<String>,
+}
+
+impl StartupJson {
+    fn update(&mut self, out: &mut dyn Write, update: Update<'_>) -> io::Result<()> {
+        match update {
+            Update::Polled(report) => {
+                if report.history.is_some() {
+                    self.history.clone_from(&report.history);
+                }
+                for trouble in &report.troubles {
+                    let event = TroubleText::of(trouble);
+                    JsonReport::new(out).line(&JsonLine::BootFinding(problem_line(trouble, &event)))?;
+                }
+                Ok(())
+            }
+            Update::Progress(report) => {
+                let history = self.history.as_ref();
+                let forecast = history.map(|history| forecast_report(report, history, self.reads));
+                let mut line = startup_line(report, history, forecast.unwrap_or_default());
+                line.advice = self.step.clone().or(line.advice);
+                JsonReport::new(out).line_of("progress", &line)
+            }
+            Update::LastStop(stop) => JsonReport::new(out).line(&JsonLine::BootFinding(StartupFindingLine {
+                code: "last_stop",
+                severity: stop.problem.as_ref().map_or(Severity::Routine, |problem| problem.finding.severity),
+                dir: None,
+                partition: None,
+                base_offset: None,
+                lost_bytes: None,
+                text: &stop.text,
+                next: stop.next.as_deref().unwrap_or_default(),
+            })),
+            Update::OfflineReads(bytes) => {
+                self.reads.bytes = bytes;
+                Ok(())
+            }
+            Update::Verdict { text, step } => {
+                self.step = step.map(str::to_owned);
+                JsonReport::new(out).line(&JsonLine::BootFinding(StartupFindingLine {
+                    code: "startup_verdict",
+                    severity: step.map_or(Severity::Routine, |_| Severity::Fatal),
+                    dir: None,
+                    partition: None,
+                    base_offset: None,
+                    lost_bytes: None,
+                    text,
+                    next: step.unwrap_or("Wait."),
+                }))
+            }
+            Update::WaitingForProcess | Update::WaitingForLog | Update::UnknownLayout | Update::WithoutLog(_) => Ok(()),
+        }
+    }
+}
+
+/// Prints the problems that block the next startup, and the summary.
+fn write_outcome_json(out: &mut dyn Write, outcome: &StartupOutcome, exit: Exit) -> io::Result<()> {
+    for problem in &outcome.problems {
+        JsonReport::new(out).problem(problem)?;
+    }
+    for found in &outcome.diagnoses {
+        JsonReport::new(out).line(&JsonLine::BootFinding(StartupFindingLine {
+            code: found.code,
+            severity: if found.harm == Harm::Note { Severity::Routine } else { Severity::Warning },
+            dir: None,
+            partition: None,
+            base_offset: None,
+            lost_bytes: None,
+            text: &found.reason,
+            next: &found.step_text(),
+        }))?;
+    }
+    let step = outcome.step();
+    let mut parts = vec![outcome.headline()];
+    parts.extend(outcome.caveats());
+    JsonReport::new(out).line_of(
+        "summary",
+        &StartupEndLine {
+            at: time(clock::now()),
+            outcome: outcome.code(),
+            logged_at: outcome.logged_at.map(|at| at.to_string()),
+            text: &parts.join("; "),
+            next: step.as_deref(),
+            losses: outcome.losses,
+            exit: exit.code(),
+        },
+    )
+}
+
+fn startup_line<'a>(
+    report: &'a StartupReport,
+    history: Option<&'a StartupHistory>,
+    foresight: StartupForecast,
+) -> StartupLine<'a> {
+    let killed_at = foresight.killed.as_ref().and_then(|kill| time(kill.at));
+    let kill = foresight.killed.or(foresight.limit);
+    let (logs_done, logs_total) = report.logs();
+    let progress = report.progress;
+    let left = progress.and_then(|progress| progress.left);
+    let at = |of: fn(&TimeEstimate) -> i64| {
+        let ms = of(&left?);
+        time(Timestamp(report.at.0.saturating_add(ms)))
+    };
+    StartupLine {
+        at: time(report.at),
+        phase: phase_name(report.phase),
+        bytes_done: progress.map(|progress| progress.bytes_done),
+        bytes_total: progress.map(|progress| progress.bytes_total),
+        logs_done,
+        logs_total,
+        segments_done: report.segments_done,
+        bytes_per_s: progress.and_then(|progress| progress.bytes_per_s),
+        bytes_source: report.bytes_by.map(ProgressSource::name),
+        end_time: at(|span| span.likely_ms),
+        end_time_least: at(|span| span.least_ms),
+        end_time_most: at(|span| span.most_ms),
+        slowest_dir: report.slowest().map(|dir| dir.path.as_str()),
+        refused: report.refused,
+        failed_boots: history.map(|history| history.failed.len() as u64),
+        could_end_it: history.map_or_default(kill_risks),
+        not_seen: history.map_or(&[], |history| &history.supervision.unseen),
+        crash_loop: foresight.crash_loop,
+        killed_at,
+        limit_at: kill.as_ref().and_then(|kill| time(kill.at)),
+        killed_by: kill.as_ref().map(|kill| kill.who.clone()),
+        raise: kill.map(|kill| kill.raise),
+        fenced: report.catch_up.as_ref().and_then(|seen| seen.fenced),
+        partitions: report.catch_up.as_ref().map(|seen| seen.partitions),
+        partitions_not_in_sync: report.catch_up.as_ref().and_then(|seen| {
+            // Until the broker registers, the ISRs in the metadata log are those of its previous run.
+            seen.fenced.map(|_| seen.not_in_sync)
+        }),
+        retention_segments: report.first_pass.as_ref().filter(|pass| pass.is_complete()).map(|pass| pass.segments),
+        retention_bytes: report.first_pass.as_ref().filter(|pass| pass.is_complete()).map(|pass| pass.bytes),
+        advice: foresight.advice,
+        dirs: report
+            .dirs
+            .iter()
+            .map(|dir| StartupDirLine {
+                dir: &dir.path,
+                unclean: dir.unclean,
+                offline: dir.offline,
+                bytes_done: dir.progress.map(|progress| progress.bytes_done),
+                bytes_total: dir.progress.map(|progress| progress.bytes_total),
+                bytes_per_s: dir.progress.and_then(|progress| progress.bytes_per_s),
+                logs_done: dir.logs_done,
+                logs_total: dir.logs_total,
+                logs_source: dir.logs_by.map(ProgressSource::name),
+                left_ms: dir.progress.and_then(|progress| Some(progress.left?.likely_ms)),
+            })
+            .collect(),
+        threads: report
+            .works
+            .iter()
+            .filter_map(|work| {
+                Some(StartupThreadLine {
+                    dir: &report.dirs.get(work.dir)?.path,
+                    thread: work.thread,
+                    partition: &work.name,
+                    base_offset: work.base_offset.0,
+                    segments_done: work.segments_done,
+                    segments_total: work.segments,
+                    bytes_done: work.bytes_total.map(|_| work.bytes_done),
+                    bytes_total: work.bytes_total,
+                })
+            })
+            .collect(),
+        sources: report
+            .sources
+            .iter()
+            .map(|source| StartupSourceLine {
+                source: source.source.name(),
+                at: source.at.and_then(time),
+                trouble: source.trouble.as_deref(),
+                turned: source.turned,
+            })
+            .collect(),
+    }
+}
+
+fn problem_line<'a>(trouble: &LoggedProblem, event: &'a TroubleText) -> StartupFindingLine<'a> {
+    StartupFindingLine {
+        code: event.code,
+        severity: if trouble.is_loss() { Severity::Loss } else { Severity::Routine },
+        dir: event.dir.as_deref(),
+        partition: event.partition.as_deref(),
+        base_offset: match trouble.event {
+            StartupEvent::Cut { base_offset, .. } => Some(base_offset.0),
+            _ => None,
+        },
+        lost_bytes: trouble.cut_bytes,
+        text: &event.text,
+        next: event.next,
+    }
+}
+
+/// The progress of a startup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct StartupLine<'a> {
+    at: Option<String>,
+    /// `starting`, `loading`, `catching_up`, `opening` or `ended`.
+    phase: &'static str,
+    /// `null` where the log dirs are not known.
+    bytes_done: Option<u64>,
+    bytes_total: Option<u64>,
+    logs_done: u64,
+    logs_total: u64,
+    segments_done: u64,
+    bytes_per_s: Option<u64>,
+    /// The entry of `sources` that provides `bytes_done`.
+    bytes_source: Option<&'static str>,
+    /// When the partitions will be loaded at the current rate.
+    end_time: Option<String>,
+    /// The earliest and the latest estimate of that time.
+    end_time_least: Option<String>,
+    end_time_most: Option<String>,
+    /// The log dir that finishes last, if there are several.
+    slowest_dir: Option<&'a str>,
+    /// The number of times the controller rejected the broker's registration.
+    refused: u64,
+    /// The number of failed startups since the broker was last up; `null` until the server log shows it.
+    failed_boots: Option<u64>,
+    /// The limits and supervisors that could kill the broker.
+    could_end_it: Vec<String>,
+    /// The sources of kill risks that could not be read.
+    not_seen: &'a [String],
+    /// The crash loop as a sentence, if there is one.
+    crash_loop: Option<String>,
+    /// When this startup will be killed before it finishes.
+    killed_at: Option<String>,
+    /// Like `killed_at`, but also set if it is unknown whether the startup finishes in time.
+    limit_at: Option<String>,
+    killed_by: Option<String>,
+    raise: Option<String>,
+    /// Whether the broker is fenced; `null` until the partitions are loaded, or if it is unknown.
+    fenced: Option<bool>,
+    /// The number of partitions with a replica on this broker.
+    partitions: Option<u64>,
+    partitions_not_in_sync: Option<u64>,
+    /// What the first retention pass deletes, 30 s after the partitions are loaded; `null` while it is unknown.
+    retention_segments: Option<u64>,
+    retention_bytes: Option<u64>,
+    /// Whether to wait, or to stop and recover offline.
+    advice: Option<String>,
+    dirs: Vec<StartupDirLine<'a>>,
+    threads: Vec<StartupThreadLine<'a>>,
+    sources: Vec<StartupSourceLine<'a>>,
+}
+
+/// The progress of one log dir.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct StartupDirLine<'a> {
+    dir: &'a str,
+    unclean: Option<bool>,
+    offline: bool,
+    bytes_done: Option<u64>,
+    bytes_total: Option<u64>,
+    bytes_per_s: Option<u64>,
+    logs_done: u64,
+    logs_total: Option<u64>,
+    /// The source that provides `logs_done`.
+    logs_source: Option<&'static str>,
+    left_ms: Option<i64>,
+}
+
+/// The partition that one recovery thread is working on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct StartupThreadLine<'a> {
+    dir: &'a str,
+    thread: usize,
+    partition: &'a str,
+    base_offset: i64,
+    segments_done: u64,
+    segments_total: Option<u64>,
+    bytes_done: Option<u64>,
+    bytes_total: Option<u64>,
+}
+
+/// A source of the numbers, and the time of its last update.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct StartupSourceLine<'a> {
+    source: &'static str,
+    at: Option<String>,
+    trouble: Option<&'a str>,
+    /// The number of times the server log was rotated or truncated.
+    turned: u64,
+}
+
+/// The outcome of a startup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct StartupEndLine<'a> {
+    at: Option<String>,
+    /// `up`, `up_sync_unknown`, `failed`, `hung`, `stopped`, `killed`, `stopped_after_start`, `died_after_start` or
+    /// `exited_after_start`.
+    outcome: &'static str,
+    /// The time of the outcome, as the server log has it. It is absent for a broker that is up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    logged_at: Option<String>,
+    text: &'a str,
+    /// The remedy. It is absent if none is needed or known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next: Option<&'a str>,
+    losses: u64,
+    exit: u8,
+}

@@ -1,0 +1,322 @@
+//! A cluster that answers from a recording of real brokers, inside this process. The demo uses it instead of the
+//! network.
+//!
+//! A recording has one JSON object per line. The first line maps each address to a broker id. Every other line is a
+//! response frame in hex, with the broker that sent it, its time, its API and version, and a query that distinguishes
+//! requests of the same API. A broker without any frame was down.
+//!
+//! An answer selects the requested topics, partitions and keys from a recorded full response. It is `None` if any
+//! requested part was not recorded. No value is ever made up.
+//!
+//! A recording can include changes, such as an election. Their query is the request in hex, and every frame
+//! counts the changes before it. The cluster accepts exactly those requests, in their order.
+//!
+//! A simulation can take over from the recording, and then answers all requests.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::path::PathBuf;
+use std::sync::OnceLock;
+
+use kafka_protocol::messages::{
+    ApiVersionsRequest, DescribeAclsRequest, DescribeConfigsRequest, DescribeConfigsResponse, DescribeLogDirsRequest,
+    DescribeQuorumRequest, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, FetchRequest,
+    FetchResponse, ListGroupsRequest, ListOffsetsRequest, ListOffsetsResponse, ListPartitionReassignmentsRequest,
+    MetadataRequest, MetadataResponse, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
+};
+use serde::Deserialize;
+
+use super::address::Address;
+use super::api::Api;
+use super::error::ClientError;
+use super::frame::decode_response;
+use crate::terms::Timestamp;
+
+/// The correlation id of every recorded frame.
+const CORRELATION: i32 = 1;
+
+static INSTALLED: OnceLock<RecordedCluster> = OnceLock::new();
+static SIMULATED: OnceLock<(BTreeMap<String, i32>, Responder)> = OnceLock::new();
+
+/// The APIs whose callers accept an answer about everything. The recorded cluster has no authorizer, so ACL filters do not matter.
+const UNFILTERED: [i16; 6] = [
+    ApiVersionsRequest::KEY,
+    DescribeAclsRequest::KEY,
+    DescribeLogDirsRequest::KEY,
+    DescribeQuorumRequest::KEY,
+    ListGroupsRequest::KEY,
+    ListPartitionReassignmentsRequest::KEY,
+];
+
+/// Takes a broker id and a request.
+type Responder = fn(i32, &dyn Any) -> Reply;
+
+/// How a broker of a demo reacts to a request.
+pub(crate) enum Reply {
+    Down,
+    /// The broker is running, and has this response or none.
+    Up(Option<Box<dyn Any>>),
+}
+
+/// The recorded answers of a cluster, and the clock that selects among them.
+#[derive(Debug)]
+pub(crate) struct RecordedCluster {
+    brokers: BTreeMap<String, i32>,
+    frames: Vec<Frame>,
+    clock: fn() -> Timestamp,
+    /// The file with a line for each change so far. Through it, all processes see the same cluster.
+    journal: PathBuf,
+}
+
+impl RecordedCluster {
+    /// Parses a recording. Each request gets the newest answer that was recorded at or before `clock`.
+    pub(crate) fn parse(text: &str, clock: fn() -> Timestamp, journal: PathBuf) -> serde_json::Result<Self> {
+        let mut lines = text.lines();
+        let header: Header = serde_json::from_str(lines.next().unwrap_or_default())?;
+        Ok(Self {
+            brokers: header.brokers,
+            frames: lines.map(serde_json::from_str).collect::<Result<_, _>>()?,
+            clock,
+            journal,
+        })
+    }
+
+    fn changes(&self) -> usize {
+        fs::read_to_string(&self.journal).map_or(0, |text| text.lines().count())
+    }
+
+    /// Makes this cluster answer all requests of this process to its addresses.
+    pub(crate) fn install(self) {
+        INSTALLED.get_or_init(|| self);
+    }
+}
+
+#[derive(Deserialize)]
+struct Header {
+    brokers: BTreeMap<String, i32>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Frame {
+    at: i64,
+    #[serde(default)]
+    changes: usize,
+    broker: i32,
+    api: String,
+    query: String,
+    version: i16,
+    #[serde(rename = "frame")]
+    hex: String,
+}
+
+impl Frame {
+    fn decode<A: Api>(&self) -> Option<A::Response> {
+        decode_response::<A>(&from_hex(&self.hex)?, self.version, CORRELATION).ok()
+    }
+}
+
+/// One running broker of a recording.
+#[derive(Debug, Clone, Copy)]
+struct RecordedBroker<'a> {
+    cluster: &'a RecordedCluster,
+    id: i32,
+}
+
+/// Returns the cluster that answers all requests of this process, if there is one.
+pub(crate) fn installed() -> Option<&'static RecordedCluster> {
+    INSTALLED.get()
+}
+
+/// Makes `responder` answer all requests of this process to the addresses of `brokers`.
+pub(crate) fn simulate(brokers: BTreeMap<String, i32>, responder: Responder) {
+    SIMULATED.get_or_init(|| (brokers, responder));
+}
+
+pub(super) fn has_cluster() -> bool {
+    SIMULATED.get().is_some() || installed().is_some()
+}
+
+/// Returns the id of the demo's broker at `address`, running or not.
+pub(super) fn broker_at(address: &Address) -> Option<i32> {
+    let brokers = SIMULATED.get().map(|simulated| &simulated.0).or_else(|| Some(&installed()?.brokers))?;
+    brokers.get(&address.to_string()).copied()
+}
+
+/// Returns the response of the demo's broker `id` at `address`.
+pub(super) fn answer<A: Api>(id: i32, address: &Address, request: &A) -> Result<A::Response, ClientError> {
+    match (SIMULATED.get().map(|(_, responder)| responder(id, request)), installed()) {
+        (Some(Reply::Up(response)), _) => {
+            let response = response.and_then(|response| response.downcast().ok());
+            response.map(|boxed| *boxed).ok_or(ClientError::NotRecorded { what: A::NAME })
+        }
+        (None, Some(cluster)) if cluster.frames.iter().any(|frame| frame.broker == id) => {
+            RecordedBroker { cluster, id }.answer(request)
+        }
+        _ => {
+            Err(ClientError::Connect { address: address.to_string(), source: io::ErrorKind::ConnectionRefused.into() })
+        }
+    }
+}
+
+impl RecordedBroker<'_> {
+    /// Returns the full response that is current at the cluster's clock. Before the first sample, that is the first one.
+    fn response<A: Api>(self, query: &str) -> Option<A::Response> {
+        let now = (self.cluster.clock)().0;
+        let changes = self.cluster.changes();
+        let mut frames = self.cluster.frames.iter().filter(|frame| {
+            frame.broker == self.id && frame.api == A::NAME && frame.query == query && frame.changes <= changes
+        });
+        let first = frames.next()?;
+        // The answers after a change hold whenever that change is made.
+        let frame = frames.rfind(|frame| frame.at <= now || frame.changes > 0);
+        frame.unwrap_or(first).decode::<A>()
+    }
+
+    /// Moves on to the state after `request`, if that is the next change of the recording.
+    fn change<A: Api>(self, request: &A) -> Option<A::Response> {
+        let changes = self.cluster.changes();
+        let is_request = |frame: &Frame| {
+            let mut body = Vec::new();
+            request.encode(&mut body, frame.version).is_ok() && from_hex(&frame.query) == Some(body)
+        };
+        let mut frames = self.cluster.frames.iter();
+        let frame = frames.find(|frame| frame.changes == changes && frame.api == A::NAME && is_request(frame))?;
+        let journal = File::options().create(true).append(true).open(&self.cluster.journal);
+        writeln!(journal.ok()?, "{}", A::NAME).ok()?;
+        frame.decode::<A>()
+    }
+
+    /// Returns what the real broker answered to `request`.
+    fn answer<A: Api>(self, request: &A) -> Result<A::Response, ClientError> {
+        let response = if UNFILTERED.contains(&A::KEY) {
+            self.response::<A>("")
+        } else {
+            (self.dispatch(request, Self::metadata))
+                .or_else(|| self.dispatch(request, Self::partitions))
+                .or_else(|| self.dispatch(request, Self::offsets))
+                .or_else(|| self.dispatch(request, Self::epoch_ends))
+                .or_else(|| self.dispatch(request, Self::divergence))
+                .or_else(|| self.dispatch(request, Self::configs))
+                .or_else(|| self.change(request))
+        };
+        response.ok_or(ClientError::NotRecorded { what: A::NAME })
+    }
+
+    /// Calls `handler` if `request` is of the type that it takes.
+    fn dispatch<A: Api, H: Api>(
+        self,
+        request: &A,
+        handler: fn(Self, &H) -> Option<H::Response>,
+    ) -> Option<A::Response> {
+        let request: &dyn Any = request;
+        let response: Box<dyn Any> = Box::new(handler(self, request.downcast_ref()?)?);
+        response.downcast().ok().map(|response| *response)
+    }
+
+    fn metadata(self, request: &MetadataRequest) -> Option<MetadataResponse> {
+        let all = self.response::<MetadataRequest>("")?;
+        let Some(wanted) = &request.topics else {
+            return Some(all);
+        };
+        let topics = wanted.iter().map(|wanted| {
+            let known = all.topics.iter().find(|topic| topic.name == wanted.name);
+            known.cloned().or_else(|| {
+                let mut unknown = self.response::<MetadataRequest>("unknown topic")?;
+                Some(unknown.topics.pop()?.with_name(wanted.name.clone()))
+            })
+        });
+        let topics = topics.collect::<Option<_>>()?;
+        Some(all.with_topics(topics))
+    }
+
+    fn partitions(self, request: &DescribeTopicPartitionsRequest) -> Option<DescribeTopicPartitionsResponse> {
+        let mut all = self.response::<DescribeTopicPartitionsRequest>("")?;
+        if !request.topics.is_empty() {
+            let is_wanted = |name| request.topics.iter().any(|topic| topic.name == name);
+            (all.topics).retain(|topic| topic.name.clone().is_some_and(is_wanted));
+        }
+        Some(all)
+    }
+
+    fn offsets(self, request: &ListOffsetsRequest) -> Option<ListOffsetsResponse> {
+        let mut partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
+        let timestamp = partitions.next()?.timestamp;
+        if partitions.any(|partition| partition.timestamp != timestamp) {
+            return None;
+        }
+        let query = format!("replica {} timestamp {timestamp}", request.replica_id.0);
+        let all = self.response::<ListOffsetsRequest>(&query)?;
+        let topics = request.topics.iter().map(|wanted| {
+            let topic = all.topics.iter().find(|topic| topic.name == wanted.name)?;
+            let partitions = wanted.partitions.iter().map(|wanted| {
+                let mut recorded = topic.partitions.iter();
+                let found = recorded.find(|partition| partition.partition_index == wanted.partition_index);
+                found.cloned()
+            });
+            let partitions = partitions.collect::<Option<_>>()?;
+            Some(topic.clone().with_partitions(partitions))
+        });
+        let topics = topics.collect::<Option<_>>()?;
+        Some(all.with_topics(topics))
+    }
+
+    fn epoch_ends(self, request: &OffsetForLeaderEpochRequest) -> Option<OffsetForLeaderEpochResponse> {
+        let mut response = OffsetForLeaderEpochResponse::default();
+        for wanted in &request.topics {
+            for partition in &wanted.partitions {
+                let query = format!("epoch {}", partition.leader_epoch);
+                let all = self.response::<OffsetForLeaderEpochRequest>(&query)?;
+                let mut topic = all.topics.into_iter().find(|topic| topic.topic == wanted.topic)?;
+                (topic.partitions).retain(|answer| answer.partition == partition.partition);
+                topic.partitions.first()?;
+                response.topics.push(topic);
+            }
+        }
+        Some(response)
+    }
+
+    /// Only a fetch that asks for the end of an epoch is recorded. A fetch of records names no epoch.
+    fn divergence(self, request: &FetchRequest) -> Option<FetchResponse> {
+        let mut response = FetchResponse::default();
+        for wanted in &request.topics {
+            for partition in &wanted.partitions {
+                let query = format!("epoch {}", partition.last_fetched_epoch);
+                let all = self.response::<FetchRequest>(&query)?;
+                let mut topic = all.responses.into_iter().find(|topic| topic.topic == wanted.topic)?;
+                (topic.partitions).retain(|answer| answer.partition_index == partition.partition);
+                topic.partitions.first()?;
+                response.responses.push(topic);
+            }
+        }
+        response.responses.first()?;
+        Some(response)
+    }
+
+    fn configs(self, request: &DescribeConfigsRequest) -> Option<DescribeConfigsResponse> {
+        let all = self.response::<DescribeConfigsRequest>("")?;
+        let results = request.resources.iter().map(|wanted| {
+            let found = all.results.iter().find(|result| {
+                result.resource_type == wanted.resource_type && result.resource_name == wanted.resource_name
+            });
+            let mut result = found?.clone();
+            if let Some(keys) = &wanted.configuration_keys {
+                result.configs.retain(|config| keys.contains(&config.name));
+            }
+            if !request.include_synonyms {
+                for config in &mut result.configs {
+                    config.synonyms.clear();
+                }
+            }
+            Some(result)
+        });
+        let results = results.collect::<Option<_>>()?;
+        Some(all.with_results(results))
+    }
+}
+
+fn from_hex(hex: &str) -> Option<Vec<u8>> {
+    let byte = |at| u8::from_str_radix(hex.get(at..at + 2)?, 16).ok();
+    (0..hex.len()).step_by(2).map(byte).collect()
+}

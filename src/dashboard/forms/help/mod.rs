@@ -1,3 +1,0 @@
-//! `?`: the help.
-
-pub(crate) mod view;

@@ -1,5 +1,0 @@
-//! `R`: opens the next step.
-
-pub(crate) mod state;
-pub(crate) mod update;
-pub(crate) mod view;

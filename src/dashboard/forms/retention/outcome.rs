@@ -1,0 +1,221 @@
+//! Decides which plan the retention form leads to, and describes its effect or why there is none.
+
+use super::state::{CurrentLimit, RetentionForm, scope_name};
+use crate::dashboard::action::Operation;
+use crate::dashboard::operation;
+use crate::dashboard::panes::segments::state::outlook::{LimitsImpact, SegmentSums};
+use crate::dashboard::state::State;
+use crate::dashboard::state::plan_request::PlanScope;
+use crate::dashboard::state::world::ShownPlan;
+use crate::plan::retention::{WhatIf, WhatIfScope};
+use crate::plan::{ChangeRequest, PendingLimit};
+use crate::present::cleanup::request::{RequestedCleanup, Shorten};
+use crate::present::facts::BrokerRunState;
+use crate::present::text;
+
+/// Kafka has no setting for a partition or for one broker's topics.
+const TO_CHANGE_SETTING: &str = "To set the limit, choose a topic on Scope.";
+
+/// The reason why the form cannot lead to a plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum RetentionObstacle {
+    StillReading,
+    InvalidField,
+    NothingTyped,
+    /// No partition of the scope is on this broker.
+    EmptyScope,
+    /// The broker is running, and Kafka has no setting for this scope.
+    NeedsTopic,
+    /// The broker is stopped, and the limits take no segment that a cleanup can delete.
+    NothingToDelete,
+    /// The same for limits of whole topics. Enter makes them the last step of the route.
+    OnlyLater,
+    /// A cleanup would take the partition's name for the topic of the same name.
+    AmbiguousName,
+    /// It is unknown whether the broker is running, for this reason.
+    BrokerStateUnknown(String),
+    /// The action is refused for this reason.
+    Refused(String),
+}
+
+impl RetentionForm {
+    /// Returns the change of all chosen topics.
+    pub(crate) fn change_request(&self) -> ChangeRequest {
+        ChangeRequest::topic_configs(
+            self.topic_limits().into_iter().map(|(topic, limits)| (topic, settings(limits))).collect(),
+        )
+    }
+
+    /// Returns the limits that can wait for a stopped broker. Kafka has settings only for whole topics.
+    pub(crate) fn pending_limits(&self) -> Vec<PendingLimit> {
+        match self.scope {
+            WhatIfScope::Topic(_) => PendingLimit::of(&self.change_request(), false),
+            WhatIfScope::Host | WhatIfScope::Partition(_) => Vec::new(),
+        }
+    }
+
+    /// Returns the action of Enter: a cleanup if the broker is stopped, a change of the topic's config if it is running.
+    pub(crate) fn route(&self, state: &State) -> Result<Operation, RetentionObstacle> {
+        let (limits, error) = state.view.segments.what_if.wish();
+        let (Some(facts), Some(presence)) = (&state.shown().retention, state.world.presence()) else {
+            return Err(RetentionObstacle::StillReading);
+        };
+        if error.is_some() || self.scope_error.is_some() {
+            return Err(RetentionObstacle::InvalidField);
+        }
+        if limits.is_empty() {
+            return Err(RetentionObstacle::NothingTyped);
+        }
+        let name = scope_name(&self.scope);
+        let mut topics = facts.host.logs.iter().map(|log| &log.facts.topic_partition.topic);
+        let act = match (presence, &self.scope) {
+            (BrokerRunState::Unknown { why }, _) => Err(RetentionObstacle::BrokerStateUnknown(why.clone())),
+            (BrokerRunState::Running { .. }, WhatIfScope::Topic(_)) => Ok(Operation::Change(self.change_request())),
+            (BrokerRunState::Running { .. }, _) => Err(RetentionObstacle::NeedsTopic),
+            _ if self.impact.partitions == 0 => Err(RetentionObstacle::EmptyScope),
+            (_, WhatIfScope::Topic(_)) if self.impact.offline.segments == 0 && state.world.logs.has_check() => {
+                Err(state.session.refusal().map_or(RetentionObstacle::OnlyLater, RetentionObstacle::Refused))
+            }
+            _ if self.impact.offline.segments == 0 => Err(RetentionObstacle::NothingToDelete),
+            (_, WhatIfScope::Partition(_)) if topics.any(|topic| *topic == name) => {
+                Err(RetentionObstacle::AmbiguousName)
+            }
+            (BrokerRunState::Down, scope) => Ok(Operation::CleanUp(RequestedCleanup::Shorten(Shorten {
+                names: if *scope == WhatIfScope::Host { Vec::new() } else { self.names() },
+                limits,
+                copies: self.copies,
+            }))),
+        }?;
+        operation::rules::refusal(state, &act).map_or(Ok(act), |why| Err(RetentionObstacle::Refused(why)))
+    }
+}
+
+fn settings(limits: WhatIf) -> Vec<(String, String)> {
+    let values = [("retention.ms", limits.retention_ms), ("retention.bytes", limits.retention_bytes)];
+    let setting = |(key, value): (&str, Option<i64>)| Some((key.to_owned(), value?.to_string()));
+    values.into_iter().filter_map(setting).collect()
+}
+
+/// Checks whether a plan deletes by other limits than the topics have.
+pub(crate) fn tries_limits(shown: &ShownPlan) -> bool {
+    matches!(&shown.request.scope, PlanScope::Cleanup(cleanup) if matches!(cleanup.ask, RequestedCleanup::Shorten(_)))
+}
+
+/// Describes the current value of a limit: `now 7 days`.
+pub(crate) fn current(limit: CurrentLimit, format: fn(i64) -> String) -> String {
+    match limit {
+        CurrentLimit::Unknown => "current value unknown".to_owned(),
+        CurrentLimit::Same(value) => format!("now {}", format(value)),
+        CurrentLimit::Between(min, max) => {
+            format!("now between {} and {}", format(min), format(max))
+        }
+    }
+}
+
+/// Describes an amount that would be deleted: `1.20 MiB in 14 segments, up to 3,100 records`.
+pub(crate) fn amount(deletion: SegmentSums) -> String {
+    if deletion.segments == 0 {
+        return "nothing".to_owned();
+    }
+    format!(
+        "{} in {}, up to {}",
+        text::bytes(deletion.bytes),
+        text::plural(deletion.segments, "segment", "segments"),
+        text::plural(deletion.offsets, "record", "records"),
+    )
+}
+
+/// Describes what a running broker would delete now. Only the plan bounds the records, because other replicas have other
+/// segments, and another segment can expire before Kafka's next retention check.
+pub(crate) fn local_amount(deletion: SegmentSums) -> String {
+    if deletion.segments == 0 {
+        return "nothing on this broker".to_owned();
+    }
+    format!(
+        "{} in {} on this broker",
+        text::bytes(deletion.bytes),
+        text::plural(deletion.segments, "whole segment", "whole segments"),
+    )
+}
+
+/// Compares the tried limits with the current settings.
+pub(crate) fn comparison(impact: &LimitsImpact) -> String {
+    let expired = impact.deleted.bytes.saturating_sub(impact.additional.bytes);
+    let first = if impact.additional.segments > 0 && expired > 0 {
+        &format!("{} of that has already expired. ", text::bytes(expired))
+    } else if impact.additional.segments > 0 {
+        "None of that has expired yet. "
+    } else if impact.deleted.segments > 0 {
+        "All of that has already expired. "
+    } else {
+        ""
+    };
+    format!("{first}{}", exceptions(impact)).trim_end().to_owned()
+}
+
+/// Names the data in scope that the limits do not delete, although one might expect it.
+pub(crate) fn exceptions(impact: &LimitsImpact) -> String {
+    if impact.partitions > 0 && impact.exempt_partitions == impact.partitions {
+        return "Retention limits do not apply under this cleanup.policy.".to_owned();
+    }
+    let amounts = [
+        (impact.spared.bytes, "would no longer expire"),
+        (impact.blocked_bytes, "is blocked"),
+        (impact.unknown_bytes, "has unknown settings"),
+    ];
+    let amounts = amounts.into_iter().filter(|(bytes, _)| *bytes > 0);
+    let sentences = amounts.map(|(bytes, fact)| format!("{} {fact}.", text::bytes(bytes)));
+    sentences.collect::<Vec<_>>().join(" ")
+}
+
+/// Says which plan Enter leads to.
+pub(crate) fn next_step(form: &RetentionForm, act: &Operation) -> String {
+    if let Operation::Change(_) = act {
+        let object = if form.more_topics.is_empty() { "topic" } else { "topics" };
+        return format!("Changes the {object} on all brokers. The plan counts all data past the limit.");
+    }
+    let LimitsImpact { offline, deleted, .. } = form.impact;
+    let skipped = match deleted.segments - offline.segments {
+        0 => String::new(),
+        count => format!(" It skips {} (active or tiered).", text::plural(count, "segment", "segments")),
+    };
+    let setting = if form.pending_limits().is_empty() { TO_CHANGE_SETTING } else { "The limit can follow the start." };
+    format!("Frees {} with indexes.{skipped} {setting}", text::bytes(offline.on_disk))
+}
+
+/// Says why Enter cannot lead to a plan, and what to do.
+pub(crate) fn obstacle(form: &RetentionForm, obstacle: &RetentionObstacle) -> String {
+    let name = scope_name(&form.scope);
+    match obstacle {
+        RetentionObstacle::StillReading => "Reading the segments…".to_owned(),
+        RetentionObstacle::InvalidField => "Correct the marked value.".to_owned(),
+        RetentionObstacle::NothingTyped => {
+            "Type a limit, such as 1d or 500MiB.".to_owned()
+        }
+        RetentionObstacle::EmptyScope => format!("This broker holds no segments of {name}."),
+        RetentionObstacle::NeedsTopic => match &form.scope {
+            WhatIfScope::Partition(partition) => format!(
+                "Preview only: on a running broker, Kafka sets retention per topic, not per partition. On Scope, press → to choose topic {}.",
+                partition.topic
+            ),
+            _ => "Preview only: on a running broker, krescue changes only named topics. On Scope, press ← or type their names."
+                .to_owned(),
+        },
+        RetentionObstacle::NothingToDelete if form.impact.deleted.segments > 0 => {
+            "There is nothing to plan. While the broker is stopped, krescue deletes neither active segments nor those of \
+             tiered topics."
+                .to_owned()
+        }
+        RetentionObstacle::NothingToDelete => {
+            format!("There is nothing to delete. {TO_CHANGE_SETTING}")
+        }
+        RetentionObstacle::OnlyLater => "There is nothing to delete now. Enter makes the limit the last step of the route.".to_owned(),
+        RetentionObstacle::AmbiguousName => format!(
+            "No plan is possible for partition {name} alone, because a topic has the same name. On Scope, press → to choose its topic."
+        ),
+        RetentionObstacle::BrokerStateUnknown(why) => format!(
+            "No plan is possible, because it is unknown whether the broker is running: {why}"
+        ),
+        RetentionObstacle::Refused(why) => why.clone(),
+    }
+}

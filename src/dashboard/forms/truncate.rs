@@ -1,0 +1,321 @@
+//! `T` opens the form that truncates a partition.
+//!
+//! ```text
+//! ┌ Truncate a partition ──────────────────────────────────────────────────────┐
+//! │   Partition  orders-1                                                      │
+//! │              Holds offsets 0 to 264. The high watermark is 265.            │
+//! │ › Offset     100▏                                                          │
+//! │                                                                            │
+//! │ Deletes    165 records of orders-1 (offsets 100 to 264, 64.3 KiB).         │
+//! └────────────────────────────────────────────────────────────────────────────┘
+//! ```
+
+use ratatui::text::Span;
+use tui_input::InputRequest;
+
+use crate::dashboard::action::{Action, Operation, OperationTarget};
+use crate::dashboard::effect::Effects;
+use crate::dashboard::forms::command;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::stack::{cancel_request, close, explain, leave, open, replace, request};
+use crate::dashboard::forms::submission::{FormResult, Submission};
+use crate::dashboard::kit::view::drawn::ClickTarget;
+use crate::dashboard::kit::view::{
+    CANCEL, CHOICE_KEYS, Dialog, KeyHint, Prose, Theme, add_choice, add_labelled, cells, field_spans, row_mark,
+};
+use crate::dashboard::kit::{NameChoice, TextField};
+use crate::dashboard::state::State;
+use crate::dashboard::state::logs::PartitionDir;
+use crate::dashboard::state::logs::row::LogId;
+use crate::dashboard::verdict::wording::sentence;
+use crate::dashboard::{operation, selection};
+use crate::plan::{TruncationTarget, Verdict};
+use crate::present::facts::BrokerRunState;
+use crate::present::offline::review::truncation_preview;
+use crate::present::plan_line::PlanLine;
+use crate::present::text;
+use crate::terms::Offset;
+
+const LABEL_WIDTH: usize = 11;
+
+/// The truncation form: a partition, its new end, and the effect.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct TruncateForm {
+    pub(crate) partition: TextField,
+    pub(crate) offset: TextField,
+    pub(crate) focus: TruncateField,
+    /// The partition that the first field names.
+    log: Option<LogId>,
+    choice: NameChoice,
+    effect: TruncateEffect,
+}
+
+impl TruncateForm {
+    /// Looks up the typed partition name.
+    fn find_partition(&mut self, state: &State) {
+        let typed = self.partition.value().trim();
+        self.log = selection::find_log(typed, state);
+        let partitions = state.world.logs.rows().filter(|row| !row.is_metadata_log());
+        self.choice = NameChoice::new(typed, partitions.map(|row| row.dir_name.as_str()));
+    }
+
+    /// Returns the offsets of the partition, if a scan has read it.
+    fn range(&self, state: &State) -> Option<OffsetRange> {
+        let log = state.world.planned(state.world.logs.row(self.log?)?)?;
+        Some(OffsetRange {
+            start: log.log_start_offset?,
+            end: log.log_end_offset?,
+            high_watermark: log.high_watermark,
+            ends_at_damage: matches!(log.verdict, Verdict::Ask(_)),
+        })
+    }
+
+    /// Checks the fields. Returns `Ok(None)` while one of them is incomplete.
+    fn target(&self, state: &State) -> Result<Option<TruncationTarget>, String> {
+        let name = self.partition.value().trim();
+        if self.log.is_none() && self.choice.matches.is_empty() {
+            return Err(format!("This broker has no partition named {name}."));
+        }
+        let words: Vec<_> = self.offset.value().split_whitespace().collect();
+        if self.log.is_none() || words.is_empty() {
+            return Ok(None);
+        }
+        let target = command::parse::truncation_target(&words)?;
+        let (TruncationTarget::Offset(offset), Some(range)) = (target, self.range(state)) else {
+            return Ok(Some(target));
+        };
+        if offset < range.start {
+            let start = text::offset(range.start);
+            return Err(format!("The offset must be at least {start}, the log start offset."));
+        }
+        if offset >= range.end {
+            let end = text::offset(range.end);
+            if range.ends_at_damage {
+                return Err(format!(
+                    "{name} is damaged at offset {end}. To truncate there or later, repair it first: press Esc, then R."
+                ));
+            }
+            return Err(format!("Nothing would be deleted. The offset must be below {end}, the log end offset."));
+        }
+        Ok(Some(target))
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum TruncateField {
+    #[default]
+    Partition,
+    Offset,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+enum TruncateEffect {
+    /// A field is still empty.
+    #[default]
+    Incomplete,
+    /// The input cannot be applied, for this reason.
+    Invalid(String),
+    /// The partition is being read.
+    Reading,
+    Ready(Vec<PlanLine>),
+}
+
+/// The offsets of a partition, as Kafka finds them at startup.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct OffsetRange {
+    start: Offset,
+    end: Offset,
+    high_watermark: Option<Offset>,
+    /// Whether `end` is where Kafka would truncate at damage, so that the files have later records.
+    ends_at_damage: bool,
+}
+
+/// Opens the truncation form. `partition` is a dir name or its start. The offset is that of the selected segment or record.
+pub(crate) fn open_truncate(state: &mut State, partition: Option<String>, effects: &mut Effects) {
+    if let Some(why) = operation::rules::refusal(state, &Operation::Recover(OperationTarget::All)) {
+        let mut lines = vec![why];
+        if matches!(state.world.presence(), Some(BrokerRunState::Running { .. })) {
+            let whole = partition.as_deref().filter(|name| !name.ends_with('-'));
+            lines.extend(alternatives(whole.unwrap_or("PARTITION")));
+        }
+        return explain(state, "Cannot truncate now", lines);
+    }
+    let mut form =
+        TruncateForm { partition: TextField::proposed(partition.unwrap_or_default()), ..TruncateForm::default() };
+    form.find_partition(state);
+    if form.log.is_some() {
+        form.focus = TruncateField::Offset;
+    }
+    let selected = selection::selected_partition(state).map(|row| row.id);
+    if selected == form.log
+        && let Some(offset) = selection::selected_offset(state)
+    {
+        // The oldest segment can begin before the log start offset.
+        let offset = form.range(state).map_or(offset, |range| offset.max(range.start));
+        form.offset = TextField::proposed(offset.to_string());
+        check(state, &mut form, effects);
+    }
+    open(state, Overlay::Truncate(form));
+}
+
+/// Returns what can be done while the broker is running.
+fn alternatives(partition: &str) -> [String; 6] {
+    [
+        "The Kafka protocol cannot remove the newest records of a partition.".to_owned(),
+        String::new(),
+        "# What you can do".to_owned(),
+        "To remove the newest records, stop the broker and press T again.".to_owned(),
+        format!("To remove the oldest records, type :delete-records {partition} delete-before N"),
+        "To make Kafka delete old segments, press W and shorten the retention.".to_owned(),
+    ]
+}
+
+pub(crate) fn on_action(state: &mut State, mut form: TruncateForm, action: &Action, effects: &mut Effects) {
+    let goes_on = match *action {
+        Action::Enter | Action::Complete(_) => true,
+        Action::MoveBy(rows) if form.focus == TruncateField::Partition => !form.choice.move_by(rows),
+        _ => false,
+    };
+    match (form.focus, action) {
+        (TruncateField::Partition, Action::Edit(edit)) => {
+            // A number continues a proposed topic, and does not replace it.
+            if form.log.is_none() && form.partition.is_proposed() && matches!(edit, InputRequest::InsertChar('0'..='9'))
+            {
+                form.partition.edit(InputRequest::GoToEnd);
+            }
+            form.partition.edit(*edit);
+            form.find_partition(state);
+            check(state, &mut form, effects);
+        }
+        (TruncateField::Partition, _) if goes_on => {
+            if let Some(name) = form.choice.name() {
+                form.partition = TextField::proposed(name);
+                form.focus = TruncateField::Offset;
+                form.find_partition(state);
+                check(state, &mut form, effects);
+            }
+        }
+        (TruncateField::Offset, Action::Edit(edit)) => {
+            let before = form.offset.value().to_owned();
+            form.offset.edit(*edit);
+            if form.offset.value() != before {
+                check(state, &mut form, effects);
+            }
+        }
+        (TruncateField::Offset, Action::Complete(_) | Action::MoveBy(..0)) => {
+            form.focus = TruncateField::Partition;
+        }
+        (TruncateField::Offset, Action::Enter) => match (form.log, form.target(state)) {
+            _ if matches!(form.effect, TruncateEffect::Invalid(_)) => {}
+            (Some(log), Ok(Some(target))) => {
+                close(state);
+                cancel_request(state, effects);
+                if form.effect == TruncateEffect::Reading {
+                    form.effect = TruncateEffect::Incomplete;
+                }
+                leave(state, Overlay::Truncate(form));
+                return state.follow_with(Action::Do(Operation::Truncate(log, target)));
+            }
+            (_, Err(why)) => form.effect = TruncateEffect::Invalid(why),
+            (_, Ok(_)) => {
+                form.effect = TruncateEffect::Invalid("Type the first offset to delete.".to_owned());
+            }
+        },
+        _ => {}
+    }
+    replace(state, Overlay::Truncate(form));
+}
+
+/// Checks the fields, and requests the preview if they are valid.
+fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Effects) {
+    let logs = &state.world.logs;
+    let partition = form.log.and_then(|log| PartitionDir::of_row(logs, logs.row(log)?));
+    form.effect = match (partition, form.target(state)) {
+        (Some(partition), Ok(Some(target))) => {
+            request(state, Submission::Truncation { partition, target }, effects);
+            TruncateEffect::Reading
+        }
+        (_, result) => {
+            cancel_request(state, effects);
+            result.map_or_else(TruncateEffect::Invalid, |_| TruncateEffect::Incomplete)
+        }
+    };
+}
+
+pub(crate) fn on_answer(state: &mut State, mut form: TruncateForm, answer: FormResult) {
+    let preview = match answer {
+        FormResult::Preview(plan, facts) => truncation_preview(&plan, &facts.loss),
+        FormResult::Failed(cause) => Err(sentence(&cause)),
+        _ => return,
+    };
+    form.effect = preview.map_or_else(TruncateEffect::Invalid, TruncateEffect::Ready);
+    replace(state, Overlay::Truncate(form));
+}
+
+pub(crate) fn dialog(form: &TruncateForm, state: &State, theme: &Theme) -> Dialog {
+    let mut dialog = Dialog::new("Truncate a partition", 88);
+    // The arrow keys move between the fields.
+    dialog.keep_visible = Some(0);
+    let body = &mut dialog.body;
+    let is_choosing = form.focus == TruncateField::Partition;
+    add_field(body, "Partition", &form.partition, is_choosing, theme);
+    if is_choosing {
+        add_choice(body, &form.choice, cells(2 + LABEL_WIDTH), theme);
+    } else {
+        add_note(body, vec![Span::styled(range_text(form, state), theme.text)]);
+    }
+    add_field(body, "Offset", &form.offset, !is_choosing, theme);
+    let help = "The first offset to delete. Or type high-watermark, last-stable or epoch N.";
+    add_note(body, vec![Span::styled(help, theme.dim)]);
+    match &form.effect {
+        TruncateEffect::Incomplete => {}
+        TruncateEffect::Invalid(why) => _ = dialog.pinned.text(why, theme.danger),
+        TruncateEffect::Reading => _ = dialog.pinned.text("Counting the records…", theme.busy),
+        TruncateEffect::Ready(_) if is_choosing => {}
+        TruncateEffect::Ready(lines) => {
+            for line in lines {
+                add_labelled(&mut dialog.pinned, line, theme);
+            }
+        }
+    }
+    dialog.keys = if is_choosing {
+        CHOICE_KEYS.to_vec()
+    } else {
+        let review = KeyHint::new("Enter", "Review the plan");
+        vec![review, KeyHint::new("↑↓", "Move"), CANCEL]
+    };
+    dialog
+}
+
+fn add_field(body: &mut Prose, name: &str, field: &TextField, has_focus: bool, theme: &Theme) {
+    let (mark, _) = row_mark(has_focus, theme);
+    let label = Span::styled(format!("{name:LABEL_WIDTH$}"), theme.title);
+    body.hanging(vec![mark, label], field_spans(field, has_focus, theme));
+    if !has_focus {
+        body.clickable(ClickTarget::Act(Action::Complete(1)));
+    }
+}
+
+fn add_note(body: &mut Prose, note: Vec<Span<'static>>) {
+    body.hanging(vec![Span::raw(" ".repeat(2 + LABEL_WIDTH))], note);
+}
+
+fn range_text(form: &TruncateForm, state: &State) -> String {
+    let Some(range) = form.range(state) else {
+        return "Its offsets are not scanned yet.".to_owned();
+    };
+    if range.ends_at_damage {
+        let first = text::offset(range.start);
+        let damage = text::offset(range.end);
+        return format!("Offsets from {first}, with damage at {damage}.");
+    }
+    if range.start >= range.end {
+        return "The partition is empty.".to_owned();
+    }
+    let first = text::offset(range.start);
+    let last = text::offset(range.end.plus(-1));
+    let high_watermark = range
+        .high_watermark
+        .map_or_else(String::new, |offset| format!(" Checkpointed high watermark: {}.", text::offset(offset)));
+    format!("Offsets {first} to {last}.{high_watermark}")
+}

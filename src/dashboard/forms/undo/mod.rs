@@ -1,4 +1,0 @@
-//! `U`: undoes an applied plan.
-
-pub(crate) mod update;
-pub(crate) mod view;

@@ -1,0 +1,442 @@
+//! Draws the Mirror pane: the flows of MirrorMaker 2, what a failover loses, where each consumer group resumes, and the
+//! findings.
+//!
+//! ```text
+//! ┌ 6 Mirror ─────────────── failover to secondary loses 69 records ┐
+//! │ › primary->secondary  active    69  1 min ago  RUNNING          │
+//! ├ Consumer Groups ────────────────────────────────────────────────┤
+//! │   GROUP    ON TARGET         RESUME AT  REPLAYED  LOST▼         │
+//! │   billing  primary.orders-0      1,490        12     40         │
+//! ├ primary->secondary ─────────────────────────────── read 2 s ago ┤
+//! ```
+
+use crossterm::event::{KeyCode, KeyEvent};
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Constraint, Layout, Rect, Spacing};
+use ratatui::text::Span;
+
+use super::state::{MirrorColumn, MirrorItem, MirrorPage, MirrorSection, MirrorView, title};
+use super::text::{self, UNKNOWN, loss_label, offset_label, place, severity_label};
+use crate::dashboard::action::{Action, PaneId};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Rows, TableRow, Theme, cells, gauge};
+use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
+use crate::dashboard::panes::replicas::view::notes::{self, sort_order};
+use crate::dashboard::screen::keymap::{self, Binding, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
+use crate::dashboard::screen::pane::Pane;
+use crate::dashboard::state::State;
+use crate::mirror::{FailoverPosition, FlowState, PartitionLag, PositionNote};
+use crate::present::mirror::{FailoverLoss, FlowFigures, MirrorFlow, MirrorState, replayed};
+use crate::present::text::{age, count, offset, plural, until};
+use crate::terms::Timestamp;
+
+/// From this width on, the findings are beside the groups.
+const SIDE_BY_SIDE: u16 = 150;
+/// From this height on, the findings are below the groups. A lower frame shows only one of the two.
+const STACKED: u16 = 14;
+/// The text about the selection gets at least this many lines, so that the tables rarely move.
+const MIN_TEXT_HEIGHT: u16 = 4;
+/// The lines of a frame around a table: two borders and the header.
+const TABLE_MARGINS: u16 = 3;
+
+/// The place of the lag bar among the columns of partitions.
+const LAG_BAR_COLUMN: usize = 2;
+
+static KEYS: [Binding; 12] = [
+    binding(
+        &[KeyCode::Char('f')],
+        "f",
+        "Show the failover plan; there, set or write the offsets",
+        act(Action::Choose('f')),
+    ),
+    binding(&[KeyCode::Char('C')], "C", "Show the checklist of the failover", act(Action::Choose('C'))),
+    binding(
+        &[KeyCode::Char('E')],
+        "E",
+        "Export the resume offsets for kafka-consumer-groups.sh",
+        act(Action::Choose('E')),
+    ),
+    binding(&[KeyCode::Char('n')], "n", "Go to the findings, or back to the flows", act(Action::Choose('n'))),
+    notes::DETAILS,
+    binding(&[KeyCode::Enter], "Enter", "Open the selected row", act(Action::Enter)),
+    binding(&[KeyCode::Esc], "Esc", "Go back", act(Action::Back)),
+    NEXT_COLUMN,
+    PREVIOUS_COLUMN,
+    REVERSE_ORDER,
+    binding(&[KeyCode::Char('/')], "/", "Filter by a regular expression (! inverts it)", act(Action::OpenFilter)),
+    binding(&[KeyCode::Char('r')], "r", "Read the topics of MirrorMaker 2 again", act(Action::Refresh)),
+];
+
+/// The Mirror pane.
+#[derive(Debug, Default)]
+pub(crate) struct MirrorPane {
+    flows: DataTable,
+    partitions: DataTable,
+    groups: DataTable,
+    findings: DataTable,
+}
+
+impl Pane for MirrorPane {
+    fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let view = &state.view.mirror;
+        let frame = frame(view).border(theme.key);
+        let Some(Ok(world)) = &state.shown().mirror else {
+            notes::render(&text::why_unread(state), theme, frame.render(theme, area, buf), buf);
+            return;
+        };
+        let frame = frame.headline(text::headline(world, view).map(|note| notes::span(note, theme)));
+        let Some((name, details)) = text::selection(state, world) else {
+            notes::render(&text::why_empty(view), theme, frame.render(theme, area, buf), buf);
+            return;
+        };
+        let tables = MirrorTables { theme, world, view, now: world.clock.unwrap_or(state.now) };
+        // The first page keeps two rows in each of two tables.
+        let min_height = match view.page {
+            MirrorPage::Flows => 2 * (TABLE_MARGINS + 2) - 1,
+            _ => TABLE_MARGINS + 3,
+        };
+        let text_height = notes::prose(&details, theme).height(PaneFrame::inner_width(area.width));
+        let below = text_height.max(MIN_TEXT_HEIGHT).saturating_add(1);
+        let [upper, lower] = notes::split_frames(area, area.height.saturating_sub(below).max(min_height));
+        if view.page == MirrorPage::Flows {
+            self.render_first_page(tables, frame, upper, buf);
+        } else {
+            self.render_section(tables, view.section(), frame.render(theme, upper, buf), buf);
+        }
+        let inner = PaneFrame::titled(name)
+            .headline(Span::styled(text::freshness(state, world), theme.text))
+            .render(theme, lower, buf);
+        notes::render(&details, theme, inner, buf);
+    }
+
+    fn on_key(&self, state: &State, key: KeyEvent) -> Option<Action> {
+        let page = match state.view.mirror.section() {
+            MirrorSection::Flows | MirrorSection::Groups => self.groups.page().max(self.flows.page()),
+            MirrorSection::Partitions => self.partitions.page(),
+            MirrorSection::Findings => self.findings.page(),
+        };
+        let tables = [&KEYS[..], &keymap::MOVES];
+        tables.iter().find_map(|table| keymap::find(table, key, page))
+    }
+
+    fn bindings(&self, _state: &State) -> Vec<&'static Binding> {
+        KEYS.iter().chain(&keymap::MOVES).collect()
+    }
+
+    fn key_hints(&self, state: &State) -> Vec<KeyHint> {
+        const PLAN: (&str, &str) = ("f", "Failover plan");
+        const CHECKLIST: (&str, &str) = ("C", "Checklist");
+        const BACK: (&str, &str) = ("Esc", "Back");
+        let view = &state.view.mirror;
+        let has_rows = matches!(&state.shown().mirror, Some(Ok(world)) if world.flows.len() + world.lints.len() > 0);
+        let hints: &[_] = match (&view.page, view.section()) {
+            _ if !has_rows => &[("r", "Read"), BACK],
+            (_, MirrorSection::Findings) => &[PLAN, ("n", "Flows"), ("d", "Details"), ("/", "Filter")],
+            (MirrorPage::Flows, _) => &[PLAN, ("Enter", "Partitions"), ("n", "Findings"), ("/", "Filter")],
+            (MirrorPage::Partitions(_), _) => &[PLAN, ("Enter", "Groups"), BACK, ("< >", "Sort")],
+            (MirrorPage::Groups(_, Some(_)), _) => &[PLAN, ("x", "Actions"), BACK, ("< >", "Sort")],
+            (MirrorPage::Groups(flow, None), _) if text::is_running(state, &flow.target) => {
+                &[("f", "Set offsets"), CHECKLIST, ("E", "Export"), ("x", "Actions"), BACK]
+            }
+            (MirrorPage::Groups(flow, None), _) if view.exported.as_ref() == Some(flow) => {
+                &[("f", "Write again and show the checklist"), BACK]
+            }
+            (MirrorPage::Groups(_, None), _) => &[("f", "Write offset files"), CHECKLIST, BACK],
+        };
+        let hint = |&(key, label)| KeyHint::new(key, label);
+        hints.iter().map(hint).collect()
+    }
+}
+
+fn frame(view: &MirrorView) -> PaneFrame {
+    let frame = PaneFrame::of(PaneId::Mirror);
+    let name = match &view.page {
+        MirrorPage::Flows if !view.filter.is_active() => return frame,
+        MirrorPage::Flows => "Filter".to_owned(),
+        MirrorPage::Partitions(_) => "Partitions".to_owned(),
+        MirrorPage::Groups(_, Some(topic)) => format!("Groups of {topic}"),
+        MirrorPage::Groups(_, None) => "Failover Plan".to_owned(),
+    };
+    frame.inside(&notes::with_filter(name, &view.filter))
+}
+
+/// Returns the numbers of findings and of skipped checks.
+fn findings_headline(tables: MirrorTables<'_>) -> TonedText {
+    let (errors, warnings) = tables.view.lint_counts();
+    let tone = match (errors, warnings) {
+        (0, 0) => TextTone::Plain,
+        (0, _) => TextTone::Warn,
+        _ => TextTone::Danger,
+    };
+    let skipped = match tables.world.silent as u64 {
+        0 => String::new(),
+        number => format!(", {} skipped", plural(number, "check", "checks")),
+    };
+    let errors = plural(errors as u64, "error", "errors");
+    let warnings = plural(warnings as u64, "warning", "warnings");
+    tone.note(format!("{errors}, {warnings}{skipped}"))
+}
+
+impl MirrorPane {
+    fn render_section(&mut self, tables: MirrorTables<'_>, section: MirrorSection, area: Rect, buf: &mut Buffer) {
+        let (table, if_empty) = match section {
+            MirrorSection::Flows => (&mut self.flows, "No flow was found."),
+            MirrorSection::Partitions => (&mut self.partitions, "No partition is copied."),
+            MirrorSection::Groups => (&mut self.groups, "No commit or checkpoint of a group was found."),
+            MirrorSection::Findings => (&mut self.findings, "No problems found."),
+        };
+        if !tables.view.rows(section).0.is_empty() {
+            return tables.render(table, section, area, buf);
+        }
+        let reason = if tables.view.filter.is_active() { "No row matches the filter." } else { if_empty };
+        notes::render(&[TextTone::Plain.note(reason)], tables.theme, area, buf);
+    }
+
+    /// Draws the flows, and below them the groups and the findings.
+    fn render_first_page(&mut self, tables: MirrorTables<'_>, frame: PaneFrame, area: Rect, buf: &mut Buffer) {
+        let MirrorTables { theme, view, .. } = tables;
+        let height = |section| cells(view.rows(section).0.len()).saturating_add(TABLE_MARGINS);
+        let flows_height = height(MirrorSection::Flows).min((area.height / 3).max(TABLE_MARGINS + 2));
+        let [top, rest] = notes::split_frames(area, flows_height);
+        let [groups, findings] = if rest.width >= SIDE_BY_SIDE {
+            let widths = [Constraint::Fill(3), Constraint::Fill(2)];
+            Layout::horizontal(widths).spacing(Spacing::Overlap(1)).areas(rest)
+        } else if rest.height >= STACKED {
+            let findings = height(MirrorSection::Findings).min(rest.height * 2 / 5);
+            notes::split_frames(rest, height(MirrorSection::Groups).min(rest.height - findings + 1))
+        } else if view.section() == MirrorSection::Findings {
+            [Rect::ZERO, rest]
+        } else {
+            [rest, Rect::ZERO]
+        };
+        // A high column of findings shares its space with the lag of the selected flow.
+        let worst = tables.worst_partitions();
+        let spare = findings.height.saturating_sub(height(MirrorSection::Findings).min(findings.height / 2));
+        let [findings, lag] = if rest.width >= SIDE_BY_SIDE && !worst.is_empty() && spare > TABLE_MARGINS {
+            notes::split_frames(findings, findings.height - spare + 1)
+        } else {
+            [findings, Rect::ZERO]
+        };
+        let counts = notes::span(findings_headline(tables), theme);
+        let titled = |title: &str, section: MirrorSection| match PaneFrame::titled(title) {
+            frame if view.section() == section => frame.border(theme.key),
+            frame => frame,
+        };
+        let of_groups = findings.is_empty().then(|| counts.clone());
+        let parts = [
+            (MirrorSection::Flows, frame, top),
+            (MirrorSection::Groups, titled("Consumer Groups", MirrorSection::Groups).headline(of_groups), groups),
+            (MirrorSection::Findings, titled("Findings", MirrorSection::Findings).headline(counts), findings),
+        ];
+        let inner = parts.map(|(section, frame, area)| (section, frame.render(theme, area, buf)));
+        let lag = PaneFrame::titled("Records Not Copied").render(theme, lag, buf);
+        let preview = SectionRows { items: &worst, cursor: None };
+        tables.render_items(&mut DataTable::default(), preview, lag, buf);
+        for (section, area) in inner {
+            self.render_section(tables, section, area, buf);
+        }
+    }
+}
+
+/// The rows of one table.
+#[derive(Clone, Copy)]
+struct SectionRows<'a> {
+    items: &'a [MirrorItem],
+    cursor: Option<usize>,
+}
+
+/// Draws the tables of one read.
+#[derive(Clone, Copy)]
+struct MirrorTables<'a> {
+    theme: &'a Theme,
+    world: &'a MirrorState,
+    view: &'a MirrorView,
+    now: Timestamp,
+}
+
+impl<'a> MirrorTables<'a> {
+    fn render(self, table: &mut DataTable, section: MirrorSection, area: Rect, buf: &mut Buffer) {
+        let (items, cursor) = self.view.rows(section);
+        self.render_items(table, SectionRows { items, cursor }, area, buf);
+    }
+
+    /// Returns the worst partitions of the selected flow.
+    fn worst_partitions(self) -> Vec<MirrorItem> {
+        let Ok(name) = self.view.active_flow(self.world) else {
+            return Vec::new();
+        };
+        let flows = self.world.flows.iter().zip(self.view.figures()).enumerate();
+        let selected = flows.filter(|(_, (flow, _))| flow.name == name);
+        let worst = selected
+            .flat_map(|(of, (_, figures))| figures.worst.iter().map(move |&index| MirrorItem::Partition(of, index)));
+        worst.collect()
+    }
+
+    /// Draws rows of one kind.
+    fn render_items(
+        self,
+        table: &mut DataTable,
+        SectionRows { items, cursor }: SectionRows<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+    ) {
+        let Some(section) = items.first().map(|item| item.section()) else {
+            return;
+        };
+        // A table without the cursor is indented like one that has it.
+        let indent = if cursor.is_some() { 0 } else { 2 }.min(area.width);
+        let area = Rect::new(area.x + indent, area.y, area.width - indent, area.height);
+        let row = |place: usize| {
+            let cells = items.get(place).and_then(|item| self.cells(*item));
+            TableRow::new(cells.unwrap_or_default())
+        };
+        let rows = Rows { columns: &self.columns(section), len: items.len(), cursor, row };
+        table.render(&rows, self.theme, area, buf);
+    }
+
+    fn columns(self, section: MirrorSection) -> Vec<Column> {
+        use MirrorColumn as C;
+        if section == MirrorSection::Findings {
+            return vec![Column::text("LEVEL"), Column::text("FINDING"), Column::name("WHERE").optional(1)];
+        }
+        let sort = self.view.sort_of(section);
+        let column = |&kind: &MirrorColumn| {
+            let column = match kind {
+                C::Flow | C::Partition | C::Group | C::OnTarget => Column::name(kind.title()),
+                C::State | C::Tasks | C::Note => Column::text(kind.title()),
+                _ => Column::number(kind.title()),
+            };
+            match kind {
+                _ if kind == sort.column => column.sorted(Some(sort_order(kind.descends(), sort.direction))),
+                C::Topics | C::NewestCopied | C::Commit => column.optional(3),
+                C::Checkpoint | C::SourceEnd | C::Note => column.optional(2),
+                C::LastSync | C::Heartbeat | C::Tasks | C::CopiedTo => column.optional(1),
+                _ => column,
+            }
+        };
+        let mut columns: Vec<Column> = section.columns().iter().map(column).collect();
+        if section == MirrorSection::Partitions {
+            columns.insert(LAG_BAR_COLUMN, Column::flexible("LAG", 10, 40));
+        }
+        columns
+    }
+
+    fn cells(self, item: MirrorItem) -> Option<Vec<Cell<'a>>> {
+        let flow = |of: usize| self.world.flows.get(of).zip(self.view.figures().get(of));
+        let cells = |labels: Vec<TonedText>| -> Vec<Cell<'a>> {
+            labels.into_iter().map(|label| notes::cell(label, self.theme)).collect()
+        };
+        Some(match item {
+            MirrorItem::Flow(of) => flow(of).map(|(flow, figures)| cells(self.flow(flow, figures)))?,
+            MirrorItem::Partition(of, index) => {
+                let (flow, figures) = flow(of)?;
+                let lag = flow.status.partitions.get(index)?;
+                let mut cells = cells(self.partition(lag));
+                cells.insert(LAG_BAR_COLUMN, self.bar(lag.behind, figures.max_behind));
+                cells
+            }
+            MirrorItem::Group(of, index) => {
+                let (flow, figures) = flow(of)?;
+                cells(group_labels(flow.positions.get(index)?, *figures.groups.get(index)?))
+            }
+            MirrorItem::Lint(index) => {
+                let lint = self.world.lints.get(index)?;
+                cells(vec![severity_label(lint), plain(title(lint)), plain(place(lint))])
+            }
+        })
+    }
+
+    /// Returns a bar that is full for the worst partition. An unknown lag has no bar, because an empty one means zero.
+    fn bar(self, behind: Option<u64>, max: u64) -> Cell<'a> {
+        let theme = self.theme;
+        Cell::drawn(move |width| match behind {
+            Some(behind) => gauge(behind, max, width, theme.warn, theme),
+            None => vec![Span::raw("")],
+        })
+    }
+
+    fn age(self, at: Option<Timestamp>) -> TonedText {
+        let at = at.filter(|at| at.0 >= 0);
+        plain(at.map_or_else(|| UNKNOWN.to_owned(), |at| age(at, self.now)))
+    }
+
+    fn flow(self, flow: &MirrorFlow, figures: &FlowFigures) -> Vec<TonedText> {
+        let status = &flow.status;
+        let is_stalled = self.world.stalled_since(flow).is_some();
+        let if_active = |note: TonedText| match flow.state {
+            FlowState::Active => note,
+            _ => plain("-"),
+        };
+        vec![
+            plain(flow.name.to_string()),
+            match flow.state {
+                FlowState::Active if status.has_failed() => TextTone::Danger.note("failed"),
+                FlowState::Active if is_stalled => TextTone::Warn.note("stalled"),
+                FlowState::Active => TextTone::Good.note("active"),
+                FlowState::HeartbeatOnly => plain("heartbeats"),
+                FlowState::Off => plain("disabled"),
+                FlowState::Invalid => TextTone::Danger.note("invalid"),
+            },
+            if_active(loss_label(figures.loss)),
+            if_active(self.age(status.last_sync)),
+            if_active(self.age(status.last_checkpoint)),
+            if_active(self.age(status.heartbeat)),
+            match status.task_state().map(|task| task.state.as_str()) {
+                Some("FAILED") => TextTone::Danger.note("FAILED"),
+                // A killed worker leaves its tasks RUNNING.
+                Some("RUNNING") if is_stalled => if_active(plain(UNKNOWN)),
+                Some(state) => plain(state),
+                None => if_active(plain(UNKNOWN)),
+            },
+            if_active(match figures.topics {
+                0 if figures.loss == FailoverLoss::Unknown => plain(UNKNOWN),
+                topics => plain(count(topics)),
+            }),
+        ]
+    }
+
+    fn partition(self, lag: &PartitionLag) -> Vec<TonedText> {
+        let about = if lag.retention.is_assumed() { "~" } else { "" };
+        vec![
+            plain(format!("{}-{}", lag.topic, lag.partition)),
+            loss_label(FailoverLoss::of_partition(lag)),
+            match (lag.copied, lag.behind) {
+                (None, Some(_)) => plain("-"),
+                (copied, _) => plain(offset_label(copied)),
+            },
+            plain(offset_label(lag.source.map(|(_, end)| end))),
+            match lag.retention.first() {
+                _ if lag.headroom.is_some_and(|offsets| offsets < 0) => TextTone::Danger.note("deleted"),
+                Some((at, _)) => plain(format!("{about}{}", until(at, self.now))),
+                None if lag.behind == Some(0) => plain("-"),
+                None => plain(UNKNOWN),
+            },
+            self.age(lag.newest_copied),
+        ]
+    }
+}
+
+fn plain(text: impl Into<String>) -> TonedText {
+    TextTone::Plain.note(text)
+}
+
+fn group_labels(failover: &FailoverPosition, loss: FailoverLoss) -> Vec<TonedText> {
+    let note = failover.notes.first().map_or("", |note| match note {
+        PositionNote::Active => "active on target",
+        PositionNote::Rewound => "rewound",
+        PositionNote::TargetAhead => "target ahead",
+        PositionNote::BeyondEnd => "past the end",
+        PositionNote::BeforeStart => "before the start",
+        PositionNote::TargetReset => "target was reset",
+        PositionNote::FilterUnknown => "filter unknown",
+        PositionNote::NotOnTarget => "not on target",
+    });
+    vec![
+        plain(&failover.group),
+        plain(format!("{}-{}", failover.remote_topic, failover.partition)),
+        plain(offset_label(failover.upstream)),
+        failover.position.map_or_else(|| TextTone::Warn.note(UNKNOWN), |at| plain(offset(at))),
+        failover.read_again.map_or_else(|| TextTone::Warn.note(UNKNOWN), |records| plain(replayed(Some(records)))),
+        loss_label(loss),
+        TextTone::Warn.note(note),
+    ]
+}

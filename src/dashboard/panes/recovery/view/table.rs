@@ -1,0 +1,335 @@
+//! Draws the table of partitions and findings.
+//!
+//! ```text
+//!   PARTITION        DIR    STATE▲             SIZE         LOSS  FINDING
+//! › payments-1       data1  Needs decision  256 KiB  205 records  CRC mismatch at offset 333
+//!   ▸ 17 partitions         OK             2.10 MiB
+//! ```
+//!
+//! The partitions that have no row in the table are listed in columns, in the space that the table leaves.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::text::Span;
+
+use super::head::lines;
+use super::{crash_cost, notes};
+use crate::dashboard::kit::view::canvas::put;
+use crate::dashboard::kit::view::drawn::{ClickTarget, clickable};
+use crate::dashboard::kit::view::{Cell, Column, DataTable, Rows, SortOrder, TableRow, Theme, gauge, names};
+use crate::dashboard::kit::{Direction, minor_label};
+use crate::dashboard::panes::recovery::state::column::LogColumn;
+use crate::dashboard::panes::recovery::state::progress::{self, Meter};
+use crate::dashboard::panes::recovery::state::{Digest, LogTable, RecoveryRow};
+use crate::dashboard::panes::recovery::text::{
+    explain, host, loss_label, loss_urgency, row_finding_kind, row_finding_label, status_urgency,
+};
+use crate::dashboard::state::logs::row::{LogId, PartitionRow};
+use crate::dashboard::state::logs::status::RowStatus;
+use crate::dashboard::state::world::World;
+use crate::log::Finding;
+use crate::present::{recovery, text};
+
+/// From this width on, the state, the loss and the finding have their own columns in a summary.
+const WIDE_SUMMARY: u16 = 90;
+/// From this width on, a finding is shown with its place.
+const WIDE_FINDING: u16 = 110;
+
+const USUAL_GRID_NAME: u16 = 24;
+const MAX_GRID_NAME: u16 = 44;
+/// The columns of a cell of the grid for its mark and gaps, and for its size.
+const GRID_GAPS: u16 = 5;
+const GRID_SIZE_WIDTH: u16 = 10;
+/// From this width on, the grid shows sizes.
+const WIDE_GRID: u16 = 70;
+/// The names that decide the width of a cell of the grid. Later ones are shortened to it.
+const MEASURED_NAMES: usize = 200;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ListingColumn {
+    Name,
+    Dir,
+    State,
+    Progress,
+    Segments,
+    Size,
+    /// What Kafka would recover if the running broker crashed now.
+    CrashCost,
+    Rate,
+    TimeLeft,
+    Loss,
+    Finding,
+    /// The state and the loss in one cell.
+    Result,
+}
+
+/// A list of rows to draw.
+pub(super) struct Listing<'a> {
+    pub(super) world: &'a World,
+    pub(super) digest: &'a Digest,
+    pub(super) entries: &'a [RecoveryRow],
+    /// The cursor, the marks and the order; `None` in a summary.
+    pub(super) view: Option<&'a LogTable>,
+    pub(super) theme: &'a Theme,
+}
+
+impl<'a> Listing<'a> {
+    /// Draws the rows. The header is left out if it would take the place of a row in a summary.
+    pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
+        let has_header = self.view.is_some() || area.height > lines(self.entries.len()).min(3);
+        let fields = self.fields(area.width);
+        let columns: Vec<Column> = fields.iter().map(|&field| self.column(field, has_header)).collect();
+        let row = |index: usize| {
+            let entry = self.entries.get(index).copied().unwrap_or(RecoveryRow::Healthy);
+            let cells = fields.iter().map(|&field| self.cell(entry, field, area.width));
+            let id = entry.row(&self.world.logs).map(|row| row.id);
+            let is_marked = self.view.zip(id).is_some_and(|(view, id)| view.marks.contains(&id));
+            TableRow::new(cells.collect()).marked(is_marked)
+        };
+        let rows = Rows {
+            columns: &columns,
+            len: self.entries.len(),
+            cursor: self.view.and_then(LogTable::entry_cursor),
+            row,
+        };
+        table.render(&rows, self.theme, area, buf);
+    }
+
+    fn fields(&self, width: u16) -> Vec<ListingColumn> {
+        use ListingColumn::{
+            CrashCost, Dir, Finding, Loss, Name, Progress, Rate, Result, Segments, Size, State, TimeLeft,
+        };
+        let is_moving = !self.digest.in_progress.is_empty();
+        match (self.view, is_moving) {
+            (None, true) if width < WIDE_SUMMARY => vec![Name, Progress, Result],
+            (None, false) if width < WIDE_SUMMARY => vec![Name, Size, Result],
+            (None, true) => vec![Name, Dir, State, Progress, Rate, TimeLeft, Loss],
+            (None, false) => vec![Name, Dir, State, Size, Loss, Finding],
+            (Some(_), true) => vec![Name, Dir, State, Progress, Segments, Size, Rate, TimeLeft, Loss, Finding],
+            (Some(_), false) if !self.world.is_live() => vec![Name, Dir, State, Segments, Size, Loss, Finding],
+            (Some(view), false) => {
+                let has_results =
+                    !self.digest.notable.is_empty() || matches!(view.sort, LogColumn::Offsets | LogColumn::Finding);
+                let results = if has_results { &[Loss, Finding][..] } else { &[] };
+                [&[Name, Dir, State, Segments, Size, CrashCost], results].concat()
+            }
+        }
+    }
+
+    /// Checks whether a row says nothing without its finding.
+    fn has_warning(&self) -> bool {
+        let logs = &self.world.logs;
+        self.entries.iter().any(|entry| {
+            entry.finding(logs).is_some() || entry.row(logs).is_some_and(|row| row.status() == RowStatus::Warning)
+        })
+    }
+
+    fn column(&self, field: ListingColumn, has_header: bool) -> Column {
+        let title = |title| if has_header { title } else { "" };
+        let is_moving = !self.digest.in_progress.is_empty();
+        let (column, drop_order, sorts_by) = match field {
+            ListingColumn::Name => (Column::name(title("PARTITION")), 0, Some(LogColumn::Partition)),
+            ListingColumn::Dir => (Column::name(title("DIR")), 6, Some(LogColumn::Dir)),
+            ListingColumn::State => (Column::text(title("STATE")), 0, Some(LogColumn::State)),
+            ListingColumn::Progress => (Column::flexible(title("PROGRESS"), 11, 45), 0, None),
+            ListingColumn::Segments => (Column::number(title("SEGMENTS")), 7, Some(LogColumn::Segments)),
+            ListingColumn::Size => (Column::number(title("SIZE")), 4, Some(LogColumn::Bytes)),
+            ListingColumn::CrashCost => (Column::number(title(crash_cost::COLUMN)), 3, None),
+            ListingColumn::Rate => (Column::number(title("      RATE")), 3, None),
+            ListingColumn::TimeLeft => (Column::number(title("  LEFT")), 2, None),
+            ListingColumn::Loss => (Column::number(title("LOSS")), 1, Some(LogColumn::Offsets)),
+            ListingColumn::Finding => {
+                let order = if is_moving {
+                    8
+                } else if self.has_warning() {
+                    2
+                } else {
+                    5
+                };
+                (Column::text(title("FINDING")), order, Some(LogColumn::Finding))
+            }
+            ListingColumn::Result => (Column::text(title("RESULT")), 0, None),
+        };
+        match self.view.filter(|view| Some(view.sort) == sorts_by) {
+            Some(view) => {
+                let descends = view.sort.descends() == (view.direction == Direction::Natural);
+                let order = if descends { SortOrder::Descending } else { SortOrder::Ascending };
+                column.sorted(Some(order))
+            }
+            None => column.optional(drop_order),
+        }
+    }
+
+    fn cell(&self, entry: RecoveryRow, field: ListingColumn, width: u16) -> Cell<'a> {
+        let logs = &self.world.logs;
+        let (text, style) = match (entry.row(logs), entry.finding(logs)) {
+            (Some(row), _) if field == ListingColumn::Progress => return self.progress(row),
+            (Some(row), _) => self.of_partition(row, field, width),
+            (_, Some((dir, finding))) if field == ListingColumn::Name => {
+                (explain::subject(dir, finding), self.theme.text)
+            }
+            (_, Some((_, finding))) => self.of_finding(finding, field),
+            (None, None) => self.of_fold(entry, field),
+        };
+        Cell::text(text, style)
+    }
+
+    fn progress(&self, row: &PartitionRow) -> Cell<'a> {
+        let theme = self.theme;
+        let meter = progress::of_partition(self.world, row);
+        let (done, total, style) = match (meter.and_then(|meter| meter.fraction()), row.status()) {
+            (Some(fraction), _) => (fraction.done, fraction.total, theme.busy),
+            (None, RowStatus::Waiting | RowStatus::InProgress) => (0, 0, theme.busy),
+            (None, RowStatus::NotScanned | RowStatus::Skipped | RowStatus::MetadataLog) => {
+                return Cell::text("", theme.text);
+            }
+            (None, status) => (1, 1, notes::style(status_urgency(status), theme)),
+        };
+        Cell::drawn(move |width| {
+            let mut spans = gauge(done, total, width.saturating_sub(5), style, theme);
+            let percent = text::percent(done, total).map(|percent| format!(" {percent:>3}%"));
+            spans.extend(percent.map(|percent| Span::styled(percent, theme.text)));
+            spans
+        })
+    }
+
+    fn of_partition(&self, row: &PartitionRow, field: ListingColumn, width: u16) -> (String, Style) {
+        let world = self.world;
+        let theme = self.theme;
+        let meter = || progress::of_partition(world, row);
+        let by_status = notes::style(status_urgency(row.status()), theme);
+        let by_loss = notes::style(loss_urgency(&world.logs, row), theme);
+        let plain = |text: Option<String>| (text.unwrap_or_default(), theme.text);
+        match field {
+            ListingColumn::Name => plain(Some(row.dir_name.clone())),
+            ListingColumn::Dir => plain(self.dir(row)),
+            ListingColumn::State => (row.label().to_owned(), by_status),
+            ListingColumn::Segments => plain(match meter().and_then(|meter| meter.items) {
+                Some(items) => Some(format!("{}/{}", items.done, items.total)),
+                None => row.segments.map(text::count),
+            }),
+            ListingColumn::Size => plain(row.bytes.map(text::bytes)),
+            ListingColumn::CrashCost if row.is_metadata_log() => plain(None),
+            ListingColumn::CrashCost => plain(row.boot_reads.map(text::bytes)),
+            ListingColumn::Rate => plain(meter().and_then(|meter| meter.rate).map(text::rate)),
+            ListingColumn::TimeLeft => plain(meter().and_then(|meter: Meter| meter.seconds_left).map(text::duration)),
+            ListingColumn::Loss if row.status() == RowStatus::Waiting => plain(None),
+            ListingColumn::Loss if world.logs.is_refetched(row) => ("none: refetch".to_owned(), by_loss),
+            ListingColumn::Loss if row.status() == RowStatus::ToTrim && row.corrupt_records().is_some() => {
+                let count = text::count(row.corrupt_records().unwrap_or(0));
+                (format!("{count}+ records"), by_status)
+            }
+            ListingColumn::Loss => (loss_label(world.logs.loss_of(row)).unwrap_or_default(), by_status),
+            ListingColumn::Finding if width < WIDE_FINDING => plain(Some(row_finding_kind(row))),
+            ListingColumn::Finding => plain(Some(row_finding_label(row))),
+            ListingColumn::Result => (host::result(&world.logs, row, meter()), by_loss),
+            ListingColumn::Progress => plain(None),
+        }
+    }
+
+    /// Returns the log dir of a partition, with the number of the Kafka thread that is recovering it.
+    fn dir(&self, row: &PartitionRow) -> Option<String> {
+        let label = &self.world.logs.dir_of(row)?.label;
+        let mut works = self.world.booting().into_iter().flat_map(|boot| &boot.report.works);
+        Some(match works.find(|work| work.name == row.dir_name) {
+            Some(work) => format!("{label} #{}", work.thread),
+            None => label.clone(),
+        })
+    }
+
+    fn of_finding(&self, finding: &Finding, field: ListingColumn) -> (String, Style) {
+        let style = self.theme.severity(finding.severity);
+        match field {
+            ListingColumn::State => (recovery::severity_label(finding.severity).to_owned(), style),
+            ListingColumn::Finding => (recovery::finding_label(finding), self.theme.text),
+            ListingColumn::Result => (recovery::finding_label(finding), style),
+            _ => (String::new(), style),
+        }
+    }
+
+    fn of_fold(&self, fold: RecoveryRow, field: ListingColumn) -> (String, Style) {
+        let is_healthy = fold == RecoveryRow::Healthy;
+        let tally = if is_healthy { &self.digest.healthy } else { &self.digest.unread_minor };
+        let glyph = self.view.map_or_default(LogTable::fold).glyph();
+        let text = match field {
+            ListingColumn::Name if is_healthy => {
+                format!("{glyph} {}", text::plural(tally.partitions, "partition", "partitions"))
+            }
+            ListingColumn::Name => format!("{glyph} {} empty or internal", text::count(tally.partitions)),
+            ListingColumn::State | ListingColumn::Result if is_healthy => return ("OK".to_owned(), self.theme.good),
+            ListingColumn::State if tally.count(RowStatus::Waiting) > 0 => "Waiting".to_owned(),
+            ListingColumn::State => "Not scanned".to_owned(),
+            ListingColumn::CrashCost => text::bytes(tally.startup_bytes),
+            ListingColumn::Segments => text::count(tally.segments),
+            ListingColumn::Size => text::bytes(tally.bytes),
+            _ => String::new(),
+        };
+        (text, self.theme.text)
+    }
+}
+
+/// The partitions that have no row in the table, in columns.
+pub(super) struct Grid<'a> {
+    rows: Vec<&'a PartitionRow>,
+    /// The empty and internal partitions, which share the last line.
+    minor: usize,
+    name_width: u16,
+}
+
+impl<'a> Grid<'a> {
+    pub(super) fn new(world: &'a World, ids: &[LogId]) -> Self {
+        let all = ids.iter().filter_map(|&id| world.logs.row(id));
+        let (minor, rows): (Vec<_>, Vec<_>) = all.partition(|row| row.is_minor());
+        let mut widths: Vec<u16> =
+            rows.iter().take(MEASURED_NAMES).map(|row| names::listed_width(&row.dir_name)).collect();
+        widths.sort_unstable();
+        // A few long names, such as those of stale dirs, must not cost a column.
+        let usual = widths.get(widths.len() * 2 / 3).copied().unwrap_or(0).max(USUAL_GRID_NAME);
+        let name_width = widths.last().copied().unwrap_or(0).min(usual).min(MAX_GRID_NAME);
+        Self { rows, minor: minor.len(), name_width }
+    }
+
+    fn cell_width(&self, width: u16) -> u16 {
+        self.name_width + GRID_GAPS + if width >= WIDE_GRID { GRID_SIZE_WIDTH } else { 0 }
+    }
+
+    /// The last column needs no gap after it.
+    fn columns(&self, width: u16) -> u16 {
+        (width.saturating_add(3) / self.cell_width(width)).max(1)
+    }
+
+    pub(super) fn height(&self, width: u16) -> u16 {
+        lines(self.rows.len()).div_ceil(self.columns(width)).saturating_add(u16::from(self.minor > 0))
+    }
+
+    pub(super) fn render(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let columns = self.columns(area.width);
+        let cell_width = self.cell_width(area.width);
+        let height = lines(self.rows.len()).div_ceil(columns).min(area.height);
+        let capacity = usize::from(columns) * usize::from(height);
+        let cells = (0..columns).flat_map(|x| (0..height).map(move |y| (x * cell_width, y)));
+        for (index, ((x, y), row)) in cells.zip(&self.rows).enumerate() {
+            if index + 1 == capacity && self.rows.len() > capacity {
+                let more = format!("  and {} more", text::count((self.rows.len() + self.minor - index) as u64));
+                put(buf, area, (x, y), &more, theme.text);
+                return;
+            }
+            let (mark, style) = match row.status() {
+                RowStatus::Ok => ("✓", theme.good),
+                _ => ("·", theme.dim),
+            };
+            put(buf, area, (x, y), mark, style);
+            let place = Rect::new(area.x + x, area.y + y, cell_width, 1).intersection(area);
+            clickable(place, ClickTarget::Listed(index, row.dir_name.clone()));
+            put(buf, area, (x + 2, y), &names::listed(&row.dir_name, self.name_width, place), theme.text);
+            if area.width >= WIDE_GRID {
+                let size = format!("{:>8}", row.bytes.map_or_default(text::bytes));
+                put(buf, area, (x + self.name_width + 4, y), &size, theme.text);
+            }
+        }
+        if self.minor > 0 {
+            put(buf, area, (2, height), &minor_label(self.minor as u64), theme.dim);
+        }
+    }
+}

@@ -1,0 +1,376 @@
+//! The usage of each file system as the Volumes pane draws it: its sums now, and its history.
+//!
+//! The history is measured where there are samples. Before them, it is estimated if the segments show what was deleted.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::items::topic_of;
+use crate::log::{Finding, UsageKind};
+use crate::plan::volumes::{Past, SpaceFacts, UsedSample, VolumeReport, VolumeRow, WINDOWS_MS};
+use crate::present::volumes::NEARLY_FULL;
+use crate::terms::{Order, Timestamp};
+
+/// The number of largest topics that are kept for each volume.
+const MAX_LARGEST: usize = 40;
+/// If Kafka has less than one part in this many of the used bytes, the history shows Kafka's bytes alone.
+const MIN_KAFKA_SHARE: u64 = 20;
+
+/// The number of points of a history.
+const POINTS: i64 = 120;
+/// The shortest and the usual time span of a history.
+const MIN_SPAN_MS: i64 = WINDOWS_MS[0];
+const DAY_MS: i64 = WINDOWS_MS[1];
+/// Samples are kept at least this far apart, except for the newest one.
+const SAMPLE_GAP_MS: i64 = 30_000;
+/// The usage between two samples counts as measured if they are at most 1/N of the history apart, or ten minutes.
+const MAX_GAP_DIVISOR: i64 = 12;
+
+/// What needs a pass over the partitions of one log dir.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct DirNotes {
+    /// Its findings, worst first.
+    pub(crate) findings: Vec<Finding>,
+    pub(crate) has_unreadable_parts: bool,
+}
+
+impl DirNotes {
+    pub(super) fn of(report: &VolumeReport, row: &VolumeRow) -> Self {
+        let mut findings = report.findings(row);
+        findings.order_by_key(|finding| Reverse(finding.severity));
+        Self { findings, has_unreadable_parts: row.has_unreadable_parts() }
+    }
+}
+
+/// One of the largest topics of a volume.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct TopicUsage {
+    pub(crate) name: String,
+    pub(crate) allocated: u64,
+    /// The bytes written in the last 24 hours.
+    pub(crate) written: u64,
+}
+
+/// A file system with all log dirs on it.
+#[derive(Debug, Clone)]
+pub(crate) struct VolumeSums {
+    /// The indexes of its log dirs in the report.
+    pub(crate) rows: Vec<usize>,
+    pub(crate) space: Option<SpaceFacts>,
+    /// The allocated bytes of Kafka's files, without the stale ones.
+    pub(crate) topics: u64,
+    /// The part of `topics` in internal topics, the metadata log and checkpoints.
+    pub(crate) system: u64,
+    /// The part of `topics` that the file system has reserved after the ends of segments. `system` does not include it.
+    pub(crate) preallocated: u64,
+    pub(crate) stale: u64,
+    /// The bytes that are not Kafka's; `None` until all of Kafka's files are counted.
+    pub(crate) other: Option<u64>,
+    /// Whether much was deleted since the files were counted. Only the next walk tells from which part.
+    pub(crate) has_shrunk: bool,
+    pub(crate) largest: Vec<TopicUsage>,
+    pub(crate) history: Option<UsageHistory>,
+}
+
+impl VolumeSums {
+    /// Groups the log dirs by file system, in the order of the configuration.
+    pub(super) fn all(report: &VolumeReport) -> Vec<Self> {
+        let firsts = report.rows.iter().enumerate();
+        let firsts = firsts.filter(|(_, row)| row.shares_with.is_none());
+        let group = |(first, head): (usize, &VolumeRow)| {
+            let is_member = |(index, row): &(usize, &VolumeRow)| {
+                *index == first || row.shares_with.as_ref() == Some(&head.facts.dir)
+            };
+            let members = report.rows.iter().enumerate().filter(is_member);
+            let (rows, dirs): (Vec<usize>, Vec<&VolumeRow>) = members.unzip();
+            let kafka: u64 = dirs.iter().map(|row| row.kafka()).sum();
+            let stale: u64 = dirs.iter().map(|row| row.leftovers().allocated).sum();
+            let of_users = dirs.iter().map(|row| row.kinds.of(UsageKind::Topics));
+            let of_users: u64 = of_users.map(|usage| usage.allocated).sum();
+            let preallocated: u64 = dirs.iter().map(|row| row.facts.preallocated(|_| true)).sum();
+            let for_system: u64 = dirs.iter().map(|row| row.facts.preallocated(|kind| kind != UsageKind::Topics)).sum();
+            Self {
+                rows,
+                system: kafka.saturating_sub(stale).saturating_sub(of_users).saturating_sub(for_system),
+                preallocated,
+                space: head.facts.space,
+                topics: kafka.saturating_sub(stale),
+                stale,
+                other: head.foreign,
+                has_shrunk: false,
+                largest: largest(&dirs),
+                history: None,
+            }
+        };
+        firsts.map(group).collect()
+    }
+
+    /// Returns the rows of its log dirs.
+    pub(crate) fn dirs<'a>(&self, report: &'a VolumeReport) -> impl Iterator<Item = &'a VolumeRow> {
+        self.rows.iter().filter_map(|&index| report.rows.get(index))
+    }
+
+    pub(crate) fn kafka(&self) -> u64 {
+        self.topics.saturating_add(self.stale)
+    }
+
+    /// Updates what changes between two walks: the space and the history.
+    pub(super) fn update(&mut self, report: &VolumeReport, samples: &Samples, past: &[Past]) {
+        let Some(head) = self.dirs(report).next() else {
+            return;
+        };
+        self.space = head.facts.space;
+        let Some(space) = self.space else {
+            self.history = None;
+            return;
+        };
+        let past = past.iter().find(|past| past.holds(&head.facts.dir) && past.known_since().is_some());
+        let is_minor =
+            self.other.is_some() && self.kafka() < space.used() / MIN_KAFKA_SHARE && space.used_percent() < NEARLY_FULL;
+        let (measure, current, samples) = match &head.facts.volume {
+            _ if is_minor && past.is_some() => (Measure::Kafka, self.topics, &[][..]),
+            Some(volume) => (Measure::Volume, space.used(), samples.of(volume)),
+            None => (Measure::Volume, space.used(), &[][..]),
+        };
+        let sources = HistorySources { past, samples, now: report.at, current };
+        self.history = UsageHistory::of(measure, sources);
+    }
+}
+
+fn largest(dirs: &[&VolumeRow]) -> Vec<TopicUsage> {
+    let mut topics: BTreeMap<String, (u64, u64)> = BTreeMap::new();
+    let logs = dirs.iter().flat_map(|row| &row.facts.usage.logs);
+    for log in logs.filter(|log| !log.elsewhere) {
+        if let UsageKind::Topics | UsageKind::Internal | UsageKind::Metadata = log.kind {
+            let sums = topics.entry(topic_of(log)).or_default();
+            sums.0 = sums.0.saturating_add(log.usage.of(log.kind).allocated);
+            sums.1 = sums.1.saturating_add(log.written.day);
+        }
+    }
+    let usage = |(name, (allocated, written))| TopicUsage { name, allocated, written };
+    let mut topics: Vec<TopicUsage> = topics.into_iter().map(usage).collect();
+    topics.order_by_key(|topic| Reverse(topic.allocated));
+    topics.truncate(MAX_LARGEST);
+    topics
+}
+
+/// The used bytes of each volume over time, oldest first.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Samples {
+    by_volume: BTreeMap<String, Vec<(Timestamp, u64)>>,
+}
+
+impl Samples {
+    /// Adds samples in any order. Samples that are older than two days are dropped.
+    pub(crate) fn extend(&mut self, samples: impl IntoIterator<Item = UsedSample>) {
+        for sample in samples {
+            let points = self.by_volume.entry(sample.volume).or_default();
+            points.push((sample.at, sample.used));
+        }
+        for points in self.by_volume.values_mut() {
+            points.order_by_key(|point| point.0);
+            let Some(newest) = points.pop() else { continue };
+            let oldest = newest.0.0.saturating_sub(2 * DAY_MS);
+            points.retain(|point| (oldest..newest.0.0).contains(&point.0.0));
+            points.dedup_by(|later, kept| later.0.0.saturating_sub(kept.0.0) < SAMPLE_GAP_MS);
+            points.push(newest);
+        }
+    }
+
+    /// Returns all samples in the form that growth rates are computed from.
+    pub(crate) fn to_vec(&self) -> Vec<UsedSample> {
+        let of_volume = |(volume, points): (&String, &Vec<(Timestamp, u64)>)| {
+            let sample = |&(at, used): &(Timestamp, u64)| UsedSample { at, volume: volume.clone(), used };
+            points.iter().map(sample).collect::<Vec<_>>()
+        };
+        self.by_volume.iter().flat_map(of_volume).collect()
+    }
+
+    fn of(&self, volume: &str) -> &[(Timestamp, u64)] {
+        self.by_volume.get(volume).map_or(&[], Vec::as_slice)
+    }
+}
+
+/// What a history counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Measure {
+    /// The used bytes of the volume.
+    Volume,
+    /// Kafka's bytes alone, where they are too few to show in the volume's usage.
+    Kafka,
+}
+
+/// Bytes over time, at even intervals that end now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct UsageHistory {
+    pub(crate) measure: Measure,
+    pub(crate) span_seconds: u64,
+    /// The values, oldest first. The last one is the current value.
+    pub(crate) points: Vec<UsagePoint>,
+}
+
+/// One value of a history.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct UsagePoint {
+    pub(crate) bytes: u64,
+    /// Whether samples show it. Otherwise it comes from the segments, or is between two distant samples.
+    pub(crate) is_measured: bool,
+}
+
+/// The inputs of a history.
+#[derive(Debug, Clone, Copy)]
+struct HistorySources<'a> {
+    past: Option<&'a Past>,
+    /// Earlier values, oldest first.
+    samples: &'a [(Timestamp, u64)],
+    now: Timestamp,
+    current: u64,
+}
+
+impl UsageHistory {
+    /// Returns `None` if there is no earlier sample, and the segments do not show the growth.
+    fn of(measure: Measure, sources: HistorySources<'_>) -> Option<Self> {
+        let now = sources.now.0;
+        let earlier = sources.samples.iter().filter(|sample| sample.0.0 < now);
+        let mut known: Vec<(i64, u64)> = earlier.map(|&(at, used)| (at.0, used)).collect();
+        let sampled = known.first().map(|sample| now.saturating_sub(sample.0).min(DAY_MS));
+        let known_since = sources.past.and_then(Past::known_since);
+        let span = sampled.max(known_since.map(|since| now.saturating_sub(since.0).max(MIN_SPAN_MS)))?;
+        known.push((now, sources.current));
+        let &(first_time, first_value) = known.first()?;
+        let grown_since = |time| sources.past.map_or(0, |past| past.grown_since(Timestamp(time)));
+        let point = |index: i64| {
+            let time = now.saturating_sub(span.saturating_mul(POINTS - index) / POINTS);
+            if time >= first_time {
+                return interpolate(&known, time, MIN_SPAN_MS.max(span / MAX_GAP_DIVISOR));
+            }
+            let grown = grown_since(time).saturating_sub(grown_since(first_time));
+            UsagePoint { bytes: first_value.saturating_sub(grown), is_measured: false }
+        };
+        Some(Self { measure, span_seconds: span.unsigned_abs() / 1000, points: (0..=POINTS).map(point).collect() })
+    }
+
+    /// Counts the points that are not measured.
+    pub(crate) fn estimated(&self) -> usize {
+        self.points.iter().filter(|point| !point.is_measured).count()
+    }
+
+    /// Returns the smallest and the largest value.
+    pub(crate) fn range(&self) -> (u64, u64) {
+        let values = self.points.iter().map(|point| point.bytes);
+        (values.clone().min().unwrap_or(0), values.max().unwrap_or(0))
+    }
+
+    /// Returns the current value less the oldest one.
+    pub(crate) fn change(&self) -> i64 {
+        let value = |point: Option<&UsagePoint>| point.map_or(0, |point| point.bytes);
+        let change = value(self.points.last()).checked_signed_diff(value(self.points.first()));
+        change.unwrap_or(0)
+    }
+
+    /// Returns `count` values at even intervals, each as its height above the smallest value.
+    pub(crate) fn heights(&self, count: u16) -> Vec<u64> {
+        let count = usize::from(count);
+        let lowest = self.range().0;
+        let last = self.points.len().saturating_sub(1);
+        let point = |column: usize| self.points.get((column + 1) * last / count);
+        let values = (0..count).filter_map(point);
+        values.map(|value| value.bytes - lowest).collect()
+    }
+}
+
+/// Returns the point at `time` on the line through the samples. It is measured unless they are over `max_gap` ms apart.
+fn interpolate(samples: &[(i64, u64)], time: i64, max_gap: i64) -> UsagePoint {
+    let (before, after) = samples.split_at(samples.partition_point(|sample| sample.0 <= time));
+    match (before.last(), after.first()) {
+        (Some(&(start, from)), Some(&(end, to))) => {
+            let elapsed = time.saturating_sub(start);
+            let length = end.saturating_sub(start);
+            let moved = share(from.abs_diff(to), elapsed, length);
+            let bytes = if to > from { from + moved } else { from - moved };
+            UsagePoint { bytes, is_measured: elapsed == 0 || length <= max_gap }
+        }
+        (Some(only), None) | (None, Some(only)) => UsagePoint { bytes: only.1, is_measured: true },
+        (None, None) => UsagePoint { bytes: 0, is_measured: false },
+    }
+}
+
+/// Returns `part / whole` of `bytes`, from none to all of them.
+fn share(bytes: u64, part: i64, whole: i64) -> u64 {
+    let whole = whole.max(1);
+    let part = u128::from(part.clamp(0, whole).unsigned_abs());
+    let scaled = u128::from(bytes) * part / u128::from(whole.unsigned_abs());
+    u64::try_from(scaled).unwrap_or(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::volumes::{ReplicaLoad, SegmentTimes, SizeLimits, SpaceFacts, UsageCause, VolumeLoad};
+
+    const HOUR: i64 = 3_600_000;
+    const NOW: Timestamp = Timestamp(1000 * HOUR);
+
+    fn hours_ago(hours: i64) -> Timestamp {
+        Timestamp(NOW.0 - hours * HOUR)
+    }
+
+    /// Returns the past of a partition that gets 100 bytes an hour, and has the `hours` that its retention keeps.
+    fn past(hours: i64, first_offset: i64) -> Past {
+        let segment = |hour| SegmentTimes {
+            base_offset: first_offset + hour,
+            bytes: 100,
+            written_at: hours_ago(hours - 1 - hour),
+        };
+        let replica = ReplicaLoad {
+            segments: (0..hours).map(segment).collect(),
+            begun: Some(hours_ago(hours)),
+            limits: Some(SizeLimits { ms: Some((hours * HOUR).unsigned_abs()), deletes: true, ..SizeLimits::NONE }),
+            ..ReplicaLoad::new("/d1/a-0".into(), UsageCause::Topic("a".to_owned()))
+        };
+        let space = SpaceFacts { total: 90_000, free: 80_000, free_root: 80_000, inodes: None, free_inodes: None };
+        Past::of(&VolumeLoad { replicas: Some(vec![replica]), ..VolumeLoad::new(vec!["/d1".into()], space, NOW) })
+    }
+
+    fn history(past: &Past, samples: &[(Timestamp, u64)]) -> Option<UsageHistory> {
+        UsageHistory::of(Measure::Volume, HistorySources { past: Some(past), samples, now: NOW, current: 10_000 })
+    }
+
+    #[test]
+    fn without_samples_the_segments_give_an_estimate() {
+        let history = history(&past(72, 0), &[]).unwrap();
+        assert_eq!((history.span_seconds, history.estimated()), (86_400, 120));
+        let points = [0, 30, 60, 120].map(|index| history.points[index].bytes);
+        assert_eq!(points, [7600, 8200, 8800, 10_000]);
+    }
+
+    #[test]
+    fn a_volume_whose_retention_keeps_up_is_level() {
+        assert_eq!(history(&past(72, 500), &[]).unwrap().range(), (10_000, 10_000));
+    }
+
+    #[test]
+    fn samples_replace_the_estimate_from_the_first_one_on() {
+        let samples = [(hours_ago(12), 20_000), (hours_ago(1), 9_000)];
+        let history = history(&past(72, 0), &samples).unwrap();
+        let points = [0, 60, 90, 118].map(|index| (history.points[index].bytes, history.points[index].is_measured));
+        assert_eq!(points, [(18_800, false), (20_000, true), (14_000, false), (9_600, true)]);
+    }
+
+    #[test]
+    fn with_unknown_deletions_the_history_begins_at_the_first_sample() {
+        assert_eq!(history(&past(6, 500), &[]), None);
+        let history = history(&past(6, 500), &[(Timestamp(NOW.0 - 60_000), 9_000)]).unwrap();
+        assert_eq!((history.span_seconds, history.estimated(), history.change()), (60, 0, 1000));
+    }
+
+    #[test]
+    fn samples_are_thinned_and_the_newest_stays() {
+        let mut samples = Samples::default();
+        for second in (0..=70).step_by(5) {
+            samples.extend([UsedSample { at: Timestamp(second * 1000), volume: "v".to_owned(), used: 1 }]);
+        }
+        let times: Vec<i64> = samples.of("v").iter().map(|sample| sample.0.0 / 1000).collect();
+        assert_eq!(times, [0, 30, 60, 70]);
+    }
+}

@@ -1,0 +1,127 @@
+//! Watches the broker's startup and shutdown in threads, and sends their progress to the dashboard.
+
+use std::cell::Cell;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::message::Message;
+use crate::dashboard::event::Event;
+use crate::dashboard::state::lifecycle::{Lifecycle, LifecyclePhase};
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::host::Host;
+use crate::observe::server_log::{StartupEnd, is_hang};
+use crate::observe::{ProcessIdentity, StartupReport};
+use crate::ops::check::{Bans, StartupChecker};
+use crate::ops::clock::now;
+use crate::ops::startup::background::{BackgroundWatch, broker_process, launched_at};
+use crate::ops::startup::probe::ShutdownWatch;
+use crate::ops::{Context, simulation};
+
+/// The time between two checks of whether the shutdown has begun.
+const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(400);
+
+/// Watches a startup until it ends or this value is dropped.
+#[derive(Debug)]
+pub(crate) struct StartupObserver {
+    process: ProcessIdentity,
+    stop: Arc<AtomicBool>,
+}
+
+impl StartupObserver {
+    /// Starts to watch the broker's process. Returns `None` if there is none.
+    pub(crate) fn start(
+        context: &Arc<Context>,
+        host: &Arc<Host>,
+        bans: Option<Bans>,
+        messages: &UnboundedSender<Message>,
+    ) -> Option<Self> {
+        if simulation::is_active() && host.presence.is_running() {
+            let messages = messages.clone();
+            simulation::watch_startup(move |startup| {
+                drop(messages.send(Message::Event(Event::Boot(Box::new(startup)))));
+            });
+        }
+        let process = broker_process(host.presence.pid())?;
+        let stop = Arc::new(AtomicBool::new(false));
+        let observer = Self { process, stop: Arc::clone(&stop) };
+        let context = Arc::clone(context);
+        let host = Arc::clone(host);
+        let messages = messages.clone();
+        let [has_ended, has_failed] = [false; 2].map(|is_set| Arc::new(AtomicBool::new(is_set)));
+        watch_lifecycle(process, Arc::clone(&host), [&has_ended, &has_failed, &stop].map(Arc::clone), messages.clone());
+        std::thread::spawn(move || {
+            // The receiver is dropped when the dashboard ends.
+            let send = |event: Event| drop(messages.send(Message::Event(event)));
+            let checks = messages.clone();
+            let checker = Cell::new(launched_at(&host, process).map(|_| {
+                StartupChecker::start(&context, &host, bans, move |check| {
+                    drop(checks.send(Message::Event(Event::StartupChecked(check))));
+                })
+            }));
+            let watch = BackgroundWatch {
+                context: &context,
+                host: &host.live(),
+                process,
+                stop: &stop,
+                emit: &|report: &StartupReport| {
+                    if report.end.is_some() {
+                        checker.set(None);
+                    }
+                    // After a fatal error, Kafka shuts down for seconds without a signal.
+                    let is_fatal = matches!(&report.end, Some(StartupEnd::Died { cause }) if !is_hang(cause));
+                    has_failed.store(is_fatal, Ordering::Relaxed);
+                    send(Event::Boot(Box::new(report.clone())));
+                },
+            };
+            if let Err(error) = watch.run() {
+                let text = format!("Cannot read the broker's server log: {error}");
+                let level = NoticeLevel::Warn;
+                send(Event::Notice { level, text });
+            }
+            has_ended.store(true, Ordering::Relaxed);
+        });
+        Some(observer)
+    }
+
+    /// Checks whether this process is the watched one.
+    pub(crate) fn watches(&self, pid: Option<u32>) -> bool {
+        pid.and_then(|pid| ProcessIdentity::of(Path::new("/proc"), pid)) == Some(self.process)
+    }
+}
+
+/// Reports that `process` is launching, until the watch of its startup `has_ended`, and later that it is shutting down.
+fn watch_lifecycle(
+    process: ProcessIdentity,
+    host: Arc<Host>,
+    [has_ended, has_failed, stop]: [Arc<AtomicBool>; 3],
+    messages: UnboundedSender<Message>,
+) {
+    std::thread::spawn(move || {
+        let launched_at = launched_at(&host, process);
+        let mut watch = ShutdownWatch::new(process);
+        let mut last = None;
+        while !stop.load(Ordering::Relaxed) {
+            let phase = match (watch.poll() || has_failed.load(Ordering::Relaxed), last, launched_at) {
+                (true, Some(LifecyclePhase::Stopping(since)), _) => LifecyclePhase::Stopping(since),
+                (true, ..) => LifecyclePhase::Stopping(now()),
+                (false, _, Some(at)) if !has_ended.load(Ordering::Relaxed) => LifecyclePhase::Launching(at),
+                (false, ..) => LifecyclePhase::Running,
+            };
+            if last.replace(phase) != Some(phase) {
+                let event = Event::Lifecycle(Lifecycle { pid: Some(process.pid), phase });
+                drop(messages.send(Message::Event(event)));
+            }
+            std::thread::sleep(SHUTDOWN_INTERVAL);
+        }
+    });
+}
+
+impl Drop for StartupObserver {
+    fn drop(&mut self) {
+        self.stop.store(true, Ordering::Relaxed);
+    }
+}

@@ -1,0 +1,153 @@
+//! Applies the reports of a watched startup to the state.
+
+use super::common::notify;
+use crate::dashboard::effect::{Effect, Effects, LogLineSource};
+use crate::dashboard::state::State;
+use crate::dashboard::state::logs::row::LogId;
+use crate::dashboard::state::notice::NoticeLevel;
+use crate::dashboard::state::startup::{OneTimeEvents, StartupProblem, WatchedStartup, is_same as is_same_dir};
+use crate::engine::LogState;
+use crate::log::Severity;
+use crate::observe::server_log::{LoggedProblem, StartupEnd, StartupPhase};
+use crate::observe::{StartupHistory, StartupReport};
+use crate::present::startup::progress::{self, TroubleText};
+use crate::present::startup::remedy;
+use crate::present::text;
+
+pub(super) fn on_report(state: &mut State, mut report: StartupReport, effects: &mut Effects) {
+    if let Some(boot) = state.world.boot.as_mut().filter(|boot| !boot.goes_on())
+        && report.end.is_some()
+    {
+        // The startup is over, but the replicas may still be catching up.
+        (boot.report.at, boot.report.catch_up) = (report.at, report.catch_up);
+        return;
+    }
+    let begins = !state.world.boot.as_ref().is_some_and(WatchedStartup::goes_on);
+    if begins {
+        state.world.logs.on_boot_started();
+        state.view.table.touch();
+        state.world.boot = Some(WatchedStartup {
+            seen: report.at,
+            report: report.clone(),
+            troubles: Vec::new(),
+            history: StartupHistory::default(),
+            once: OneTimeEvents::default(),
+        });
+    }
+    if !report.finished.is_empty() || !report.troubles.is_empty() {
+        state.view.table.touch();
+    }
+    if let Some(boot) = &mut state.world.boot {
+        if let Some(history) = report.history.take() {
+            boot.history = history;
+        }
+        boot.once.finished.extend(report.finished.iter().cloned());
+        boot.once.troubles.extend(report.troubles.iter().cloned());
+    }
+    take_progress(state, &mut report);
+    for trouble in std::mem::take(&mut report.troubles) {
+        on_trouble(state, &report, &trouble, effects);
+    }
+    let is_alive = matches!(report.end, None | Some(StartupEnd::Up));
+    if is_alive && report.phase > StartupPhase::Loading && state.world.logs.on_logs_loaded(&report) {
+        state.view.table.touch();
+    }
+    state.world.logs.measure_startup(&report);
+    let end = report.end.clone();
+    let at = report.at;
+    let kernel = report.kernel_kill.clone();
+    if let Some(boot) = &mut state.world.boot {
+        boot.report = report;
+    }
+    if let Some(end) = end {
+        state.world.logs.on_startup_ended(&end);
+        // A failed startup may have deleted records.
+        state.view.route.preview.expire();
+        let level = if end == StartupEnd::Up {
+            state.world.logs.on_broker_up(at);
+            NoticeLevel::Note
+        } else {
+            // The next startup repeats the whole recovery.
+            state.world.logs.on_boot_broken_off();
+            NoticeLevel::Error
+        };
+        state.view.table.touch();
+        let text = text::sentence(&progress::ended_by(&end, kernel.as_ref()));
+        if state.world.logs.crash_loop().is_some() {
+            effects.push(Effect::Log { target: LogLineSource::Krescue, level, text });
+        } else {
+            notify(state, effects, level, &text);
+        }
+        effects.push(Effect::List);
+    }
+}
+
+/// Updates the partitions that were finished or are being recovered.
+fn take_progress(state: &mut State, report: &mut StartupReport) {
+    for (dir, name) in std::mem::take(&mut report.finished) {
+        if let Some(id) = find(state, report, Some(dir), &name)
+            && let Some(row) = state.world.logs.row_mut(id)
+        {
+            row.state = Some(LogState::Done);
+            row.bytes_read = row.boot_reads.unwrap_or(0);
+            row.segments_read = row.boot.as_ref().and_then(|boot| boot.segments).unwrap_or(0);
+        }
+    }
+    for work in &report.works {
+        let Some(id) = find(state, report, Some(work.dir), &work.name) else {
+            continue;
+        };
+        let Some(row) = state.world.logs.row_mut(id) else {
+            continue;
+        };
+        if row.state != Some(LogState::Scanning) {
+            row.state = Some(LogState::Scanning);
+            state.view.table.touch();
+        }
+        row.bytes_read = work.bytes_done;
+        row.segments_read = work.segments_done;
+        let boot = row.boot.get_or_insert_default();
+        boot.segments = work.segments;
+        boot.bytes = work.bytes_total;
+    }
+}
+
+fn on_trouble(state: &mut State, report: &StartupReport, trouble: &LoggedProblem, effects: &mut Effects) {
+    let told = TroubleText::of(trouble);
+    let severity = if trouble.is_loss() { Severity::Loss } else { Severity::Warning };
+    let dir = told.dir.as_ref().and_then(|path| {
+        let mut dirs = report.dirs.iter();
+        dirs.position(|dir| dir.path == *path)
+    });
+    let name = told.partition.as_deref();
+    let log = name.and_then(|name| find(state, report, dir, name));
+    if let Some(row) = log.and_then(|id| state.world.logs.row_mut(id)) {
+        row.boot.get_or_insert_default().record_event(severity, &told);
+    }
+    let place = name.map_or_else(String::new, |name| format!("{name}: "));
+    effects.push(Effect::Log {
+        target: LogLineSource::Finding,
+        level: if severity == Severity::Loss { NoticeLevel::Error } else { NoticeLevel::Warn },
+        text: format!("{place}{}", told.text),
+    });
+    if let Some(next) = remedy::urgent(trouble) {
+        notify(state, effects, NoticeLevel::Error, next);
+    }
+    if let Some(boot) = &mut state.world.boot {
+        boot.troubles.push(StartupProblem { log, severity, told });
+    }
+}
+
+/// Returns the partition `name` in the report's log dir `dir`, or in any log dir if `dir` is unknown.
+fn find(state: &State, report: &StartupReport, dir: Option<usize>, name: &str) -> Option<LogId> {
+    let logs = &state.world.logs;
+    let path = dir.and_then(|dir| report.dirs.get(dir)).map(|dir| &dir.path);
+    let mut dirs = logs.dirs.iter().enumerate();
+    match path {
+        Some(path) => {
+            let (at, _) = dirs.find(|(_, row)| is_same_dir(row, path))?;
+            logs.id(at, name)
+        }
+        None => dirs.find_map(|(at, _)| logs.id(at, name)),
+    }
+}

@@ -1,0 +1,214 @@
+//! Finds the segments that are deleted but still exist, and keeps them readable after Kafka has let go of them.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io;
+use std::os::fd::AsFd as _;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{Mode, OFlags};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+use super::error::{DiskAction, DiskError};
+use super::links::path_of;
+use super::listing::file_stat;
+use super::open_files::deleted;
+use super::storage::{DiskEntryKind, FileStat, ListedEntry, ReadAt, RealStorage, Storage};
+use super::{DiskView, files};
+use crate::format::file_name::{
+    DELETED_SUFFIX, DirName, FileKind, PartitionFile, SWAP_SUFFIX, leading_offset, segment_file_name,
+};
+use crate::terms::Offset;
+
+/// The descriptors that are left for other work when very many segments are held.
+const SPARE_DESCRIPTORS: u64 = 64;
+
+/// A segment in a `-delete` dir, with the suffix `.deleted`, or without a name.
+#[derive(Debug, Clone)]
+pub(crate) struct DeletedSegment {
+    /// The partition dir. It may be gone too.
+    pub(crate) dir: PathBuf,
+    pub(crate) base_offset: Offset,
+    /// Whether its name ends in `.deleted`.
+    pub(crate) is_renamed: bool,
+    pub(crate) stat: FileStat,
+    /// The broker's descriptor in `/proc`, if the file has no name.
+    descriptor: Option<PathBuf>,
+}
+
+impl DeletedSegment {
+    fn parse(dir: &Path, name: &str, stat: FileStat) -> Option<Self> {
+        let renamed = name.strip_suffix(DELETED_SUFFIX);
+        let is_segment = stat.kind == DiskEntryKind::File && PartitionFile::parse(renamed.unwrap_or(name)).is_log();
+        Some(Self {
+            base_offset: is_segment.then(|| leading_offset(name))??,
+            dir: dir.to_owned(),
+            is_renamed: renamed.is_some(),
+            stat,
+            descriptor: None,
+        })
+    }
+
+    /// Returns the segments of `log_dirs` that exist only because the process `pid` has them open.
+    pub(crate) fn open_in(pid: u32, log_dirs: &[PathBuf]) -> Vec<Self> {
+        let process = PathBuf::from(format!("/proc/{pid}"));
+        let identity = |dir: &Path| RealStorage.stat(dir).ok().map(|stat| (stat.device, stat.inode));
+        let segment = |descriptor: PathBuf| {
+            let link = descriptor.read_link().ok()?;
+            let path = deleted(&link)?;
+            let dir = path.parent()?;
+            let name = path.file_name()?.to_str()?;
+            leading_offset(name)?;
+            // In a container, the log dir has another path.
+            let theirs = process.join("root").join(dir.parent()?.strip_prefix("/").ok()?);
+            let theirs = identity(&theirs).or_else(|| identity(dir.parent()?))?;
+            let log_dir = log_dirs.iter().find(|log_dir| identity(log_dir) == Some(theirs))?;
+            let found = Self::parse(&log_dir.join(dir.file_name()?), name, RealStorage.stat(&descriptor).ok()?)?;
+            let is_restored = RealStorage.stat(&found.path()).is_ok_and(|stat| stat.len >= found.stat.len);
+            // The process may have given the number to another file meanwhile.
+            (!is_restored && is_for_reading(&descriptor) && descriptor.read_link().ok()? == link)
+                .then_some(Self { descriptor: Some(descriptor), ..found })
+        };
+        let descriptors = process.join("fd").read_dir().into_iter().flatten().flatten();
+        let by_path: BTreeMap<_, _> = descriptors
+            .filter_map(|descriptor| segment(descriptor.path()))
+            .map(|segment| (segment.last_path(), segment))
+            .collect();
+        by_path.into_values().collect()
+    }
+
+    /// Returns the deleted segments of the partition dir `dir`: those among its `entries`, and its part of `open`.
+    ///
+    /// Only retention deletes from the start of a log. A later `.deleted` file was replaced by compaction or truncation.
+    pub(crate) fn of_dir(dir: &Path, entries: &[ListedEntry], open: &[Self]) -> Vec<Self> {
+        let listed = entries.iter().filter_map(|file| Self::parse(dir, &file.name, file.stat));
+        let mut all: Vec<_> = listed.chain(open.iter().filter(|segment| segment.dir == dir).cloned()).collect();
+        let swaps = entries.iter().filter_map(|file| leading_offset(file.name.strip_suffix(SWAP_SUFFIX)?));
+        let first =
+            all.iter().filter(|segment| !segment.is_renamed).map(|segment| segment.base_offset).chain(swaps).min();
+        all.retain(|segment| {
+            if segment.is_renamed {
+                return first.is_none_or(|first| segment.base_offset < first);
+            }
+            segment.descriptor.is_some() || matches!(segment.dir_name(), DirName::Delete(_))
+        });
+        all
+    }
+
+    pub(crate) fn dir_name(&self) -> DirName {
+        DirName::parse(&self.dir.file_name().unwrap_or_default().to_string_lossy())
+    }
+
+    /// Checks whether the broker still serves it, because someone else has deleted it.
+    pub(crate) fn is_served(&self) -> bool {
+        !self.is_renamed && matches!(self.dir_name(), DirName::Normal(_))
+    }
+
+    /// Returns its name without `.deleted`.
+    pub(crate) fn name(&self) -> String {
+        segment_file_name(self.base_offset, FileKind::Log)
+    }
+
+    fn path(&self) -> PathBuf {
+        self.dir.join(self.name())
+    }
+
+    pub(crate) fn last_path(&self) -> PathBuf {
+        self.dir.join(self.name() + if self.is_renamed { DELETED_SUFFIX } else { "" })
+    }
+
+    /// Opens the file, and no other that has taken its name or its descriptor.
+    fn open(&self) -> io::Result<File> {
+        let checked = |file: File| {
+            let stat = file_stat(&rustix::fs::fstat(&file)?);
+            let is_same =
+                (stat.kind, stat.device, stat.inode) == (DiskEntryKind::File, self.stat.device, self.stat.inode);
+            is_same.then_some(file).ok_or_else(|| io::Error::from(io::ErrorKind::NotFound))
+        };
+        let Some(descriptor) = &self.descriptor else {
+            return checked(files::open(&self.last_path())?);
+        };
+        // A descriptor can lead to a device, on which an open alone has effects.
+        let pinned = checked(rustix::fs::open(descriptor, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())?.into())?;
+        File::open(path_of(pinned.as_fd()))
+    }
+}
+
+/// Checks whether a descriptor in `/proc` was opened for reading. One with `O_PATH` proves no right to its file.
+fn is_for_reading(descriptor: &Path) -> bool {
+    descriptor.symlink_metadata().is_ok_and(|metadata| metadata.mode() & 0o400 != 0)
+}
+
+/// A deleted segment that this process has open, unless that has failed or it has too many files open.
+#[derive(Debug)]
+pub(crate) struct HeldSegment {
+    pub(crate) segment: DeletedSegment,
+    file: Option<File>,
+}
+
+impl HeldSegment {
+    /// Calls `read` with a path that leads to the file.
+    pub(crate) fn read<T>(&self, read: impl FnOnce(&Path) -> Result<T, DiskError>) -> Result<T, DiskError> {
+        let file = self.file.as_ref().map_or_else(|| self.segment.open(), File::try_clone);
+        let file = file.map_err(|error| DiskError::new(DiskAction::Open, &self.segment.last_path(), error))?;
+        read(&path_of(file.as_fd()))
+    }
+}
+
+/// The disk as it would be if the held segments had not been deleted.
+#[derive(Debug, Default)]
+pub(crate) struct HeldSegments(BTreeMap<PathBuf, HeldSegment>);
+
+impl HeldSegments {
+    /// Opens `segments`. An error shows when a segment is read.
+    pub(crate) fn hold(&mut self, segments: Vec<DeletedSegment>) {
+        if segments.is_empty() {
+            return;
+        }
+        let maximum = getrlimit(Resource::Nofile).maximum;
+        // If this fails, the old limit applies.
+        let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
+        let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+        for segment in segments {
+            let fits = self.0.len() as u64 + SPARE_DESCRIPTORS < limit;
+            let file = fits.then(|| segment.open().ok()).flatten();
+            self.0.insert(segment.path(), HeldSegment { segment, file });
+        }
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &HeldSegment> {
+        self.0.values()
+    }
+}
+
+impl DiskView for HeldSegments {
+    fn base(&self) -> &dyn Storage {
+        &RealStorage
+    }
+
+    fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
+        match self.0.get(path) {
+            Some(held) => held.read(|path| RealStorage.open(path)),
+            None => RealStorage.open(path),
+        }
+    }
+
+    fn entries(&self, dir: &Path) -> Result<Vec<ListedEntry>, DiskError> {
+        let held = self.0.range(dir.to_owned()..).map(|(_, held)| &held.segment);
+        let entry = |segment: &DeletedSegment| ListedEntry {
+            name: segment.name(),
+            is_utf8: true,
+            is_only_name: false,
+            stat: segment.stat,
+        };
+        let held: Vec<_> = held.take_while(|segment| segment.dir == dir).map(entry).collect();
+        let listed = match RealStorage.list(dir) {
+            listed if held.is_empty() => return listed,
+            Err(error) if error.is_not_found() => Vec::new(),
+            listed => listed?,
+        };
+        let by_name: BTreeMap<_, _> = listed.into_iter().chain(held).map(|file| (file.name.clone(), file)).collect();
+        Ok(by_name.into_values().collect())
+    }
+}

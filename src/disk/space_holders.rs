@@ -1,0 +1,118 @@
+//! Finds the space that deleting a file does not free, because a link, a snapshot or a process keeps it.
+
+use std::collections::HashMap;
+use std::fs::File;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use fiemap::{Fiemap, FiemapExtentFlags};
+
+use super::storage::ListedEntry;
+use crate::format::file_name::LOCK;
+
+/// The magic numbers of XFS, btrfs and bcachefs, which report shared extents.
+const SHARING: [u32; 3] = [0x5846_5342, 0x9123_683E, 0xCA45_1A4E];
+/// The `fiemap` crate asks the kernel for this many extents at a time.
+const EXTENTS_PER_CALL: usize = 8;
+
+/// What keeps the space of a deleted file in use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum SpaceHolder {
+    SymbolicLink,
+    HardLink,
+    /// A reflink copy or a snapshot.
+    SharedExtents,
+    /// The id of a process that has the file open.
+    Process(u32),
+}
+
+/// How many extents of a file are checked for sharing. A segment of 1 GiB can have thousands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Extents {
+    /// The file is not opened.
+    None,
+    /// The first ones, which take one system call. A snapshot or a copy includes them.
+    First,
+    All,
+}
+
+/// Checks files for space that their deletion would not free.
+#[derive(Debug, Default)]
+pub(crate) struct HolderSearch {
+    /// A process for each open file, by device and inode.
+    open: HashMap<(u64, u64), u32>,
+}
+
+impl HolderSearch {
+    /// Notes the files with a wanted name that other programs have open. Inodes identify them in containers too.
+    ///
+    /// The broker that has locked one of the log dirs `served` does not count: it closes a file before it deletes it.
+    pub(crate) fn with_open_files(served: &[PathBuf], is_wanted: impl Fn(&str) -> bool) -> Self {
+        let identity = |path: PathBuf| std::fs::metadata(path).ok().map(|metadata| (metadata.dev(), metadata.ino()));
+        let locks: Vec<_> = served.iter().filter_map(|dir| identity(dir.join(LOCK))).collect();
+        let entries = |dir: &Path| std::fs::read_dir(dir).into_iter().flatten().flatten();
+        let program = |process: &Path| std::fs::read_link(process.join("exe")).ok();
+        let own = program(Path::new("/proc/self"));
+        let mut open = HashMap::new();
+        for process in entries(Path::new("/proc")) {
+            let pid = process.file_name().to_str().and_then(|name| name.parse::<u32>().ok());
+            let Some(pid) = pid else { continue };
+            // Another krescue has a file open only while it reads it.
+            if program(&process.path()) == own {
+                continue;
+            }
+            let mut files = Vec::new();
+            for fd in entries(&process.path().join("fd")) {
+                let target = std::fs::read_link(fd.path()).unwrap_or_default();
+                let name = target.file_name().and_then(|name| name.to_str());
+                if name == Some(LOCK) && identity(fd.path()).is_some_and(|file| locks.contains(&file)) {
+                    files.clear();
+                    break;
+                }
+                if name.is_some_and(&is_wanted) {
+                    files.extend(identity(fd.path()));
+                }
+            }
+            open.extend(files.into_iter().map(|file| (file, pid)));
+        }
+        Self { open }
+    }
+
+    /// Returns the extents that can be seen to be shared on the volume of `dir`: all or none.
+    pub(crate) fn visible_extents(dir: &Path) -> Extents {
+        let magic = rustix::fs::statfs(dir).ok().and_then(|volume| u32::try_from(volume.f_type).ok());
+        if magic.is_some_and(|magic| SHARING.contains(&magic)) { Extents::All } else { Extents::None }
+    }
+
+    /// Works like [`Self::find`] for an entry of `dir`, and needs no system call for most.
+    pub(crate) fn find_listed(&self, dir: &Path, file: &ListedEntry, extents: Extents) -> Option<(SpaceHolder, u64)> {
+        let is_open = self.open.contains_key(&(file.stat.device, file.stat.inode));
+        if file.is_only_name && !is_open && extents == Extents::None {
+            return None;
+        }
+        self.find(&dir.join(&file.name), file.stat.allocated, extents)
+    }
+
+    /// Returns what keeps some of a file's `allocated` bytes in use, and how many.
+    pub(crate) fn find(&self, path: &Path, allocated: u64, extents: Extents) -> Option<(SpaceHolder, u64)> {
+        let file = std::fs::symlink_metadata(path).ok().filter(|metadata| !metadata.is_dir())?;
+        let holder = match self.open.get(&(file.dev(), file.ino())) {
+            _ if file.is_symlink() => SpaceHolder::SymbolicLink,
+            _ if file.nlink() > 1 => SpaceHolder::HardLink,
+            Some(pid) => SpaceHolder::Process(*pid),
+            None if extents != Extents::None && file.is_file() => {
+                let shared = shared_bytes(&super::files::open(path).ok()?, extents).min(allocated);
+                return (shared > 0).then_some((SpaceHolder::SharedExtents, shared));
+            }
+            None => return None,
+        };
+        Some((holder, allocated))
+    }
+}
+
+/// Sums the extents that the file system marks as shared.
+fn shared_bytes(file: &File, which: Extents) -> u64 {
+    let count = if which == Extents::First { EXTENTS_PER_CALL } else { usize::MAX };
+    let extents = Fiemap::new(file).map_while(Result::ok).take(count);
+    extents.filter(|extent| extent.fe_flags.contains(FiemapExtentFlags::SHARED)).map(|extent| extent.fe_length).sum()
+}

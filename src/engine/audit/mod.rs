@@ -1,4 +1,0 @@
-//! Writes and reads the audit log, which records every change and every refusal.
-
-pub(crate) mod audit_file;
-pub(in crate::engine) mod job_audit;

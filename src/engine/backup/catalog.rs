@@ -1,0 +1,418 @@
+//! Lists and purges what the quarantine holds: the backups of each plan, and the saves.
+//!
+//! A [`Save`] keeps deleted segments in the quarantine. The file `saves/ID` in the state dir names its folder.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::Metadata;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::journal::{JournalContents, JournalLine, drop_backup_records, journal_hashes};
+use crate::disk::{
+    CopyRange, DeletedSegment, DiskAction, DiskError, HeldSegment, HeldSegments, ReadRateLimiter, RealStorage,
+    Storage as _, files,
+};
+use crate::engine::audit::{AuditAction, AuditEntry, audit_line};
+use crate::engine::export::{ExportCheckpoints, ExportSource, markers_path};
+use crate::engine::job::handle::{JobState, list_jobs};
+use crate::engine::read::dir_facts::read_whole;
+use crate::engine::{EngineError, JobOutcome, Who, plan_undo};
+use crate::format::file_name::{FileKind, PARTITION_METADATA, segment_file_name};
+use crate::plan::{Policy, RecoveryPlan};
+use crate::terms::{Offset, Order, Timestamp, TopicPartition, limits};
+
+const SAVES_FOLDER: &str = "saves";
+/// The rate limit is applied after this many bytes.
+const COPY_STEP: u64 = 4 << 20;
+/// Not every file system keeps a finer modification time.
+const SECOND_NS: i64 = 1_000_000_000;
+
+/// The backup of one applied plan.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct PlanBackup {
+    /// The hash of the applied plan.
+    pub plan: String,
+    pub at: Timestamp,
+    pub who: Who,
+    /// The plan's folder in the quarantine.
+    pub dir: PathBuf,
+    /// The total length of the folder's files, in bytes. Hard links count in full.
+    pub bytes: u64,
+    pub files: u64,
+    /// The directory names of the partitions that the plan changes.
+    pub partitions: Vec<String>,
+    /// The outcome of the apply; `None` if it was killed.
+    pub ended: Option<JobOutcome>,
+    /// The reason why the plan cannot be undone; `None` if it can.
+    pub why_not: Option<String>,
+}
+
+impl PlanBackup {
+    /// Returns the size of the data in the backup. Holes and indexes are left out: an index is preallocated with 10 MiB
+    /// of zeros, which not every file system stores as a hole.
+    pub(crate) fn data_bytes(&self) -> u64 {
+        let data = |name: &str, file: &Metadata| {
+            if name.contains(".index") || name.contains(".timeindex") {
+                return 0;
+            }
+            file.len().min(file.blocks().saturating_mul(512))
+        };
+        size_of(&self.dir, data).map_or(self.bytes, |(bytes, _)| bytes)
+    }
+
+    /// Returns the disk space that deleting the backup frees. A file that has another link frees nothing.
+    pub(crate) fn freed_bytes(&self) -> u64 {
+        let freed = |_: &str, file: &Metadata| match file.nlink() {
+            1 => file.blocks().saturating_mul(512),
+            _ => 0,
+        };
+        size_of(&self.dir, freed).map_or(0, |(bytes, _)| bytes)
+    }
+}
+
+/// Returns the backups of all plans in a state dir, oldest first, and checks whether each plan can still be undone.
+pub(crate) fn list_backups(state_dir: &Path, now: Timestamp) -> Result<Vec<PlanBackup>, EngineError> {
+    let mut plans = Vec::new();
+    for hash in journal_hashes(state_dir)? {
+        let Some(text) = JournalContents::read(state_dir, &hash)? else {
+            continue;
+        };
+        let Some(dir) = text.begin.quarantine.clone() else {
+            continue;
+        };
+        let (bytes, files) = size_of(&dir, |_, file| file.len())?;
+        // Files that an interrupted purge left must stay visible.
+        if text.purged.is_some() && files == 0 {
+            continue;
+        }
+        let why_not = match plan_undo(state_dir, &hash, now) {
+            Ok(_) => missing_backup(&text),
+            Err(EngineError::CannotUndo { cause, .. }) => Some(cause),
+            Err(error) => Some(error.sentence()),
+        };
+        plans.push(PlanBackup {
+            plan: hash,
+            at: text.begin.at,
+            who: text.begin.who,
+            dir,
+            bytes,
+            files,
+            partitions: text.begin.partitions,
+            ended: text.ended,
+            why_not,
+        });
+    }
+    plans.order_by_key(|plan| plan.at);
+    Ok(plans)
+}
+
+/// Names a file of a plan's backup that is gone or cannot be examined. The undo itself checks the contents.
+pub(in crate::engine) fn missing_backup(journal: &JournalContents) -> Option<String> {
+    // An interrupted undo no longer needs what it has put back.
+    if journal.undoing {
+        return None;
+    }
+    let of_logs = journal.logs.values().flat_map(|log| log.backups.values());
+    let of_dirs = journal.dirs.values().flat_map(|dir| {
+        dir.backups.checkpoints.iter().flat_map(|checkpoint| &checkpoint.kept).chain(&dir.backups.marker)
+    });
+    let paths = of_logs.chain(of_dirs).filter_map(|saved| saved.path.as_ref());
+    let failures = paths.filter_map(|path| Some((path, path.symlink_metadata().err()?)));
+    let (path, error) = failures.min_by_key(|(path, _)| *path)?;
+    Some(format!("its backup {} cannot be read: {error}", path.display()))
+}
+
+/// Deletes a plan's backup. The plan can no longer be undone afterwards.
+pub(crate) fn purge_backup(
+    state_dir: &Path,
+    kept: &PlanBackup,
+    (who, at): (&Who, Timestamp),
+    policy: &Policy,
+) -> Result<(), EngineError> {
+    let refused = |cause: String| EngineError::Refused { cause };
+    if let Some(cause) = policy.forbids_changes() {
+        return Err(refused(cause));
+    }
+    if let Some(save) = Save::list(state_dir).iter().find(|save| save.id == kept.plan) {
+        return save.purge(state_dir, (who, at), kept.bytes);
+    }
+    let runs = list_jobs(state_dir)?.into_iter().find(|job| {
+        let of_it = job.spec.plan == kept.plan || job.spec.undoes.as_ref() == Some(&kept.plan);
+        of_it && job.state == JobState::Running
+    });
+    if let Some(job) = runs {
+        return Err(refused(format!("job {} is using it", job.id)));
+    }
+    let Some(text) = JournalContents::read(state_dir, &kept.plan)? else {
+        return Err(refused("its journal is missing".to_owned()));
+    };
+    // The path comes from the journal, so make sure that it is this plan's folder before deleting it.
+    if kept.dir.file_name().is_none_or(|name| name != kept.plan.as_str()) {
+        let cause = format!("{} does not belong to that plan", kept.dir.display());
+        return Err(refused(cause));
+    }
+    let purged = JournalLine::Purged { at, who: who.clone() };
+    // If the state dir is on the full volume, the journal can be written only once the backup is gone.
+    let recorded = drop_backup_records(state_dir, &kept.plan, &text, purged.clone());
+    let is_full = matches!(&recorded, Err(EngineError::Disk(error)) if error.is_out_of_space());
+    if !is_full {
+        recorded?;
+    }
+    match files::remove_dir_all(&kept.dir) {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+            return Err(DiskError::new(DiskAction::Remove, &kept.dir, error).into());
+        }
+        _ => {}
+    }
+    if is_full {
+        drop_backup_records(state_dir, &kept.plan, &text, purged)?;
+    }
+    tracing::info!(target: "engine", "Deleted the backup in {}. Its plan can no longer be undone.", kept.dir.display());
+    let entry = AuditEntry {
+        at: at.rfc3339(),
+        who: who.into(),
+        confirmed: None,
+        plan: Some(kept.plan.clone()),
+        undoes: None,
+        act: AuditAction::Purge { dir: kept.dir.clone(), bytes: kept.bytes },
+    };
+    audit_line(state_dir, &entry)
+}
+
+/// Deletes the backups that a cleanup names. Those that an interrupted run has deleted are no longer listed.
+pub(in crate::engine) fn purge_planned(
+    state_dir: &Path,
+    plan: &RecoveryPlan,
+    (who, at): (&Who, Timestamp),
+) -> Result<(), EngineError> {
+    let hashes: Vec<&str> = plan.partitions().filter_map(|log| log.purged_plan()).collect();
+    if hashes.is_empty() {
+        return Ok(());
+    }
+    let mut backups = list_backups(state_dir, at)?;
+    backups.retain(|backup| hashes.contains(&backup.plan.as_str()));
+    // The host's policy has allowed the whole plan.
+    let purge = |kept| purge_backup(state_dir, kept, (who, at), &Policy::default());
+    backups.iter().try_for_each(purge)
+}
+
+/// Returns the total size and the number of files under `dir`; zeros if it does not exist.
+fn size_of(dir: &Path, size: fn(&str, &Metadata) -> u64) -> Result<(u64, u64), EngineError> {
+    let mut bytes = 0;
+    let mut files = 0;
+    let mut dirs = vec![dir.to_owned()];
+    while let Some(dir) = dirs.pop() {
+        let list = |error| DiskError::new(DiskAction::List, &dir, error);
+        let entries = match std::fs::read_dir(&dir) {
+            Ok(entries) => entries,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => continue,
+            Err(error) => return Err(list(error).into()),
+        };
+        for entry in entries {
+            let entry = entry.map_err(list)?;
+            let metadata = entry.metadata().map_err(list)?;
+            if metadata.is_dir() {
+                dirs.push(entry.path());
+            } else {
+                bytes += size(&entry.file_name().to_string_lossy(), &metadata);
+                files += 1;
+            }
+        }
+    }
+    Ok((bytes, files))
+}
+
+/// One run of `quarantine save`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Save {
+    pub(crate) id: String,
+    pub(crate) dir: PathBuf,
+    at: Timestamp,
+    who: Who,
+    /// The name of the copy of each partition dir.
+    names: BTreeMap<PathBuf, String>,
+    /// The partition dir and the base offset of each segment that the broker still served.
+    #[serde(default)]
+    removed: Vec<(PathBuf, i64)>,
+    is_complete: bool,
+}
+
+impl Save {
+    /// Describes a save of `held`. A copy is named after its partition, unless that has several dirs.
+    pub(crate) fn new(quarantine: &Path, held: &HeldSegments, who: Who, at: Timestamp) -> Self {
+        let id = format!("{:08x}", crc32fast::hash(format!("{} {}", at.0, std::process::id()).as_bytes()));
+        let mut dirs = BTreeMap::<String, BTreeSet<&Path>>::new();
+        for HeldSegment { segment, .. } in held.iter() {
+            let partition = segment.dir_name().partition().map(ToString::to_string);
+            dirs.entry(partition.unwrap_or_default()).or_default().insert(&segment.dir);
+        }
+        let mut names = BTreeMap::new();
+        for (partition, dirs) in dirs {
+            for (number, dir) in dirs.iter().enumerate() {
+                let name = if dirs.len() == 1 { partition.clone() } else { format!("{partition}.{number}-delete") };
+                names.insert(dir.to_path_buf(), name);
+            }
+        }
+        Self {
+            dir: quarantine.join(format!("saved-{id}")),
+            id,
+            at,
+            who,
+            names,
+            removed: held
+                .iter()
+                .map(|held| &held.segment)
+                .filter(|segment| segment.is_served())
+                .map(|segment| (segment.dir.clone(), segment.base_offset.0))
+                .collect(),
+            is_complete: false,
+        }
+    }
+
+    /// Returns the saves whose record can be read, and names a folder that is their own.
+    pub(crate) fn list(state_dir: &Path) -> Vec<Self> {
+        let read = |entry: std::fs::DirEntry| {
+            let bytes = read_whole(&RealStorage, &entry.path(), limits::ADMIN_PLAN.bytes()).ok()?;
+            let save: Self = serde_json::from_slice(&bytes).ok()?;
+            (entry.file_name() == save.id.as_str() && save.dir.ends_with(format!("saved-{}", save.id))).then_some(save)
+        };
+        state_dir.join(SAVES_FOLDER).read_dir().into_iter().flatten().flatten().filter_map(read).collect()
+    }
+
+    fn path_of(&self, segment: &DeletedSegment) -> Option<PathBuf> {
+        Some(self.dir.join(self.names.get(&segment.dir)?).join(segment.name()))
+    }
+
+    /// Returns the time and the folder of the copy, if it has a removed segment that `dir` lacks and that `is_missed`.
+    pub(crate) fn copy_for(&self, dir: &Path, is_missed: impl Fn(Offset) -> bool) -> Option<(Timestamp, PathBuf)> {
+        let copy = self.dir.join(self.names.get(dir)?);
+        let is_recreated =
+            RealStorage.stat(&dir.join(PARTITION_METADATA)).is_ok_and(|stat| stat.mtime_ns / 1_000_000 > self.at.0);
+        let missed = self.removed.iter().filter(|segment| segment.0 == dir && is_missed(Offset(segment.1)));
+        let mut names = missed.map(|segment| segment_file_name(Offset(segment.1), FileKind::Log));
+        (!is_recreated && names.any(|name| copy.join(&name).exists() && !dir.join(&name).exists()))
+            .then_some((self.at, copy))
+    }
+
+    /// Returns whether the copy of `segment` is up to date, or `None` if there is no copy.
+    pub(crate) fn is_current(&self, segment: &DeletedSegment) -> Option<bool> {
+        let copy = RealStorage.stat(&self.path_of(segment)?).ok()?;
+        Some(copy.len == segment.stat.len && copy.mtime_ns / SECOND_NS == segment.stat.mtime_ns / SECOND_NS)
+    }
+
+    pub(crate) fn create_dirs(&self) -> Result<(), DiskError> {
+        self.names.values().try_for_each(|name| RealStorage.create_dir(&self.dir.join(name)))
+    }
+
+    /// Saves `segment` without using space, as a link to its file or to an `earlier` copy. Returns whether that worked.
+    pub(crate) fn link(&self, segment: &DeletedSegment, earlier: &[Self]) -> bool {
+        let Some(to) = self.path_of(segment) else {
+            return false;
+        };
+        let current = earlier.iter().filter(|save| save.is_current(segment) == Some(true));
+        if current.filter_map(|save| save.path_of(segment)).any(|path| RealStorage.link(&path, &to).is_ok()) {
+            return true;
+        }
+        let is_same =
+            |metadata: Metadata| (metadata.dev(), metadata.ino()) == (segment.stat.device, segment.stat.inode);
+        let is_linked = RealStorage.link(&segment.last_path(), &to).is_ok() && to.symlink_metadata().is_ok_and(is_same);
+        if !is_linked {
+            let _ = RealStorage.remove(&to);
+        }
+        is_linked
+    }
+
+    /// Copies a segment. The copy gets the segment's name only when it is complete.
+    pub(crate) fn copy(&self, held: &HeldSegment, limiter: &ReadRateLimiter) -> Result<(), DiskError> {
+        let to = self.path_of(&held.segment).unwrap_or_default();
+        let part = to.with_extension("part");
+        held.read(|from| {
+            let stat = RealStorage.stat(from)?;
+            RealStorage.copy_range(from, 0, 0, &part)?;
+            for position in (0..stat.len.div_ceil(COPY_STEP)).map(|chunk| chunk * COPY_STEP) {
+                let len = COPY_STEP.min(stat.len - position);
+                RealStorage.copy_into(from, CopyRange { from: position, len, to: position }, &part)?;
+                limiter.acquire(len);
+            }
+            RealStorage.set_mtime(&part, stat.mtime_ns)?;
+            RealStorage.sync_file(&part)?;
+            RealStorage.rename(&part, &to)
+        })
+        .inspect_err(|_| drop(RealStorage.remove(&part)))
+    }
+
+    /// Saves the markers of the transactions that end in segments which are not deleted. Returns the failures.
+    pub(crate) fn keep_markers(&self, held: &HeldSegments, limiter: &ReadRateLimiter) -> Vec<DiskError> {
+        let saved: BTreeSet<_> =
+            held.iter().map(|held| (held.segment.dir.as_path(), held.segment.base_offset)).collect();
+        let keep = |dir: &Path, name: &str| {
+            let source = ExportSource::list(held, dir, TopicPartition::new("", 0), &ExportCheckpoints::default())?;
+            let found = source.later_markers(held, limiter, |base| saved.contains(&(dir, base)));
+            for (base, markers) in found.map_err(DiskError::of(DiskAction::Read, dir))? {
+                let path = markers_path(&self.dir.join(name), base);
+                files::replace(&path, &markers, files::PRIVATE).map_err(DiskError::of(DiskAction::Write, &path))?;
+            }
+            Ok(())
+        };
+        self.names.iter().filter_map(|(dir, name)| keep(dir, name).err()).collect()
+    }
+
+    pub(crate) fn record(&self, state_dir: &Path) -> Result<(), DiskError> {
+        RealStorage.create_dir(&state_dir.join(SAVES_FOLDER))?;
+        let path = state_dir.join(SAVES_FOLDER).join(&self.id);
+        let write = || files::replace(&path, &serde_json::to_vec(self)?, files::PRIVATE);
+        write().map_err(DiskError::of(DiskAction::Write, &path))
+    }
+
+    /// Makes the names durable, and records the outcome of `command`.
+    pub(crate) fn finish(&mut self, state_dir: &Path, command: String, is_complete: bool) -> Result<(), EngineError> {
+        let dirs = self.names.values().map(|name| self.dir.join(name));
+        for dir in dirs.chain(self.dir.ancestors().take(2).map(Path::to_owned)) {
+            RealStorage.sync_dir(&dir)?;
+        }
+        self.is_complete = is_complete;
+        self.record(state_dir)?;
+        let act = AuditAction::Live {
+            cluster_id: None,
+            what: format!("Save deleted segments in {}", self.dir.display()),
+            line: command,
+            outcome: if is_complete { "done" } else { "incomplete" }.to_owned(),
+        };
+        self.audit(state_dir, (&self.who, self.at), act)
+    }
+
+    /// Describes the save as `quarantine ls` lists it.
+    pub(crate) fn as_backup(&self) -> Result<PlanBackup, EngineError> {
+        let (bytes, files) = size_of(&self.dir, |_, file| file.len())?;
+        Ok(PlanBackup {
+            plan: self.id.clone(),
+            at: self.at,
+            who: self.who.clone(),
+            dir: self.dir.clone(),
+            bytes,
+            files,
+            partitions: self.names.values().cloned().collect(),
+            ended: self.is_complete.then_some(JobOutcome::Done),
+            why_not: Some("it holds the deleted records that were saved for export".to_owned()),
+        })
+    }
+
+    /// Deletes the copies, and then the record.
+    fn purge(&self, state_dir: &Path, by: (&Who, Timestamp), bytes: u64) -> Result<(), EngineError> {
+        if self.dir.exists() {
+            files::remove_dir_all(&self.dir).map_err(DiskError::of(DiskAction::Remove, &self.dir))?;
+        }
+        RealStorage.remove(&state_dir.join(SAVES_FOLDER).join(&self.id))?;
+        self.audit(state_dir, by, AuditAction::Purge { dir: self.dir.clone(), bytes })
+    }
+
+    fn audit(&self, state_dir: &Path, (who, at): (&Who, Timestamp), act: AuditAction) -> Result<(), EngineError> {
+        let plan = Some(self.id.clone());
+        audit_line(
+            state_dir,
+            &AuditEntry { at: at.rfc3339(), who: who.into(), confirmed: None, plan, undoes: None, act },
+        )
+    }
+}

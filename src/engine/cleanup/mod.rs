@@ -1,0 +1,556 @@
+//! Plans a cleanup: finds stale files, lets [`crate::plan::cleanup`] choose what to delete, and turns that choice into
+//! steps.
+//!
+//! Freeing space needs no space on the volume. Files are deleted first, and the leader epoch checkpoint is written
+//! afterwards. The log start offset checkpoint is written last; without it, a log starts at its first segment.
+
+pub(super) mod held_space;
+pub(crate) mod partition;
+pub(super) mod remedies;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use self::held_space::HeldSpace;
+use self::partition::{CleanupLog, is_regular_file, trim_leader_epochs};
+use self::remedies::add_remedies;
+use crate::disk::{ListedEntry, Storage, SubDir, map_while_waiting, pool_of};
+use crate::engine::read::dir_facts::DirFacts;
+use crate::engine::read::replica_ends::topic_id;
+use crate::engine::store::plan_store::DraftPlan;
+use crate::engine::{EngineError, ReplicaLookup};
+use crate::format::file_name::{DirName, PartitionFile};
+use crate::log::UsageKind;
+use crate::plan::cleanup::{
+    CleanupChoice, CleanupGoal, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, PartitionBytes, Selection,
+    StaleFiles, StaleProof, plan_cleanup,
+};
+use crate::plan::preflight::log_need;
+use crate::plan::{CheckpointEntry, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
+use crate::terms::{KafkaVersion, Offset, Order, Timestamp, TopicPartition, Uuid};
+
+/// Checks whether a stray or future directory is really obsolete, given its log dir, its name and its topic id if
+/// known.
+pub(crate) type ProofLookup = Arc<dyn Fn(&Path, &DirName, Option<Uuid>) -> StaleProof + Send + Sync>;
+
+/// Returns the consumer group commits. It is called at most once, and only if segments will be deleted.
+pub(crate) type GroupsLookup = Arc<dyn Fn() -> GroupCommits + Send + Sync>;
+
+/// The parameters of a cleanup.
+#[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct CleanupSpec {
+    /// The log dirs of the plan: all of `log.dirs`, except those that a running broker uses.
+    pub log_dirs: Vec<PathBuf>,
+    /// The log dirs in which files may be deleted: those on the volume to be freed.
+    pub on: Vec<PathBuf>,
+    pub wish: CleanupGoal,
+    /// Restricts the stale files to delete, by log dir, directory name and kind; `None` allows all.
+    pub only: Option<BTreeSet<(PathBuf, String, UsageKind)>>,
+    /// The partitions whose oldest segments may be deleted.
+    pub logs: Vec<FreeableLog>,
+    /// The Kafka release that will start on these log dirs.
+    pub kafka_version: KafkaVersion,
+    /// The source of `kafka_version`, for display.
+    pub version_source: String,
+    pub is_version_guessed: bool,
+    /// The time at which retention was evaluated.
+    pub now: Timestamp,
+    /// The directory for backups; `None` for no backup.
+    pub quarantine: Option<PathBuf>,
+    /// Whether a broker is running on other log dirs.
+    pub beside_broker: bool,
+    /// Looks up a partition's other replicas.
+    pub replicas: ReplicaLookup,
+    /// Checks whether a stray or future directory is really obsolete.
+    pub proof: ProofLookup,
+    /// Reads the consumer group commits.
+    pub groups: GroupsLookup,
+}
+
+impl fmt::Debug for CleanupSpec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("CleanupSpec")
+            .field("log_dirs", &self.log_dirs)
+            .field("on", &self.on)
+            .field("wish", &self.wish)
+            .finish_non_exhaustive()
+    }
+}
+
+/// A cleanup plan and the candidates that it was chosen from.
+#[derive(Debug)]
+pub struct CleanupDraft {
+    /// The plan, ready to be stored.
+    pub made: DraftPlan,
+    /// The chosen deletions, least costly first.
+    pub chosen: CleanupPlan,
+    /// The candidate stale files. `chosen` refers to them by index.
+    pub leftovers: Vec<StaleFiles>,
+    /// The partitions whose oldest segments were candidates. `chosen` refers to them by index.
+    pub logs: Vec<FreeableLog>,
+    /// An estimate of what the next startup needs, from file sizes only.
+    pub boot: StartupNeeds,
+    /// The consumer group commits. They are not read if no segment is deleted.
+    pub groups: GroupCommits,
+    /// The partitions on the volume to be freed.
+    pub partitions: Vec<PartitionBytes>,
+}
+
+/// An estimate of the resources that Kafka needs to start on some log dirs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct StartupNeeds {
+    /// Free bytes needed for the snapshots, checkpoints and indexes of the partitions.
+    pub free: u64,
+    /// Bytes of segments that Kafka will scan.
+    pub reads: u64,
+}
+
+/// Plans a cleanup without changing anything.
+///
+/// # Errors
+///
+/// A log dir cannot be listed.
+pub fn make_cleanup(storage: &dyn Storage, spec: &CleanupSpec) -> Result<CleanupDraft, EngineError> {
+    let files = CleanupFiles::read(storage, spec)?;
+    let chosen = plan_cleanup(spec.wish, &files.leftovers, &files.logs);
+    let groups = if moves_a_log_start(&chosen) { (spec.groups)() } else { GroupCommits::skipped() };
+    let selection = Selection { plan: chosen, ..Selection::default() };
+    files.draft(storage, spec, &selection, groups)
+}
+
+/// Checks whether a selection needs the commits of the consumer groups. Reading them scans all of `__consumer_offsets`.
+pub(crate) fn moves_a_log_start(chosen: &CleanupPlan) -> bool {
+    let mut segments = chosen.segments().into_values();
+    segments.any(|(count, cost)| count > 0 && cost != DeletionCost::Uploaded)
+}
+
+/// The files of the log dirs, and those among them that a cleanup may delete.
+pub(crate) struct CleanupFiles {
+    dirs: Vec<CleanupDir>,
+    pub(crate) leftovers: Vec<StaleFiles>,
+    pub(crate) logs: Vec<FreeableLog>,
+    /// The base offsets of the active segments in `logs`.
+    pub(crate) active: BTreeMap<TopicPartition, Offset>,
+    /// The directories that a mount or a link puts on another device. Deleting them frees nothing on this volume.
+    elsewhere: BTreeSet<PathBuf>,
+    pub(crate) held: HeldSpace,
+}
+
+impl CleanupFiles {
+    /// Lists the log dirs of `spec`.
+    pub(crate) fn read(storage: &dyn Storage, spec: &CleanupSpec) -> Result<Self, EngineError> {
+        let mut dirs = Vec::new();
+        for path in &spec.log_dirs {
+            dirs.push(CleanupDir::read(storage, path)?);
+        }
+        // The gate refuses an offline log dir in which any file is open.
+        let mut held = if spec.beside_broker { HeldSpace::default() } else { HeldSpace::new(&spec.log_dirs) };
+        for dir in dirs.iter_mut().filter(|dir| spec.on.contains(&dir.facts.path)) {
+            held.discount_files(spec.wish, &dir.facts.path, &mut dir.logs);
+        }
+        let mut elsewhere = BTreeSet::new();
+        if let CleanupGoal::Free(_) = spec.wish {
+            for dir in dirs.iter().filter(|dir| spec.on.contains(&dir.facts.path)) {
+                elsewhere.extend(dir.on_other_devices(storage)?);
+            }
+        }
+        let leftovers: Vec<StaleFiles> = dirs
+            .iter()
+            .filter(|dir| spec.on.contains(&dir.facts.path))
+            .flat_map(|dir| dir.leftovers(storage, spec))
+            .filter(|of| {
+                let dir = of.log_dir.join(&of.dir_name);
+                let is_held = of.allocated == 0 && held.bytes_in(&dir) > 0;
+                !(elsewhere.contains(&dir) || is_held && matches!(spec.wish, CleanupGoal::Free(_)))
+            })
+            .filter(|of| {
+                let key = (of.log_dir.clone(), of.dir_name.clone(), of.kind);
+                spec.only.as_ref().is_none_or(|only| only.contains(&key))
+            })
+            .collect();
+        let unfinished: BTreeSet<(PathBuf, String)> = dirs
+            .iter()
+            .flat_map(|dir| dir.logs.iter().map(move |log| (dir, log)))
+            .filter(|(_, log)| log.has_unfinished)
+            .map(|(dir, log)| (dir.facts.path.clone(), log.name.clone()))
+            .collect();
+        let logs: Vec<FreeableLog> = spec
+            .logs
+            .iter()
+            .filter(|log| spec.on.contains(&log.log_dir))
+            .filter(|log| !unfinished.contains(&(log.log_dir.clone(), log.dir_name.clone())))
+            .filter(|log| !elsewhere.contains(&log.log_dir.join(&log.dir_name)))
+            .map(|log| held.discount_segments(spec.wish, with_evidence(spec, log)))
+            .collect();
+        let mut files = Self { dirs, leftovers, logs, active: BTreeMap::new(), elsewhere, held };
+        files.check_active_segments();
+        Ok(files)
+    }
+
+    /// Compares the ends of `logs` with the checkpoints, and sets `active`.
+    pub(crate) fn check_active_segments(&mut self) {
+        self.active = self.dirs.iter().flat_map(|dir| dir.check_active_segments(&mut self.logs)).collect();
+    }
+
+    /// Returns the partitions in the log dirs `on`, except those whose removal would free less than half their space.
+    pub(crate) fn partitions<'a>(&'a self, on: &'a [PathBuf]) -> impl Iterator<Item = PartitionOnDisk<'a>> {
+        let dirs = self.dirs.iter().filter(|dir| on.contains(&dir.facts.path));
+        dirs.flat_map(|dir| dir.partitions(&self.elsewhere))
+            .filter(|log| log.allocated >= self.held.bytes_in(&log.log_dir.join(log.partition.to_string())))
+    }
+
+    /// Makes the plan that deletes what `selection` marks. It leaves out the moves.
+    pub(crate) fn draft(
+        &self,
+        storage: &dyn Storage,
+        spec: &CleanupSpec,
+        selection: &Selection,
+        groups: GroupCommits,
+    ) -> Result<CleanupDraft, EngineError> {
+        let chosen = selection.plan.clone();
+        tracing::debug!(
+            target: "engine",
+            goal = ?spec.wish, stale = self.leftovers.len(), partitions = self.logs.len(), chosen = chosen.choices.len(),
+            "Planned a cleanup"
+        );
+        let boot = self.dirs.iter().fold(StartupNeeds::default(), |sum, dir| {
+            let of_dir = dir.startup_needs();
+            StartupNeeds { free: sum.free.saturating_add(of_dir.free), reads: sum.reads.saturating_add(of_dir.reads) }
+        });
+        let choice = ChosenDeletions::new(&chosen, &self.leftovers, &self.logs, &groups);
+        let mut log_dirs = Vec::new();
+        for dir in &self.dirs {
+            let mut plan = dir.plan(storage, spec, &choice);
+            add_remedies(storage, spec, (&mut plan, &dir.logs), selection)?;
+            log_dirs.push(plan);
+        }
+        let plan = RecoveryPlan {
+            schema: 1,
+            act: PlanKind::CleanUp,
+            kafka_version: spec.kafka_version,
+            version_source: spec.version_source.clone(),
+            is_version_guessed: spec.is_version_guessed,
+            now: spec.now,
+            hand_over: HandOver::None,
+            quarantine: spec.quarantine.clone(),
+            undoes: None,
+            beside_broker: spec.beside_broker,
+            log_dirs,
+        };
+        let partitions = self
+            .partitions(&spec.on)
+            .map(|log| PartitionBytes { partition: log.partition.clone(), allocated: log.allocated });
+        Ok(CleanupDraft {
+            made: DraftPlan { plan, staging: None },
+            chosen,
+            leftovers: self.leftovers.clone(),
+            logs: self.logs.clone(),
+            boot,
+            partitions: partitions.collect(),
+            groups,
+        })
+    }
+}
+
+/// A partition on the volume to be freed.
+#[derive(Clone, Copy)]
+pub(crate) struct PartitionOnDisk<'a> {
+    pub(crate) log_dir: &'a Path,
+    pub(crate) partition: &'a TopicPartition,
+    /// The disk space of all its files.
+    pub(crate) allocated: u64,
+    pub(super) log: &'a CleanupLog,
+    /// The high watermark in the checkpoint.
+    pub(crate) high_watermark: Option<Offset>,
+}
+
+/// A log dir and the file listings of its subdirectories.
+struct CleanupDir {
+    facts: DirFacts,
+    logs: Vec<CleanupLog>,
+}
+
+impl CleanupDir {
+    fn read(storage: &dyn Storage, path: &Path) -> Result<Self, EngineError> {
+        let facts = DirFacts::read(storage, path)?;
+        let read = |sub_dir: &SubDir| {
+            let listed = if sub_dir.is_utf8 { storage.list(&path.join(&sub_dir.name)) } else { Ok(Vec::new()) };
+            match listed {
+                Ok(files) => CleanupLog::new(sub_dir.name.clone(), &files, None),
+                Err(error) => CleanupLog::new(sub_dir.name.clone(), &[], Some(error.message())),
+            }
+        };
+        let sub_dirs: Vec<_> = facts.listing.sub_dirs().filter(|sub_dir| sub_dir.parsed != DirName::Invalid).collect();
+        Ok(Self { logs: map_while_waiting(&sub_dirs, read), facts })
+    }
+
+    /// Returns the active segments among the `logs` of this log dir. It removes one that ends before a checkpoint says,
+    /// because damage may hide its later records.
+    fn check_active_segments(&self, logs: &mut [FreeableLog]) -> Vec<(TopicPartition, Offset)> {
+        let listed: BTreeMap<&String, &CleanupLog> = self.logs.iter().map(|log| (&log.name, log)).collect();
+        let checked = logs.iter_mut().filter(|log| log.log_dir == self.facts.path).filter_map(|log| {
+            let (base_offset, _) = *listed.get(&log.dir_name)?.segments.last()?;
+            let end = log.segments.last().filter(|segment| segment.base_offset == base_offset)?.next_offset;
+            let partition = &log.topic_partition;
+            if Some(end) < self.facts.high_watermarks.get(partition).max(self.facts.recovery_points.get(partition)) {
+                log.segments.pop();
+                return None;
+            }
+            Some((partition.clone(), base_offset))
+        });
+        checked.collect()
+    }
+
+    /// Returns the subdirectories that are on a different device than the log dir.
+    fn on_other_devices(&self, storage: &dyn Storage) -> Result<Vec<PathBuf>, EngineError> {
+        let device = storage.stat(&self.facts.path)?.device;
+        let is_elsewhere = |dir: &PathBuf| {
+            storage.stat(dir).is_ok_and(|of| of.device != device) && pool_of(dir) != pool_of(&self.facts.path)
+        };
+        let dirs = self.logs.iter().map(|log| self.facts.path.join(&log.name));
+        Ok(dirs.filter(is_elsewhere).collect())
+    }
+
+    fn partitions<'a>(&'a self, elsewhere: &'a BTreeSet<PathBuf>) -> impl Iterator<Item = PartitionOnDisk<'a>> {
+        let is_here = move |log: &&CleanupLog| !elsewhere.contains(&self.facts.path.join(&log.name));
+        self.logs.iter().filter(is_here).filter_map(|log| {
+            let DirName::Normal(partition) = &log.parsed else {
+                return None;
+            };
+            (!log.parsed.is_cluster_metadata()).then(|| PartitionOnDisk {
+                log_dir: &self.facts.path,
+                partition,
+                allocated: log.allocated,
+                log,
+                high_watermark: self.facts.high_watermarks.get(partition),
+            })
+        })
+    }
+
+    fn leftovers(&self, storage: &dyn Storage, spec: &CleanupSpec) -> Vec<StaleFiles> {
+        let path = &self.facts.path;
+        let mut found = Vec::new();
+        for log in &self.logs {
+            let kind = UsageKind::of_dir(&log.parsed);
+            let leftover = |kind: UsageKind, files: Vec<ListedEntry>, proof: StaleProof| {
+                let is_log = |file: &&ListedEntry| PartitionFile::parse(&file.name).is_log();
+                StaleFiles {
+                    log_dir: path.clone(),
+                    dir_name: log.name.clone(),
+                    files: files.iter().map(|file| file.name.clone()).collect(),
+                    kind,
+                    // The empty cache directory stays, because it tells later cleanups that the broker uses tiered storage.
+                    removes_dir: log.is_deleted_whole() && kind != UsageKind::IndexCache,
+                    allocated: files.iter().map(|file| file.stat.allocated).sum(),
+                    log_bytes: files.iter().filter(is_log).map(|file| file.stat.len).sum(),
+                    proof,
+                }
+            };
+            if log.is_deleted_whole() {
+                // Kafka too deletes only the link.
+                let is_link = path.join(&log.name).is_symlink();
+                let files = if is_link { Vec::new() } else { log.files() };
+                if kind == UsageKind::IndexCache && files.is_empty() && log.error.is_none() {
+                    continue;
+                }
+                let proof = match kind {
+                    _ if files.iter().any(|file| !is_regular_file(file)) => {
+                        StaleProof::Missing("it contains something that is not a regular file".to_owned())
+                    }
+                    _ if log.error.is_some() => StaleProof::Missing(log.error.clone().unwrap_or_default()),
+                    UsageKind::IndexCache => StaleProof::Proved,
+                    _ => (spec.proof)(path, &log.parsed, topic_id(storage, &path.join(&log.name))),
+                };
+                found.push(leftover(kind, files, proof));
+                continue;
+            }
+            if kind == UsageKind::Metadata {
+                continue;
+            }
+            for (kind, files) in log.stale_files() {
+                found.push(leftover(kind, files, StaleProof::Proved));
+            }
+        }
+        found
+    }
+
+    /// Estimates what startup writes and reads here. After an unclean shutdown it scans the segments from the recovery
+    /// point on; after a clean one, none.
+    fn startup_needs(&self) -> StartupNeeds {
+        const BLOCK: u64 = 4096;
+        let mut needs = StartupNeeds::default();
+        for log in &self.logs {
+            if matches!(log.parsed, DirName::Normal(_) | DirName::Future(_)) {
+                let scanned = log.startup_scan_sizes(&self.facts);
+                needs.free = needs.free.saturating_add(log_need(BLOCK, &scanned));
+                needs.reads = scanned.into_iter().fold(needs.reads, u64::saturating_add);
+            }
+        }
+        needs
+    }
+
+    fn plan(&self, storage: &dyn Storage, spec: &CleanupSpec, choice: &ChosenDeletions<'_>) -> LogDirPlan {
+        let path = self.facts.path.clone();
+        let new_start = |plan: &PartitionPlan| match &plan.verdict {
+            Verdict::Delete(deletion) if deletion.deleted_segments > 0 => {
+                plan.topic_partition.clone().zip(plan.log_start_offset)
+            }
+            _ => None,
+        };
+        let has_plan = |log: &&CleanupLog| {
+            log.parsed != DirName::RemoteLogIndexCache || !choice.leftovers(&path, &log.name).is_empty()
+        };
+        let mut partitions = map_while_waiting(&self.logs.iter().filter(has_plan).collect::<Vec<_>>(), |log| {
+            let mut plan = log.plan(storage, spec, &path, &self.facts, choice);
+            if new_start(&plan).is_some() {
+                trim_leader_epochs(storage, &path, &mut plan);
+            }
+            plan
+        });
+        let starts: BTreeMap<TopicPartition, Offset> = partitions.iter().filter_map(new_start).collect();
+        partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
+        let log_starts = (!starts.is_empty()).then(|| {
+            let known = self.facts.log_starts.entries().iter();
+            let others = known.filter(|(partition, _)| !starts.contains_key(partition));
+            let others = others.map(|(partition, offset)| (partition.clone(), *offset));
+            let new = starts.clone().into_iter();
+            others.chain(new).map(|(topic_partition, offset)| CheckpointEntry { topic_partition, offset }).collect()
+        });
+        LogDirPlan {
+            stop: self.facts.stop,
+            log_starts,
+            partitions,
+            stamps: self.facts.stamps.clone(),
+            ..LogDirPlan::empty(path)
+        }
+    }
+}
+
+/// Limits a partition's deletable segments if its ISR is unknown. The records may exist nowhere else, so only segments
+/// that are past retention, or presumed to be, may be deleted.
+fn with_evidence(spec: &CleanupSpec, log: &FreeableLog) -> FreeableLog {
+    let mut log = log.clone();
+    if (spec.replicas)(&log.topic_partition).is_none() {
+        let past = log.segments.iter().take_while(|of| of.past_retention);
+        let count = past.count().max(log.presumed_past);
+        log.segments.truncate(count);
+    }
+    log
+}
+
+/// A log dir and the name of a directory in it.
+type DirKey<'a> = (&'a Path, &'a str);
+
+/// A log, the number of its oldest segments to delete, and their highest cost.
+type Oldest<'a> = (&'a FreeableLog, usize, DeletionCost);
+
+/// The chosen deletions, by directory.
+struct ChosenDeletions<'a> {
+    leftovers: HashMap<DirKey<'a>, Vec<&'a StaleFiles>>,
+    segments: HashMap<DirKey<'a>, Oldest<'a>>,
+    groups: &'a GroupCommits,
+}
+
+impl<'a> ChosenDeletions<'a> {
+    /// Resolves the indexes in `chosen`, which refer to `leftovers` and `logs`.
+    fn new(
+        chosen: &CleanupPlan,
+        leftovers: &'a [StaleFiles],
+        logs: &'a [FreeableLog],
+        groups: &'a GroupCommits,
+    ) -> Self {
+        let mut by_dir: HashMap<DirKey<'a>, Vec<&StaleFiles>> = HashMap::new();
+        for choice in &chosen.choices {
+            if let CleanupChoice::Leftover(number) = choice
+                && let Some(stale) = leftovers.get(*number)
+            {
+                let place = (stale.log_dir.as_path(), stale.dir_name.as_str());
+                by_dir.entry(place).or_default().push(stale);
+            }
+        }
+        let segments = chosen.segments().into_iter().filter_map(|(number, (count, cost))| {
+            let log = logs.get(number)?;
+            Some(((log.log_dir.as_path(), log.dir_name.as_str()), (log, count, cost)))
+        });
+        Self { leftovers: by_dir, segments: segments.collect(), groups }
+    }
+
+    /// Returns the chosen stale files of a directory, in the order of selection.
+    fn leftovers<'s>(&'s self, log_dir: &'s Path, name: &'s str) -> &'s [&'s StaleFiles] {
+        self.leftovers.get(&(log_dir, name)).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the chosen segments of a directory.
+    fn segments<'s>(&'s self, log_dir: &'s Path, name: &'s str) -> Option<Oldest<'s>> {
+        self.segments.get(&(log_dir, name)).copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU64, Ordering};
+
+    use super::*;
+    use crate::disk::RealStorage;
+    use crate::plan::cleanup::FreeableSegment;
+
+    #[test]
+    fn commits_are_read_only_if_a_segment_is_deleted() {
+        let home = tempfile::tempdir().unwrap();
+        let dir = home.path().to_owned();
+        for name in ["t-0", "u-1.3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5-delete"] {
+            std::fs::create_dir(dir.join(name)).unwrap();
+            std::fs::write(dir.join(name).join("00000000000000000000.log"), [7; 5000]).unwrap();
+        }
+        std::fs::write(dir.join("t-0/00000000000000000010.log"), [7; 5000]).unwrap();
+        let asked = Arc::new(AtomicU64::new(0));
+        let counter = Arc::clone(&asked);
+        let mut spec = CleanupSpec {
+            log_dirs: vec![dir.clone()],
+            on: vec![dir.clone()],
+            wish: CleanupGoal::Free(1),
+            only: None,
+            logs: vec![FreeableLog {
+                log_dir: dir,
+                dir_name: "t-0".to_owned(),
+                topic_partition: TopicPartition::new("t", 0),
+                log_start_offset: Offset(0),
+                log_end_offset: None,
+                segments: vec![FreeableSegment {
+                    base_offset: Offset(0),
+                    next_offset: Offset(10),
+                    bytes: 5000,
+                    freed: 8192,
+                    largest_timestamp: Timestamp(0),
+                    past_retention: true,
+                }],
+                mirrors: vec![],
+                unknown_mirrors: vec![],
+                presumed_past: 0,
+            }],
+            kafka_version: KafkaVersion::new(4, 4, 0),
+            version_source: String::new(),
+            is_version_guessed: false,
+            now: Timestamp(0),
+            quarantine: None,
+            beside_broker: false,
+            replicas: Arc::new(|_| None),
+            proof: Arc::new(|_, _, _| StaleProof::Proved),
+            groups: Arc::new(move || {
+                counter.fetch_add(1, Ordering::Relaxed);
+                GroupCommits::default()
+            }),
+        };
+        let made = make_cleanup(&RealStorage, &spec).unwrap();
+        assert_eq!((made.logs.len(), made.chosen.choices.len()), (1, 1));
+        assert!(made.groups.is_unasked);
+        assert_eq!(asked.load(Ordering::Relaxed), 0);
+        spec.wish = CleanupGoal::Free(9000);
+        let made = make_cleanup(&RealStorage, &spec).unwrap();
+        assert!(!made.groups.is_unasked);
+        assert_eq!(asked.load(Ordering::Relaxed), 1);
+    }
+}

@@ -1,0 +1,593 @@
+//! Finds the deletable files of one partition directory and builds the steps that delete them.
+//!
+//! The findings of a deletion give its effects on mirrors, consumer groups and other replicas.
+//!
+//! To delete the active segment, a [`Roll`] puts an empty segment at the end of the log. The name of the new segment
+//! holds the log end offset, so it is durable before the old one is deleted. A full volume may have no inode for it,
+//! and XFS creates no file there. So the old offset index is emptied and renamed. Kafka rebuilds it if it starts before
+//! the old segment is deleted. No producer snapshot is written. At startup, Kafka deletes one at the log start offset
+//! without reading it, also after its own retention has emptied a log.
+//!
+//! Kafka finds a segment in tiered storage through the log start offset and the leader epochs. When the local copies of
+//! such segments are deleted, both checkpoints therefore stay as they are, as they do when Kafka applies
+//! `local.retention.ms`.
+
+use std::collections::BTreeMap;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+
+use super::{ChosenDeletions, CleanupSpec, Oldest};
+use crate::disk::{DiskEntryKind, ListedEntry, PackedListing, ReadOptions, Storage, WindowBuffer};
+use crate::engine::read::dir_facts::{DirFacts, read_whole};
+use crate::engine::read::file_metadata::stamps_of;
+use crate::engine::read::log_end::log_end;
+use crate::format::file_name::{
+    DirName, FileKind, LEADER_EPOCH_CHECKPOINT, PartitionFile, leading_offset, segment_file_name,
+};
+use crate::format::leader_epoch_checkpoint;
+use crate::format::quantity::counted;
+use crate::log::{Finding, FindingCode, LeaderEpochs, Severity, UsageKind};
+use crate::plan::cleanup::{
+    DeletionCost, DeletionTotals, FreeableLog, FreeableSegment, GroupCommits, MirrorCopy, StaleFiles, groups_text,
+};
+use crate::plan::{
+    FileStamp, GroupBelow, PartitionPlan, Quarantine, ReplicaEvidence, SegmentSummary, Step, StepAction, StepContent,
+    StopState, Verdict,
+};
+use crate::terms::{CommandLine, Offset, Order, Placeholder, Timestamp, limits};
+
+/// A directory that is shorter than this has no block of its own.
+const MIN_BLOCK: u64 = 1024;
+
+/// One subdirectory of a log dir, with its files.
+pub(in crate::engine) struct CleanupLog {
+    pub(in crate::engine) name: String,
+    pub(in crate::engine) parsed: DirName,
+    pub(in crate::engine) error: Option<String>,
+    /// The listing is packed, because a broker can have a million files. The fields below spare most of the unpacking.
+    files: PackedListing,
+    /// The base offset and the length of each segment, oldest first.
+    pub(in crate::engine) segments: Vec<(Offset, u64)>,
+    /// The disk space of all files.
+    pub(in crate::engine) allocated: u64,
+    /// Whether a compaction or a split was interrupted, which leaves it open which files are the real segments.
+    pub(in crate::engine) has_unfinished: bool,
+}
+
+impl CleanupLog {
+    pub(in crate::engine) fn new(name: String, files: &[ListedEntry], error: Option<String>) -> Self {
+        let segments = segments_of(files).iter().map(|segment| (segment.base_offset, segment.bytes)).collect();
+        let has_unfinished = files.iter().any(|file| {
+            matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. } | PartitionFile::Cleaned { .. })
+        });
+        let allocated = files.iter().map(|file| file.stat.allocated).sum();
+        let parsed = DirName::parse(&name);
+        Self { name, parsed, error, files: PackedListing::of(files), segments, allocated, has_unfinished }
+    }
+
+    /// Returns the files, sorted by name.
+    pub(in crate::engine) fn files(&self) -> Vec<ListedEntry> {
+        self.files.unpack().unwrap_or_default()
+    }
+
+    /// Checks whether this kind of directory is deleted entirely or not at all.
+    pub(in crate::engine) fn is_deleted_whole(&self) -> bool {
+        matches!(
+            UsageKind::of_dir(&self.parsed),
+            UsageKind::DeleteDirs | UsageKind::StrayDirs | UsageKind::FutureDirs | UsageKind::IndexCache
+        )
+    }
+
+    /// Returns the stale files that Kafka would delete at startup, by kind.
+    pub(in crate::engine) fn stale_files(&self) -> Vec<(UsageKind, Vec<ListedEntry>)> {
+        let files = self.files();
+        let is_swap = |file: &ListedEntry| matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. });
+        let has_swap = self.has_unfinished && files.iter().any(is_swap);
+        let has_log = |offset: Offset| self.segments.binary_search_by_key(&offset, |(base, _)| *base).is_ok();
+        let mut by_kind: BTreeMap<UsageKind, Vec<ListedEntry>> = BTreeMap::new();
+        for file in files.into_iter().filter(is_regular_file) {
+            let kind = match PartitionFile::parse(&file.name) {
+                PartitionFile::Deleted => UsageKind::DeletedFiles,
+                // The `.cleaned` files decide which `.swap` files Kafka keeps at startup.
+                PartitionFile::Cleaned { .. } if !has_swap => UsageKind::CleanedFiles,
+                PartitionFile::Segment { offset, kind }
+                    if kind.is_index() && !self.has_unfinished && !has_log(offset) =>
+                {
+                    UsageKind::OrphanIndexes
+                }
+                _ => continue,
+            };
+            by_kind.entry(kind).or_default().push(file);
+        }
+        by_kind.into_iter().collect()
+    }
+
+    pub(in crate::engine) fn plan(
+        &self,
+        storage: &dyn Storage,
+        spec: &CleanupSpec,
+        path: &Path,
+        facts: &DirFacts,
+        choice: &ChosenDeletions<'_>,
+    ) -> PartitionPlan {
+        let topic_partition = match &self.parsed {
+            DirName::Normal(partition) | DirName::Future(partition) => Some(partition.clone()),
+            _ => None,
+        };
+        let skipped = Verdict::Skipped { why: "nothing to delete".to_owned() };
+        let mut plan = PartitionPlan::of(self.name.clone(), topic_partition, skipped);
+        plan.segments = self.segments.iter().map(|(base, len)| SegmentSummary::unread(*base, *len)).collect();
+        if let Some(partition) = &plan.topic_partition {
+            plan.recovery_point = facts.recovery_points.get(partition);
+            plan.high_watermark = facts.high_watermarks.get(partition);
+        }
+        let files = self.files();
+        self.delete_leftovers(&mut plan, spec, &files, choice.leftovers(path, &self.name));
+        if let Some((log, count, cost)) = choice.segments(path, &self.name) {
+            let active = plan.segments.last().map(|segment| segment.base_offset);
+            let active = log.segments.iter().take(count).find(|segment| Some(segment.base_offset) == active);
+            let checkpointed = plan.high_watermark.max(plan.recovery_point).max(Some(log.log_start_offset));
+            let roll = active.map(|segment| Roll::read(storage, &path.join(&self.name), segment, checkpointed));
+            delete_segments(&mut plan, spec, &files, choice.groups, (log, count, cost), roll);
+        }
+        let is_meant = |log: &FreeableLog| log.dir_name == self.name && log.log_dir == path;
+        if self.has_unfinished && spec.on.iter().any(|dir| dir == path) && spec.logs.iter().any(is_meant) {
+            plan.findings.push(unfinished_finding());
+        }
+        plan.scan_bytes = self.startup_scan_sizes(facts).iter().sum();
+        if !plan.steps.is_empty() {
+            plan.stamps = stamps_of(&files);
+        }
+        plan
+    }
+
+    /// Returns the lengths of the segments that startup scans: after an unclean shutdown, those from the recovery point
+    /// on.
+    pub(in crate::engine) fn startup_scan_sizes(&self, facts: &DirFacts) -> Vec<u64> {
+        let (DirName::Normal(partition) | DirName::Future(partition)) = &self.parsed else {
+            return Vec::new();
+        };
+        if facts.stop == StopState::Clean || self.parsed.is_cluster_metadata() {
+            return Vec::new();
+        }
+        let point = facts.recovery_points.get(partition).unwrap_or(Offset::ZERO);
+        let next = self.segments.iter().skip(1).map(|(base, _)| Some(*base));
+        self.segments
+            .iter()
+            .zip(next.chain([None]))
+            .filter(|(_, next)| next.is_none_or(|next| next > point))
+            .map(|((_, len), _)| *len)
+            .collect()
+    }
+
+    fn delete_leftovers(
+        &self,
+        plan: &mut PartitionPlan,
+        spec: &CleanupSpec,
+        files: &[ListedEntry],
+        chosen: &[&StaleFiles],
+    ) {
+        for leftover in chosen {
+            let cost = match leftover.kind {
+                UsageKind::StrayDirs => DeletionCost::Stray,
+                kind => DeletionCost::Leftover(kind),
+            };
+            let keep = cost == DeletionCost::Stray && spec.quarantine.is_some();
+            for name in &leftover.files {
+                let place = files.partition_point(|file| file.name < *name);
+                let Some(file) = files.get(place).filter(|file| file.name == *name) else {
+                    continue;
+                };
+                let quarantine = if keep && PartitionFile::parse(name).is_log() {
+                    Quarantine::Keep
+                } else {
+                    Quarantine::Regenerable
+                };
+                plan.steps.push(remove_step(file, quarantine, false, cost.label()));
+            }
+            if leftover.removes_dir {
+                plan.steps.push(Step {
+                    file: self.name.clone(),
+                    action: StepAction::RemoveDir,
+                    quarantine: Quarantine::Regenerable,
+                    after_sync: true,
+                    reason: cost.label(),
+                });
+            }
+            plan.findings.push(
+                Finding::new(FindingCode::Leftover, Severity::Routine, leftover_text(leftover)).loses(0, Some(0)),
+            );
+            let lost = if cost == DeletionCost::Stray { leftover.log_bytes } else { 0 };
+            add_deletion(
+                plan,
+                DeletionTotals {
+                    cost,
+                    freed: leftover.allocated,
+                    lost_bytes: lost,
+                    lost_offsets: (lost == 0).then_some(0),
+                    deleted_segments: 0,
+                    log_start_before: None,
+                    removes_dir: leftover.removes_dir,
+                    groups: Some(Vec::new()),
+                },
+            );
+        }
+    }
+}
+
+/// Deletes the oldest segments. All files of one segment are deleted before the next, so an interruption leaves no
+/// gap.
+fn delete_segments(
+    plan: &mut PartitionPlan,
+    spec: &CleanupSpec,
+    listing: &[ListedEntry],
+    groups: &GroupCommits,
+    (log, count, cost): Oldest<'_>,
+    roll: Option<Roll>,
+) {
+    let gone = log.segments.get(..count).unwrap_or_default();
+    let (Some(first), Some(last)) = (gone.first(), gone.last()) else {
+        return;
+    };
+    // The log start offset may already be inside the first remaining segment. Deleted records must not reappear.
+    let start = roll.map_or(last.next_offset, |roll| roll.end).max(log.log_start_offset);
+    let evidence = (spec.replicas)(&log.topic_partition);
+    let loses = gone.iter().filter(|segment| !segment.past_retention);
+    let lost_bytes: u64 = loses.clone().map(|segment| segment.bytes).sum();
+    let lost_offsets: i64 = loses.map(|segment| segment.next_offset.min(start).0 - segment.base_offset.0).sum();
+    let mut by_base = files_by_segment(listing);
+    for segment in gone {
+        let mut files = by_base.remove(&segment.base_offset).unwrap_or_default();
+        if let Some(roll) = roll.filter(|roll| roll.base_offset == segment.base_offset) {
+            plan.steps.extend(roll.steps(&mut files));
+        }
+        files.order_by_key(|file| !PartitionFile::parse(&file.name).is_log());
+        for file in files {
+            let is_log = PartitionFile::parse(&file.name).is_log();
+            // Without a quarantine, deleted files are not even read for hashing.
+            let quarantine =
+                if is_log && spec.quarantine.is_some() { Quarantine::Keep } else { Quarantine::Regenerable };
+            plan.steps.push(remove_step(file, quarantine, is_log, cost.label()));
+        }
+    }
+    plan.steps.extend(roll.iter().flat_map(|roll| roll.index_steps(listing)));
+    for (summary, gone) in plan.segments.iter_mut().zip(gone) {
+        summary.next_offset = Some(gone.next_offset);
+        summary.largest_timestamp = Some(gone.largest_timestamp);
+    }
+    if cost == DeletionCost::Uploaded {
+        let deletion = uploaded_deletion(plan, gone);
+        return add_deletion(plan, deletion);
+    }
+    plan.log_start_offset = Some(start);
+    plan.log_end_offset = roll.map(|roll| roll.end).or(log.log_end_offset);
+    let emptied = if roll.is_some() { ", which leaves the partition empty" } else { "" };
+    let youngest = gone.iter().map(|of| of.largest_timestamp).max();
+    plan.findings.push(
+        Finding::new(
+            FindingCode::LogStartMoves,
+            if cost == DeletionCost::Records { Severity::Loss } else { Severity::Warning },
+            format!(
+                "Offsets {} to {} will be deleted (newest record: {}). The new log start \
+                 offset is {start}{emptied}. Kafka needs no scan for this at startup.",
+                first.base_offset,
+                start.0 - 1,
+                youngest.map_or_else(|| "unknown".to_owned(), Timestamp::utc_text)
+            ),
+        )
+        .offset(first.base_offset)
+        .loses(lost_bytes, u64::try_from(lost_offsets).ok()),
+    );
+    let of_mirrors = log.mirrors.iter();
+    let begin = first.base_offset.max(log.log_start_offset);
+    plan.findings.extend(of_mirrors.filter_map(|mirror| mirror_finding(mirror, begin, start)));
+    let unknown = log.unknown_mirrors.iter();
+    plan.findings.extend(unknown.map(|why| unknown_mirror_finding(why)));
+    if let Some(evidence) = evidence {
+        plan.findings.push(head_finding(&evidence, spec.now, cost));
+    }
+    let groups = groups.below(&log.topic_partition, start);
+    if let Some(below) = groups.as_deref().filter(|below| !below.is_empty()) {
+        plan.findings.push(groups_finding(below, start));
+    }
+    add_deletion(
+        plan,
+        DeletionTotals {
+            cost,
+            freed: gone.iter().map(|segment| segment.freed).sum(),
+            lost_bytes,
+            lost_offsets: u64::try_from(lost_offsets).ok(),
+            deleted_segments: gone.len() as u64,
+            log_start_before: Some(log.log_start_offset),
+            removes_dir: false,
+            groups,
+        },
+    );
+}
+
+/// Adds a step that removes the deleted segments' epochs from the leader epoch checkpoint, as Kafka does. A checkpoint
+/// that is malformed or larger than 1 MiB is left unchanged.
+pub(in crate::engine) fn trim_leader_epochs(storage: &dyn Storage, log_dir: &Path, plan: &mut PartitionPlan) {
+    let Some(start) = plan.log_start_offset else {
+        return;
+    };
+    let is_there = |stamp: &&FileStamp| stamp.name == LEADER_EPOCH_CHECKPOINT;
+    let Some(replaces) = plan.stamps.iter().find(is_there).map(|stamp| stamp.len) else {
+        return;
+    };
+    let path = log_dir.join(&plan.dir_name).join(LEADER_EPOCH_CHECKPOINT);
+    let Ok(bytes) = read_whole(storage, &path, limits::LEADER_EPOCHS.bytes()) else {
+        return;
+    };
+    let Ok(entries) = leader_epoch_checkpoint::parse(&bytes) else {
+        return;
+    };
+    let mut epochs = LeaderEpochs::new(entries);
+    epochs.truncate_from_start(start);
+    let new = epochs.to_checkpoint();
+    if new == bytes {
+        return;
+    }
+    plan.steps.push(Step {
+        file: LEADER_EPOCH_CHECKPOINT.to_owned(),
+        action: StepAction::Write { content: StepContent::new(new), replaces: Some(replaces) },
+        quarantine: Quarantine::Regenerable,
+        after_sync: true,
+        reason: "below the new log start offset".to_owned(),
+    });
+}
+
+/// Merges a deletion into the partition's verdict.
+pub(in crate::engine) fn add_deletion(plan: &mut PartitionPlan, more: DeletionTotals) {
+    plan.verdict = Verdict::Delete(match &plan.verdict {
+        Verdict::Delete(known) => DeletionTotals {
+            cost: known.cost.max(more.cost),
+            freed: known.freed.saturating_add(more.freed),
+            lost_bytes: known.lost_bytes.saturating_add(more.lost_bytes),
+            lost_offsets: known.lost_offsets.zip(more.lost_offsets).map(|(a, b)| a.saturating_add(b)),
+            deleted_segments: known.deleted_segments + more.deleted_segments,
+            log_start_before: more.log_start_before.or(known.log_start_before),
+            removes_dir: known.removes_dir || more.removes_dir,
+            groups: if more.deleted_segments > 0 { more.groups } else { known.groups.clone() },
+        },
+        _ => more,
+    });
+}
+
+/// Describes stale files and says when Kafka would delete them itself.
+fn leftover_text(leftover: &StaleFiles) -> String {
+    let by_itself = match leftover.kind {
+        UsageKind::DeleteDirs => "Kafka deletes it file.delete.delay.ms after startup",
+        UsageKind::DeletedFiles | UsageKind::OrphanIndexes => "Kafka deletes it at startup",
+        UsageKind::CleanedFiles => "Kafka deletes it at startup; the original segments are intact",
+        UsageKind::IndexCache => "Kafka fetches it again on demand",
+        UsageKind::FutureDirs => "the current replica is in another log dir; the move must be requested again",
+        _ => "Kafka never deletes it and loads it at every startup",
+    };
+    format!("{}: {by_itself}", leftover.kind.label())
+}
+
+fn remove_step(file: &ListedEntry, quarantine: Quarantine, after_sync: bool, reason: String) -> Step {
+    Step { file: file.name.clone(), action: StepAction::Remove { len: file.stat.len }, quarantine, after_sync, reason }
+}
+
+/// Returns a directory's segments, from names and sizes only.
+pub(in crate::engine) fn segments_of(files: &[ListedEntry]) -> Vec<SegmentSummary> {
+    let logs = files.iter().filter(|file| PartitionFile::parse(&file.name).is_log());
+    let mut segments: Vec<SegmentSummary> =
+        logs.filter_map(|file| Some(SegmentSummary::unread(leading_offset(&file.name)?, file.stat.len))).collect();
+    segments.order_by_key(|segment| segment.base_offset);
+    segments
+}
+
+pub(in crate::engine) fn is_regular_file(file: &ListedEntry) -> bool {
+    file.stat.kind == DiskEntryKind::File && file.is_utf8
+}
+
+/// Groups the files by base offset: each log, its indexes, and the producer snapshot at that offset.
+fn files_by_segment(files: &[ListedEntry]) -> BTreeMap<Offset, Vec<&ListedEntry>> {
+    let mut by_base: BTreeMap<Offset, Vec<&ListedEntry>> = BTreeMap::new();
+    for file in files.iter().filter(|file| is_regular_file(file)) {
+        if let PartitionFile::Segment { offset, .. } = PartitionFile::parse(&file.name) {
+            by_base.entry(offset).or_default().push(file);
+        }
+    }
+    by_base
+}
+
+/// The roll of one active segment.
+#[derive(Debug, Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+struct Roll {
+    base_offset: Offset,
+    /// The log end offset, at which the new segment begins.
+    end: Offset,
+    /// Whether the offset index is a file that no other name leads to.
+    owns_index: bool,
+    /// Whether the directory is stored in its inode. XFS then renames without space only after an entry has made room.
+    /// In a larger directory that removal would do harm, because XFS moves the rest into the inode as soon as it fits.
+    is_dir_inline: bool,
+}
+
+impl Roll {
+    /// Reads the end of `active` in the partition dir `dir`. `checkpointed` is the highest offset in the checkpoints.
+    fn read(storage: &dyn Storage, dir: &Path, active: &FreeableSegment, checkpointed: Option<Offset>) -> Self {
+        let base_offset = active.base_offset;
+        let path = |kind| dir.join(segment_file_name(base_offset, kind));
+        let options = ReadOptions::unlimited(true);
+        // The headers also count a batch that a crash left half written, which Kafka would trim.
+        let valid = log_end(storage, &path(FileKind::Log), base_offset, options, &mut WindowBuffer::default());
+        let end = valid.ok().map(|end| end.next_offset.max(checkpointed.unwrap_or_default()));
+        Self {
+            base_offset,
+            end: end.filter(|end| *end > base_offset).unwrap_or(active.next_offset),
+            is_dir_inline: dir.metadata().is_ok_and(|metadata| metadata.len() < MIN_BLOCK),
+            owns_index: path(FileKind::Index)
+                .symlink_metadata()
+                .is_ok_and(|metadata| metadata.is_file() && metadata.nlink() == 1),
+        }
+    }
+
+    /// Returns the steps that make the new segment, and takes what they use up out of the old segment's `files`.
+    fn steps(&self, files: &mut Vec<&ListedEntry>) -> Vec<Step> {
+        let to = segment_file_name(self.end, FileKind::Log);
+        let mut take = |kind| {
+            let name = segment_file_name(self.base_offset, kind);
+            let at = files.iter().position(|file| file.name == name)?;
+            Some((name, files.remove(at).stat.len))
+        };
+        let makes_room = self.is_dir_inline.then(|| take(FileKind::TimeIndex)).flatten();
+        let mut steps = Vec::from_iter(makes_room.map(|(name, len)| roll_step(name, StepAction::Remove { len })));
+        match self.owns_index.then(|| take(FileKind::Index)).flatten() {
+            Some((name, from)) => {
+                steps.extend((from > 0).then(|| roll_step(name.clone(), StepAction::SetLen { from, to: 0 })));
+                steps.push(roll_step(name, StepAction::Rename { to }));
+            }
+            None => steps.push(create_step(to)),
+        }
+        steps
+    }
+
+    /// Returns the steps that give the new segment its indexes, once there is space. A failed roll may have left some.
+    fn index_steps(&self, listed: &[ListedEntry]) -> Vec<Step> {
+        let names = [FileKind::TimeIndex, FileKind::Index].map(|kind| segment_file_name(self.end, kind));
+        names.into_iter().filter(|name| listed.iter().all(|file| file.name != *name)).map(create_step).collect()
+    }
+}
+
+/// Returns the step of a [`Roll`] that creates an empty file.
+fn create_step(file: String) -> Step {
+    roll_step(file, StepAction::Write { content: StepContent::new(Vec::new()), replaces: None })
+}
+
+/// Returns a step of a [`Roll`].
+fn roll_step(file: String, action: StepAction) -> Step {
+    let reason = "an empty segment keeps the log end offset".to_owned();
+    Step { file, action, quarantine: Quarantine::Regenerable, after_sync: true, reason }
+}
+
+/// Adds the finding about the deleted `segments` to `plan`, and returns their totals.
+fn uploaded_deletion(plan: &mut PartitionPlan, segments: &[FreeableSegment]) -> DeletionTotals {
+    if let Some((first, last)) = segments.first().zip(segments.last()) {
+        let text = format!(
+            "The local copy of offsets {} to {} will be deleted. Kafka has uploaded them, and consumers will read them \
+             from tiered storage. The log start offset stays.",
+            first.base_offset,
+            last.next_offset.plus(-1)
+        );
+        let finding = Finding::new(FindingCode::TieredStorage, Severity::Routine, text);
+        plan.findings.push(finding.offset(first.base_offset));
+    }
+    DeletionTotals {
+        cost: DeletionCost::Uploaded,
+        freed: segments.iter().map(|segment| segment.freed).sum(),
+        lost_bytes: 0,
+        lost_offsets: Some(0),
+        deleted_segments: segments.len() as u64,
+        log_start_before: None,
+        removes_dir: false,
+        groups: Some(Vec::new()),
+    }
+}
+
+/// Returns a finding if a mirror may lack some of the offsets from `begin` to `end`.
+fn mirror_finding(mirror: &MirrorCopy, begin: Offset, end: Offset) -> Option<Finding> {
+    let uncopied = mirror.uncopied(begin, end);
+    let copied = mirror.copied.map_or_else(
+        || "has no confirmed copy of this partition".to_owned(),
+        |copied| format!("has a confirmed copy up to offset {copied}"),
+    );
+    let newest = mirror.last_sync.map_or_else(|| "unknown".to_owned(), Timestamp::utc_text);
+    let text = format!(
+        "{} to be deleted may exist nowhere else: {} {copied} (latest sync: {newest}).",
+        counted(uncopied, "offset"),
+        mirror.mirror
+    );
+    (uncopied > 0).then(|| {
+        Finding::new(FindingCode::NotMirrored, Severity::Loss, text)
+            .next("Let MirrorMaker 2 catch up first, or free space elsewhere.")
+    })
+}
+
+/// Returns the finding for a mirror whose progress is unknown.
+fn unknown_mirror_finding(why: &str) -> Finding {
+    let text = format!("It is unknown whether a mirror has the records to be deleted: {why}.");
+    Finding::new(FindingCode::NotMirrored, Severity::Loss, text)
+        .next(format!("Check with {}, naming both clusters, or free space elsewhere.", CommandLine::mirror_flows()))
+}
+
+/// Returns the finding for groups that have not consumed all records to be deleted.
+fn groups_finding(below: &[GroupBelow], start: Offset) -> Finding {
+    let count = match below.len() {
+        1 => "1 group has".to_owned(),
+        count => format!("{count} groups have"),
+    };
+    Finding::new(
+        FindingCode::GroupsBelowStart,
+        Severity::Warning,
+        format!(
+            "{count} a committed offset below {start}: {}. The unread records will be deleted, \
+             and each group resumes according to its auto.offset.reset.",
+            groups_text(below)
+        ),
+    )
+    .next("Let the groups catch up first, or reset them to the new log start offset.")
+}
+
+/// Returns the finding about the other replicas of a partition whose oldest segments are deleted.
+fn head_finding(evidence: &ReplicaEvidence, now: Timestamp, cost: DeletionCost) -> Finding {
+    let source = evidence.source(now);
+    let Some(others) = evidence.others_text() else {
+        let severity = if cost == DeletionCost::Records { Severity::Loss } else { Severity::Routine };
+        let text = format!("No other replica is in sync {source}. The deleted records exist nowhere else.");
+        return Finding::new(FindingCode::LastInSyncCopy, severity, text);
+    };
+    Finding::new(
+        FindingCode::OtherReplicas,
+        Severity::Warning,
+        format!(
+            "In sync {source}: {others}. Once this broker becomes leader, even by automatic \
+             preferred leader election, the other replicas adopt its log start offset and delete \
+             the same records."
+        ),
+    )
+    .next("To keep their copies, first make another broker the preferred leader.")
+}
+
+/// Returns the finding for a partition that is skipped because of an interrupted compaction or split.
+fn unfinished_finding() -> Finding {
+    let text = "No segment is deleted here: an interrupted compaction or split leaves the partition's \
+         segments undecided until the next startup.";
+    Finding::new(FindingCode::SwapIncomplete, Severity::Warning, text).next(format!(
+        "Recover the partition first ({}), then clean up.",
+        CommandLine::recover().partition(Placeholder::Omitted)
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::EvidenceSource;
+
+    #[test]
+    fn deleting_old_segments_affects_other_replicas_or_the_last_copy() {
+        let told = |isr: &[i32]| {
+            let evidence = ReplicaEvidence {
+                broker: Some(1),
+                isr: isr.to_vec(),
+                leader: Some(2),
+                as_of: Timestamp(0),
+                source: EvidenceSource::Disk,
+                ends: vec![],
+            };
+            head_finding(&evidence, Timestamp(90_000), DeletionCost::Records)
+        };
+        let spreads = told(&[1, 2]);
+        assert_eq!(spreads.code, FindingCode::OtherReplicas);
+        for words in ["1 min 30 s ago", "Once this broker becomes leader", "delete the same"] {
+            assert!(spreads.text.contains(words), "{}", spreads.text);
+        }
+        let alone = told(&[1]);
+        assert_eq!((alone.code, alone.severity), (FindingCode::LastInSyncCopy, Severity::Loss));
+    }
+}

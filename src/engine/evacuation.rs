@@ -1,0 +1,480 @@
+//! Plans the evacuation of a log dir from names and sizes. The job reads the failing disk, and does so only once.
+//!
+//! The plan also covers the top-level files of the log dirs that the evacuation writes to.
+
+use std::collections::{BTreeSet, HashMap};
+use std::path::{Path, PathBuf};
+
+use super::cleanup::partition::{is_regular_file, segments_of};
+use super::planning::log_target::is_temp_file;
+use crate::disk::{DiskError, ListedEntry, PAGE_BYTES, Storage, SubDir, VolumeSpace, pool_of, watch_failing_dir};
+use crate::engine::read::dir_facts::{DirFacts, read_whole};
+use crate::engine::read::file_metadata::{list_log, stamps_of};
+use crate::engine::read::gaps::{read_gap_map, reads_again};
+use crate::engine::relocation::moved_checkpoints;
+use crate::engine::store::plan_store::DraftPlan;
+use crate::engine::{EngineError, ReplicaLookup};
+use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, META_PROPERTIES, PartitionFile, delete_dir_name};
+use crate::format::meta_properties::MetaProperties;
+use crate::format::quantity::size_text;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::evacuation::{Arrival, TargetSpace, can_gain_bytes, fingerprint, is_copy, place, unsalvaged};
+use crate::plan::relocation::Relocation;
+use crate::plan::{
+    DirRepair, FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Step, StepAction,
+    StopState, Verdict,
+};
+use crate::terms::{CommandLine, KafkaVersion, Order, Timestamp, TopicPartition, Uuid, limits};
+
+/// The parameters of an evacuation.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct EvacuationSpec {
+    pub(crate) source: PathBuf,
+    /// Log dirs of the broker, or empty or missing directories that become log dirs.
+    pub(crate) targets: Vec<PathBuf>,
+    /// The broker's log dirs without the source.
+    pub(crate) others: Vec<PathBuf>,
+    /// The `meta.properties` for a new log dir, with the source's directory id if that is known.
+    pub(crate) identity: Option<MetaProperties>,
+    /// Whether the quorum knows this node by the directory id of its metadata log.
+    pub(crate) is_dynamic_controller: bool,
+    pub(crate) kafka_version: KafkaVersion,
+    pub(crate) version_source: String,
+    pub(crate) is_version_guessed: bool,
+    pub(crate) now: Timestamp,
+    pub(crate) replicas: ReplicaLookup,
+}
+
+/// The plan of an evacuation, without the finding that names the new configuration.
+pub(crate) struct EvacuationDraft {
+    pub(crate) made: DraftPlan,
+    /// The targets that hold a partition afterwards.
+    pub(crate) used: BTreeSet<PathBuf>,
+    /// The target of the metadata log, if the source has it.
+    pub(crate) metadata_dir: Option<PathBuf>,
+}
+
+/// A partition dir of the source that still needs a copy.
+struct UncopiedDir {
+    plan: PartitionPlan,
+    partition: TopicPartition,
+    files: Vec<ListedEntry>,
+    /// The name of the copy until it is complete.
+    staging: String,
+    arrival: Arrival,
+}
+
+struct EvacuationSurvey<'a> {
+    storage: &'a dyn Storage,
+    spec: &'a EvacuationSpec,
+    source: &'a DirFacts,
+    dirs: Vec<OtherDir>,
+    /// The indexes in `dirs` of the log dirs that have a directory with this name.
+    holders: HashMap<String, Vec<usize>>,
+    /// The same for the future replicas of a partition.
+    futures: HashMap<TopicPartition, usize>,
+    /// The target of each partition dir that is copied already.
+    copied: HashMap<String, usize>,
+}
+
+/// Plans an evacuation without changing anything.
+///
+/// # Errors
+///
+/// The source or a target cannot be listed.
+pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> Result<EvacuationDraft, EngineError> {
+    watch_failing_dir(&spec.source);
+    let source = DirFacts::read(storage, &spec.source)?;
+    let mut survey = EvacuationSurvey::new(storage, spec, &source, read_others(storage, spec)?);
+    let mut wanted = Vec::new();
+    let mut partitions = Vec::new();
+    for sub_dir in source.listing.sub_dirs() {
+        match survey.inspect(&sub_dir) {
+            Some(Ok(log)) => wanted.push(log),
+            Some(Err(plan)) => partitions.push(*plan),
+            None => {}
+        }
+    }
+    let mut dirs = survey.dirs;
+    let mut homes = survey.copied;
+    let targets = dirs.iter().filter(|dir| dir.is_target);
+    let spaces = targets.map(|dir| dir.space(storage));
+    let spaces = spaces.collect::<Result<Vec<_>, _>>()?;
+    let arrivals: Vec<_> = wanted.iter().map(|log| log.arrival.clone()).collect();
+    let mut arriving: HashMap<usize, Vec<&TopicPartition>> = HashMap::new();
+    for (log, index) in wanted.iter().zip(place(&arrivals, &spaces)) {
+        let Some((index, target)) = index.and_then(|index| Some((index, dirs.get(index)?))) else {
+            let cause = format!("no target has {} free", size_text(log.arrival.bytes));
+            partitions.push(log.with(Verdict::Refused { cause }));
+            continue;
+        };
+        let mut copied = log.copy_to(target);
+        copied.findings.extend(source.acceptance_left_behind(&copied.dir_name));
+        partitions.push(copied);
+        homes.insert(log.plan.dir_name.clone(), index);
+        let is_stray = matches!(DirName::parse(&log.plan.dir_name), DirName::Stray(_));
+        let list = arriving.entry(index).or_default();
+        list.extend((!is_stray).then_some(&log.partition));
+    }
+    for dir in &mut dirs {
+        dir.renames.retain(|rename| homes.contains_key(rename.name()));
+    }
+    let path_of = |index: &usize| Some(dirs.get(*index)?.path().clone());
+    let mut metadata = homes.iter().filter(|(name, _)| DirName::parse(name).is_cluster_metadata());
+    let metadata_dir = metadata.find_map(|(_, index)| path_of(index));
+    let used = homes.values().filter_map(path_of).collect();
+    partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
+    let mut log_dirs = vec![LogDirPlan {
+        stop: source.stop,
+        findings: checkpoint_findings(&source),
+        partitions,
+        stamps: source.stamps.clone(),
+        ..LogDirPlan::empty(source.path.clone())
+    }];
+    log_dirs.extend(dirs.into_iter().enumerate().filter_map(|(index, dir)| {
+        let arriving = arriving.get(&index).map(Vec::as_slice);
+        dir.plan(&source, arriving.unwrap_or_default())
+    }));
+    let plan = RecoveryPlan {
+        schema: 1,
+        act: PlanKind::Move,
+        kafka_version: spec.kafka_version,
+        version_source: spec.version_source.clone(),
+        is_version_guessed: spec.is_version_guessed,
+        now: spec.now,
+        hand_over: HandOver::None,
+        quarantine: None,
+        undoes: None,
+        beside_broker: false,
+        log_dirs,
+    };
+    Ok(EvacuationDraft { made: DraftPlan::of(plan), used, metadata_dir })
+}
+
+/// Reports the checkpoints of the source whose entries cannot be carried over.
+fn checkpoint_findings(source: &DirFacts) -> Vec<Finding> {
+    let is_bad =
+        |finding: &&Finding| matches!(finding.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable);
+    let files = source.findings.iter().filter(is_bad);
+    let files = files.filter_map(|finding| Some(format!("{} is unusable", finding.file.as_ref()?)));
+    let causes = files.chain(source.unreadable.iter().map(ToString::to_string));
+    let finding = |cause| {
+        let text = format!(
+            "The copies get no entries from one checkpoint: {cause}. Startup may take longer, and records below a log \
+             start offset may come back."
+        );
+        Finding::new(FindingCode::CheckpointMalformed, Severity::Warning, text)
+    };
+    causes.map(finding).collect()
+}
+
+impl<'a> EvacuationSurvey<'a> {
+    fn new(storage: &'a dyn Storage, spec: &'a EvacuationSpec, source: &'a DirFacts, dirs: Vec<OtherDir>) -> Self {
+        let mut holders = HashMap::<_, Vec<_>>::new();
+        let mut futures = HashMap::new();
+        for (index, dir) in dirs.iter().enumerate() {
+            for sub_dir in dir.facts.listing.sub_dirs() {
+                if let DirName::Future(partition) = sub_dir.parsed {
+                    futures.insert(partition, index);
+                }
+                holders.entry(sub_dir.name).or_default().push(index);
+            }
+        }
+        Self { storage, spec, source, dirs, holders, futures, copied: HashMap::new() }
+    }
+
+    /// Returns what a directory of the source needs, or its plan if it is not copied. It is `None` for other directories.
+    fn inspect(&mut self, sub_dir: &SubDir) -> Option<Result<UncopiedDir, Box<PartitionPlan>>> {
+        let name = &sub_dir.name;
+        let partition = sub_dir.parsed.partition()?.clone();
+        let plan = PartitionPlan::of(name.clone(), Some(partition.clone()), Verdict::Nothing);
+        let settled = |verdict| Some(Err(Box::new(PartitionPlan { verdict, ..plan.clone() })));
+        let skipped = |why: &str| settled(Verdict::Skipped { why: why.to_owned() });
+        match sub_dir.parsed {
+            DirName::Delete(_) => return skipped("Kafka has deleted it"),
+            DirName::Future(_) if self.has_current(&partition) => {
+                return skipped("an unfinished copy of a partition in another log dir");
+            }
+            _ => {}
+        }
+        let mut files = match self.storage.list(&self.source.path.join(name)) {
+            Ok(files) => files,
+            Err(error) => {
+                return settled(Verdict::Unreadable { cause: error.message() });
+            }
+        };
+        let stamps = stamps_of(&files);
+        files.retain(|file| {
+            is_regular_file(file) && !is_temp_file(file) && PartitionFile::parse(&file.name) != PartitionFile::Deleted
+        });
+        let staging = delete_dir_name(&partition, &fingerprint(name, &stamps));
+        let replicas = (self.spec.replicas)(&partition);
+        let mut log = UncopiedDir {
+            arrival: Arrival {
+                bytes: files.iter().map(|file| file.stat.allocated.min(file.stat.len + PAGE_BYTES)).sum(),
+                is_sole: replicas.is_none_or(|replicas| replicas.others().next().is_none()),
+                allowed: Vec::new(),
+            },
+            plan: PartitionPlan {
+                segments: segments_of(&files),
+                recovery_point: self.source.recovery_points.get(&partition),
+                high_watermark: self.source.high_watermarks.get(&partition),
+                stamps,
+                ..plan.clone()
+            },
+            partition,
+            files,
+            staging,
+        };
+        Some(match self.choose_targets(&mut log, &sub_dir.parsed) {
+            Ok(()) => Ok(log),
+            Err(verdict) => Err(Box::new(log.with(*verdict))),
+        })
+    }
+
+    fn has_current(&self, partition: &TopicPartition) -> bool {
+        let name = partition.to_string();
+        self.holders.contains_key(&name) || self.storage.stat(&self.source.path.join(name)).is_ok()
+    }
+
+    /// Fills in the targets that may take `log`. Fails with the verdict of a partition that is not copied.
+    fn choose_targets(&mut self, log: &mut UncopiedDir, parsed: &DirName) -> Result<(), Box<Verdict>> {
+        let refused = |cause: String| Err(Box::new(Verdict::Refused { cause }));
+        let name = &log.plan.dir_name;
+        for index in self.holders.get(name).cloned().unwrap_or_default() {
+            let Some(dir) = self.dirs.get_mut(index) else {
+                continue;
+            };
+            let there = dir.path().join(name);
+            let copy = match self.storage.list(&there) {
+                Ok(copy) => copy,
+                Err(error) => return refused(error.message()),
+            };
+            let stamps = stamps_of(&copy);
+            if is_copy(&log.plan.stamps, &stamps) {
+                if dir.is_target && self.can_read_more(log, &there, &stamps) {
+                    (log.arrival.allowed, log.arrival.bytes) = (vec![index], 0);
+                    return Ok(());
+                }
+                self.copied.insert(name.clone(), index);
+                let why = "copied already".to_owned();
+                return Err(Box::new(Verdict::Skipped { why }));
+            }
+            if segments_of(&copy).iter().any(|segment| segment.bytes > 0) {
+                return refused(format!(
+                    "{} has other records. Compare both copies with {}, and move one out of the log dirs",
+                    there.display(),
+                    CommandLine::preflight()
+                ));
+            }
+            dir.renames.push(DirRepair::RenameDir {
+                name: name.clone(),
+                to: delete_dir_name(&log.partition, &fingerprint("empty", &stamps)),
+                reason: "an empty copy, which Kafka created when the disk failed".to_owned(),
+            });
+        }
+        let targets = self.dirs.iter().enumerate().filter(|(_, dir)| dir.is_target);
+        let future = self.futures.get(&log.partition).copied();
+        let heir = if parsed.is_cluster_metadata() { targets.clone().find(|(_, dir)| dir.is_heir) } else { None };
+        log.arrival.allowed = match heir {
+            Some((index, _)) => vec![index],
+            None if parsed.is_cluster_metadata() && self.spec.is_dynamic_controller => {
+                return refused(
+                    "the quorum knows this controller by the id of its log dir. Add an empty directory to --to, which \
+                     takes over that id"
+                        .to_owned(),
+                );
+            }
+            None => targets.map(|(index, _)| index).filter(|index| Some(*index) != future).collect(),
+        };
+        if log.arrival.allowed.is_empty() {
+            return refused(format!(
+                "the only target has a -future dir of it. Delete that with {}",
+                CommandLine::cleanup().stale_files()
+            ));
+        }
+        self.resume(log);
+        Ok(())
+    }
+
+    /// Keeps `log` with the target that has its incomplete copy.
+    fn resume(&self, log: &mut UncopiedDir) {
+        let mut begun = self.holders.get(&log.staging).into_iter().flatten();
+        let Some(index) = begun.find(|index| log.arrival.allowed.contains(index)) else {
+            return;
+        };
+        let there = self.dirs.get(*index).map(|dir| dir.path().join(&log.staging));
+        let files = there.and_then(|dir| list_log(self.storage, &dir).ok());
+        let files = files.iter().flatten();
+        let done: u64 = files.map(|file| file.stat.allocated).sum();
+        log.arrival.bytes = log.arrival.bytes.saturating_sub(done);
+        log.arrival.allowed = vec![*index];
+    }
+
+    /// Checks whether the source can read a range now that its copy in `there` lacks.
+    fn can_read_more(&self, log: &UncopiedDir, there: &Path, copy: &[FileStamp]) -> bool {
+        can_gain_bytes(&log.plan.stamps, copy)
+            && unsalvaged(copy).any(|file| {
+                let source = self.source.path.join(&log.plan.dir_name).join(&file.name);
+                let map = read_gap_map(self.storage, &there.join(&file.name), file.len);
+                map.is_ok_and(|map| reads_again(self.storage, &source, &map))
+            })
+    }
+}
+
+impl UncopiedDir {
+    fn with(&self, verdict: Verdict) -> PartitionPlan {
+        PartitionPlan { verdict, ..self.plan.clone() }
+    }
+
+    fn copy_to(&self, target: &OtherDir) -> PartitionPlan {
+        let name = &self.plan.dir_name;
+        let staging = target.path().join(&self.staging);
+        let step = |file: &str, action, reason: &str| Step {
+            file: file.to_owned(),
+            after_sync: matches!(action, StepAction::MoveDir { .. }),
+            action,
+            quarantine: Quarantine::Regenerable,
+            reason: reason.to_owned(),
+        };
+        let copies = self.files.iter().map(|file| {
+            let action = StepAction::CopyOut {
+                to: staging.clone(),
+                len: file.stat.len,
+                allocated: file.stat.allocated.min(file.stat.len + PAGE_BYTES),
+            };
+            step(&file.name, action, "as far as it can be read")
+        });
+        let rename = StepAction::MoveDir { from: staging.clone(), to: target.path().join(name) };
+        let relocation = Relocation {
+            to: target.path().clone(),
+            aside: self.staging.clone(),
+            copied_bytes: self.files.iter().map(|file| file.stat.len).sum(),
+            freed: 0,
+            last_copy: self.arrival.is_sole,
+            bytes: self.plan.segments.iter().map(|segment| segment.bytes).sum(),
+        };
+        PartitionPlan {
+            steps: copies.chain([step(name, rename, "the copy is complete")]).collect(),
+            ..self.with(Verdict::Move(relocation))
+        }
+    }
+}
+
+/// A target, or another log dir of the broker.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+struct OtherDir {
+    facts: DirFacts,
+    is_target: bool,
+    /// The `meta.properties` of a target that is not formatted yet.
+    new_identity: Option<MetaProperties>,
+    /// Whether it has the directory id of the source, and so takes its place in the cluster's metadata.
+    is_heir: bool,
+    renames: Vec<DirRepair>,
+}
+
+/// Reads the targets, followed by the other log dirs of the broker that can be listed.
+fn read_others(storage: &dyn Storage, spec: &EvacuationSpec) -> Result<Vec<OtherDir>, DiskError> {
+    let meta_of = |dir: &Path| {
+        let bytes = read_whole(storage, &dir.join(META_PROPERTIES), limits::SMALL_FILE.bytes());
+        MetaProperties::parse(&bytes.ok()?).ok()
+    };
+    let source_id = spec.identity.as_ref().and_then(|identity| identity.directory_id);
+    let is_heir = |dir: &Path| source_id.is_some() && meta_of(dir).and_then(|meta| meta.directory_id) == source_id;
+    let mut known = spec.targets.iter().chain(&spec.others);
+    let mut has_heir = known.any(|dir| is_heir(dir));
+    let mut dirs = Vec::new();
+    for path in &spec.targets {
+        let facts = match DirFacts::read(storage, path) {
+            Err(error) if error.is_not_found() => DirFacts::of_missing(path),
+            read => read?,
+        };
+        let is_new = !facts.listing.has_meta_properties();
+        let inherits = is_new && !std::mem::replace(&mut has_heir, true);
+        let new_identity = if is_new { spec.identity.clone() } else { None };
+        dirs.push(OtherDir {
+            facts,
+            is_target: true,
+            is_heir: source_id.is_some() && inherits || is_heir(path),
+            new_identity: new_identity.map(|identity| MetaProperties {
+                directory_id: (identity.directory_id).map(|id| if inherits { id } else { new_id(id, path) }),
+                ..identity
+            }),
+            renames: Vec::new(),
+        });
+    }
+    let others = spec.others.iter().filter(|dir| !spec.targets.contains(dir));
+    let others = others.filter_map(|path| DirFacts::read(storage, path).ok());
+    dirs.extend(others.map(|facts| OtherDir {
+        facts,
+        is_target: false,
+        new_identity: None,
+        is_heir: false,
+        renames: Vec::new(),
+    }));
+    Ok(dirs)
+}
+
+/// Derives a directory id, so that the same inputs give the same plan.
+fn new_id(source: Uuid, target: &Path) -> Uuid {
+    let seed = [&source.0, target.as_os_str().as_encoded_bytes()].concat();
+    let hash = ring::digest::digest(&ring::digest::SHA256, &seed);
+    Uuid(hash.as_ref().first_chunk().copied().unwrap_or([1; 16]))
+}
+
+impl OtherDir {
+    fn path(&self) -> &PathBuf {
+        &self.facts.path
+    }
+
+    /// Returns the free space, without the blocks that are reserved for root.
+    fn space(&self, storage: &dyn Storage) -> Result<TargetSpace, DiskError> {
+        let mut places = self.path().ancestors();
+        let place = places.find(|place| storage.stat(place).is_ok());
+        let place = place.unwrap_or(self.path());
+        let space = VolumeSpace::of(place)?;
+        Ok(TargetSpace {
+            device: pool_of(place).unwrap_or(storage.stat(place)?.device),
+            free_bytes: space.free.min(space.free_user),
+        })
+    }
+
+    /// Returns the changes to this log dir when it gets `arriving` from `source`; `None` if it has no part in the plan.
+    fn plan(self, source: &DirFacts, arriving: &[&TopicPartition]) -> Option<LogDirPlan> {
+        let write = |file: &str, text: &[u8], reason: &str| DirRepair::Write {
+            file: file.to_owned(),
+            text: String::from_utf8_lossy(text).into_owned(),
+            replaces: None,
+            reason: reason.to_owned(),
+        };
+        let mut mends = self.renames;
+        // A copy can stay short or missing, so no target keeps a broker epoch that vouches for it.
+        let own = self.facts.listing.entry(CLEAN_SHUTDOWN_MARKER).map(|marker| marker.len);
+        let needs_marker = self.new_identity.is_some() || own > Some(0);
+        if needs_marker && source.stop == StopState::Clean && !arriving.is_empty() {
+            mends.push(DirRepair::Write {
+                file: CLEAN_SHUTDOWN_MARKER.to_owned(),
+                text: String::new(),
+                replaces: own,
+                reason: "the source was shut down cleanly".to_owned(),
+            });
+        }
+        if !arriving.is_empty()
+            && let Some(identity) = self.new_identity
+        {
+            let text = identity.encode("Written by krescue evacuate");
+            mends.push(write(META_PROPERTIES, &text, "makes it a log dir of this broker"));
+        }
+        let entries: Vec<_> = arriving.iter().map(|partition| (*partition, Some(source))).collect();
+        let arrival = moved_checkpoints(&self.facts, &entries).unwrap_or_default();
+        (self.is_target || !mends.is_empty()).then(|| LogDirPlan {
+            stop: self.facts.stop,
+            arrival: self.is_target.then_some(arrival),
+            removes_marker: !arriving.is_empty()
+                && (source.stop, self.facts.stop) == (StopState::Unclean, StopState::Clean),
+            stamps: self.facts.stamps,
+            mends,
+            ..LogDirPlan::empty(self.facts.path)
+        })
+    }
+}

@@ -1,0 +1,316 @@
+//! A job's folder, `STATE/jobs/ID`.
+//!
+//! | File | Writer | Content |
+//! |---|---|---|
+//! | `spec.json` | the parent | the job's parameters |
+//! | `pid` | the parent, then the job | process id and start time |
+//! | `progress` | the job, in place | the counters |
+//! | `events.jsonl` | the job, appended | events, one JSON line each |
+//! | `stop` | any process | empty; asks the job to stop after its current step |
+//! | `freed` | the job of a cleanup, before its last event | the measured gain in bytes |
+//! | `stalled` | the same | empty; the job stopped because no space came back |
+//! | `outcome` | the job, last, by a rename | the job's result |
+//! | `stderr` | the job | panic output |
+//!
+//! `progress` has a fixed size, and any process can read it at any time. A reader that meets a half-written file sees a
+//! wrong CRC and reads again.
+//!
+//! ```text
+//!  0 "KRPROG01"
+//!  8 length i64  bytes of the text
+//! 16 crc    u32  CRC-32C of the text
+//! 20 text        JSON, then zeros up to the file's size
+//! ```
+
+use std::fs::{File, TryLockError};
+use std::io;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::process::ProcessId;
+use super::spec::{JobId, JobSpec};
+use crate::disk::{BrokerUser, DiskAction, DiskError, files};
+use crate::engine::store::plan_store::{create_dirs, write_synced};
+use crate::engine::{EngineError, JobOutcome, Progress};
+use crate::terms::Timestamp;
+
+const PROGRESS_MAGIC: &[u8; 8] = b"KRPROG01";
+const PROGRESS_HEADER_LEN: usize = 20;
+/// Bytes reserved for the counters of one log dir, not counting its path.
+const BYTES_PER_DIR: usize = 256;
+
+/// The contents of `spec.json`.
+#[derive(Debug, Serialize, Deserialize)]
+pub(in crate::engine) struct SpecFile {
+    #[serde(flatten)]
+    pub(in crate::engine) spec: JobSpec,
+    /// The user that the broker's service names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(in crate::engine) broker_user: Option<BrokerUser>,
+}
+
+/// The folder of one job.
+#[derive(Debug, Clone)]
+pub(in crate::engine) struct JobDir {
+    dir: PathBuf,
+    /// The creator's lock on the folder. Until there is a `pid` file, it shows that the job is starting.
+    _lock: Option<Arc<File>>,
+}
+
+impl JobDir {
+    /// Creates the folder of a new job and writes its spec.
+    pub(in crate::engine) fn create(
+        state_dir: &Path,
+        spec: &JobSpec,
+        broker_user: Option<BrokerUser>,
+    ) -> Result<(JobId, Self), EngineError> {
+        let file = SpecFile { spec: spec.clone(), broker_user };
+        let jobs = jobs_dir(state_dir);
+        create_dirs(&jobs)?;
+        for number in 0.. {
+            let id = job_id(spec.started_at, &spec.plan, number);
+            let dir = jobs.join(&id.0);
+            match files::create_dir(&dir, 0o700) {
+                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+                Err(error) => {
+                    return Err(DiskError::new(DiskAction::Create, &dir, error).into());
+                }
+                Ok(()) => {
+                    let lock = File::open(&dir).ok().filter(|file| file.try_lock().is_ok());
+                    let this = Self { dir, _lock: lock.map(Arc::new) };
+                    let path = this.file("spec.json");
+                    let text = serde_json::to_vec(&file).map_err(|error| EngineError::damaged(&path, &error))?;
+                    write_synced(&path, &text)?;
+                    return Ok((id, this));
+                }
+            }
+        }
+        Err(EngineError::damaged(jobs, &"no free job id"))
+    }
+
+    /// Opens the folder of an existing job.
+    pub(in crate::engine) fn open(state_dir: &Path, id: &JobId) -> Result<Self, EngineError> {
+        let jobs = jobs_dir(state_dir);
+        let dir = jobs.join(&id.0);
+        if !dir.is_dir() {
+            return Err(EngineError::NoSuchJob { id: id.to_string(), jobs });
+        }
+        Ok(Self { dir, _lock: None })
+    }
+
+    /// Returns the state dir that contains the folder.
+    pub(in crate::engine) fn state_dir(&self) -> Option<&Path> {
+        self.dir.parent()?.parent()
+    }
+
+    /// Returns the path of one of its files.
+    pub(in crate::engine) fn file(&self, name: &str) -> PathBuf {
+        self.dir.join(name)
+    }
+
+    pub(in crate::engine) fn spec(&self) -> Result<JobSpec, EngineError> {
+        Ok(self.spec_file()?.spec)
+    }
+
+    pub(in crate::engine) fn spec_file(&self) -> Result<SpecFile, EngineError> {
+        let path = self.file("spec.json");
+        let text = std::fs::read(&path).map_err(DiskError::of(DiskAction::Read, &path))?;
+        serde_json::from_slice(&text).map_err(|error| EngineError::damaged(&path, &error))
+    }
+
+    /// Records the process that runs the job.
+    pub(in crate::engine) fn write_pid(&self, pid: u32) -> Result<(), DiskError> {
+        let text = ProcessId::of(pid).map(ProcessId::to_text);
+        // Both the parent and the job write this file, and a reader must never see it half-written.
+        let temp = self.file(&format!("pid.{}", std::process::id()));
+        write_synced(&temp, text.unwrap_or_default().as_bytes())?;
+        let whole = self.file("pid");
+        files::rename(&temp, &whole).map_err(DiskError::of(DiskAction::Rename, &temp))
+    }
+
+    /// Checks whether the folder's creator is still about to record the job's process.
+    pub(in crate::engine) fn is_starting(&self) -> bool {
+        let is_locked = |file: File| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock));
+        !self.file("pid").exists() && File::open(&self.dir).is_ok_and(is_locked)
+    }
+
+    /// Releases the creator's lock.
+    pub(in crate::engine) fn started(self) -> Self {
+        Self { dir: self.dir, _lock: None }
+    }
+
+    /// Returns the job's process, if it is still running.
+    pub(in crate::engine) fn running(&self) -> Option<ProcessId> {
+        let text = std::fs::read_to_string(self.file("pid")).ok()?;
+        ProcessId::parse(&text).filter(|process| process.is_running())
+    }
+
+    /// Reads the job's outcome; `None` if it has not recorded one.
+    pub(in crate::engine) fn outcome(&self) -> Option<JobOutcome> {
+        let text = std::fs::read(self.file("outcome")).ok()?;
+        serde_json::from_slice(&text).ok()
+    }
+
+    /// Writes the job's outcome atomically.
+    pub(in crate::engine) fn write_outcome(&self, outcome: &JobOutcome) -> Result<(), EngineError> {
+        let path = self.file("outcome");
+        let temp = self.file("outcome.tmp");
+        let text = serde_json::to_vec(outcome).map_err(|error| EngineError::damaged(&path, &error))?;
+        write_synced(&temp, &text)?;
+        files::rename(&temp, &path).map_err(DiskError::of(DiskAction::Rename, &temp))?;
+        Ok(())
+    }
+
+    /// Asks the job to stop after its current step.
+    pub(in crate::engine) fn request_stop(&self) -> Result<(), DiskError> {
+        write_synced(&self.file("stop"), b"")
+    }
+
+    pub(in crate::engine) fn stop_requested(&self) -> bool {
+        self.file("stop").exists()
+    }
+}
+
+/// Returns `STATE/jobs`.
+pub(crate) fn jobs_dir(state_dir: &Path) -> PathBuf {
+    state_dir.join("jobs")
+}
+
+/// Builds an id that sorts by time, such as `20261130T101500-7f3a91c2`. Duplicates get a suffix: `-2`, `-3` and so on.
+fn job_id(started_at: Timestamp, plan: &str, number: u32) -> JobId {
+    let time: String =
+        started_at.rfc3339().chars().take_while(|c| *c != '.').filter(char::is_ascii_alphanumeric).collect();
+    let plan: String = plan.chars().take(8).collect();
+    JobId(match number {
+        0 => format!("{time}-{plan}"),
+        taken => format!("{time}-{plan}-{}", taken + 1),
+    })
+}
+
+/// A writer for the progress file.
+#[derive(Debug)]
+pub(in crate::engine) struct ProgressFile {
+    file: File,
+    size: usize,
+}
+
+impl ProgressFile {
+    /// Creates the file, large enough for what `first` will grow to.
+    pub(in crate::engine) fn create(path: &Path, first: &Progress) -> Result<Self, DiskError> {
+        let paths: usize = first
+            .dirs
+            .iter()
+            // JSON escaping can turn one byte of a path into six characters.
+            .map(|dir| BYTES_PER_DIR + 6 * dir.log_dir.as_os_str().len())
+            .sum();
+        let size = (PROGRESS_HEADER_LEN + BYTES_PER_DIR + paths).next_multiple_of(4096);
+        let file = files::create(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
+        let this = Self { file, size };
+        this.write(first).map_err(DiskError::of(DiskAction::Write, path))?;
+        Ok(this)
+    }
+
+    /// Overwrites the counters in place.
+    pub(in crate::engine) fn write(&self, progress: &Progress) -> io::Result<()> {
+        let text = serde_json::to_vec(progress)?;
+        let mut bytes = Vec::with_capacity(self.size);
+        bytes.extend_from_slice(PROGRESS_MAGIC);
+        bytes.extend_from_slice(&(text.len() as u64).to_be_bytes());
+        bytes.extend_from_slice(&crate::format::checksum::crc32c(&text).to_be_bytes());
+        bytes.extend_from_slice(&text);
+        bytes.resize(self.size.max(bytes.len()), 0);
+        self.file.write_all_at(&bytes, 0)
+    }
+}
+
+/// Reads the counters; `None` if the file is missing or was half-written on every attempt.
+pub(in crate::engine) fn read_progress(path: &Path) -> Option<Progress> {
+    (0..50).find_map(|_| {
+        let bytes = std::fs::read(path).ok()?;
+        decode_progress(&bytes).ok()
+    })
+}
+
+fn decode_progress(bytes: &[u8]) -> Result<Progress, EngineError> {
+    let damaged = |cause: &str| EngineError::damaged("progress", &cause);
+    let body = bytes.strip_prefix(PROGRESS_MAGIC).ok_or_else(|| damaged("the file signature is missing"))?;
+    let (len, body) = body.split_first_chunk().ok_or_else(|| damaged("too short"))?;
+    let (crc, body) = body.split_first_chunk().ok_or_else(|| damaged("too short"))?;
+    let len = usize::try_from(u64::from_be_bytes(*len)).map_err(|_| damaged("length"))?;
+    let text = body.get(..len).ok_or_else(|| damaged("length"))?;
+    if crate::format::checksum::crc32c(text) != u32::from_be_bytes(*crc) {
+        return Err(damaged("half-written"));
+    }
+    serde_json::from_slice(text).map_err(|error| damaged(&error.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::{Confirmed, DirProgress, Phase};
+
+    fn spec() -> JobSpec {
+        JobSpec {
+            plan: "7f3a91c2".repeat(8),
+            also_locked: vec![PathBuf::from("/d")],
+            started_at: Timestamp(1_796_033_700_000),
+            who: crate::engine::Who::named("tester"),
+            confirmed: Confirmed::Typed,
+            threads: None,
+            undoes: None,
+        }
+    }
+
+    #[test]
+    fn two_jobs_of_one_second_have_two_ids() {
+        let state = tempfile::tempdir().unwrap();
+        let (first, dir) = JobDir::create(state.path(), &spec(), None).unwrap();
+        let (second, _) = JobDir::create(state.path(), &spec(), None).unwrap();
+        assert_eq!(first.to_string(), "20261130T101500-7f3a91c2");
+        assert_eq!(second.to_string(), "20261130T101500-7f3a91c2-2");
+        assert!(first.to_string().parse::<JobId>().is_ok());
+        assert_eq!(dir.spec().unwrap(), spec());
+    }
+
+    #[test]
+    fn an_outcome_and_a_stop_are_seen() {
+        let state = tempfile::tempdir().unwrap();
+        let (id, dir) = JobDir::create(state.path(), &spec(), None).unwrap();
+        assert_eq!(dir.outcome(), None);
+        assert!(!dir.stop_requested());
+        dir.request_stop().unwrap();
+        dir.write_outcome(&JobOutcome::Stopped).unwrap();
+        let dir = JobDir::open(state.path(), &id).unwrap();
+        assert!(dir.stop_requested());
+        assert_eq!(dir.outcome(), Some(JobOutcome::Stopped));
+        dir.write_pid(std::process::id()).unwrap();
+        assert!(dir.running().is_some());
+    }
+
+    #[test]
+    fn the_file_keeps_its_size_and_the_last_counters() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("progress");
+        let mut progress = Progress {
+            dirs: vec![DirProgress { log_dir: PathBuf::from("/var/lib/kafka/d1"), ..DirProgress::default() }],
+            ..Progress::default()
+        };
+        let file = ProgressFile::create(&path, &progress).unwrap();
+        let size = std::fs::metadata(&path).unwrap().len();
+        progress.phase = Phase::Ended;
+        progress.steps_done = u64::MAX;
+        progress.dirs[0].bytes_done = u64::MAX;
+        file.write(&progress).unwrap();
+        assert_eq!(std::fs::metadata(&path).unwrap().len(), size);
+        assert_eq!(read_progress(&path), Some(progress));
+    }
+
+    #[test]
+    fn a_torn_file_yields_no_progress() {
+        assert!(decode_progress(b"").is_err());
+        assert!(decode_progress(b"KRPROG01\0\0\0\0\0\0\0\x05\0\0\0\0{}").is_err());
+    }
+}

@@ -1,0 +1,155 @@
+//! The main function of a job's process.
+
+use std::fs::File;
+use std::io::Write as _;
+use std::mem::ManuallyDrop;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread::Thread;
+use std::time::Duration;
+
+use nix::sys::signal::{SigSet, Signal};
+
+use super::context::{Emit, JobContext};
+use super::folder::{JobDir, ProgressFile, SpecFile};
+use super::spec::JobId;
+use crate::disk::{DiskAction, DiskError, RealStorage, files, report_hangs_to, watch_log_dirs};
+use crate::engine::apply::run::{JobHost, apply};
+use crate::engine::store::plan_store::{PlanStore, write_synced};
+use crate::engine::{EngineError, JobEvent, JobOutcome, Phase, prune_history};
+use crate::plan::Policy;
+
+/// The interval for writing the counters and checking for the stop file.
+const TICK: Duration = Duration::from_millis(100);
+
+/// Runs a job in this process, unless the host's policy forbids it. The outcome is on disk when this returns.
+///
+/// The process starts a new session, so that closing the terminal does not affect it. SIGTERM, SIGINT and SIGHUP stop
+/// it after the current step.
+pub(crate) fn run_job(state_dir: &Path, id: &JobId, policy: &Policy) -> Result<JobOutcome, EngineError> {
+    let dir = JobDir::open(state_dir, id)?;
+    // This fails only if the process already leads its group, which is just as good.
+    let _ = nix::unistd::setsid();
+    dir.write_pid(std::process::id())?;
+    let _span = tracing::info_span!(target: "engine", "job", %id).entered();
+    tracing::debug!(target: "engine", pid = std::process::id(), ?state_dir, "The job process started");
+    let outcome = run_in(state_dir, &dir, policy).unwrap_or_else(|error| {
+        let cause = error.sentence();
+        tracing::error!(target: "engine", "The job could not start: {cause}");
+        JobOutcome::Failed { cause }
+    });
+    dir.write_outcome(&outcome)?;
+    Ok(outcome)
+}
+
+fn run_in(state_dir: &Path, dir: &JobDir, policy: &Policy) -> Result<JobOutcome, EngineError> {
+    let SpecFile { spec, broker_user } = dir.spec_file()?;
+    let host = JobHost { policy: policy.clone(), user: broker_user };
+    // The process exits after the job. Freeing a large plan would only delay that.
+    let stored = ManuallyDrop::new(PlanStore::new(state_dir).find(&spec.plan)?);
+    prune_history(state_dir);
+    let log_dirs: Vec<_> = stored.plan.log_dirs.iter().map(|dir| dir.path.clone()).collect();
+    let events = EventsFile::create(dir)?;
+    let context = Arc::new(JobContext::new(&log_dirs, events.emit()));
+    let progress = ProgressFile::create(&dir.file("progress"), &context.progress())?;
+    stop_on_signals(&context);
+    let reporter = Arc::clone(&context);
+    report_hangs_to(move |text| reporter.emit(JobEvent::Note { text }));
+    let ended = AtomicBool::new(false);
+    let outcome = std::thread::scope(|scope| {
+        let ticker = scope.spawn(|| {
+            while !ended.load(Ordering::Relaxed) {
+                if !context.is_cancelled() && dir.stop_requested() {
+                    tracing::info!(target: "engine", "A stop was requested. The job ends after its current step.");
+                    context.cancel();
+                }
+                let _ = progress.write(&context.progress());
+                events.flush();
+                std::thread::park_timeout(TICK);
+            }
+        });
+        let _end = TickerEnd { ended: &ended, ticker: ticker.thread() };
+        // The calls on a log dir that hangs fail with their own error.
+        watch_log_dirs(&log_dirs);
+        apply(&RealStorage, state_dir, &stored, &spec, &host, &context)
+    });
+    if context.stalled.load(Ordering::Relaxed) {
+        let _ = write_synced(&dir.file("stalled"), b"");
+    }
+    if let Some(bytes) = context.freed.get() {
+        // Without this file, the result gives the planned figure as an estimate.
+        let _ = write_synced(&dir.file("freed"), format!("{bytes}\n").as_bytes());
+    }
+    context.emit(JobEvent::Ended { outcome: outcome.clone() });
+    context.enter(Phase::Ended);
+    events.flush();
+    let _ = progress.write(&context.progress());
+    Ok(outcome)
+}
+
+/// Stops the ticker thread when dropped, also after a panic.
+struct TickerEnd<'a> {
+    ended: &'a AtomicBool,
+    ticker: &'a Thread,
+}
+
+impl Drop for TickerEnd<'_> {
+    fn drop(&mut self) {
+        self.ended.store(true, Ordering::Relaxed);
+        self.ticker.unpark();
+    }
+}
+
+/// The job's events file. Events are buffered, then serialized and appended at each tick, so that workers never wait
+/// for it.
+#[derive(Debug)]
+struct EventsFile {
+    file: File,
+    buffered: Mutex<Vec<JobEvent>>,
+}
+
+impl EventsFile {
+    fn create(dir: &JobDir) -> Result<Arc<Self>, DiskError> {
+        let path = dir.file("events.jsonl");
+        let file = files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
+        Ok(Arc::new(Self { file, buffered: Mutex::default() }))
+    }
+
+    fn emit(self: &Arc<Self>) -> Emit {
+        let this = Arc::clone(self);
+        Box::new(move |event| {
+            this.buffered.lock().unwrap_or_else(PoisonError::into_inner).push(event);
+        })
+    }
+
+    fn flush(&self) {
+        let said = std::mem::take(&mut *self.buffered.lock().unwrap_or_else(PoisonError::into_inner));
+        let mut lines = Vec::new();
+        for event in said {
+            if serde_json::to_writer(&mut lines, &event).is_ok() {
+                lines.push(b'\n');
+            }
+        }
+        // Events are only informational: a full state volume must not end the job.
+        let _ = (&self.file).write_all(&lines);
+    }
+}
+
+/// Turns signals into a stop request. Call this before other threads start, because they inherit the signal mask.
+fn stop_on_signals(context: &Arc<JobContext>) {
+    let mut signals = SigSet::empty();
+    for signal in [Signal::SIGTERM, Signal::SIGINT, Signal::SIGHUP] {
+        signals.add(signal);
+    }
+    if signals.thread_block().is_err() {
+        return;
+    }
+    let context = Arc::clone(context);
+    std::thread::spawn(move || {
+        while let Ok(signal) = signals.wait() {
+            context.cancel();
+            tracing::info!(target: "engine", "Received {signal}. The job ends after its current step.");
+        }
+    });
+}

@@ -1,0 +1,422 @@
+//! Reads a cluster's facts from the log dirs of one of its hosts, including the consumer group commits in the local
+//! `__consumer_offsets` partitions.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicU64;
+
+use super::records::{RecordReader, segments_in};
+use crate::disk::{
+    DiskEntryKind, DiskError, LockState, LogDirListing, ReadOptions, ReadRateLimiter, Storage, SubDir, WindowBuffer,
+    lock_state,
+};
+use crate::engine::compaction::overwritten_heads;
+use crate::engine::read::dir_facts::read_whole;
+use crate::engine::read::log_end::log_end;
+use crate::engine::read_metadata_dir;
+use crate::format::file_name::{
+    CLEANER_CHECKPOINT, DirName, FileKind, LEADER_EPOCH_CHECKPOINT, LOG_START_CHECKPOINT, META_PROPERTIES,
+    PartitionFile,
+};
+use crate::format::meta_properties::MetaProperties;
+use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::format::{leader_epoch_checkpoint, txn_index};
+use crate::metadata::{ConfigKey, MetadataImage, PartitionImage, TopicImage};
+use crate::mirror::{
+    CommittedRecords, FactFinding, FactSource, GROUPS_TOPIC, InternalTopic, InternalTopicContent, MirrorClusterFacts,
+    MirrorClusterMetadata, MirrorLogFacts, Thinning, TopicMetadata, records_copy_progress,
+};
+use crate::plan::cleanup::GroupCommits;
+use crate::terms::{Offset, Timestamp, TopicPartition, limits};
+
+/// A larger heartbeats topic is assumed not to be MirrorMaker's.
+const MAX_HEARTBEATS: u64 = 64 << 20;
+/// The read limit in bytes per second while the broker is running.
+pub(super) const LIVE_RATE: u64 = 50 << 20;
+
+/// [`CommitReach::Recent`] reads the whole topic up to this size, and half as much of a larger one.
+const MAX_RECENT_BYTES: u64 = 64 << 20;
+const MAX_CHEAP_BYTES: u64 = 4 << 20;
+
+/// The parameters for reading a cluster's facts.
+#[derive(Debug, Clone, Copy)]
+pub struct FactsRequest<'a> {
+    pub log_dirs: &'a [PathBuf],
+    /// The name of this host, which is recorded in the facts.
+    pub host: &'a str,
+    /// The time to record as the time of reading.
+    pub now: Timestamp,
+    /// The rule for discarding older offset syncs.
+    pub thinning: Thinning,
+    /// A counter that is increased by the bytes read.
+    pub counter: &'a AtomicU64,
+}
+
+/// Reads a cluster's facts from the log dirs of this host.
+///
+/// While the broker is running, reads are limited to 50 MiB/s and leave the page cache as it is. An unreadable
+/// partition becomes a finding.
+///
+/// # Errors
+///
+/// A log dir cannot be listed.
+pub fn read_cluster_facts(storage: &dyn Storage, request: FactsRequest<'_>) -> Result<MirrorClusterFacts, DiskError> {
+    read_facts(storage, request, &|_| true, None)
+}
+
+/// Reads only the topics that [`crate::mirror::copied_to`] needs to determine how far mirrors have copied the cluster.
+///
+/// # Errors
+///
+/// A log dir cannot be listed.
+pub(crate) fn read_copied_facts(
+    storage: &dyn Storage,
+    request: FactsRequest<'_>,
+    image: Option<&MetadataImage>,
+) -> Result<MirrorClusterFacts, DiskError> {
+    let is_needed =
+        |sub: &SubDir| matches!(&sub.parsed, DirName::Normal(partition) if records_copy_progress(&partition.topic));
+    let mut facts = read_facts(storage, request, &is_needed, None)?;
+    facts.metadata = image.map(metadata);
+    Ok(facts)
+}
+
+/// Reads the facts of the partition directories that match `is_wanted`.
+fn read_facts(
+    storage: &dyn Storage,
+    request: FactsRequest<'_>,
+    is_wanted: &dyn Fn(&SubDir) -> bool,
+    tail: Option<u64>,
+) -> Result<MirrorClusterFacts, DiskError> {
+    let is_live = request.log_dirs.iter().any(|dir| is_locked(dir));
+    let pace = ReadRateLimiter::limited(is_live.then_some(LIVE_RATE));
+    let mut facts = MirrorClusterFacts {
+        sources: vec![FactSource {
+            host: request.host.to_owned(),
+            places: request.log_dirs.iter().map(|dir| dir.display().to_string()).collect(),
+            node_id: None,
+            read_at: request.now,
+            live: false,
+        }],
+        ..MirrorClusterFacts::default()
+    };
+    let mut buffer = WindowBuffer::default();
+    for path in request.log_dirs {
+        let listing = LogDirListing::read(storage, path)?;
+        let mut dir = LogDirReader {
+            storage,
+            path,
+            request,
+            manner: ReadOptions { pace: &pace, keeps_cache: is_live, counter: request.counter },
+            buffer: &mut buffer,
+            log_starts: checkpoint(storage, &path.join(LOG_START_CHECKPOINT)),
+            first_dirty: checkpoint(storage, &path.join(CLEANER_CHECKPOINT)),
+            facts: &mut facts,
+            tail,
+        };
+        dir.meta_properties();
+        for sub in listing.sub_dirs().filter(is_wanted) {
+            dir.sub_dir(&sub);
+        }
+    }
+    Ok(facts)
+}
+
+/// Checks whether another process, normally a broker, holds a log dir's lock.
+pub(super) fn is_locked(dir: &Path) -> bool {
+    matches!(lock_state(dir), Ok(LockState::Held { .. }))
+}
+
+fn checkpoint(storage: &dyn Storage, path: &Path) -> OffsetCheckpoint {
+    let bytes = read_whole(storage, path, limits::OFFSET_CHECKPOINT.bytes()).unwrap_or_default();
+    OffsetCheckpoint::parse(&bytes).unwrap_or_default()
+}
+
+/// Adds the facts of one log dir.
+struct LogDirReader<'a> {
+    storage: &'a dyn Storage,
+    path: &'a Path,
+    request: FactsRequest<'a>,
+    manner: ReadOptions<'a>,
+    buffer: &'a mut WindowBuffer,
+    log_starts: OffsetCheckpoint,
+    first_dirty: OffsetCheckpoint,
+    facts: &'a mut MirrorClusterFacts,
+    /// How many bytes are read at the end of each partition; `None` for all.
+    tail: Option<u64>,
+}
+
+impl LogDirReader<'_> {
+    fn meta_properties(&mut self) {
+        let path = self.path.join(META_PROPERTIES);
+        let Ok(bytes) = read_whole(self.storage, &path, limits::SMALL_FILE.bytes()) else {
+            return self.finding(path.display().to_string(), "missing, so the cluster of this log dir is unknown");
+        };
+        if let Ok(meta) = MetaProperties::parse(&bytes) {
+            if let Some(source) = self.facts.sources.first_mut() {
+                source.node_id = source.node_id.or(meta.node_id);
+            }
+            let known = self.facts.cluster_id.clone();
+            if known.is_some() && known != meta.cluster_id {
+                let text = "it belongs to a different cluster than the previous log dirs";
+                self.finding(path.display().to_string(), text);
+            }
+            self.facts.cluster_id = known.or(meta.cluster_id);
+        }
+    }
+
+    fn sub_dir(&mut self, sub: &SubDir) {
+        let path = self.path.join(&sub.name);
+        if sub.parsed.is_cluster_metadata() {
+            match read_metadata_dir(self.storage, &path, None) {
+                Ok(Some(folded)) => self.facts.metadata = Some(metadata(&folded.image)),
+                Ok(None) => {}
+                Err(error) => self.finding(path.display().to_string(), error.message()),
+            }
+            return;
+        }
+        let DirName::Normal(partition) = &sub.parsed else {
+            return;
+        };
+        match self.log(&path, partition) {
+            Ok(Some(log)) => self.facts.put(&partition.topic, partition.partition, log),
+            Ok(None) => {}
+            Err(error) => self.finding(path.display().to_string(), error.message()),
+        }
+    }
+
+    /// Reads one partition; `None` if it has no segment.
+    fn log(&mut self, path: &Path, partition: &TopicPartition) -> Result<Option<MirrorLogFacts>, DiskError> {
+        let mut segments = vec![];
+        let mut txn_indexes = vec![];
+        let mut bytes = 0;
+        for entry in self.storage.list(path)? {
+            if entry.stat.kind != DiskEntryKind::File || !entry.is_utf8 {
+                continue;
+            }
+            match PartitionFile::parse(&entry.name) {
+                PartitionFile::Segment { offset, kind: FileKind::Log } => {
+                    bytes += entry.stat.len;
+                    segments.push((offset, entry.name));
+                }
+                PartitionFile::Segment { kind: FileKind::TxnIndex, .. } => {
+                    txn_indexes.push(entry.name);
+                }
+                _ => {}
+            }
+        }
+        segments.sort_unstable();
+        let Some((first, _)) = segments.first() else {
+            return Ok(None);
+        };
+        let topic = InternalTopic::of(&partition.topic)
+            .filter(|topic| *topic != InternalTopic::Heartbeats || bytes <= MAX_HEARTBEATS);
+        let mut log = MirrorLogFacts {
+            host: self.request.host.to_owned(),
+            dir: path.display().to_string(),
+            leader_epoch: self.last_epoch(path),
+            log_start_offset: self.log_starts.get(partition).map_or(*first, |start| start.max(*first)),
+            log_end_offset: *first,
+            newest_timestamp: None,
+            content: None,
+        };
+        if let Some(topic) = topic {
+            self.content(&mut log, path, partition, topic, &segments, &txn_indexes)?;
+        } else if let Some((base, name)) = segments.last() {
+            let end = log_end(self.storage, &path.join(name), *base, self.manner, self.buffer)?;
+            log.log_end_offset = end.next_offset;
+            log.newest_timestamp = end.newest_timestamp();
+        }
+        // If the log start offset is past the end, the log is empty at that offset.
+        log.log_end_offset = log.log_end_offset.max(log.log_start_offset);
+        Ok(Some(log))
+    }
+
+    fn content(
+        &mut self,
+        log: &mut MirrorLogFacts,
+        path: &Path,
+        partition: &TopicPartition,
+        topic: InternalTopic,
+        segments: &[(Offset, String)],
+        txn_indexes: &[String],
+    ) -> Result<(), DiskError> {
+        let mut aborted = vec![];
+        for name in txn_indexes {
+            let bytes = read_whole(self.storage, &path.join(name), limits::INDEX.bytes())?;
+            aborted.extend(txn_index::decode(&bytes));
+        }
+        let first_dirty = self.first_dirty.get(partition).unwrap_or(Offset::ZERO);
+        let mut content = InternalTopicContent::new(topic, self.request.thinning);
+        let start = log.log_start_offset;
+        // Of the commits only the newest of each key counts, unlike of the offset syncs.
+        let skipped_heads = match topic {
+            InternalTopic::Groups => overwritten_heads(path, &self.storage.list(path)?),
+            _ => BTreeMap::new(),
+        };
+        let read = RecordReader {
+            storage: self.storage,
+            manner: self.manner,
+            buffer: self.buffer,
+            records: CommittedRecords::on_disk(aborted, first_dirty),
+            skipped_heads,
+        }
+        .read(path, segments, self.tail, &mut |record| {
+            if record.offset >= start {
+                content.push(record);
+            }
+        })?;
+        log.log_end_offset = read.log_end_offset.unwrap_or(log.log_start_offset);
+        log.newest_timestamp = read.newest_timestamp;
+        for (file, text) in read.findings {
+            self.finding(path.join(file).display().to_string(), text);
+        }
+        if let Some(error) = &content.first_error {
+            let text = format!(
+                "{} of {} records could not be decoded; first error: {error}",
+                content.undecodable, content.records
+            );
+            // A heartbeats topic with other content is an ordinary user topic.
+            if topic != InternalTopic::Heartbeats {
+                self.finding(path.display().to_string(), text);
+            }
+        }
+        log.content = Some(content);
+        Ok(())
+    }
+
+    fn last_epoch(&self, path: &Path) -> Option<crate::terms::LeaderEpoch> {
+        let path = path.join(LEADER_EPOCH_CHECKPOINT);
+        let bytes = read_whole(self.storage, &path, limits::LEADER_EPOCHS.bytes()).ok()?;
+        let entries = leader_epoch_checkpoint::parse(&bytes).ok()?;
+        entries.last().map(|entry| entry.epoch)
+    }
+
+    fn finding(&mut self, place: String, text: impl Into<String>) {
+        self.facts.findings.push(FactFinding { place, text: text.into() });
+    }
+}
+
+fn metadata(image: &MetadataImage) -> MirrorClusterMetadata {
+    let topics = image.topics().map(|(name, topic)| {
+        let replicas = topic
+            .partitions
+            .numbered()
+            .iter()
+            .map(|(partition, state)| (*partition, state.replicas.to_vec()))
+            .collect();
+        let directories = if InternalTopic::of(name).is_some() {
+            topic.partitions.numbered().iter().map(|(partition, state)| (*partition, directories(state))).collect()
+        } else {
+            BTreeMap::new()
+        };
+        let configs: BTreeMap<String, String> =
+            image.topic_configs(name).map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
+        (name.to_owned(), TopicMetadata { replicas, configs, directories, in_force: dynamic_retention(image, topic) })
+    });
+    MirrorClusterMetadata {
+        timestamp: Some(image.timestamp).filter(|at| at.0 >= 0),
+        brokers: image.brokers().map(|(id, broker)| (id, broker.rack.clone())).collect(),
+        hosts: image.brokers().filter_map(|(id, broker)| Some((id, broker.endpoints.first()?.host.clone()))).collect(),
+        topics: topics.collect(),
+    }
+}
+
+/// Returns the id of each replica's log dir, by broker.
+fn directories(partition: &PartitionImage) -> BTreeMap<i32, String> {
+    let all = partition.replicas.iter().zip(&partition.directories);
+    all.filter(|(_, id)| !id.is_reserved()).map(|(broker, id)| (*broker, id.to_string())).collect()
+}
+
+/// Returns a topic's retention from the dynamic broker configs: those of its replicas first, then the cluster default.
+fn dynamic_retention(image: &MetadataImage, topic: &TopicImage) -> BTreeMap<String, String> {
+    let find = |key: ConfigKey| {
+        let (name, _) = key.broker.first()?;
+        let brokers = topic.partitions.values().flat_map(|partition| &partition.replicas);
+        let mut levels = brokers.copied().map(Some).chain([None]);
+        let value = levels.find_map(|broker| image.broker_config(broker, name))?;
+        Some((key.topic.to_owned(), value.trim().to_owned()))
+    };
+    let keys = [ConfigKey::RETENTION_MS, ConfigKey::RETENTION_BYTES, ConfigKey::CLEANUP_POLICY];
+    keys.into_iter().filter_map(find).collect()
+}
+
+/// How much of `__consumer_offsets` is read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CommitReach {
+    All,
+    /// Of a large topic, only the end of each partition is read. It has the groups that were consuming.
+    Recent,
+    /// The same, but so little is read that every check can afford it.
+    Newest,
+}
+
+impl CommitReach {
+    /// Returns how many bytes to read at the end of each partition, or `None` for all.
+    pub(crate) fn tail_bytes(self, storage: &dyn Storage, log_dirs: &[PathBuf]) -> Option<u64> {
+        let limit = match self {
+            Self::All => return None,
+            Self::Recent => MAX_RECENT_BYTES,
+            Self::Newest => MAX_CHEAP_BYTES,
+        };
+        let (partitions, bytes) = topic_size(storage, log_dirs)?;
+        (bytes > limit).then(|| limit / 2 / partitions)
+    }
+
+    /// Checks whether the commits are so few that even a check or a lossless plan may name the groups.
+    pub(crate) fn is_cheap(storage: &dyn Storage, log_dirs: &[PathBuf]) -> bool {
+        topic_size(storage, log_dirs).is_some_and(|(_, bytes)| bytes <= MAX_CHEAP_BYTES)
+    }
+}
+
+/// Returns the number and the bytes of the local partitions of `__consumer_offsets`.
+fn topic_size(storage: &dyn Storage, log_dirs: &[PathBuf]) -> Option<(u64, u64)> {
+    let mut partitions = 0;
+    let mut bytes = 0_u64;
+    for dir in log_dirs {
+        for sub in LogDirListing::read(storage, dir).ok()?.sub_dirs().filter(has_groups) {
+            let segments = segments_in(storage, &dir.join(sub.name)).unwrap_or_default();
+            bytes = segments.iter().fold(bytes, |sum, (.., len)| sum.saturating_add(*len));
+            partitions += 1;
+        }
+    }
+    Some((partitions, bytes))
+}
+
+fn has_groups(sub: &SubDir) -> bool {
+    matches!(&sub.parsed, DirName::Normal(partition) if partition.topic == GROUPS_TOPIC)
+}
+
+/// Reads the commits of all groups stored in these log dirs. `partitions` is the partition count of
+/// `__consumer_offsets`, if known. The result lists what could not be read. With `tail`, it reads about that many
+/// bytes at the end of each partition.
+pub(crate) fn read_commits(
+    storage: &dyn Storage,
+    request: FactsRequest<'_>,
+    partitions: Option<i32>,
+    tail: Option<u64>,
+) -> GroupCommits {
+    let mut commits = GroupCommits { partitions, ..GroupCommits::default() };
+    let facts = match read_facts(storage, request, &has_groups, tail) {
+        Ok(facts) => facts,
+        Err(error) => {
+            commits.unread.push(error.message());
+            return commits;
+        }
+    };
+    let read = facts.logs.get(GROUPS_TOPIC).into_iter().flatten();
+    commits.read = read.map(|(number, _)| *number).collect();
+    let of_logs = facts.findings.iter().filter(|of| of.place.contains(GROUPS_TOPIC));
+    commits.unread = of_logs.map(|of| format!("{}: {}", of.place, of.text)).collect();
+    commits.unread.extend(tail.map(|_| "only its newest commits were read".to_owned()));
+    for (group, known) in facts.groups().unwrap_or_default() {
+        for (topic, partitions) in &known.commits {
+            for (number, commit) in partitions {
+                let partition = TopicPartition::new(topic, *number);
+                let of_partition = commits.committed.entry(partition).or_default();
+                of_partition.insert(group.to_owned(), commit.offset);
+            }
+        }
+    }
+    commits
+}

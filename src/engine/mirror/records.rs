@@ -1,0 +1,197 @@
+//! Reads a partition in order: the complete batches of each segment, or the records as a `read_committed` consumer sees
+//! them.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use crate::disk::{DiskError, ReadOptions, SegmentBytes, Storage, WindowBuffer};
+use crate::engine::retention::last_position_before;
+use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
+use crate::format::file_name::{FileKind, PartitionFile};
+use crate::mirror::{CommittedRecords, InternalRecord};
+use crate::terms::{Offset, Timestamp, limits};
+
+/// The result of reading one partition.
+#[derive(Debug, Default)]
+pub(super) struct ReadLog {
+    /// The offset after the last batch.
+    pub(super) log_end_offset: Option<Offset>,
+    /// The timestamp of the last batch.
+    pub(super) newest_timestamp: Option<Timestamp>,
+    /// The file name and a message for each part that was skipped.
+    pub(super) findings: Vec<(String, String)>,
+}
+
+/// Reads segments one after the other.
+pub(super) struct RecordReader<'a> {
+    pub(super) storage: &'a dyn Storage,
+    pub(super) manner: ReadOptions<'a>,
+    pub(super) buffer: &'a mut WindowBuffer,
+    pub(super) records: CommittedRecords,
+    /// How many bytes at the start of a segment are not needed, by its base offset.
+    pub(super) skipped_heads: BTreeMap<Offset, u64>,
+}
+
+impl RecordReader<'_> {
+    /// Reads the segments of `dir` in order, and passes each committed record that has a key to `on_record`.
+    ///
+    /// A corrupt batch is skipped and reported. Bytes that cannot be framed as a batch end their segment. With
+    /// `tail`, only about that many bytes at the end of the log are read.
+    pub(super) fn read(
+        &mut self,
+        dir: &Path,
+        segments: &[(Offset, String)],
+        tail: Option<u64>,
+        on_record: &mut dyn FnMut(&InternalRecord<'_>),
+    ) -> Result<ReadLog, DiskError> {
+        let mut read = ReadLog::default();
+        let start = tail.and_then(|bytes| self.start_of_tail(dir, segments, bytes));
+        let (first, mut position) = start.unwrap_or_default();
+        for (base, name) in segments.iter().skip(first) {
+            self.records.reaches(*base);
+            position = position.max(self.skipped_heads.get(base).copied().unwrap_or(0));
+            self.segment(&dir.join(name), name, position, &mut read, on_record)?;
+            position = 0;
+        }
+        read.log_end_offset = self.records.log_end_offset();
+        read.newest_timestamp = self.records.newest_timestamp();
+        if self.records.dropped() > 0 {
+            let text = format!("skipped {} records of open transactions: too many to buffer", self.records.dropped());
+            read.findings.push((dir.display().to_string(), text));
+        }
+        Ok(read)
+    }
+
+    /// Returns the number of the segment and the position of a batch that at least `bytes` follow.
+    fn start_of_tail(&self, dir: &Path, segments: &[(Offset, String)], mut bytes: u64) -> Option<(usize, u64)> {
+        for (number, (_, name)) in segments.iter().enumerate().rev() {
+            let path = dir.join(name);
+            let len = self.storage.stat(&path).ok()?.len;
+            if let Some(limit) = len.checked_sub(bytes) {
+                let index = self.storage.open(&path.with_extension("index")).ok();
+                let found = index.and_then(|file| last_position_before(&*file, file.file_len().ok()?, limit).ok());
+                return Some((number, found.map_or(0, |position| position.0)));
+            }
+            bytes -= len;
+        }
+        None
+    }
+
+    fn segment(
+        &mut self,
+        path: &Path,
+        name: &str,
+        position: u64,
+        read: &mut ReadLog,
+        on_record: &mut dyn FnMut(&InternalRecord<'_>),
+    ) -> Result<(), DiskError> {
+        let records = &mut self.records;
+        let skipped = each_batch_from(self.storage, path, position, self.manner, self.buffer, &mut |framed, batch| {
+            records.push(framed, batch, on_record)
+        })?;
+        let named = skipped.into_iter().map(|text| (name.to_owned(), text));
+        read.findings.extend(named);
+        Ok(())
+    }
+}
+
+/// Returns the base offset, file name and length of each segment in a partition directory, in offset order.
+///
+/// # Errors
+///
+/// The directory cannot be listed.
+pub(in crate::engine) fn segments_in(
+    storage: &dyn Storage,
+    dir: &Path,
+) -> Result<Vec<(Offset, String, u64)>, DiskError> {
+    let listed = storage.list(dir)?.into_iter();
+    let mut segments: Vec<_> = listed
+        .filter_map(|entry| match PartitionFile::parse(&entry.name) {
+            PartitionFile::Segment { offset, kind: FileKind::Log } => Some((offset, entry.name, entry.stat.len)),
+            _ => None,
+        })
+        .collect();
+    segments.sort_unstable();
+    Ok(segments)
+}
+
+/// Receives one batch. An error describes what is wrong with it.
+pub(super) type OnBatch<'a> = dyn FnMut(Frame, &[u8]) -> Result<(), String> + 'a;
+
+/// Passes each batch of the segment at `path` to `on_batch`, and returns a message for each part that was skipped.
+///
+/// A batch that `on_batch` rejects is skipped. Bytes that cannot be framed as a batch end the segment.
+///
+/// # Errors
+///
+/// The file cannot be read.
+pub(in crate::engine) fn each_batch(
+    storage: &dyn Storage,
+    path: &Path,
+    manner: ReadOptions<'_>,
+    buffer: &mut WindowBuffer,
+    on_batch: &mut OnBatch<'_>,
+) -> Result<Vec<String>, DiskError> {
+    each_batch_from(storage, path, 0, manner, buffer, on_batch)
+}
+
+/// Works like [`each_batch`], from the batch at `start`.
+fn each_batch_from(
+    storage: &dyn Storage,
+    path: &Path,
+    start: u64,
+    manner: ReadOptions<'_>,
+    buffer: &mut WindowBuffer,
+    on_batch: &mut OnBatch<'_>,
+) -> Result<Vec<String>, DiskError> {
+    let len = storage.stat(path)?.len;
+    let file = storage.open(path)?;
+    let mut bytes = SegmentBytes::new(file, path, len, buffer, manner);
+    let mut skipped = vec![];
+    let mut position = start.min(len);
+    let mut needed = HEADER_UP_TO_MAGIC;
+    loop {
+        // Requesting a window moves bytes in the buffer, so consume all batches of one window first.
+        let window = bytes.window(position, needed)?;
+        let mut rest = window;
+        needed = loop {
+            let left = len - position;
+            // If the first batch of a window is incomplete, the file was truncated in the meantime.
+            let is_first = rest.len() == window.len();
+            if !is_first && rest.len() < HEADER_UP_TO_MAGIC && (rest.len() as u64) < left {
+                break HEADER_UP_TO_MAGIC;
+            }
+            let framed = match frame(rest, left) {
+                Ok(framed) => framed,
+                Err(end) => {
+                    skipped.extend(unframed(end, position, left));
+                    return Ok(skipped);
+                }
+            };
+            let size = usize::try_from(framed.size).unwrap_or(usize::MAX);
+            let is_asked_for = is_first && needed >= size;
+            if framed.size <= limits::WHOLE_BATCH.bytes() && rest.len() < size && !is_asked_for {
+                break size;
+            }
+            let whole = if framed.size <= limits::WHOLE_BATCH.bytes() { rest.get(..size) } else { None };
+            let taken = match whole {
+                None => Err(format!("a batch of {} bytes exceeds the limit of {}", framed.size, limits::WHOLE_BATCH)),
+                Some(batch) => on_batch(framed, batch),
+            };
+            if let Err(text) = taken {
+                skipped.push(format!("skipped the batch at byte {position}: {text}"));
+            }
+            position += framed.size;
+            rest = rest.get(size..).unwrap_or_default();
+        };
+    }
+}
+
+/// Describes bytes that are not a batch; `None` at the end of the file.
+fn unframed(end: FrameEnd, position: u64, left: u64) -> Option<String> {
+    let what = match end {
+        FrameEnd::EndOfLog => "incomplete batch",
+        FrameEnd::TooSmall { .. } => "invalid batch header",
+    };
+    (left > 0).then(|| format!("{what} at byte {position}, {left} bytes before the end"))
+}

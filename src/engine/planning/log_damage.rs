@@ -1,0 +1,636 @@
+//! Reports the damaged places of one partition with their offsets: those found now, and those that earlier scans found.
+//!
+//! A scan is fast and checks what Kafka's loader needs. It also notes every sign that consumers may get something else
+//! than was written. Only a log with such a sign is read again, by the pass that plans a salvage. A finding names
+//! `krescue salvage` as the next step wherever that can repair the damage.
+//!
+//! This only adds and completes findings. It never changes a plan's steps.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::log_target::LogTarget;
+use crate::disk::{DiskError, Storage};
+use crate::engine::EngineError;
+use crate::engine::planning::log_driver::LogDriver;
+use crate::engine::planning::log_planner::changed_segments;
+use crate::engine::planning::plan_spec::Reading;
+use crate::engine::read::log_reader::ReadFailure;
+use crate::engine::read::txn_indexes::txn_index_finding;
+use crate::engine::salvage::{AssessedRange, assess, missing_start_finding};
+use crate::engine::store::damage_store::{DamageRecord, DamageStore, DamageSubject};
+use crate::format::checksum::crc32c_append;
+use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
+use crate::log::{
+    Damage, DamageCause, DamagedPlace, Defect, Finding, FindingCode, OffsetGap, SegmentScan, Severity, Surroundings,
+};
+use crate::plan::recovery::ScanRequest;
+use crate::plan::{FileStamp, PartitionPlan, Verdict};
+use crate::terms::{CommandLine, FileError, Offset, Position};
+
+/// How many bytes of a damaged place identify it.
+const MAX_CHECKSUMMED: u64 = 16 << 20;
+
+/// What a wrong base offset causes in its segment. `verify --fix` must not rebuild an index from the wrong offset.
+const BASE_OFFSET_SYMPTOMS: [FindingCode; 3] =
+    [FindingCode::IndexCorrupt, FindingCode::LeaderEpochsChanged, FindingCode::SegmentMissing];
+
+/// Why a segment was read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::engine) enum ReadFor {
+    /// Startup reads it or deletes it.
+    Recovery,
+    /// Startup does not read it.
+    Verification,
+}
+
+/// What the scans of one partition found.
+#[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(in crate::engine) struct ScannedDamage {
+    read: BTreeMap<Offset, ReadFor>,
+    places: Vec<(Offset, DamagedPlace)>,
+    gaps: u64,
+    /// The first segment in which this scan or an earlier one saw a sign of damage.
+    suspect: Option<Offset>,
+    /// Whether a scan saw something that only an assessment of the whole log can judge.
+    pub(in crate::engine) has_signs: bool,
+    /// Whether that is a header which consumers or followers reject.
+    has_odd_headers: bool,
+    /// Whether the assessment found damage, but a running broker changed segments meanwhile.
+    pub(in crate::engine) is_outdated: bool,
+    /// The readings of each ambiguous place, by its segment and position.
+    readings: BTreeMap<(Offset, u64), String>,
+    /// The [`Finding::file`] of each finding that reports a bad sector.
+    bad_sectors: Vec<Option<String>>,
+    /// The error behind a [`Verdict::Unreadable`], which has only its message.
+    pub(in crate::engine) unreadable: Option<FileError>,
+}
+
+impl ScannedDamage {
+    /// Starts with the segments in which earlier scans have recorded damage.
+    pub(in crate::engine) fn after(store: Option<&DamageStore>, target: &LogTarget) -> Self {
+        let records = store.into_iter().flat_map(|store| store.records(&target.dir_name));
+        let files = records.filter_map(|record| target.entry(&record.file.name));
+        Self { suspect: files.filter_map(|file| base_of(&file.stamp.name)).min(), ..Self::default() }
+    }
+
+    /// Checks whether a scan has seen a sign of damage.
+    pub(in crate::engine) fn is_suspect(&self) -> bool {
+        self.suspect.is_some()
+    }
+
+    /// Forgets the damaged places of these segments. Returns whether there were any.
+    pub(in crate::engine) fn forget(&mut self, segments: &BTreeSet<Offset>) -> bool {
+        let count = self.places.len();
+        self.places.retain(|(base, _)| !segments.contains(base));
+        self.places.len() < count
+    }
+
+    /// Notes a sign of damage in the segment with this base offset.
+    pub(in crate::engine) fn suspect(&mut self, base: Option<Offset>) {
+        self.suspect = self.suspect.into_iter().chain(base).min();
+    }
+
+    /// Returns an offset in the first segment that shows a sign of damage.
+    pub(in crate::engine) fn first_suspect(&self, plan: &PartitionPlan) -> Option<Offset> {
+        let reported = plan.findings.iter().filter(|finding| is_sign(finding)).filter_map(segment_of);
+        let pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
+        let ends_early = pairs.filter(|(segment, next)| {
+            segment.bytes == 0 || segment.next_offset.is_some_and(|end| end != next.base_offset)
+        });
+        let gaps = ends_early.map(|(segment, _)| segment.base_offset);
+        reported.chain(gaps).chain(self.suspect).min()
+    }
+
+    /// Returns the plan of a partition that cannot be read, and keeps the error for its finding.
+    pub(in crate::engine) fn give_up(&mut self, target: &LogTarget, error: FileError) -> PartitionPlan {
+        target.untouched(Verdict::Unreadable { cause: self.unreadable.insert(error).to_string() })
+    }
+
+    /// Adds a failed read and returns its error. `file` is `None` if the partition cannot be planned without it.
+    pub(in crate::engine) fn add_failure(
+        &mut self,
+        failure: ReadFailure,
+        file: Option<&str>,
+    ) -> Result<FileError, EngineError> {
+        match failure {
+            ReadFailure::Cancelled => Err(EngineError::Cancelled),
+            ReadFailure::Unreadable(cause) => Ok(cause),
+            ReadFailure::BadSector(cause) => {
+                self.bad_sectors.push(file.map(str::to_owned));
+                Ok(cause)
+            }
+        }
+    }
+
+    /// Adds a scan. Repeated scans and the pieces of a split segment are ignored.
+    pub(in crate::engine) fn add(
+        &mut self,
+        target: &LogTarget,
+        request: &ScanRequest,
+        scan: &SegmentScan,
+        purpose: ReadFor,
+    ) {
+        let base = scan.base_offset;
+        let Ok(index) = target.segments.binary_search(&(base, request.log.len)) else {
+            return;
+        };
+        if self.read.contains_key(&base) || request.log.file != log_name(base) {
+            return;
+        }
+        self.read.insert(base, purpose);
+        self.gaps += scan.offset_gaps();
+        self.has_signs |= scan.is_irregular();
+        self.has_odd_headers |= scan.signs.has_odd_header;
+        self.suspect((scan.is_irregular() || scan.signs.has_odd_header).then_some(base));
+        let places = scan.damaged_places(Surroundings {
+            next_base: target.segments.get(index + 1).map(|(base, _)| *base),
+            is_gapless: target.is_gapless,
+            checkpoints: [target.inputs.recovery_point, target.inputs.high_watermark],
+        });
+        self.places.extend(places.into_iter().map(|place| (base, place)));
+    }
+
+    /// Assesses the log if its scans found a reason, and adds what they could not see.
+    pub(in crate::engine) fn assess(
+        &mut self,
+        driver: &LogDriver<'_>,
+        plan: &mut PartitionPlan,
+    ) -> Result<(), EngineError> {
+        let reader = driver.reader;
+        let target = driver.target;
+        if !matches!(target.parsed, DirName::Normal(_) | DirName::Future(_))
+            || target.parsed.is_cluster_metadata()
+            || target.has_swap()
+        {
+            return Ok(());
+        }
+        let is_thorough = driver.reading == Reading::Everything;
+        let start = is_thorough.then(|| missing_start_finding(reader.storage, target));
+        let mut findings = Vec::from_iter(start.flatten());
+        // A failing disk is not read twice.
+        let is_readable = !plan.findings.iter().any(|finding| finding.code == FindingCode::Unreadable);
+        let is_suspect = is_thorough && (self.has_signs || has_signs(plan));
+        let mut ranges = Vec::new();
+        if is_readable && (self.has_odd_headers || is_suspect) {
+            let reads_all = is_thorough && target.verified_bases.is_none();
+            let from = if reads_all { None } else { self.first_suspect(plan) };
+            match assess(driver, from)? {
+                Ok(found) => {
+                    findings.extend(found.wrong_txn_indexes.into_iter().map(txn_index_finding));
+                    ranges = found.ranges;
+                }
+                Err(cause) => findings.push(Finding::of_error(FindingCode::Unreadable, Severity::Fatal, &cause)),
+            }
+        }
+        if reader.is_live && !(findings.is_empty() && ranges.is_empty()) {
+            if !changed_segments(target).is_empty() {
+                self.is_outdated = true;
+                ranges.retain(|assessed| assessed.range.len == 0);
+                findings.retain(|finding| finding.code == FindingCode::SegmentMissing);
+            }
+            let active = target.segments.last().map(|(base, _)| *base);
+            ranges.retain(|assessed| Some(assessed.segment) != active || assessed.range.resume_offset.is_some());
+            findings.retain(|finding| segment_of(finding) != active);
+        }
+        let log_start = target.inputs.log_start_or_zero();
+        for assessed in ranges {
+            if assessed.range.len > 0 {
+                self.add_range(plan, &assessed);
+            } else if !target.is_gapless && assessed.next_offset > log_start {
+                findings.push(lost_segment_finding(&assessed));
+            }
+        }
+        let is_known = |new: &Finding| {
+            let mut known = plan.findings.iter();
+            new.file.is_some() && known.any(|finding| (&finding.file, finding.code) == (&new.file, new.code))
+        };
+        findings.retain(|finding| !is_known(finding));
+        plan.findings.append(&mut findings);
+        Ok(())
+    }
+
+    /// Adds a range. Where a scan has found its start, the scan's place takes its length and offsets.
+    fn add_range(&mut self, plan: &mut PartitionPlan, found: &AssessedRange) {
+        let range = &found.range;
+        let file = log_name(found.segment);
+        let start = range.position;
+        let end = range.end();
+        let cause = match range.defect {
+            _ if found.doubt().is_some() => DamageCause::Ambiguous,
+            _ if range.starts_foreign() => DamageCause::Foreign,
+            Defect::Epoch(_) => DamageCause::LeaderEpoch,
+            Defect::Invalid if found.is_repairable => DamageCause::Header,
+            Defect::Invalid => DamageCause::Invalid,
+            _ => DamageCause::BaseOffset(found.stored_offset.unwrap_or(range.first_offset)),
+        };
+        let is_epoch_reported = |finding: &Finding| {
+            (finding.code, finding.severity) == (FindingCode::LeaderEpochsChanged, Severity::Warning)
+                && finding.file.as_ref() == Some(&file)
+        };
+        if cause == DamageCause::LeaderEpoch && plan.findings.iter().any(is_epoch_reported) {
+            return;
+        }
+        let damage = Damage {
+            first_offset: range.first_offset,
+            last_offset: Some(found.next_offset.plus(-1).max(range.first_offset)),
+            resume_offset: range.resume_offset,
+            survives_startup: true,
+        };
+        let in_segment = |base: &Offset| *base == found.segment;
+        let is_inside = |place: &DamagedPlace| (start + 1..end).contains(&place.position.0);
+        let covers = |place: &DamagedPlace| place.position.0 <= start && start < place.position.0 + place.len;
+        let known = self.places.iter_mut().find(|(base, place)| in_segment(base) && covers(place));
+        match known.map(|(_, place)| place) {
+            Some(place) if found.is_repairable || place.position.0 + place.len >= end => {
+                place.assumes_no_gaps = false;
+                return;
+            }
+            Some(place) => {
+                (place.len, place.assumes_no_gaps) = (end - place.position.0, false);
+                place.damage.resume_offset = range.resume_offset;
+                place.damage.last_offset = range.resume_offset.and(damage.last_offset).or(place.damage.last_offset);
+            }
+            // Zeros after the last batch of a segment cover no offset.
+            None if found.next_offset <= range.first_offset && range.defect == Defect::Invalid => {
+                return;
+            }
+            None => {
+                let place =
+                    DamagedPlace { cause, position: Position(start), len: range.len, damage, assumes_no_gaps: false };
+                self.places.push((found.segment, place));
+            }
+        }
+        self.places.retain(|(base, place)| !(in_segment(base) && is_inside(place)));
+        let readings = found.doubt().map(|doubt| ((found.segment, start), doubt.readings()));
+        self.readings.extend(readings);
+    }
+}
+
+/// Completes the findings of one partition.
+pub(in crate::engine) struct DamageReport<'a> {
+    pub(in crate::engine) storage: &'a dyn Storage,
+    pub(in crate::engine) target: &'a LogTarget,
+    pub(in crate::engine) store: Option<&'a DamageStore>,
+    /// Whether a broker is running, so that the missing clean-shutdown marker says nothing about the next startup.
+    pub(in crate::engine) is_live: bool,
+}
+
+impl DamageReport<'_> {
+    /// Adds the damage to `plan`. An error means that it could not be saved for later runs.
+    pub(in crate::engine) fn add_to(&self, plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Result<(), DiskError> {
+        if matches!(self.target.parsed, DirName::Delete(_)) {
+            return Ok(());
+        }
+        let places = add_places(plan, scanned);
+        let files = self.damaged_files(plan, scanned);
+        let known = self.store.map(|store| (store, self.add_known(plan, store, scanned)));
+        offer_salvage(self.target, plan, &scanned.bad_sectors);
+        let Some((store, mut records)) = known else {
+            return Ok(());
+        };
+        records.extend(files);
+        records.extend(places.into_iter().filter_map(|(base, place)| {
+            let file = self.stamp(&log_name(base))?.clone();
+            let checksum = self.checksum(&file.name, &place)?;
+            let subject = DamageSubject::Place { place, checksum };
+            Some(DamageRecord { file, subject })
+        }));
+        store.save(&self.target.log_dir, &self.target.dir_name, records)
+    }
+
+    /// Returns records for verification's other findings about files, and marks their damage as surviving startup.
+    fn damaged_files(&self, plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<DamageRecord> {
+        let active = self.target.segments.last().map(|(base, _)| *base);
+        let mut records = Vec::new();
+        for finding in plan.findings.iter_mut().filter(|finding| finding.damage.is_none()) {
+            let base = segment_of(finding);
+            if base.and_then(|base| scanned.read.get(&base)) != Some(&ReadFor::Verification) {
+                continue;
+            }
+            match finding.offset {
+                Some(first_offset) if finding.severity == Severity::Loss && base != active => {
+                    finding.damage =
+                        Some(Damage { first_offset, last_offset: None, resume_offset: None, survives_startup: true });
+                }
+                _ if finding.code == FindingCode::IndexCorrupt => {}
+                _ => continue,
+            }
+            let file = finding.file.as_deref().and_then(|name| self.stamp(name));
+            // A missing index is recorded with its segment.
+            let file = file.or_else(|| self.stamp(&log_name(base?)));
+            records.extend(
+                file.map(|file| DamageRecord { file: file.clone(), subject: DamageSubject::File(finding.clone()) }),
+            );
+        }
+        records
+    }
+
+    /// Adds the damage that earlier scans found in segments that were not read now, and returns its records.
+    fn add_known(&self, plan: &mut PartitionPlan, store: &DamageStore, scanned: &ScannedDamage) -> Vec<DamageRecord> {
+        let mut records = Vec::new();
+        let mut seen = BTreeSet::new();
+        for record in store.records(&self.target.dir_name) {
+            let name = &record.file.name;
+            let Some((base, now)) = base_of(name).zip(self.stamp(name)) else {
+                continue;
+            };
+            if scanned.read.contains_key(&base) || !self.is_still_there(record, now) {
+                continue;
+            }
+            let fate = self.predicted_fate(plan, base);
+            let finding = match &record.subject {
+                DamageSubject::Place { place, .. } => place_finding(place, name, fate, None),
+                DamageSubject::File(finding) => finding.clone(),
+            };
+            if seen.insert((name, finding.position, finding.code)) {
+                // Loading the partition finds an invalid transaction index again.
+                if !plan.findings.contains(&finding) {
+                    plan.findings.push(finding);
+                }
+                records.push(record.clone());
+            }
+        }
+        records
+    }
+
+    /// Checks whether recorded damage still exists. Bytes that cannot be read count as unchanged.
+    fn is_still_there(&self, record: &DamageRecord, now: &FileStamp) -> bool {
+        let (place, checksum) = match &record.subject {
+            DamageSubject::Place { place, checksum } => (place, checksum),
+            DamageSubject::File(finding) => {
+                let is_rebuilt =
+                    finding.file.as_ref().is_some_and(|name| *name != now.name && self.stamp(name).is_some());
+                return record.file == *now && !is_rebuilt;
+            }
+        };
+        let log_start = self.target.inputs.log_start_or_zero();
+        if place.damage.last_offset.is_some_and(|last| last < log_start) {
+            return false;
+        }
+        // The bytes of an incomplete batch are also the first bytes of the repaired one.
+        let fits = match place.cause {
+            DamageCause::Incomplete => now.len == record.file.len,
+            _ => now.len >= place.position.0.saturating_add(place.len),
+        };
+        let is_same = || {
+            let current = self.checksum(&now.name, place);
+            current.is_none_or(|current| current == *checksum)
+        };
+        record.file == *now || fits && is_same()
+    }
+
+    /// Predicts from names and checkpoints whether startup reads a segment. It reads each one that has no offset index.
+    fn predicted_fate(&self, plan: &PartitionPlan, base: Offset) -> CorruptBatchFate {
+        let mut segments = plan.segments.iter();
+        let is_unflushed = segments.any(|segment| segment.base_offset == base && segment.scanned);
+        let index = self.stamp(&segment_file_name(base, FileKind::Index));
+        if index.is_none() || is_unflushed && !self.is_live {
+            CorruptBatchFate::Truncated
+        } else {
+            CorruptBatchFate::Unread
+        }
+    }
+
+    fn stamp(&self, name: &str) -> Option<&FileStamp> {
+        self.target.entry(name).map(|entry| &entry.stamp)
+    }
+
+    /// Returns the CRC-32C of a place's bytes; `None` if they cannot be read.
+    fn checksum(&self, name: &str, place: &DamagedPlace) -> Option<u32> {
+        let file = self.storage.open(&self.target.path().join(name)).ok()?;
+        let mut bytes = vec![0; usize::try_from(place.len.min(MAX_CHECKSUMMED)).ok()?];
+        let read = file.fill(&mut bytes, place.position.0).ok()?;
+        Some(crc32c_append(0, bytes.get(..read)?))
+    }
+}
+
+/// Gives each place that was found now a finding with its offsets, and returns these places.
+fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset, DamagedPlace)> {
+    let mut added = Vec::new();
+    for &(base, mut place) in &scanned.places {
+        if std::mem::take(&mut place.assumes_no_gaps) && scanned.gaps > 1 {
+            continue;
+        }
+        let file = log_name(base);
+        let is_base_offset = matches!(place.cause, DamageCause::BaseOffset(_) | DamageCause::Foreign);
+        if is_base_offset {
+            plan.findings
+                .retain(|finding| !(BASE_OFFSET_SYMPTOMS.contains(&finding.code) && segment_of(finding) == Some(base)));
+        }
+        let known = plan.findings.iter_mut().find(|finding| {
+            !is_base_offset && finding.file.as_ref() == Some(&file) && finding.position == Some(place.position)
+        });
+        let fate = match (scanned.read.get(&base), &known) {
+            (Some(ReadFor::Verification), _) => CorruptBatchFate::Unread,
+            // Recovery counts records where it truncates; verification does not.
+            (_, Some(known)) if known.lost_records.is_some() => CorruptBatchFate::Truncated,
+            _ => CorruptBatchFate::NotReached,
+        };
+        match known {
+            Some(known) if known.severity == Severity::Routine => continue,
+            Some(known) => *known = place_finding(&place, &file, fate, Some(known.clone())),
+            None => plan.findings.push(place_finding(&place, &file, fate, None)),
+        }
+        if let Some(readings) = scanned.readings.get(&(base, place.position.0)) {
+            let mut findings = plan.findings.iter_mut();
+            let finding = findings
+                .rfind(|finding| finding.file.as_ref() == Some(&file) && finding.position == Some(place.position));
+            if let Some(finding) = finding {
+                finding.text = format!("{} Here, {readings}.", finding.text);
+            }
+        }
+        added.push((base, place));
+    }
+    added
+}
+
+/// Checks whether a finding can mean that batches are damaged. Operators delete the indexes of intact segments.
+fn is_sign(finding: &Finding) -> bool {
+    finding.severity > Severity::Routine
+        && !matches!(finding.code, FindingCode::IndexMissing | FindingCode::TimeIndexMissing)
+}
+
+pub(in crate::engine) fn not_recorded_finding(error: &DiskError) -> Finding {
+    let text = format!(
+        "The record of this partition's damage could not be updated, so later runs may not show it: {}",
+        error.message()
+    );
+    Finding::new(FindingCode::NotLookedAt, Severity::Warning, text)
+        .next(format!("Name a writable directory with --state-dir and run {}.", CommandLine::verify()))
+}
+
+fn log_name(base: Offset) -> String {
+    segment_file_name(base, FileKind::Log)
+}
+
+/// Returns the base offset in the name of a segment or of one of its indexes.
+fn base_of(name: &str) -> Option<Offset> {
+    match PartitionFile::parse(name) {
+        PartitionFile::Segment { offset, .. } => Some(offset),
+        _ => None,
+    }
+}
+
+fn segment_of(finding: &Finding) -> Option<Offset> {
+    base_of(finding.file.as_deref()?)
+}
+
+/// Checks whether the findings or the ends of the segments give a reason for an assessment.
+fn has_signs(plan: &PartitionPlan) -> bool {
+    let mut pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
+    plan.findings.iter().any(is_sign)
+        || pairs.any(|(segment, next)| segment.next_offset.is_some_and(|end| end != next.base_offset))
+}
+
+fn lost_segment_finding(found: &AssessedRange) -> Finding {
+    let gap = OffsetGap { after: found.segment, from: found.range.first_offset, to: found.next_offset };
+    let text = format!(
+        "Offsets {} to {} are in no segment, and compaction did not remove them. A segment was deleted or \
+         truncated. Kafka loads the partition anyway, and consumers skip the gap without an error.",
+        gap.from,
+        gap.to.plus(-1)
+    );
+    Finding { text, ..gap.finding() }.next(OffsetGap::NEXT)
+}
+
+fn next_repair() -> String {
+    format!(
+        "Stop the broker and run {}, which names the repair. Until then, move \
+     consumers past the damage.",
+        CommandLine::preflight()
+    )
+}
+
+fn next_if_truncated() -> String {
+    format!("Run {} to see what would be lost and choose a repair.", CommandLine::recover())
+}
+
+/// What startup does with a corrupt batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum CorruptBatchFate {
+    /// Kafka truncates the segment here.
+    Truncated,
+    /// Kafka does not read the segment.
+    Unread,
+    /// Kafka truncates the log or fails before it gets here.
+    NotReached,
+}
+
+/// Returns the finding for a place. `known` is what recovery or verification has reported there, without offsets.
+fn place_finding(place: &DamagedPlace, file: &str, fate: CorruptBatchFate, known: Option<Finding>) -> Finding {
+    let (code, cause) = match place.cause {
+        DamageCause::BaseOffset(stored) => return base_offset_finding(place, file, stored),
+        DamageCause::Header => {
+            let text = "has a corrupt magic or length. Consumers fail here.";
+            return intact_finding(FindingCode::CrcMismatch, place, file, text);
+        }
+        DamageCause::LeaderEpoch => {
+            let text = "has a corrupt leader epoch. A new follower stops here.";
+            return intact_finding(FindingCode::LeaderEpochsChanged, place, file, text);
+        }
+        DamageCause::Foreign => {
+            let text = "is from another log. Consumers get its records as this partition's.";
+            return intact_finding(FindingCode::BaseOffsetCorrupt, place, file, text);
+        }
+        DamageCause::Ambiguous => {
+            let text = "is ambiguous. Consumers may get wrong records or offsets without an error.";
+            return intact_finding(FindingCode::BaseOffsetCorrupt, place, file, text);
+        }
+        DamageCause::Checksum => (FindingCode::CrcMismatch, "checksum mismatch"),
+        DamageCause::Invalid => (FindingCode::CrcMismatch, "not a valid batch"),
+        DamageCause::Length => (FindingCode::LengthTooSmall, "invalid length"),
+        DamageCause::Incomplete => (FindingCode::TornTail, "the file ends inside it"),
+    };
+    let mut finding = known.unwrap_or_else(|| {
+        let next = match fate {
+            CorruptBatchFate::Truncated => next_if_truncated(),
+            CorruptBatchFate::Unread | CorruptBatchFate::NotReached => next_repair(),
+        };
+        located(code, place, file).loses(place.len, None).next(next)
+    });
+    // The corrupt batch held records too, so zero is never the number that is lost.
+    finding.lost_records = finding.lost_records.filter(|records| *records > 0);
+    let damage = Damage { survives_startup: fate == CorruptBatchFate::Unread, ..place.damage };
+    let outcome = match (fate, finding.lost_records) {
+        (CorruptBatchFate::Truncated, Some(_)) => {
+            " Kafka would truncate the segment here and delete the valid records after it.".to_owned()
+        }
+        (CorruptBatchFate::Truncated, None) => " Kafka would truncate the segment here.".to_owned(),
+        (CorruptBatchFate::Unread, _) => {
+            " Kafka does not check this segment at startup, and consumers fail here.".to_owned()
+        }
+        (CorruptBatchFate::NotReached, _) => String::new(),
+    };
+    let resume = match (damage.resume_offset, fate) {
+        (Some(offset), CorruptBatchFate::Unread) => format!("They can resume at offset {offset}."),
+        (Some(offset), _) => {
+            format!("Valid records resume at offset {offset}.")
+        }
+        (None, CorruptBatchFate::Truncated) => {
+            format!("No valid batch was found after it, so new records will start at offset {}.", damage.first_offset)
+        }
+        (None, _) => "No valid batch was found after it.".to_owned(),
+    };
+    let offsets = damage.offsets_text();
+    finding.text = format!("Corrupt batch at {offsets} ({cause}).{outcome} {resume}");
+    finding.damage = Some(damage);
+    if fate == CorruptBatchFate::Unread {
+        finding.next = next_repair();
+    }
+    finding
+}
+
+/// Returns the finding for damage that no checksum shows, so that Kafka's startup keeps it.
+fn intact_finding(code: FindingCode, place: &DamagedPlace, file: &str, problem: &str) -> Finding {
+    let offsets = place.damage.offsets_text();
+    Finding {
+        text: format!("The data at {offsets} {problem} Kafka does not notice this at startup."),
+        damage: Some(place.damage),
+        ..located(code, place, file).loses(place.len, None).next(next_repair())
+    }
+}
+
+fn base_offset_finding(place: &DamagedPlace, file: &str, stored: Offset) -> Finding {
+    let damage = place.damage;
+    let outcome = match damage.resume_offset {
+        Some(resume) if damage.survives_startup => {
+            format!("Consumers can skip or repeat records here without an error. They can resume at offset {resume}.")
+        }
+        _ => "Kafka may take a wrong log end offset from it.".to_owned(),
+    };
+    let mut finding = located(FindingCode::BaseOffsetCorrupt, place, file).loses(0, None).next(next_repair());
+    finding.text = format!("The batch at {} has the corrupt base offset {stored}. {outcome}", damage.offsets_text());
+    finding.damage = Some(damage);
+    finding
+}
+
+fn located(code: FindingCode, place: &DamagedPlace, file: &str) -> Finding {
+    Finding::new(code, Severity::Loss, "").file(file).at(place.position).offset(place.damage.first_offset)
+}
+
+fn offer_salvage(target: &LogTarget, plan: &mut PartitionPlan, bad_sectors: &[Option<String>]) {
+    if !matches!(target.parsed, DirName::Normal(_)) || plan.findings.iter().any(Finding::refuses_salvage) {
+        return;
+    }
+    let inputs = &target.inputs;
+    let checkpointed = inputs.recovery_point.max(inputs.high_watermark);
+    let is_repairable = |finding: &&mut Finding| match (finding.code, finding.damage) {
+        (FindingCode::BaseOffsetCorrupt, _) => true,
+        // An end that was never checkpointed is a torn tail, which recovery trims.
+        (_, Some(damage)) => damage.resume_offset.is_some() || checkpointed > Some(damage.first_offset),
+        (FindingCode::LeaderEpochsChanged, None) => {
+            finding.severity == Severity::Warning
+                && finding.file.as_deref().is_some_and(|name| PartitionFile::parse(name).is_log())
+        }
+        (FindingCode::Unreadable, None) => bad_sectors.contains(&finding.file),
+        _ => false,
+    };
+    for finding in plan.findings.iter_mut().filter(is_repairable) {
+        let name = &target.dir_name;
+        finding.next = format!(
+            "With the broker stopped, run {} to repair only the damage.",
+            CommandLine::salvage().partition(name)
+        );
+    }
+}

@@ -1,0 +1,396 @@
+//! Plans moving a partition to another log dir: inspects both, lets [`plan_relocation`] decide, and carries the
+//! partition's checkpoint entries over.
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use super::cleanup::partition::{is_regular_file, segments_of};
+use crate::disk::{ListedEntry, Storage, SubDir, Volume, VolumeSpace, is_on_parents_mount, pool_of};
+use crate::engine::read::dir_facts::DirFacts;
+use crate::engine::read::file_bytes::same_bytes;
+use crate::engine::read::file_metadata::stamps_of;
+use crate::engine::store::plan_store::DraftPlan;
+use crate::engine::{EngineError, ReplicaLookup};
+use crate::format::file_name::{DirName, PartitionFile, delete_dir_name};
+use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::log::FindingCode;
+use crate::plan::relocation::{FreeCapacity, RelocationInputs, SourceFile, TargetCopy, plan_relocation};
+use crate::plan::{
+    CheckpointEntry, HandOver, LogDirPlan, MovedCheckpoints, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict,
+};
+use crate::terms::{CommandLine, KafkaVersion, Offset, Order, Timestamp, TopicPartition};
+
+/// The parameters for moving a partition to another log dir.
+#[derive(Clone)]
+pub struct RelocationSpec {
+    pub log_dirs: Vec<PathBuf>,
+    pub partition: TopicPartition,
+    /// The target log dir, which must be one of `log_dirs`.
+    pub to: PathBuf,
+    /// The Kafka release that will start on these log dirs.
+    pub kafka_version: KafkaVersion,
+    /// The source of `kafka_version`, for display.
+    pub version_source: String,
+    pub is_version_guessed: bool,
+    pub now: Timestamp,
+    /// Looks up a partition's other replicas.
+    pub replicas: ReplicaLookup,
+}
+
+impl std::fmt::Debug for RelocationSpec {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("RelocationSpec")
+            .field("log_dirs", &self.log_dirs)
+            .field("partition", &self.partition)
+            .field("to", &self.to)
+            .finish_non_exhaustive()
+    }
+}
+
+/// Plans a move without changing anything. The plan has no steps if the partition is in no log dir other than the
+/// target.
+///
+/// # Errors
+///
+/// A log dir or one of the partition's directories cannot be listed.
+pub fn make_relocation(storage: &dyn Storage, spec: &RelocationSpec) -> Result<DraftPlan, EngineError> {
+    make_relocations(storage, spec, &[])
+}
+
+/// Plans the move of `spec` and `others` of the same broker as one plan. No log dir may be both a source and a target.
+pub(crate) fn make_relocations(
+    storage: &dyn Storage,
+    spec: &RelocationSpec,
+    others: &[RelocationSpec],
+) -> Result<DraftPlan, EngineError> {
+    let mut dirs = Vec::new();
+    for path in &spec.log_dirs {
+        dirs.push(MoveDir::new(DirFacts::read(storage, path)?));
+    }
+    let mut moves = Vec::new();
+    for spec in [spec].into_iter().chain(others) {
+        let name = spec.partition.to_string();
+        let mut sources = dirs.iter().filter(|dir| dir.facts.path != spec.to && dir.names.contains(&name));
+        let target = dirs.iter().find(|dir| dir.facts.path == spec.to);
+        let Some((source, target)) = sources.next().zip(target) else {
+            continue;
+        };
+        let planner = MovePlanner { storage, spec, source: &source.facts, target: &target.facts, name: &name };
+        let more = sources.next().map(|more| {
+            let one = source.facts.path.display();
+            let other = more.facts.path.display();
+            format!("{name} is in both {one} and {other}: run {} to compare them", CommandLine::preflight())
+        });
+        let future = dirs.iter().find(|dir| dir.futures.contains(&spec.partition));
+        moves.push(Moved {
+            partition: &spec.partition,
+            from: &source.facts,
+            to: &spec.to,
+            planned: planner.plan([source, target], future, more)?,
+        });
+    }
+    let log_dirs = dirs.iter().map(|dir| dir_plan(&dir.facts, &moves)).collect();
+    let plan = RecoveryPlan {
+        schema: 1,
+        act: PlanKind::Move,
+        kafka_version: spec.kafka_version,
+        version_source: spec.version_source.clone(),
+        is_version_guessed: spec.is_version_guessed,
+        now: spec.now,
+        hand_over: HandOver::None,
+        // No backup is needed: the source is deleted only after its copy is verified.
+        quarantine: None,
+        undoes: None,
+        beside_broker: false,
+        log_dirs,
+    };
+    Ok(DraftPlan { plan, staging: None })
+}
+
+/// A log dir, with what each move looks up in it.
+struct MoveDir {
+    facts: DirFacts,
+    names: BTreeSet<String>,
+    /// The partitions that the broker was moving here.
+    futures: BTreeSet<TopicPartition>,
+    /// The bytes of its active segments.
+    active_bytes: OnceCell<u64>,
+    mount: Option<DeviceMount>,
+    pool: Option<u64>,
+}
+
+impl MoveDir {
+    fn new(facts: DirFacts) -> Self {
+        let mut names = BTreeSet::new();
+        let mut futures = BTreeSet::new();
+        for sub_dir in facts.listing.sub_dirs() {
+            if let DirName::Future(partition) = sub_dir.parsed {
+                futures.insert(partition);
+            }
+            names.insert(sub_dir.name);
+        }
+        Self {
+            mount: mount_of(&facts.path),
+            pool: pool_of(&facts.path),
+            facts,
+            names,
+            futures,
+            active_bytes: OnceCell::new(),
+        }
+    }
+}
+
+/// A move between two log dirs.
+struct Moved<'a> {
+    partition: &'a TopicPartition,
+    from: &'a DirFacts,
+    to: &'a Path,
+    planned: PlannedRelocation,
+}
+
+/// The partition's plan and its effects on the two log dirs.
+struct PlannedRelocation {
+    plan: PartitionPlan,
+    aside: String,
+    removes_target_marker: bool,
+}
+
+struct MovePlanner<'a> {
+    storage: &'a dyn Storage,
+    spec: &'a RelocationSpec,
+    source: &'a DirFacts,
+    target: &'a DirFacts,
+    name: &'a str,
+}
+
+impl MovePlanner<'_> {
+    fn plan(
+        &self,
+        [source, target]: [&MoveDir; 2],
+        future: Option<&MoveDir>,
+        more: Option<String>,
+    ) -> Result<PlannedRelocation, EngineError> {
+        let place = self.source.path.join(self.name);
+        let files = self.storage.list(&place)?;
+        let partition = &self.spec.partition;
+        // Looking up a mount takes dozens of system calls, and a balance can move thousands of partitions.
+        let mount = if is_on_parents_mount(&place) { source.mount.clone() } else { mount_of(&place) };
+        let inputs = RelocationInputs {
+            topic_partition: partition.clone(),
+            from: self.source.path.clone(),
+            to: self.target.path.clone(),
+            files: files.iter().map(source_file).collect(),
+            immovable: more.or_else(|| self.immovable(&place, mount != source.mount)),
+            // A rename also fails between two mounts of one file system.
+            same_volume: mount.is_some() && mount == target.mount,
+            target: if target.names.contains(self.name) { self.target_copy(&files)? } else { TargetCopy::Nothing },
+            future_in: future.map(|dir| dir.facts.path.clone()),
+            room: free_space(&self.target.path),
+            stop: self.source.stop,
+            target_stop: self.target.stop,
+            target_reads: self.target_reads(&target.active_bytes),
+            recovery_point: self.source.recovery_points.get(partition),
+            log_start_offset: self.source.log_starts.get(partition),
+            replicas: (self.spec.replicas)(partition),
+            id: self.id(&place)?,
+            now: self.spec.now,
+        };
+        let mut decided = plan_relocation(&inputs);
+        if let Verdict::Move(relocation) = &mut decided.verdict
+            && source.pool == target.pool
+        {
+            relocation.freed = 0;
+        }
+        if !decided.steps.is_empty() {
+            decided.findings.extend(self.source.acceptance_left_behind(self.name));
+        }
+        tracing::debug!(
+            target: "engine",
+            %partition, from = ?inputs.from, to = ?inputs.to, same_volume = inputs.same_volume,
+            steps = decided.steps.len(),
+            "Planned a move"
+        );
+        let plan = PartitionPlan {
+            findings: decided.findings,
+            steps: decided.steps,
+            segments: segments_of(&files),
+            log_start_offset: decided.log_start_offset,
+            log_end_offset: decided.log_end_offset,
+            recovery_point: inputs.recovery_point,
+            high_watermark: self.source.high_watermarks.get(partition),
+            stamps: stamps_of(&files),
+            ..PartitionPlan::of(self.name.to_owned(), Some(partition.clone()), decided.verdict)
+        };
+        Ok(PlannedRelocation {
+            plan,
+            aside: delete_dir_name(partition, &inputs.id),
+            removes_target_marker: decided.removes_target_marker,
+        })
+    }
+
+    /// Returns the reason why the directory cannot be moved, if there is one.
+    fn immovable(&self, place: &Path, is_separate_mount: bool) -> Option<String> {
+        let is_link = place.symlink_metadata().is_ok_and(|of| of.is_symlink());
+        if is_link {
+            return Some(format!("{} is a symbolic link: check its target and move that manually", place.display()));
+        }
+        if is_separate_mount {
+            return Some(format!("{} is a separate mount", place.display()));
+        }
+        // A checkpoint is rewritten whole, so unreadable entries of other partitions would be lost.
+        [self.source, self.target].into_iter().find_map(|dir| {
+            let mut findings = dir.findings.iter();
+            let bad = findings
+                .find(|finding| matches!(finding.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable));
+            let cause = dir.unreadable.as_ref().map(ToString::to_string);
+            let cause = cause.or_else(|| bad.map(|finding| finding.text.clone()))?;
+            Some(format!("{}. Repair it first with {}", cause.trim_end_matches('.'), CommandLine::preflight().fix()))
+        })
+    }
+
+    /// Compares the target's existing copy of the partition with the source. Segments are compared byte by
+    /// byte.
+    fn target_copy(&self, files: &[ListedEntry]) -> Result<TargetCopy, EngineError> {
+        let there = self.target.path.join(self.name);
+        let logs = |files: &[ListedEntry]| -> Vec<(String, u64)> {
+            let logs = files.iter().filter(|file| PartitionFile::parse(&file.name).is_log());
+            logs.map(|file| (file.name.clone(), file.stat.len)).collect()
+        };
+        let ours = logs(files);
+        if ours.is_empty() || ours != logs(&self.storage.list(&there)?) {
+            return Ok(TargetCopy::Other);
+        }
+        let here = self.source.path.join(self.name);
+        for (name, len) in ours {
+            let a = here.join(&name);
+            let b = there.join(&name);
+            if !same_bytes(self.storage, &a, 0, &b, 0, len)? {
+                return Ok(TargetCopy::Other);
+            }
+        }
+        Ok(TargetCopy::Whole)
+    }
+
+    /// Sums the active segments in the target log dir, which startup must scan if its marker is removed.
+    fn target_reads(&self, known: &OnceCell<u64>) -> u64 {
+        if self.target.stop == StopState::Unclean || self.source.stop == StopState::Clean {
+            return 0;
+        }
+        let logs = self.target.listing.sub_dirs();
+        let logs = logs.filter(|of| matches!(of.parsed, DirName::Normal(_)) && of.is_utf8);
+        let last = logs.filter_map(|of| {
+            let files = self.storage.list(&self.target.path.join(&of.name)).ok()?;
+            segments_of(&files).last().map(|segment| segment.bytes)
+        });
+        *known.get_or_init(|| last.sum())
+    }
+
+    /// Returns 32 hex digits that make this move's directory names unique.
+    fn id(&self, place: &Path) -> Result<String, EngineError> {
+        let inode = self.storage.stat(place)?.inode;
+        Ok(format!("{inode:016x}{:016x}", self.spec.now.0))
+    }
+}
+
+fn source_file(file: &ListedEntry) -> SourceFile {
+    SourceFile {
+        name: file.name.clone(),
+        len: file.stat.len,
+        allocated: file.stat.allocated,
+        is_plain: is_regular_file(file),
+    }
+}
+
+/// A device and its mount point.
+type DeviceMount = (u64, PathBuf);
+
+fn mount_of(path: &Path) -> Option<DeviceMount> {
+    Volume::of(path).ok().map(|volume| (volume.device, volume.mount_point))
+}
+
+/// Returns the space that the broker's user can use on the volume of `to`, excluding blocks reserved for root.
+fn free_space(to: &Path) -> FreeCapacity {
+    let space = VolumeSpace::of(to).ok();
+    FreeCapacity {
+        bytes: space.map(|space| space.free.min(space.free_user)),
+        inodes: space.and_then(|space| space.free_inodes),
+    }
+}
+
+fn dir_plan(dir: &DirFacts, moves: &[Moved<'_>]) -> LogDirPlan {
+    let own = moves.iter().filter(|moved| moved.from.path == dir.path);
+    let own: BTreeMap<&str, &PartitionPlan> =
+        own.map(|moved| (moved.planned.plan.dir_name.as_str(), &moved.planned.plan)).collect();
+    // A move manages its own temporary directory, also on a rerun.
+    let temporary: BTreeSet<&str> = moves.iter().map(|moved| moved.planned.aside.as_str()).collect();
+    let moving = moves.iter().filter(|moved| matches!(moved.planned.plan.verdict, Verdict::Move(_)));
+    let mut arriving = moving.clone().filter(|moved| moved.to == dir.path);
+    let arrivals: Vec<_> = arriving.clone().map(|moved| (moved.partition, Some(moved.from))).collect();
+    let leaving = moving.filter(|moved| moved.from.path == dir.path);
+    let departures: Vec<_> = leaving.map(|moved| (moved.partition, None)).collect();
+    let mut partitions: Vec<PartitionPlan> = dir
+        .listing
+        .sub_dirs()
+        .filter(|of| {
+            let matters = !matches!(of.parsed, DirName::Invalid | DirName::RemoteLogIndexCache);
+            matters && !temporary.contains(of.name.as_str()) && !own.contains_key(of.name.as_str())
+        })
+        .map(unmoved_plan)
+        .collect();
+    partitions.extend(own.into_values().cloned());
+    partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
+    LogDirPlan {
+        stop: dir.stop,
+        arrival: moved_checkpoints(dir, &arrivals),
+        departure: moved_checkpoints(dir, &departures),
+        removes_marker: arriving.any(|moved| moved.planned.removes_target_marker),
+        partitions,
+        stamps: dir.stamps.clone(),
+        ..LogDirPlan::empty(dir.path.clone())
+    }
+}
+
+/// Returns the plan of a partition that is not moved.
+fn unmoved_plan(sub_dir: SubDir) -> PartitionPlan {
+    let topic_partition = match &sub_dir.parsed {
+        DirName::Normal(partition) | DirName::Future(partition) => Some(partition.clone()),
+        _ => None,
+    };
+    let skipped = Verdict::Skipped { why: "not selected".to_owned() };
+    PartitionPlan::of(sub_dir.name, topic_partition, skipped)
+}
+
+/// Returns the checkpoints of `dir` after `partitions` have arrived or left, or `None` if there are no such partitions.
+///
+/// An arriving partition comes with its source. A leaving one has none.
+pub(super) fn moved_checkpoints(
+    dir: &DirFacts,
+    partitions: &[(&TopicPartition, Option<&DirFacts>)],
+) -> Option<MovedCheckpoints> {
+    let updated = |file: fn(&DirFacts) -> &OffsetCheckpoint| {
+        let entries =
+            partitions.iter().map(|&(partition, source)| (partition, source.and_then(|dir| file(dir).get(partition))));
+        let differing = entries.filter(|(partition, offset)| *offset != file(dir).get(partition));
+        let changes: BTreeMap<_, _> = differing.collect();
+        (!changes.is_empty()).then(|| with_changes(file(dir), &changes))
+    };
+    (!partitions.is_empty()).then(|| MovedCheckpoints {
+        recovery_points: updated(|dir| &dir.recovery_points),
+        log_starts: updated(|dir| &dir.log_starts),
+        high_watermarks: updated(|dir| &dir.high_watermarks),
+        cleaner_offsets: updated(|dir| &dir.cleaner_offsets),
+    })
+}
+
+/// Returns a checkpoint's entries, with those of `changes` replaced or removed.
+fn with_changes(
+    checkpoint: &OffsetCheckpoint,
+    changes: &BTreeMap<&TopicPartition, Option<Offset>>,
+) -> Vec<CheckpointEntry> {
+    let kept = checkpoint.entries().iter();
+    let kept = kept.filter(|(partition, _)| !changes.contains_key(partition));
+    let added = changes.iter();
+    let added = added.filter_map(|(&partition, &offset)| Some((partition.clone(), offset?)));
+    kept.cloned().chain(added).map(|(topic_partition, offset)| CheckpointEntry { topic_partition, offset }).collect()
+}

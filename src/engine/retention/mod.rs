@@ -1,0 +1,271 @@
+//! Reads the facts that retention depends on: names, sizes, the last index entries and a few batch headers.
+//!
+//! This is cheap enough for a running broker. It reads each segment's last time index entry, and the headers after each
+//! active segment's last index entry. Segments that startup would scan are judged by their headers, without checksums.
+//! The partitions are read in parallel by volume.
+
+mod cleaned_part;
+mod index_end;
+mod log_facts;
+mod offset_gaps;
+mod open_transactions;
+mod sampler;
+mod segment_age;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::fmt;
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use self::log_facts::{GapCheck, LogContext, PartitionFiles, log_facts};
+use crate::disk::{ReadRateLimiter, Storage};
+use crate::engine::job::worker_pool::Volumes;
+use crate::engine::planning::discover::same_dirs;
+use crate::engine::read::dir_facts::DirFacts;
+use crate::engine::{EngineError, LogDirUse};
+use crate::format::file_name::{CLEANER_CHECKPOINT, DirName};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::StopState;
+use crate::plan::retention::{CheckpointTimes, LogFacts, LogRole};
+use crate::terms::{Offset, Order, Timestamp, TopicPartition};
+
+pub(crate) use cleaned_part::{
+    TombstoneSearch, read_cleaner_checkpoint, read_kept_share, read_key_sample, read_tombstones,
+};
+pub(crate) use index_end::last_timed_offset;
+pub(super) use index_end::{last_position_before, last_written_time, position_before_offset, read_index, tail_starts};
+pub(crate) use log_facts::{EndNeed, Frontier, UNREAD_END, read_log_end, read_segment_time};
+pub(super) use offset_gaps::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
+pub(crate) use open_transactions::read_split_transaction;
+pub(crate) use sampler::{LogDirSampler, SampleRequest};
+pub(crate) use segment_age::AgeCheck;
+pub(super) use segment_age::WrongAge;
+
+/// A predicate on a partition.
+pub(crate) type PartitionPredicate = Arc<dyn Fn(&TopicPartition) -> bool + Send + Sync>;
+
+/// The parameters of [`read_retention`].
+#[derive(Clone)]
+pub struct RetentionSpec {
+    /// The log dirs, all of `log.dirs`.
+    pub log_dirs: Vec<PathBuf>,
+    /// The partitions to read; `None` for all.
+    pub selection: Option<BTreeSet<TopicPartition>>,
+    /// Whether a broker may be using the log dirs.
+    pub beside: LogDirUse,
+    /// Checks whether this broker is a partition's only in-sync replica and its high watermark therefore equals the log
+    /// end offset.
+    pub is_sole_in_sync: PartitionPredicate,
+    /// Checks whether a partition is compacted.
+    pub is_compacted: PartitionPredicate,
+    /// The number of worker threads; `None` adapts it to the cores and the disks.
+    pub threads: Option<NonZeroUsize>,
+}
+
+impl fmt::Debug for RetentionSpec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RetentionSpec")
+            .field("log_dirs", &self.log_dirs)
+            .field("selection", &self.selection)
+            .field("beside", &self.beside)
+            .finish_non_exhaustive()
+    }
+}
+
+/// The result of [`read_retention`].
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct RetentionReading {
+    /// The partitions that retention applies to, sorted by log dir and name.
+    pub logs: Vec<LogFacts>,
+    /// Findings about log dirs and unreadable partitions, each with its log dir.
+    pub findings: Vec<(PathBuf, Finding)>,
+    /// The newest modification time of any checkpoint or partition file, which is when a broker last wrote here.
+    pub newest_write: Option<Timestamp>,
+    /// When a broker last wrote each dir's checkpoints.
+    pub checkpoints: BTreeMap<PathBuf, CheckpointTimes>,
+}
+
+/// One partition dir to read.
+struct PartitionToRead {
+    dir_index: usize,
+    log_dir: PathBuf,
+    dir_name: String,
+    context: LogContext,
+}
+
+/// Reads the partitions without changing or locking anything. A log dir that cannot be listed becomes a finding.
+///
+/// # Errors
+///
+/// Returns [`EngineError::Cancelled`] once `is_wanted` returns `false`.
+pub fn read_retention(
+    storage: &dyn Storage,
+    spec: &RetentionSpec,
+    is_wanted: &(dyn Fn() -> bool + Sync),
+) -> Result<RetentionReading, EngineError> {
+    read_retention_with_times(storage, spec, &|_, _| None, &[], is_wanted).map(|(reading, _)| reading)
+}
+
+/// Like [`read_retention`], but also returns the modification times of the segments of each partition.
+///
+/// `frontier` takes a partition and its dir name, and returns how far to read; `None` reads everything.
+/// `earlier` has the partitions of an earlier read, whose closed segments need not be opened again.
+pub(crate) fn read_retention_with_times<'a>(
+    storage: &dyn Storage,
+    spec: &RetentionSpec,
+    frontier: &(dyn Fn(&TopicPartition, &str) -> Option<Frontier<'a>> + Sync),
+    earlier: &[&LogFacts],
+    is_wanted: &(dyn Fn() -> bool + Sync),
+) -> Result<(RetentionReading, Vec<Vec<Timestamp>>), EngineError> {
+    let mut reading = RetentionReading::default();
+    let mut write_times = Vec::new();
+    let same = same_dirs(&spec.log_dirs);
+    let mut dirs = Vec::new();
+    for (index, path) in spec.log_dirs.iter().enumerate() {
+        if same.contains_key(&index) {
+            continue;
+        }
+        match DirFacts::read(storage, path) {
+            Ok(facts) => dirs.push(facts),
+            Err(error) => {
+                let finding = Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error.file_error());
+                reading.findings.push((path.clone(), finding));
+            }
+        }
+    }
+    let volumes = Volumes::of(dirs.iter().map(|facts| facts.volume.as_ref()), spec.threads);
+    let mut targets = Vec::new();
+    for (index, facts) in dirs.iter().enumerate() {
+        targets.extend(targets_of(spec, index, facts));
+        let findings = facts.findings.iter().cloned();
+        reading.findings.extend(findings.map(|finding| (facts.path.clone(), finding)));
+        let written = |name: &str| {
+            let stamp = facts.stamps.iter().find(|stamp| stamp.name == name);
+            stamp.map(|stamp| of_ns(stamp.mtime_ns))
+        };
+        let times = CheckpointTimes {
+            high_watermarks: written("replication-offset-checkpoint"),
+            log_starts: written("log-start-offset-checkpoint"),
+        };
+        reading.checkpoints.insert(facts.path.clone(), times);
+        let newest = facts.stamps.iter().map(|stamp| stamp.mtime_ns).max();
+        reading.newest_write = reading.newest_write.max(newest.map(of_ns));
+    }
+    let is_live = spec.beside != LogDirUse::Nobody;
+    let pace = match spec.beside {
+        LogDirUse::Nobody => ReadRateLimiter::unlimited(),
+        LogDirUse::LiveBroker { bytes_per_second } => ReadRateLimiter::limited(bytes_per_second),
+    };
+    let files = PartitionFiles { storage, pace: &pace, is_live, is_wanted };
+    let earlier: HashMap<_, _> = earlier.iter().map(|log| ((&log.log_dir, &log.dir_name), *log)).collect();
+    let done = Mutex::new(Vec::with_capacity(targets.len()));
+    let numbers: Vec<usize> = targets.iter().map(|target| target.dir_index).collect();
+    let read = |number: usize| -> Result<(), EngineError> {
+        if !is_wanted() {
+            return Err(EngineError::Cancelled);
+        }
+        let Some(target) = targets.get(number) else {
+            return Ok(());
+        };
+        let path = target.log_dir.join(&target.dir_name);
+        let result = match storage.list(&path) {
+            Ok(listed) => {
+                let newest = listed.iter().map(|entry| entry.stat.mtime_ns).max();
+                let context = target.context.clone();
+                let dir = &target.log_dir;
+                let name = &target.dir_name;
+                let frontier = frontier(&context.topic_partition, name);
+                let log = log_facts(&files, dir, name, &listed, context, frontier, earlier.get(&(dir, name)).copied());
+                Ok((log, newest.map(of_ns)))
+            }
+            Err(error) => Err(error),
+        };
+        done.lock().unwrap_or_else(PoisonError::into_inner).push((number, result));
+        Ok(())
+    };
+    volumes.for_each_log(&numbers, read)?;
+    let mut done = done.into_inner().unwrap_or_else(PoisonError::into_inner);
+    done.order_by_key(|(number, _)| *number);
+    for (number, result) in done {
+        match result {
+            Ok(((log, written), newest)) => {
+                reading.newest_write = reading.newest_write.max(newest);
+                reading.logs.push(log);
+                write_times.push(written);
+            }
+            // A running broker may have deleted or moved the partition.
+            Err(error) if is_live && error.is_not_found() => {}
+            Err(error) => {
+                if let Some(target) = targets.get(number) {
+                    let finding = Finding::of_error(FindingCode::Unreadable, Severity::Fatal, &error.file_error())
+                        .file(&target.dir_name);
+                    reading.findings.push((target.log_dir.clone(), finding));
+                }
+            }
+        }
+    }
+    Ok((reading, write_times))
+}
+
+/// Returns the directories that Kafka's retention visits: current and future logs, but not deleted or stray ones.
+fn targets_of<'a>(
+    spec: &'a RetentionSpec,
+    dir_index: usize,
+    facts: &'a DirFacts,
+) -> impl Iterator<Item = PartitionToRead> + 'a {
+    facts.listing.sub_dirs().filter_map(move |sub_dir| {
+        let (partition, role) = match &sub_dir.parsed {
+            DirName::Normal(partition) => (partition, LogRole::Current),
+            DirName::Future(partition) => (partition, LogRole::Future),
+            _ => return None,
+        };
+        let selected = spec.selection.as_ref().is_none_or(|selection| selection.contains(partition));
+        if !selected || sub_dir.parsed.is_cluster_metadata() || !sub_dir.is_utf8 {
+            return None;
+        }
+        Some(PartitionToRead {
+            dir_index,
+            log_dir: facts.path.clone(),
+            dir_name: sub_dir.name.clone(),
+            context: context_of(spec, facts, partition, role),
+        })
+    })
+}
+
+/// Collects a partition's inputs from the checkpoints and the metadata.
+fn context_of(spec: &RetentionSpec, facts: &DirFacts, partition: &TopicPartition, role: LogRole) -> LogContext {
+    let point = facts.recovery_points.get(partition).unwrap_or(Offset::ZERO);
+    let mut stamps = facts.stamps.iter();
+    let cleaner_stamp = stamps.find(|stamp| stamp.name == CLEANER_CHECKPOINT);
+    let is_compacted = (spec.is_compacted)(partition);
+    let cleaner_offset = facts.cleaner_offsets.get(partition);
+    let gaps = match spec.beside {
+        _ if is_compacted || cleaner_offset.is_some() => GapCheck::Unread,
+        // When inspecting all partitions of a running broker, read no batch of a closed segment.
+        LogDirUse::LiveBroker { .. } if spec.selection.is_none() => GapCheck::Unread,
+        _ if spec.selection.is_some() => GapCheck::All,
+        _ => GapCheck::Suspects,
+    };
+    LogContext {
+        topic_partition: partition.clone(),
+        role,
+        log_start_offset: facts.log_starts.get(partition),
+        high_watermark: facts.high_watermarks.get(partition),
+        cleaner_offset,
+        cleaner_written_at: cleaner_stamp.map(|stamp| of_ns(stamp.mtime_ns)),
+        recovered_from: (facts.stop == StopState::Unclean).then_some(point),
+        is_sole_in_sync: (spec.is_sole_in_sync)(partition),
+        is_compacted,
+        finds_new_transactions: spec.selection.is_some() && spec.beside == LogDirUse::Nobody,
+        is_selected: spec.selection.is_some(),
+        gaps,
+    }
+}
+
+fn of_ns(mtime_ns: i64) -> Timestamp {
+    Timestamp(mtime_ns.div_euclid(1_000_000))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,244 @@
+//! Detects segments that are missing from a log, without a full scan.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use super::index_end::last_timed_offset;
+use super::log_facts::{
+    FilesOfSegment, GapCheck, LogFactsReader, MAX_WALK_BYTES, PartitionFiles, TimestampMethod, TooFar, group,
+};
+use crate::disk::{DiskEntryKind, ListedEntry, ReadRateLimiter, Storage};
+use crate::engine::read::evidence::{has_lost_end, is_compaction_gap, is_gap_named, leftovers};
+use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
+use crate::format::offset_index;
+use crate::log::{GapSearch, OffsetGap, SegmentContext, gap_suspects};
+use crate::terms::Offset;
+
+/// Finds gaps between a partition's segments by reading the ends of those that span too many offsets for their size, or
+/// that files of a missing segment follow. Use [`compacted_gaps`] on a compacted log, and neither while a broker writes to it. Once
+/// `is_wanted` returns `false`, the remaining segments count as unread.
+pub(in crate::engine) fn offset_gaps(
+    storage: &dyn Storage,
+    dir: &Path,
+    listed: &[ListedEntry],
+    is_wanted: &(dyn Fn() -> bool + Sync),
+) -> GapSearch {
+    let search = suspect_gaps(storage, dir, listed, is_wanted);
+    without_compaction_gaps(storage, dir, listed, search)
+}
+
+/// Leaves out the gaps from a time when the topic was compacted.
+pub(super) fn without_compaction_gaps(
+    storage: &dyn Storage,
+    dir: &Path,
+    listed: &[ListedEntry],
+    mut search: GapSearch,
+) -> GapSearch {
+    if !search.gaps.is_empty() {
+        let with_len = |files: &FilesOfSegment| (files.base_offset, files.log.map_or(0, |stat| stat.len));
+        let segments: Vec<_> = group(listed).0.iter().map(with_len).collect();
+        let left = leftovers(listed.iter().map(|file| (&*file.name, file.stat.len)));
+        search.gaps.retain(|gap| !is_compaction_gap(storage, dir, &segments, &left, gap.from));
+    }
+    search
+}
+
+/// Returns the gap that names and sizes prove. Any other takes the end of a segment to prove.
+pub(in crate::engine) fn listed_gaps(listed: &[ListedEntry]) -> GapSearch {
+    let gaps = match gap_at_start(listed) {
+        Some(gap) if !listed.iter().any(is_swap) => vec![gap],
+        _ => Vec::new(),
+    };
+    GapSearch { gaps, unread: 0 }
+}
+
+/// Checks, without reading a batch, whether the indexes of a suspect segment end too far before the next segment.
+pub(in crate::engine) fn indexes_end_early(storage: &dyn Storage, dir: &Path, listed: &[ListedEntry]) -> bool {
+    let (groups, _) = group(listed);
+    let sizes: Vec<(Offset, u64)> =
+        groups.iter().map(|files| (files.base_offset, files.log.map_or(0, |stat| stat.len))).collect();
+    let reaches_next = |number: usize| -> Option<bool> {
+        let (base, len) = *sizes.get(number)?;
+        let (next, _) = *sizes.get(number + 1)?;
+        let open = |kind| storage.open(&dir.join(segment_file_name(base, kind))).ok();
+        let last = i128::from(next.0) - i128::from(base.0) - 1;
+        let timed = open(FileKind::TimeIndex).and_then(|file| last_timed_offset(file.as_ref()));
+        if timed.map(i128::from) == Some(last) {
+            return Some(true);
+        }
+        let index = open(FileKind::Index)?;
+        let mut bytes = [0; offset_index::ENTRY_LEN];
+        let slot = index.opened_len().ok()?.checked_sub(bytes.len() as u64)?;
+        index.fill(&mut bytes, slot).ok()?;
+        let entry = offset_index::decode(&bytes).next()?;
+        let offset = i128::from(entry.relative_offset);
+        let position = i128::from(entry.position);
+        // The bytes after the entry may hold twice as many offsets as the same number of bytes before it.
+        Some(position > 0 && (last - offset) * position <= 2 * (i128::from(len) - position) * offset)
+    };
+    let mut suspects = with_orphans(listed, &groups).chain(gap_suspects(&sizes));
+    suspects.any(|number| reaches_next(number) != Some(true))
+}
+
+fn is_swap(file: &ListedEntry) -> bool {
+    matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. })
+}
+
+fn suspect_gaps(
+    storage: &dyn Storage,
+    dir: &Path,
+    listed: &[ListedEntry],
+    is_wanted: &(dyn Fn() -> bool + Sync),
+) -> GapSearch {
+    let pace = ReadRateLimiter::unlimited();
+    let files = PartitionFiles { storage, pace: &pace, is_live: false, is_wanted };
+    let (groups, _) = group(listed);
+    LogFactsReader::new(&files, dir).gaps(listed, &groups, GapCheck::Suspects)
+}
+
+/// Finds the gaps between the segments of a compacted log that its cleaner, which has reached `dirty_from`, did not make.
+///
+/// Only a segment that is followed by a gap and by some sign of a loss is read.
+pub(in crate::engine) fn compacted_gaps(
+    storage: &dyn Storage,
+    dir: &Path,
+    listed: &[ListedEntry],
+    dirty_from: Offset,
+) -> GapSearch {
+    let log = SegmentContext {
+        dirty_from: Some(dirty_from),
+        leftovers: leftovers(listed.iter().map(|file| (&*file.name, file.stat.len))),
+        ..SegmentContext::default()
+    };
+    let (groups, _) = group(listed);
+    let with_len = |base: Offset| {
+        let at = groups.binary_search_by_key(&base, |files| files.base_offset);
+        let log = at.ok().and_then(|at| groups.get(at)?.log);
+        (base, log.map_or(0, |stat| stat.len))
+    };
+    if listed.iter().any(is_swap) {
+        return GapSearch::default();
+    }
+    let mut gaps = suspect_gaps(storage, dir, listed, &|| true).gaps;
+    gaps.retain(|gap| {
+        let segments = [gap.after, gap.to].map(with_len);
+        gap.after == gap.from
+            || is_gap_named(storage, dir, &segments, &log, gap.from)
+            || gap.to >= dirty_from && has_lost_end(storage, dir, segments, &log)
+    });
+    GapSearch { gaps, unread: 0 }
+}
+
+/// Returns the closed segments that have an index or a producer snapshot of another offset in their range. Kafka writes
+/// these files at the base offset of each segment, so they can be what is left of a missing one.
+fn with_orphans(listed: &[ListedEntry], groups: &[FilesOfSegment]) -> impl Iterator<Item = usize> {
+    listed.iter().filter_map(|entry| {
+        let PartitionFile::Segment { offset, .. } = PartitionFile::parse(&entry.name) else {
+            return None;
+        };
+        let next = groups.binary_search_by_key(&offset, |files| files.base_offset);
+        next.err().filter(|index| *index < groups.len())?.checked_sub(1)
+    })
+}
+
+/// Returns the gap before the first segment, if an index with entries is all that is left of an earlier one. When Kafka
+/// deletes a segment, it renames the indexes with it, and an interrupted deletion leaves a renamed file.
+fn gap_at_start(listed: &[ListedEntry]) -> Option<OffsetGap> {
+    let mut first_log = None;
+    let mut first_index = Offset(i64::MAX);
+    for entry in listed {
+        match PartitionFile::parse(&entry.name) {
+            PartitionFile::Segment { offset, kind: FileKind::Log }
+                if entry.stat.kind == DiskEntryKind::File && entry.is_utf8 =>
+            {
+                first_log = Some(offset.min(first_log.unwrap_or(offset)));
+            }
+            PartitionFile::Segment { offset, kind } if kind.is_index() => first_index = first_index.min(offset),
+            _ => {}
+        }
+    }
+    let to = first_log.filter(|base| first_index < *base)?;
+    let left = leftovers(listed.iter().map(|file| (&*file.name, file.stat.len)));
+    let from = *left.first().filter(|offset| **offset < to)?;
+    Some(OffsetGap { after: from, from, to })
+}
+
+impl LogFactsReader<'_> {
+    /// Returns the gaps between segments. A segment with an unreadable end is skipped, and one whose end is too far
+    /// from its last index entry is counted as unread.
+    pub(super) fn gaps(&mut self, listed: &[ListedEntry], groups: &[FilesOfSegment], which: GapCheck) -> GapSearch {
+        let len = |group: &FilesOfSegment| group.log.map_or(0, |stat| stat.len);
+        let closed = groups.len().saturating_sub(1);
+        let sizes = groups.iter().map(|group| (group.base_offset, len(group)));
+        let numbers: BTreeSet<usize> = match which {
+            GapCheck::Unread => return GapSearch::default(),
+            GapCheck::Suspects => {
+                let sparse = gap_suspects(&sizes.collect::<Vec<_>>());
+                with_orphans(listed, groups).chain(sparse).collect()
+            }
+            GapCheck::All => (0..closed).collect(),
+        };
+        let mut search = GapSearch::default();
+        search.gaps.extend(gap_at_start(listed));
+        for number in numbers {
+            let (Some(group), Some(next)) = (groups.get(number), groups.get(number + 1)) else {
+                continue;
+            };
+            let tail = if (self.files.is_wanted)() {
+                self.tail_within(group, TimestampMethod::Tail, MAX_WALK_BYTES)
+            } else {
+                Err(TooFar)
+            };
+            let Ok(tail) = tail else {
+                search.unread += 1;
+                continue;
+            };
+            let Some((tail, from)) = tail.and_then(|tail| Some((tail, tail.next_offset?))) else {
+                continue;
+            };
+            // A corrupt or torn segment is reported by recovery instead.
+            if tail.end.0 == len(group) && from < next.base_offset {
+                search.gaps.push(OffsetGap { after: group.base_offset, from, to: next.base_offset });
+            }
+        }
+        search
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use super::*;
+    use crate::disk::RealStorage;
+    use crate::format::file_name::{FileKind, segment_file_name};
+    use crate::terms::Offset;
+
+    /// Searches a dir with segments of these bytes, ten offsets each, without indexes.
+    fn search(bytes: &[u64], is_wanted: &(dyn Fn() -> bool + Sync)) -> GapSearch {
+        let dir = tempfile::tempdir().unwrap();
+        for (base, bytes) in (0..).step_by(10).zip(bytes) {
+            let name = segment_file_name(Offset(base), FileKind::Log);
+            let file = std::fs::File::create(dir.path().join(name)).unwrap();
+            file.set_len(*bytes).unwrap();
+        }
+        let listed = Storage::list(&RealStorage, dir.path()).unwrap();
+        offset_gaps(&RealStorage, dir.path(), &listed, is_wanted)
+    }
+
+    #[test]
+    fn a_long_segment_without_an_index_is_not_walked() {
+        let found = search(&[1 << 40, 1 << 40, 0], &|| true);
+        assert_eq!((found.gaps.len(), found.unread), (0, 2));
+        // Short segments are walked. These hold no batch, so nothing is reported.
+        let found = search(&[1 << 10, 1 << 10, 0], &|| true);
+        assert_eq!((found.gaps.len(), found.unread), (0, 0));
+    }
+
+    #[test]
+    fn a_cancelled_search_ends() {
+        let asked = AtomicUsize::new(0);
+        let found = search(&[1, 1, 0], &|| asked.fetch_add(1, Ordering::Relaxed) == 0);
+        assert_eq!(found.unread, 1);
+    }
+}

@@ -1,0 +1,207 @@
+//! Finds the segments that Kafka takes for older than their records, and so deletes too early.
+//!
+//! Kafka dates a segment that it does not recover by the last entry of its time index. Without an entry, it uses the
+//! modification time. The batches are read only if these two disagree, or if the index has an impossible size.
+
+use super::index_end::last_position_before;
+use super::log_facts::{FilesOfSegment, Frontier, LogFactsReader, TimestampMethod, UNREAD};
+use crate::disk::{DiskAction, DiskError};
+use crate::engine::read::segment_file::SegmentFile;
+use crate::format::file_name::{FileKind, segment_file_name};
+use crate::format::legacy_message::LegacyHeader;
+use crate::format::time_index;
+use crate::log::{BatchWalk, Finding, FindingCode, SegmentContext, SegmentPart, SegmentSource as _, Severity};
+use crate::plan::retention::{SegmentFacts, TimeSource};
+use crate::terms::{CommandLine, Offset, Timestamp};
+
+/// How far a producer's clock may differ from the broker's without a suspicion, in ms.
+const CLOCK_SKEW_MS: i64 = 3_600_000;
+/// A time index that ends at most this many ms too early is not worth a repair.
+const HARMLESS_MS: i64 = 500;
+/// Reading a segment of this many bytes costs less than looking up its end in the offset index.
+const SMALL_SEGMENT: u64 = 64 << 10;
+/// The size of a time index that was never trimmed, with the default `segment.index.bytes`.
+const PREALLOCATED_LEN: u64 = 10_485_756;
+
+/// What a reading does about a segment that is younger than Kafka thinks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AgeCheck {
+    /// It reports the segments that the next retention pass deletes.
+    ReportExpired,
+    /// It also reports the later ones that are suspect.
+    ReportSuspects,
+    /// It gives a segment that seems expired the timestamp of its records, so that no cleanup takes it for expired.
+    Correct,
+}
+
+/// A segment with a record that is newer than the timestamp by which Kafka dates it.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::engine) struct WrongAge {
+    assumed: Timestamp,
+    source: TimeSource,
+    newest: Timestamp,
+}
+
+impl WrongAge {
+    /// Compares the timestamp that Kafka takes from `source` with that of the `newest` record.
+    pub(in crate::engine) fn of(assumed: Timestamp, source: TimeSource, newest: Timestamp) -> Option<Self> {
+        let tolerance = if source == TimeSource::FileTime { CLOCK_SKEW_MS } else { HARMLESS_MS };
+        (newest.0.saturating_sub(assumed.0) > tolerance).then_some(Self { assumed, source, newest })
+    }
+
+    /// Returns the finding for the segment at `base`. It is a loss if the next retention pass deletes the segment.
+    pub(in crate::engine) fn finding(self, base: Offset, severity: Severity) -> Finding {
+        let cause = match self.source {
+            TimeSource::FileTime => "The time index has no entry, and the segment's modification time is",
+            TimeSource::TimeIndex | TimeSource::Batches => "The time index ends at",
+        };
+        let when = if severity == Severity::Loss { "soon after startup" } else { "too early" };
+        let text = format!(
+            "{cause} {}, but the segment has a record from {}. Kafka's retention uses the older time, and would delete \
+             the segment {when}.",
+            self.assumed.utc_text(),
+            self.newest.utc_text()
+        );
+        Finding::new(FindingCode::IndexCorrupt, severity, text)
+            .file(segment_file_name(base, FileKind::TimeIndex))
+            .offset(base)
+            .next(format!("Rebuild the index with {} while the broker is stopped.", CommandLine::verify().fix()))
+    }
+}
+
+impl LogFactsReader<'_> {
+    /// Compares the timestamps of `segments`, which are Kafka's, with the batches of the suspect ones.
+    pub(super) fn check_ages(
+        &mut self,
+        frontier: Frontier<'_>,
+        groups: &[FilesOfSegment],
+        segments: &mut [SegmentFacts],
+        recovered_from: Option<Offset>,
+    ) {
+        let mut bytes_after: u128 = segments.iter().map(|segment| u128::from(segment.bytes)).sum();
+        let mut is_deleted = true;
+        for (number, (group, segment)) in groups.iter().zip(segments).enumerate() {
+            let next = groups.get(number + 1).map(|next| next.base_offset);
+            bytes_after -= u128::from(segment.bytes);
+            if frontier.deletes_at_any_age(bytes_after, next) {
+                continue;
+            }
+            let is_reached = is_deleted;
+            is_deleted &= frontier.has_expired(segment.largest_timestamp);
+            if !is_deleted && frontier.ages != AgeCheck::ReportSuspects {
+                return;
+            }
+            let is_trusted = TimestampMethod::of(group, next, recovered_from) == TimestampMethod::TimeIndex
+                && !frontier.is_recovered(group);
+            let is_suspect = has_impossible_size(group) || is_reached && is_doubtful(frontier, group, segment);
+            if !is_trusted || !is_suspect || segment.bytes == 0 {
+                continue;
+            }
+            match self.wrong_age(frontier, group, *segment) {
+                Ok(None) => {}
+                Ok(Some(wrong)) if frontier.ages == AgeCheck::Correct => {
+                    segment.largest_timestamp = wrong.newest;
+                    segment.time_source = TimeSource::Batches;
+                }
+                Ok(Some(wrong)) => {
+                    let severity = if is_deleted { Severity::Loss } else { Severity::Warning };
+                    self.findings.push(wrong.finding(group.base_offset, severity));
+                }
+                Err(error) => {
+                    self.unreadable::<()>(&self.path(group.base_offset, FileKind::Log), &error);
+                }
+            }
+        }
+    }
+
+    /// Returns `None` also if the records have expired as well, because the wrong timestamp then does no harm.
+    fn wrong_age(
+        &mut self,
+        frontier: Frontier<'_>,
+        group: &FilesOfSegment,
+        mut segment: SegmentFacts,
+    ) -> Result<Option<WrongAge>, DiskError> {
+        if segment.largest_timestamp == UNREAD {
+            segment = self.segment(group, TimestampMethod::TimeIndex, None);
+        }
+        // The last headers clear a healthy segment. Only an alarm needs the checksums, and so the whole batches.
+        if segment.bytes > SMALL_SEGMENT {
+            let tail = self.tail(group, TimestampMethod::Tail);
+            if tail
+                .is_none_or(|tail| tail.end.0 == segment.bytes && tail.largest_timestamp <= segment.largest_timestamp)
+            {
+                return Ok(None);
+            }
+        }
+        let start = self.last_indexed_position(&segment)?;
+        let mut newest = self.newest_from(&segment, start)?;
+        // Timestamps need not rise. Once the index is proved wrong, any batch can be the newest.
+        let is_index_wrong = newest > segment.largest_timestamp;
+        if is_index_wrong && start > 0 && frontier.has_expired(newest) && !frontier.has_expired(written_at(group)) {
+            newest = self.newest_from(&segment, 0)?;
+        }
+        if frontier.has_expired(newest) {
+            return Ok(None);
+        }
+        Ok(WrongAge::of(segment.largest_timestamp, segment.time_source, newest))
+    }
+
+    fn last_indexed_position(&self, segment: &SegmentFacts) -> Result<u64, DiskError> {
+        if segment.bytes <= SMALL_SEGMENT {
+            return Ok(0);
+        }
+        let path = self.path(segment.base_offset, FileKind::Index);
+        let index = self.files.storage.open(&path)?;
+        let position = index.opened_len().and_then(|len| last_position_before(index.as_ref(), len, segment.bytes));
+        position.map(|position| position.0).map_err(|error| DiskError::new(DiskAction::Read, &path, error))
+    }
+
+    /// Returns the largest timestamp of the valid batches from the position `start` on.
+    fn newest_from(&self, segment: &SegmentFacts, start: u64) -> Result<Timestamp, DiskError> {
+        let path = self.path(segment.base_offset, FileKind::Log);
+        let mut file = SegmentFile::open(self.files.storage, &path, segment.bytes)?.strict();
+        let context =
+            SegmentContext { base_offset: segment.base_offset, len: segment.bytes, ..SegmentContext::default() };
+        let mut walk = BatchWalk::new(&context);
+        walk.seek(start);
+        let mut newest = None;
+        while (self.files.is_wanted)()
+            && let Some(found) = walk.next(&mut file)
+        {
+            newest = newest.max(match found {
+                SegmentPart::Batch { header, .. } => Some(header.max_timestamp),
+                SegmentPart::Legacy { position, size } => {
+                    LegacyHeader::decode(file.read(position, size)).map(|header| header.timestamp)
+                }
+                SegmentPart::Damaged(_) => None,
+            });
+        }
+        file.check()?;
+        match newest {
+            // The offset index is wrong too, or the last batch is damaged.
+            None if start > 0 => self.newest_from(segment, 0),
+            _ => Ok(newest.unwrap_or(Timestamp::NONE)),
+        }
+    }
+}
+
+fn written_at(group: &FilesOfSegment) -> Timestamp {
+    Timestamp(group.log.map_or(0, |log| log.mtime_ns.div_euclid(1_000_000)))
+}
+
+/// Checks whether the modification time of a segment fails to confirm the timestamp that Kafka uses.
+fn is_doubtful(frontier: Frontier<'_>, group: &FilesOfSegment, segment: &SegmentFacts) -> bool {
+    let assumed = segment.largest_timestamp;
+    if !frontier.has_expired(assumed) {
+        return written_at(group).0.saturating_sub(assumed.0) > CLOCK_SKEW_MS;
+    }
+    assumed == Timestamp(0) || segment.time_source == TimeSource::FileTime || !frontier.has_expired(written_at(group))
+}
+
+/// Checks whether a time index was cut inside an entry, or was not trimmed.
+fn has_impossible_size(group: &FilesOfSegment) -> bool {
+    let (Some(index), Some(log)) = (group.time_index, group.log) else {
+        return false;
+    };
+    !index.len.is_multiple_of(time_index::ENTRY_LEN as u64) || index.len > log.len || index.len == PREALLOCATED_LEN
+}

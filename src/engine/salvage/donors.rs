@@ -1,0 +1,368 @@
+//! Copies a damaged range from the first donor that provably has it.
+//!
+//! A donor is another copy of the log. A [`DirDonor`] reads one from a partition dir.
+
+use std::path::{Path, PathBuf};
+
+use super::spec::{Donor, DonorError, SalvageSpec};
+use crate::disk::{DiskError, Storage};
+use crate::engine::planning::log_target::LogTarget;
+use crate::engine::read::log_reader::SegmentReader;
+use crate::engine::read::replica_ends::topic_id;
+use crate::engine::read::segment_file::{SegmentFile, segment_context};
+use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
+use crate::format::record_batch::{BatchHeader, UncheckedBatch};
+use crate::log::{BatchWalk, DamagedRange, SegmentContext, SegmentPart, SegmentSource as _};
+use crate::plan::StepContent;
+use crate::plan::salvage::{DonorBatch, DonorCheck, Neighbor, SalvageRefusal};
+use crate::terms::{Offset, Uuid};
+
+/// The most bytes that a donor is asked for at once.
+const MAX_READ: u64 = 4 << 20;
+
+/// The batches that replace a range.
+pub(super) struct Copied {
+    pub(super) donor: String,
+    /// Each has whole batches.
+    pub(super) contents: Vec<StepContent>,
+    pub(super) is_proven: bool,
+    /// The length of the torn tail that follows them.
+    pub(super) tail: u64,
+}
+
+/// A damaged range with its surroundings.
+#[derive(Clone, Copy)]
+pub(super) struct WantedRange<'a> {
+    pub(super) segment: &'a SegmentContext,
+    pub(super) range: &'a DamagedRange,
+    /// The valid batches before and after it.
+    pub(super) neighbors: [Option<Neighbor>; 2],
+    pub(super) is_only_copy: bool,
+}
+
+/// The donors of one partition. They are opened when the first range needs them.
+pub(super) struct Donors<'a> {
+    reader: &'a SegmentReader<'a>,
+    target: &'a LogTarget,
+    spec: &'a SalvageSpec,
+    open: Option<Vec<Box<dyn Donor + 'a>>>,
+    /// Why a donor was not used, if the salvage continues without it.
+    pub(super) notes: Vec<String>,
+}
+
+impl<'a> Donors<'a> {
+    pub(super) fn new(reader: &'a SegmentReader<'a>, target: &'a LogTarget, spec: &'a SalvageSpec) -> Self {
+        Self { reader, target, spec, open: None, notes: Vec::new() }
+    }
+
+    pub(super) fn are_given(&self) -> bool {
+        self.spec.from.is_some() || self.spec.live_donors.is_some()
+    }
+
+    /// Returns the base offset of the batch that holds `offset`, according to the first donor that has one.
+    pub(super) fn batch_start(&self, offset: Offset) -> Option<Offset> {
+        self.connect(&mut Vec::new()).into_iter().find_map(|mut donor| {
+            let header = BatchHeader::decode(&donor.read(offset, 1).ok()?)?;
+            Some(header.base_offset).filter(|start| *start <= offset)
+        })
+    }
+
+    /// Returns the batches of a range; `None` if no donor can be asked.
+    pub(super) fn copy(
+        &mut self,
+        wanted: WantedRange<'_>,
+        local: &mut SegmentFile,
+    ) -> Result<Option<Copied>, SalvageRefusal> {
+        let mut errors = Vec::new();
+        let mut donors = self.open.take().unwrap_or_else(|| self.connect(&mut errors));
+        let mut copied = None;
+        donors.retain_mut(|donor| {
+            if copied.is_some() {
+                return true;
+            }
+            let result = self.copy_from(donor.as_mut(), wanted, local);
+            let is_available = !matches!(result, Err(DonorError::Unavailable(_)));
+            match result {
+                Ok(found) => copied = Some(found),
+                Err(error) => errors.push((donor.name(), error)),
+            }
+            is_available
+        });
+        self.open = Some(donors);
+        if copied.is_some() {
+            return Ok(copied);
+        }
+        for (name, error) in errors {
+            let text = match error {
+                DonorError::Unavailable(why) => format!("{name} could not be asked: {why}"),
+                DonorError::Differs(why) => {
+                    let cause = format!("{name} is not provably the same log: {why}");
+                    // A recovery uses the cluster for other checks too, so the operator did not ask for a donor.
+                    if self.spec.is_standalone {
+                        let next = "Name another copy, or leave out --from and --bootstrap to repair without one.";
+                        return Err(SalvageRefusal::new(cause, next));
+                    }
+                    cause
+                }
+            };
+            if !self.notes.contains(&text) {
+                self.notes.push(text);
+            }
+        }
+        Ok(None)
+    }
+
+    fn connect(&self, errors: &mut Vec<(String, DonorError)>) -> Vec<Box<dyn Donor + 'a>> {
+        let storage = self.reader.storage;
+        let mut donors: Vec<Box<dyn Donor + 'a>> = Vec::new();
+        if let Some(dir) = &self.spec.from {
+            let inside = dir.join(self.target.inputs.topic_partition.to_string());
+            let is_log_dir = topic_id(storage, dir).is_none() && storage.stat(&inside).is_ok();
+            let dir = if is_log_dir { &inside } else { dir };
+            match DirDonor::open(storage, dir) {
+                Ok(donor) => donors.push(Box::new(donor)),
+                Err(error) => errors.push((dir.display().to_string(), DonorError::Differs(error.message()))),
+            }
+        } else if let Some(connect) = &self.spec.live_donors {
+            match connect(&self.target.inputs.topic_partition) {
+                Ok(live) => donors = live,
+                Err(error) => errors.push(("the cluster".to_owned(), error)),
+            }
+        }
+        let ours = topic_id(storage, &self.target.path());
+        donors.retain(|donor| {
+            let why = match (ours, donor.topic_id()) {
+                (Some(ours), Some(theirs)) if ours == theirs => return true,
+                (Some(ours), Some(theirs)) => {
+                    format!("its topic id is {theirs}, and this replica's is {ours}")
+                }
+                (Some(_), None) => "its topic id is unknown".to_owned(),
+                (None, _) => "this replica has no valid partition.metadata".to_owned(),
+            };
+            errors.push((donor.name(), DonorError::Differs(why)));
+            false
+        });
+        donors
+    }
+
+    fn copy_from(
+        &self,
+        donor: &mut dyn Donor,
+        wanted: WantedRange<'_>,
+        local: &mut SegmentFile,
+    ) -> Result<Copied, DonorError> {
+        let check = DonorCheck::new(wanted.segment, wanted.range, wanted.neighbors, wanted.is_only_copy);
+        // A running replica supplies the rest through replication.
+        let mut check = if self.spec.from.is_some() { check.until_donors_end() } else { check };
+        let first = wanted.range.first_offset;
+        let log_start = self.target.inputs.log_start_or_zero();
+        let [before, _] = wanted.neighbors;
+        let mut offset = before.map_or(first, |neighbor| neighbor.header.base_offset);
+        let mut contents = Vec::new();
+        let mut is_done = false;
+        while !is_done && check.wanted_bytes(offset) > 0 && !self.reader.context.is_cancelled() {
+            let bytes = match donor.read(offset, check.wanted_bytes(offset).min(MAX_READ)) {
+                // Retention may have deleted the batch before the range.
+                Err(_) if offset < first => {
+                    offset = first;
+                    continue;
+                }
+                // A broker serves the batch that spans its log start offset only from that offset.
+                Err(_) if offset < log_start => {
+                    offset = log_start;
+                    continue;
+                }
+                read => read?,
+            };
+            let asked = offset;
+            let mut rest = bytes.as_slice();
+            let mut taken = Vec::new();
+            while !is_done && let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
+                let base = batch.header().base_offset;
+                let corrupt = |_| DonorError::Differs(format!("its batch at offset {base} is corrupt"));
+                let batch = batch.check_crc().map_err(corrupt)?;
+                match check.on_batch(local, batch).map_err(DonorError::Differs)? {
+                    DonorBatch::Before => {}
+                    DonorBatch::Inside => taken.extend_from_slice(batch.bytes()),
+                    DonorBatch::After => is_done = true,
+                }
+                (offset, rest) = (offset.max(batch.header().next_offset()), after);
+            }
+            is_done |= offset == asked;
+            if !taken.is_empty() {
+                contents.push(self.reader.contents.keep_bytes(taken));
+            }
+        }
+        Ok(Copied {
+            is_proven: check.finish().map_err(DonorError::Differs)?,
+            tail: check.tail(),
+            donor: donor.name(),
+            contents,
+        })
+    }
+}
+
+/// Reads another copy of a log from a partition dir.
+struct DirDonor<'a> {
+    storage: &'a dyn Storage,
+    dir: PathBuf,
+    /// The base offset and length of each segment, in order.
+    segments: Vec<(Offset, u64)>,
+    /// The last batch that was read. Without it, each read of a segment that has no index would start at its beginning.
+    last: Option<BatchPlace>,
+}
+
+#[derive(Clone, Copy)]
+struct BatchPlace {
+    segment: Offset,
+    base_offset: Offset,
+    position: u64,
+}
+
+impl<'a> DirDonor<'a> {
+    fn open(storage: &'a dyn Storage, dir: &Path) -> Result<Self, DiskError> {
+        let listed = storage.list(dir)?.into_iter();
+        let segments = listed.filter_map(|entry| match PartitionFile::parse(&entry.name) {
+            PartitionFile::Segment { offset, kind: FileKind::Log } => Some((offset, entry.stat.len)),
+            _ => None,
+        });
+        Ok(Self { storage, dir: dir.to_owned(), segments: segments.collect(), last: None })
+    }
+
+    /// Reads from the segment with the index `at`. The donor's own damage is skipped, so the result then lacks batches.
+    fn read_segment(&mut self, at: usize, offset: Offset, wanted: u64) -> Result<Vec<u8>, DiskError> {
+        let segment = segment_context(
+            self.storage,
+            &self.dir,
+            self.segments.get(at..).unwrap_or_default(),
+            &SegmentContext::default(),
+        );
+        let path = self.dir.join(segment_file_name(segment.base_offset, FileKind::Log));
+        let mut file = SegmentFile::open(self.storage, &path, segment.len)?;
+        let mut walk = BatchWalk::new(&segment);
+        let is_before = |relative: i32| segment.base_offset.plus(i64::from(relative)) <= offset;
+        let entries = segment.index.iter().take_while(|entry| is_before(entry.relative_offset));
+        let indexed = entries.last().map(|entry| u64::from(entry.position.unsigned_abs()));
+        let last = self.last.filter(|last| last.segment == segment.base_offset && last.base_offset <= offset);
+        walk.seek(indexed.max(last.map(|last| last.position)).unwrap_or(0));
+        let mut bytes = Vec::new();
+        while (bytes.len() as u64) < wanted.max(1) {
+            match walk.next(&mut file) {
+                Some(SegmentPart::Batch { position, header }) if header.last_offset() >= offset => {
+                    bytes.extend_from_slice(file.read(position, header.size()));
+                    self.last =
+                        Some(BatchPlace { segment: segment.base_offset, base_offset: header.base_offset, position });
+                }
+                Some(_) => {}
+                None => break,
+            }
+        }
+        file.check()?;
+        Ok(bytes)
+    }
+}
+
+impl Donor for DirDonor<'_> {
+    fn name(&self) -> String {
+        self.dir.display().to_string()
+    }
+
+    fn topic_id(&self) -> Option<Uuid> {
+        topic_id(self.storage, &self.dir)
+    }
+
+    fn read(&mut self, offset: Offset, bytes: u64) -> Result<Vec<u8>, DonorError> {
+        let first = self.segments.partition_point(|(base, _)| *base <= offset);
+        for at in first.saturating_sub(1)..self.segments.len() {
+            let found = self.read_segment(at, offset, bytes);
+            let found = found.map_err(|error| DonorError::Differs(error.message()))?;
+            if !found.is_empty() {
+                return Ok(found);
+            }
+        }
+        Ok(Vec::new())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, Mutex};
+
+    use super::*;
+    use crate::disk::RealStorage;
+    use crate::engine::{PlanSpec, plan_here};
+    use crate::plan::OnLoss;
+    use crate::terms::TopicPartition;
+
+    /// A donor that records each request.
+    struct Recorded {
+        dir: DirDonor<'static>,
+        requests: Arc<Mutex<Vec<(Offset, u64)>>>,
+    }
+
+    impl Donor for Recorded {
+        fn name(&self) -> String {
+            self.dir.name()
+        }
+
+        fn topic_id(&self) -> Option<Uuid> {
+            self.dir.topic_id()
+        }
+
+        fn read(&mut self, offset: Offset, bytes: u64) -> Result<Vec<u8>, DonorError> {
+            self.requests.lock().unwrap().push((offset, bytes));
+            self.dir.read(offset, bytes)
+        }
+    }
+
+    #[test]
+    fn a_live_donor_is_asked_once_for_the_range_and_its_two_neighbors() {
+        let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let [ours, theirs] = folders.each_ref().map(|folder| crate::demo::write_crashed(folder.path()).unwrap());
+        let name = "payments-1/00000000000000000000.log";
+        let mut bytes = std::fs::read(ours.log_dirs[0].join(name)).unwrap();
+        let batches = crate::log::walk::valid_batches(&bytes, Offset(0));
+        let at = |position: u64| usize::try_from(position).unwrap();
+        let before = BatchHeader::decode(&bytes[at(batches[2].start)..]).unwrap();
+        bytes[at(batches[3].start)..at(batches[4].end)].fill(0);
+        std::fs::write(ours.log_dirs[0].join(name), bytes).unwrap();
+        // Without a recovery point, the recovery reads that segment.
+        let points = ours.log_dirs[0].join("recovery-point-offset-checkpoint");
+        std::fs::write(points, "0\n0\n").unwrap();
+
+        let requests = Arc::new(Mutex::new(Vec::new()));
+        let shared = Arc::clone(&requests);
+        let dir = theirs.log_dirs[0].join("payments-1");
+        let mut spec = PlanSpec::new(ours.log_dirs, ours.kafka_version, ours.now);
+        spec.decisions.by_partition.insert(TopicPartition::new("payments", 1), OnLoss::Salvage);
+        spec.salvage.live_donors = Some(Arc::new(move |_: &TopicPartition| {
+            let donor: Box<dyn Donor> =
+                Box::new(Recorded { dir: DirDonor::open(&RealStorage, &dir).unwrap(), requests: Arc::clone(&shared) });
+            Ok(vec![donor])
+        }));
+        let plan = plan_here(&RealStorage, &spec).unwrap().plan;
+        let salvage = plan.partitions().find_map(|log| log.verdict.salvage()).unwrap();
+        assert_eq!(salvage.lost_records(), 0);
+        // Later requests are for the demo's own flipped bit, in segment 282.
+        let mut requests = requests.lock().unwrap().clone();
+        requests.retain(|(offset, _)| offset.0 < 282);
+        assert_eq!(requests, [(before.base_offset, batches[5].end - batches[2].start)]);
+    }
+
+    #[test]
+    fn a_donor_without_an_index_is_read_in_any_order() {
+        let folder = tempfile::tempdir().unwrap();
+        let demo = crate::demo::write_crashed(folder.path()).unwrap();
+        let dir = demo.log_dirs[0].join("payments-1");
+        std::fs::remove_file(dir.join("00000000000000000000.index")).unwrap();
+        let bytes = std::fs::read(dir.join("00000000000000000000.log")).unwrap();
+        let batches = crate::log::walk::valid_batches(&bytes, Offset(0));
+        let mut donor = DirDonor::open(&RealStorage, &dir).unwrap();
+        for number in [3, 4, 4, 9, 1] {
+            let [start, end] =
+                [batches[number].start, batches[number].end].map(|position| usize::try_from(position).unwrap());
+            let offset = BatchHeader::decode(&bytes[start..]).unwrap().base_offset;
+            assert_eq!(donor.read(offset, 1).unwrap(), bytes[start..end]);
+        }
+    }
+}

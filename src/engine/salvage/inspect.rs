@@ -1,0 +1,588 @@
+//! Reads a partition once, and repairs each damaged range on the way: from a donor, from its checksum, or by dropping
+//! it.
+//!
+//! [`PassStart`] finds the segment from which the log must be read, and the state of the log before it.
+
+use std::ops::Range;
+use std::sync::atomic::Ordering;
+
+use super::donors::Donors;
+use super::{AssessedRange, SalvageFailure, SalvageSpec};
+use crate::disk::Storage;
+use crate::engine::planning::log_driver::LogDriver;
+use crate::engine::planning::log_target::LogTarget;
+use crate::engine::planning::scan_cache::PartitionCache;
+use crate::engine::read::dir_facts::read_whole;
+use crate::engine::read::evidence::was_compacted;
+use crate::engine::read::log_reader::{ReadFailure, ReadSource, SegmentReader};
+use crate::engine::read::segment_file::{SegmentFile, segment_context};
+use crate::engine::salvage::donors::WantedRange;
+use crate::format::batch::HEADER_UP_TO_MAGIC;
+use crate::format::checksum::crc32c;
+use crate::format::control_record::decode_end_txn_marker;
+use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
+use crate::format::leader_epoch_checkpoint::EpochEntry;
+use crate::format::offset_index;
+use crate::format::producer_snapshot::SnapshotEntry;
+use crate::format::record_batch::{BatchHeader, MAGIC, UncheckedBatch};
+use crate::log::{
+    BatchWalk, Corrected, Correction, DamagedRange, Defect, RangeDoubt, SegmentContext, SegmentPart,
+    SegmentSource as _, correct, header_at, shows_compaction, valid_at,
+};
+use crate::plan::StepContent;
+use crate::plan::salvage::{
+    Aborts, DroppedOffsets, Neighbor, RangeRepair, SalvageRefusal, SalvagedRange, TransactionTracker, check_ambiguous,
+    check_large_correction,
+};
+use crate::terms::{FileError, IoFailure, Offset, limits};
+
+/// Progress is counted, and cancellation is checked, after this many bytes.
+const PROGRESS_STEP: u64 = 1 << 20;
+/// Real control batches have fewer than 100 bytes.
+const MAX_CONTROL_BATCH: u64 = 1 << 20;
+
+/// The most damaged ranges in one partition. Each is listed in the plan.
+const MAX_RANGES: usize = 10_000;
+
+/// What takes the place of some bytes of a segment.
+#[derive(Debug)]
+pub(super) enum Replacement {
+    Bytes(Vec<StepContent>),
+    /// The filling of the gap with this number, which depends on the rest of the log.
+    Gap(usize),
+}
+
+/// A segment that has to be rewritten.
+#[derive(Debug, Default)]
+pub(super) struct DamagedSegment {
+    pub(super) base_offset: Offset,
+    pub(super) len: u64,
+    pub(super) replacements: Vec<(Range<u64>, Replacement)>,
+    /// The length of the torn tail, which stays.
+    pub(super) tail: u64,
+    pub(super) unreadable: Vec<Range<u64>>,
+    /// Whether its indexes cannot be kept: positions change, or a startup may have indexed a wrong offset.
+    pub(super) needs_indexes: bool,
+}
+
+/// The state of the pass over one partition.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(super) struct Inspection<'a> {
+    reader: &'a SegmentReader<'a>,
+    target: &'a LogTarget,
+    spec: &'a SalvageSpec,
+    cache: &'a PartitionCache,
+    /// The number of segments before the first one that is read.
+    pub(super) skipped: usize,
+    pub(super) donors: Donors<'a>,
+    /// The fields that all segments share.
+    pub(super) log: SegmentContext,
+    /// The offsets of the snapshots, in ascending order.
+    snapshots: Vec<Offset>,
+    /// The last valid or repaired batch.
+    before: Option<BatchHeader>,
+    pub(super) end: Offset,
+    /// Whether no batch so far shows compaction, so that missing offsets are a loss.
+    is_dense: bool,
+    min_bytes_per_offset: u64,
+    /// Whether the replica is known to be the only copy.
+    is_only_copy: bool,
+    /// The segment and the position of `before`, unless it was repaired.
+    before_place: Option<(Offset, u64)>,
+    pub(super) assessed: Vec<AssessedRange>,
+    /// The ambiguous batches that stay by a decision, each with the name of its segment.
+    pub(super) kept: Vec<(String, RangeDoubt)>,
+    pub(super) aborts: Aborts,
+    /// Why the log is not salvaged, if it has a message of magic 0 or 1.
+    pub(super) legacy: Option<SalvageRefusal>,
+    /// Whether the end of the log is dropped, so that `end` is from the checkpoints.
+    pub(super) is_end_assumed: bool,
+    pub(super) seen_epochs: Vec<EpochEntry>,
+    pub(super) transactions: TransactionTracker,
+    pub(super) ranges: Vec<SalvagedRange>,
+    pub(super) segments: Vec<DamagedSegment>,
+    /// The reasons to refuse that do not end the pass, so that the operator sees all of them at once.
+    pub(super) refusals: Vec<SalvageRefusal>,
+}
+
+/// The segment that is being read.
+struct CurrentSegment<'a> {
+    context: &'a SegmentContext,
+    file: SegmentFile,
+    damaged: DamagedSegment,
+    /// The base offset and length of the next segment.
+    next: Option<(Offset, u64)>,
+}
+
+impl<'a> Inspection<'a> {
+    pub(super) fn new(driver: &LogDriver<'a>, spec: &'a SalvageSpec, is_only_copy: bool) -> Self {
+        let reader = driver.reader;
+        let target = driver.target;
+        let names = target.entries.iter().map(|file| PartitionFile::parse(&file.stamp.name));
+        let snapshots = names.filter_map(|name| match name {
+            PartitionFile::Segment { offset, kind: FileKind::Snapshot } => Some(offset),
+            _ => None,
+        });
+        Self {
+            reader,
+            target,
+            spec,
+            cache: driver.cache,
+            skipped: 0,
+            donors: Donors::new(reader, target, spec),
+            log: SegmentContext { keeps_ambiguous: spec.keeps_ambiguous, ..target.log_context(reader.storage) },
+            kept: Vec::new(),
+            snapshots: snapshots.collect(),
+            before: None,
+            end: Offset::ZERO,
+            is_dense: target.is_gapless,
+            min_bytes_per_offset: u64::MAX,
+            is_only_copy,
+            before_place: None,
+            assessed: Vec::new(),
+            aborts: Aborts::default(),
+            legacy: None,
+            is_end_assumed: false,
+            seen_epochs: Vec::new(),
+            transactions: TransactionTracker::default(),
+            ranges: Vec::new(),
+            segments: Vec::new(),
+            refusals: Vec::new(),
+        }
+    }
+
+    /// Takes the state of the log before `start` from the files around it.
+    fn skip_to(&mut self, start: &PassStart) {
+        let target = self.target;
+        let end = start.before.next_offset();
+        self.skipped = start.skipped;
+        (self.before, self.before_place) = (Some(start.before), Some(start.before_place));
+        self.snapshots.retain(|offset| *offset >= end);
+        let epochs = self.log.epochs.iter();
+        self.seen_epochs.extend(epochs.filter(|entry| entry.start_offset < end));
+        self.transactions.start_with(&start.producers);
+        self.aborts.start_with(&start.producers);
+        // Compaction works from the start of a log, so it has reached these segments before any later one.
+        let earlier = target.segments.get(start.skipped.saturating_sub(2)..start.skipped);
+        self.is_dense = self.is_dense
+            && !shows_compaction(&start.before, start.before.base_offset)
+            && !was_compacted(self.reader.storage, &target.path(), earlier.unwrap_or_default(), end);
+    }
+
+    /// Reads the log from the snapshot before the offset `suspect`, or all of it if that is `None`.
+    pub(super) fn read_log(&mut self, source: ReadSource<'_>, suspect: Option<Offset>) -> Result<(), SalvageFailure> {
+        if let Some(start) = suspect.and_then(|base| PassStart::find(self.reader.storage, self.target, base)) {
+            self.skip_to(&start);
+        }
+        let mut snapshots = self.snapshots.clone().into_iter().peekable();
+        let mut segments = self.target.segments.get(self.skipped..).unwrap_or_default();
+        while let Some((&(base, _), later)) = segments.split_first() {
+            while let Some(offset) = snapshots.next_if(|offset| *offset <= base) {
+                self.read_snapshot(offset, offset == base);
+            }
+            self.end = base;
+            self.log.is_gapless = self.is_dense;
+            self.log.previous_epoch = self.before.map(|header| header.partition_leader_epoch);
+            let context = segment_context(self.reader.storage, source.dir, segments, &self.log);
+            self.read_segment(source, &context, later.first().copied(), suspect.is_none())?;
+            segments = later;
+        }
+        // A snapshot after the end describes batches that are gone, so it proves nothing about the gaps.
+        let end = self.end;
+        for offset in snapshots.take_while(|offset| *offset <= end) {
+            self.read_snapshot(offset, false);
+        }
+        Ok(())
+    }
+
+    /// Returns the offset from which the pass must be repeated, if a transaction began before its start and may have
+    /// lost its marker. For any other transaction, the entry in the snapshot is enough.
+    pub(super) fn earlier_start(&self) -> Option<Offset> {
+        let (start, _) = self.target.segments.get(self.skipped)?;
+        let first = self.transactions.first_in_doubt()?;
+        (self.skipped > 0 && first < *start).then_some(first)
+    }
+
+    /// A snapshot that cannot be read is no evidence.
+    fn read_snapshot(&mut self, offset: Offset, is_here: bool) {
+        if let Some(entries) = self.target.snapshot(self.reader.storage, offset) {
+            self.transactions.on_snapshot(offset, &entries, is_here);
+        }
+    }
+
+    fn read_segment(
+        &mut self,
+        source: ReadSource<'_>,
+        context: &SegmentContext,
+        next: Option<(Offset, u64)>,
+        reads_all: bool,
+    ) -> Result<(), SalvageFailure> {
+        let base_offset = context.base_offset;
+        let len = context.len;
+        let name = segment_file_name(base_offset, FileKind::Log);
+        let cached = |is_damaged| self.cache.batches.get(base_offset, &is_damaged);
+        let known = if reads_all { cached(true) } else { cached(true).or_else(|| cached(false)) };
+        let is_known = known.is_some();
+        let file = SegmentFile::open(self.reader.storage, &source.dir.join(&name), len)?;
+        let mut segment = CurrentSegment {
+            context,
+            file: file.remembering(known.unwrap_or_default()),
+            damaged: DamagedSegment { base_offset, len, ..DamagedSegment::default() },
+            next,
+        };
+        let mut walk = BatchWalk::new(context);
+        let mut counted = 0;
+        while let Some(found) = walk.next(&mut segment.file) {
+            segment.file.check()?;
+            match found {
+                SegmentPart::Batch { position, header } => {
+                    self.on_valid(&mut segment, position, &header);
+                    if position - counted >= PROGRESS_STEP {
+                        source.counter.fetch_add(position - counted, Ordering::Relaxed);
+                        self.reader.pace.acquire(position - counted);
+                        counted = position;
+                        self.check_cancelled()?;
+                    }
+                }
+                SegmentPart::Legacy { position, .. } => {
+                    let offset = segment.file.read(position, 8).first_chunk();
+                    self.end = offset.map_or(self.end, |bytes| Offset(i64::from_be_bytes(*bytes)).plus(1));
+                    self.legacy.get_or_insert_with(|| {
+                        SalvageRefusal::beyond_repair(format!(
+                            "{name} has a message in a format from before Kafka 0.11 at byte {position}"
+                        ))
+                    });
+                }
+                SegmentPart::Damaged(range) => self.on_damage(&mut segment, range, &name)?,
+            }
+            segment.file.check()?;
+        }
+        self.kept.extend(walk.kept().map(|doubt| (name.clone(), doubt)));
+        let lacks_end = walk.lacks_end(&mut segment.file);
+        self.on_end(&mut segment, lacks_end, &name)?;
+        source.counter.fetch_add(len - counted, Ordering::Relaxed);
+        self.reader.pace.acquire(len - counted);
+        segment.damaged.unreadable = segment.file.unreadable().to_vec();
+        let is_damaged = !segment.damaged.replacements.is_empty() || !segment.damaged.unreadable.is_empty();
+        if is_damaged {
+            self.segments.push(segment.damaged);
+        }
+        if !is_known && (is_damaged || !reads_all) {
+            let valid = segment.file.into_valid();
+            self.cache.batches.insert(base_offset, is_damaged, &valid, valid.heap_bytes());
+        }
+        self.check_cancelled()
+    }
+
+    /// Repairs the offsets that are missing after a segment: its file is truncated at the end of a batch, or the next one
+    /// is deleted. `is_lost` says that other files prove a loss, even in a compacted log.
+    ///
+    /// At the end of the log, a replica fetches such offsets again. They are lost only if there is no other copy.
+    fn on_end(&mut self, segment: &mut CurrentSegment<'_>, is_lost: bool, name: &str) -> Result<(), SalvageFailure> {
+        let context = segment.context;
+        let checkpointed = context.checkpoints.into_iter().flatten().max();
+        let from = self.end.max(self.target.inputs.log_start_or_zero());
+        let epoch = self.before.map(|header| header.partition_leader_epoch);
+        let range = DamagedRange::missing(context, self.end, epoch);
+        if let Some(next) = context.next_base.filter(|next| from < *next && self.is_dense && !is_lost) {
+            let storage = self.reader.storage;
+            let target = self.target;
+            self.is_dense = !was_compacted(storage, &target.path(), &target.segments, next);
+        }
+        match context.next_base {
+            Some(next) if self.end < next && (is_lost || self.is_dense && from < next) => {
+                self.on_damage(segment, range, name)
+            }
+            None if checkpointed > Some(from) && self.is_only_copy => self.on_damage(segment, range, name),
+            None if checkpointed > Some(from) && (self.spec.is_standalone || self.spec.from.is_some()) => {
+                self.copy(segment, &range).map(drop)
+            }
+            None if self.before.is_none() && self.spec.from.is_some() && self.log.continued_after(from) => {
+                self.copy(segment, &range).map(drop)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check_cancelled(&self) -> Result<(), SalvageFailure> {
+        if self.reader.context.is_cancelled() {
+            return Err(SalvageFailure::Read(ReadFailure::Cancelled));
+        }
+        Ok(())
+    }
+
+    fn on_valid(&mut self, segment: &mut CurrentSegment<'_>, position: u64, header: &BatchHeader) {
+        let size = header.size();
+        if !segment.file.is_readable(position..position + size) {
+            let offsets = Some([header.base_offset, header.last_offset()]);
+            let repair = RangeRepair::Correct { corrections: Vec::new() };
+            self.add_range(segment, position..position + size, offsets, repair);
+        }
+        let is_marker = header.attributes.is_control() && size <= MAX_CONTROL_BATCH;
+        self.on_batch(header, if is_marker { segment.file.read(position, size) } else { &[] });
+        self.before_place = Some((segment.context.base_offset, position));
+    }
+
+    /// Adds a batch of the repaired log. `bytes` are needed only for a control batch.
+    fn on_batch(&mut self, header: &BatchHeader, bytes: &[u8]) {
+        let is_control = header.attributes.is_control();
+        let marker = is_control.then(|| decode_end_txn_marker(bytes).ok().flatten());
+        self.transactions.on_batch(header, marker.flatten());
+        self.aborts.on_batch(header, marker.flatten());
+        self.before_place = None;
+        let epoch = header.partition_leader_epoch;
+        let start_offset = header.base_offset;
+        if self.seen_epochs.last().map_or(epoch.0 >= 0, |entry| entry.epoch < epoch) {
+            self.seen_epochs.push(EpochEntry { epoch, start_offset });
+        }
+        let offsets = u64::from(header.last_offset_delta.unsigned_abs()) + 1;
+        self.min_bytes_per_offset = self.min_bytes_per_offset.min(header.size() / offsets).max(1);
+        self.is_dense &= !shows_compaction(header, self.end);
+        self.before = Some(*header);
+        self.end = header.next_offset();
+    }
+
+    /// Chooses the repair of a range, and adds it to the segment.
+    fn on_damage(
+        &mut self,
+        segment: &mut CurrentSegment<'_>,
+        range: DamagedRange,
+        name: &str,
+    ) -> Result<(), SalvageFailure> {
+        if range.gave_up {
+            let cause =
+                format!("{name} has too many false batch headers after byte {} to search them all", range.position);
+            return Err(SalvageRefusal::beyond_repair(cause).into());
+        }
+        // A startup can have indexed a wrong base offset.
+        segment.damaged.needs_indexes |= !matches!(range.defect, Defect::Invalid | Defect::Epoch(_));
+        let has_offsets = range.resume_offset.is_none_or(|resume| resume > range.first_offset);
+        if has_offsets && !range.is_torn_tail(segment.context) && self.copy(segment, &range)? {
+            return Ok(());
+        }
+        let whole = range;
+        let mut is_repairable = true;
+        let mut rest = Some(range);
+        while let Some(range) = rest {
+            if self.ranges.len() >= MAX_RANGES {
+                let cause = format!("the partition has more than {MAX_RANGES} damaged ranges");
+                return Err(SalvageRefusal::beyond_repair(cause).into());
+            }
+            if range.is_torn_tail(segment.context) {
+                segment.damaged.tail = range.len;
+                break;
+            }
+            rest = if let Some(corrected) = correct(&mut segment.file, segment.context, &range) {
+                self.add_correction(segment, range.position, &corrected);
+                range
+                    .after_first(&corrected.header)
+                    .map(|rest| DamagedRange { epoch_before: Some(corrected.header.partition_leader_epoch), ..rest })
+            } else {
+                if !self.spec.drops_ambiguous {
+                    let refusal = check_ambiguous(&mut segment.file, &range, name, self.spec.keeps_ambiguous);
+                    if refusal.as_ref() != self.refusals.last() {
+                        self.refusals.extend(refusal);
+                    }
+                }
+                is_repairable = false;
+                self.drop_start(segment, &range)
+            };
+        }
+        if !whole.is_torn_tail(segment.context) {
+            self.assessed.push(AssessedRange {
+                segment: segment.context.base_offset,
+                range: whole,
+                stored_offset: header_at(&mut segment.file, whole.position).map(|header| header.base_offset),
+                next_offset: self.end,
+                is_repairable,
+            });
+        }
+        Ok(())
+    }
+
+    /// Repairs a range from a donor. Returns `false` if none can be asked.
+    fn copy(&mut self, segment: &mut CurrentSegment<'_>, range: &DamagedRange) -> Result<bool, SalvageFailure> {
+        if !self.donors.are_given() {
+            return Ok(false);
+        }
+        let neighbor = |base: Offset, position: u64| {
+            let at = self.target.segments.binary_search_by_key(&base, |segment| segment.0);
+            let (_, len) = *self.target.segments.get(at.ok()?)?;
+            let name = segment_file_name(base, FileKind::Log);
+            let mut file = SegmentFile::open(self.reader.storage, &self.target.path().join(name), len).ok()?;
+            let header = valid_at(&mut file, position, len).filter(|header| header.base_offset >= base)?;
+            Some(Neighbor::new(header, file.read(position, header.size())))
+        };
+        // Only in a compacted log are the records of a neighbor compared, and not just its header.
+        let known = |header: Option<BatchHeader>, place: Option<(Offset, u64)>| {
+            let place = if self.is_dense { None } else { place };
+            let read = place.and_then(|(base, position)| neighbor(base, position));
+            header.map(|header| read.unwrap_or_else(|| Neighbor::new(header, &[])))
+        };
+        let after = known(range.after, Some((segment.context.base_offset, range.end())));
+        let wanted = WantedRange {
+            segment: segment.context,
+            range,
+            is_only_copy: self.is_only_copy,
+            neighbors: [known(self.before, self.before_place), after.or_else(|| neighbor(segment.next?.0, 0))],
+        };
+        let copied = self.donors.copy(wanted, &mut segment.file);
+        self.check_cancelled()?;
+        let Some(copied) = copied? else {
+            return Ok(false);
+        };
+        let lookup = self.reader.contents.lookup();
+        for content in &copied.contents {
+            let failed = |error| FileError { failure: IoFailure::of(&error), message: error.to_string() };
+            let bytes = lookup(content).map_err(failed).map_err(ReadFailure::Unreadable)?;
+            let mut rest = &*bytes;
+            while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
+                self.on_batch(batch.header(), rest.get(..rest.len() - after.len()).unwrap_or_default());
+                rest = after;
+            }
+        }
+        let len: u64 = copied.contents.iter().map(|content| content.len).sum();
+        segment.damaged.tail = copied.tail;
+        segment.damaged.needs_indexes |= len + copied.tail != range.len;
+        let place = range.position..range.end() - segment.damaged.tail;
+        let offsets = [range.first_offset, self.end.plus(-1)];
+        let repair = RangeRepair::Copy { donor: copied.donor, is_proven: copied.is_proven };
+        self.add_range(segment, place.clone(), Some(offsets), repair);
+        segment.damaged.replacements.push((place, Replacement::Bytes(copied.contents)));
+        Ok(true)
+    }
+
+    fn add_correction(&mut self, segment: &mut CurrentSegment<'_>, position: u64, corrected: &Corrected) {
+        let Corrected { header, bytes, corrections } = corrected;
+        if !self.spec.accepts_large_correction {
+            self.refusals.extend(check_large_correction(corrected));
+        }
+        let bits = corrections.iter().filter_map(|correction| match correction {
+            Correction::Bit { byte, .. } => Some(*byte..byte + 1),
+            _ => None,
+        });
+        for place in std::iter::once(position..position + HEADER_UP_TO_MAGIC as u64).chain(bits) {
+            let new = bytes.as_slice().read(place.start - position, place.end - place.start).to_vec();
+            segment.damaged.replacements.push((place, Replacement::Bytes(vec![StepContent::new(new)])));
+        }
+        let offsets = Some([header.base_offset, header.last_offset()]);
+        let repair = RangeRepair::Correct { corrections: corrections.clone() };
+        self.add_range(segment, position..position + header.size(), offsets, repair);
+        self.on_batch(header, bytes);
+    }
+
+    /// Drops a range. If its first batch ends at another header, only that batch is dropped and the rest is returned.
+    fn drop_start(&mut self, segment: &mut CurrentSegment<'_>, whole: &DamagedRange) -> Option<DamagedRange> {
+        let header = header_at(&mut segment.file, whole.position);
+        let header = if whole.starts_foreign() { None } else { header };
+        let rest = header.and_then(|header| {
+            let rest = whole.after_first(&header)?;
+            let next = header_at(&mut segment.file, rest.position)?;
+            let is_boundary = [header.magic, next.magic] == [MAGIC; 2]
+                && !rest.starts_foreign()
+                && whole.doubt.is_none()
+                && header.base_offset == whole.first_offset
+                && next.base_offset == rest.first_offset
+                && rest.first_offset > whole.first_offset
+                && whole.resume_offset.is_none_or(|resume| rest.first_offset < resume);
+            is_boundary.then_some(rest)
+        });
+        let range = rest.map_or(*whole, |rest| DamagedRange {
+            len: whole.len - rest.len,
+            resume_offset: Some(rest.first_offset),
+            ..*whole
+        });
+        self.is_end_assumed = range.resume_offset.is_none();
+        self.end = range.resume_offset.unwrap_or_else(|| {
+            let known = self.log.checkpoints.iter().flatten().chain(self.snapshots.last());
+            // No checkpoint knows the newest records, but an unreadable end had at least one.
+            let least = range.first_offset.plus(i64::from(range.is_unreadable));
+            known.fold(least, |end, offset| end.max(*offset))
+        });
+        let offsets = (range.first_offset < self.end).then(|| [range.first_offset, self.end.plus(-1)]);
+        let replacement = offsets.map_or(Replacement::Bytes(Vec::new()), |[_, last]| {
+            let gaps = &mut self.transactions.gaps;
+            gaps.push(DroppedOffsets::new(
+                segment.context,
+                &range,
+                header,
+                last,
+                self.before.as_ref(),
+                self.min_bytes_per_offset,
+            ));
+            Replacement::Gap(gaps.len() - 1)
+        });
+        let place = range.position..range.end();
+        self.add_range(segment, place.clone(), offsets, RangeRepair::Drop { markers: Vec::new() });
+        segment.damaged.replacements.push((place, replacement));
+        segment.damaged.needs_indexes = true;
+        rest
+    }
+
+    fn add_range(
+        &mut self,
+        segment: &mut CurrentSegment<'_>,
+        place: Range<u64>,
+        offsets: Option<[Offset; 2]>,
+        repair: RangeRepair,
+    ) {
+        let position = place.start;
+        let len = place.end - place.start;
+        self.ranges.push(SalvagedRange {
+            file: segment_file_name(segment.context.base_offset, FileKind::Log),
+            position,
+            len,
+            checksum: crc32c(segment.file.read(position, len.min(SalvagedRange::CHECKED_BYTES))),
+            offsets,
+            repair,
+        });
+    }
+}
+
+/// The start of a segment other than the first, at which a producer snapshot stands in for all earlier batches.
+struct PassStart {
+    /// The number of segments before it.
+    skipped: usize,
+    producers: Vec<SnapshotEntry>,
+    /// The last batch before it.
+    before: BatchHeader,
+    /// The segment and the position of that batch.
+    before_place: (Offset, u64),
+}
+
+impl PassStart {
+    /// Returns the start for damage at or after `suspect`; `None` if the whole log must be read.
+    fn find(storage: &dyn Storage, target: &LogTarget, suspect: Offset) -> Option<Self> {
+        let segments = &target.segments;
+        let count = segments.partition_point(|(base, _)| *base <= suspect);
+        (1..count).rev().find_map(|skipped| {
+            let &(previous, len) = segments.get(skipped - 1)?;
+            let &(base, _) = segments.get(skipped)?;
+            let producers = target.snapshot(storage, base)?;
+            let (position, before) = last_batch(storage, target, previous, len)?;
+            let end = before.next_offset();
+            (end == base || end < base && !target.is_gapless).then_some(Self {
+                skipped,
+                producers,
+                before,
+                before_place: (previous, position),
+            })
+        })
+    }
+}
+
+/// Reads a segment from its last index entry, and returns its last batch with the position if all those are valid.
+fn last_batch(storage: &dyn Storage, target: &LogTarget, base: Offset, len: u64) -> Option<(u64, BatchHeader)> {
+    let path = |kind| target.path().join(segment_file_name(base, kind));
+    let index = read_whole(storage, &path(FileKind::Index), limits::INDEX.bytes()).unwrap_or_default();
+    let entry = offset_index::decode(&index).rfind(|entry| entry.position > 0);
+    let mut position = u64::try_from(entry.map_or(0, |entry| entry.position)).ok()?;
+    let mut file = SegmentFile::open(storage, &path(FileKind::Log), len).ok()?.strict();
+    loop {
+        let header = valid_at(&mut file, position, len)?;
+        if position + header.size() == len {
+            return Some((position, header));
+        }
+        position += header.size();
+    }
+}

@@ -1,0 +1,382 @@
+//! Plans the salvage of one partition, alone or followed by its recovery.
+//!
+//! [`assess`] gives `verify`, `scan` and `preflight` the result of the same pass, so that they cannot disagree with it.
+
+mod donors;
+mod inspect;
+mod repaired;
+pub(super) mod spec;
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::atomic::{AtomicBool, AtomicU64};
+
+use self::donors::Donors;
+use self::inspect::Inspection;
+use self::repaired::{Repaired, SalvagePlanner};
+use self::repaired::{corrected_txn_indexes, read_txn_indexes};
+use self::spec::{AcknowledgedCut, SalvageSpec};
+use super::planning::log_damage::ScannedDamage;
+use super::planning::log_driver::LogDriver;
+use super::planning::log_target::LogTarget;
+use crate::disk::{DiskError, Storage, WindowBuffer};
+use crate::engine::EngineError;
+use crate::engine::read::evidence::{is_deleting_before, missing_start};
+use crate::engine::read::log_reader::{ReadFailure, ReadSource, SegmentReader};
+use crate::engine::read::patched::PatchedStorage;
+use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
+use crate::log::{DamagedRange, Finding, FindingCode, OffsetGap, RangeDoubt};
+use crate::plan::salvage::{RewritePart, Salvage, SalvageRefusal, TransactionEvidence, append_recovery, steps};
+use crate::plan::{DirEntry, EntryKind, FileStamp, OnLoss, PartitionPlan, SegmentSummary, Step, Verdict};
+use crate::terms::{CommandLine, FileError, Offset, Order};
+
+pub(super) use repaired::SalvageResult;
+pub(super) use spec::SalvageInputs;
+
+/// An offset in the last segment of any log.
+const LAST_SEGMENT: Offset = Offset(i64::MAX);
+
+/// Why a partition is not salvaged.
+#[derive(Debug, Clone)]
+enum SalvageFailure {
+    Read(ReadFailure),
+    /// The reasons, and further findings that help to understand them.
+    Refused(Vec<SalvageRefusal>, Vec<Finding>),
+}
+
+impl From<ReadFailure> for SalvageFailure {
+    fn from(failure: ReadFailure) -> Self {
+        Self::Read(failure)
+    }
+}
+
+impl From<DiskError> for SalvageFailure {
+    fn from(error: DiskError) -> Self {
+        Self::Read(error.into())
+    }
+}
+
+impl From<SalvageRefusal> for SalvageFailure {
+    fn from(refusal: SalvageRefusal) -> Self {
+        Self::Refused(vec![refusal], Vec::new())
+    }
+}
+
+/// Returns the plan of a partition whose decision is [`OnLoss::Salvage`].
+///
+/// In a recovery, a partition without damage, or one that cannot be salvaged, gets the plan that it has without a decision.
+pub(super) fn plan_salvage(
+    driver: &LogDriver<'_>,
+    spec: &SalvageSpec,
+    damage: &mut ScannedDamage,
+    buffer: &mut WindowBuffer,
+) -> Result<PartitionPlan, EngineError> {
+    let mut target = driver.target.clone();
+    target.inputs.on_loss = OnLoss::Ask;
+    let driver = LogDriver { target: &target, ..*driver };
+    let start = spec.is_standalone.then(|| missing_start_finding(driver.reader.storage, &target));
+    let is_trial = driver.reader.context.is_trial;
+    let is_explicit = spec.is_standalone && !is_trial;
+    let scanned = (!is_explicit).then(|| driver.plan(damage, buffer)).transpose()?;
+    let suspect = scanned.as_ref().map(|plan| damage.first_suspect(plan).unwrap_or(LAST_SEGMENT));
+    let mut left = Vec::new();
+    let mut salvaged = salvage(&driver, spec, suspect, &mut left, buffer);
+    // The operator or a verification knows of damage that the scan does not see.
+    if matches!(salvaged, Ok(None)) && !is_explicit && (spec.is_standalone || !is_trial) {
+        salvaged = salvage(&driver, spec, None, &mut left, buffer);
+    }
+    let early_end =
+        left.iter().find(|finding| finding.code == FindingCode::SegmentMissing).and_then(|finding| finding.offset);
+    left.splice(0..0, start.flatten());
+    let (refusals, notes) = match salvaged {
+        Ok(Some(mut plan)) => {
+            plan.findings.extend(left);
+            return Ok(plan);
+        }
+        Ok(None) => (Vec::new(), Vec::new()),
+        Err(SalvageFailure::Refused(refusals, notes)) => (refusals, notes),
+        Err(SalvageFailure::Read(ReadFailure::Cancelled)) => return Err(EngineError::Cancelled),
+        Err(SalvageFailure::Read(ReadFailure::Unreadable(cause) | ReadFailure::BadSector(cause))) => {
+            return Ok(damage.give_up(&target, cause));
+        }
+    };
+    let mut plan = match (scanned, refusals.first()) {
+        (Some(plan), _) if !spec.is_standalone => plan,
+        (_, Some(first)) => with_segments(&target, Verdict::Refused { cause: first.cause.clone() }),
+        // The loss account counts from this end.
+        (_, None) => PartitionPlan { log_end_offset: early_end, ..with_segments(&target, Verdict::Nothing) },
+    };
+    let others = spec.others_of(&target.inputs.topic_partition);
+    let is_sole = spec.no_other_copy || others.is_some_and(|brokers| brokers.is_empty());
+    let refusals = refusals.iter().map(|refusal| refusal.finding(is_sole));
+    plan.findings.extend(refusals.chain(notes).chain(left));
+    Ok(plan)
+}
+
+/// Estimates the bytes that [`plan_salvage`] reads: the scan, the pass, and the check of one repaired segment.
+pub(super) fn expected_bytes(target: &LogTarget, spec: &SalvageSpec) -> u64 {
+    let largest = target.segments.iter().map(|(_, len)| *len).max().unwrap_or(0);
+    if spec.is_standalone || target.scan_estimate == 0 {
+        target.log_bytes() + largest
+    } else {
+        2 * target.scan_estimate + largest.min(target.scan_estimate)
+    }
+}
+
+/// Reports the offsets that are lost before the first segment. No repair can bring them back.
+pub(super) fn missing_start_finding(storage: &dyn Storage, target: &LogTarget) -> Option<Finding> {
+    let (first, _) = *target.segments.first().filter(|(base, _)| base.0 > 0)?;
+    let log = target.log_context(storage);
+    let log_start = target.inputs.log_start_or_zero();
+    let names = target.entries.iter().map(|file| file.stamp.name.as_str());
+    let epochs_may_lag = target.is_tiered || is_deleting_before(names, first);
+    let gap = missing_start(&log, first, log_start, epochs_may_lag)?;
+    let text = format!(
+        "Offsets {} to {} are in no segment. An index or leader-epoch-checkpoint still has them, so Kafka did not \
+         delete them. Consumers start after the gap.",
+        gap.from,
+        gap.to.plus(-1)
+    );
+    Some(Finding { text, ..gap.finding() }.next(OffsetGap::NEXT))
+}
+
+/// Returns a salvage in place of `plan`, if that plan would cut only damaged records below the high watermark and the
+/// salvage keeps them all.
+pub(super) fn keep_acknowledged(
+    driver: &LogDriver<'_>,
+    spec: &SalvageSpec,
+    damage: &ScannedDamage,
+    plan: PartitionPlan,
+    buffer: &mut WindowBuffer,
+) -> Result<PartitionPlan, EngineError> {
+    let cuts_only_damage = matches!(&plan.verdict, Verdict::Ask(ask)
+        if ask.lost_records == Some(0) && ask.lost_segments == 0);
+    let is_undecided = driver.target.inputs.on_loss == OnLoss::Ask;
+    if spec.acknowledged != AcknowledgedCut::SalvageOrAsk || !is_undecided || !cuts_only_damage {
+        return Ok(plan);
+    }
+    let loses_nothing = |salvaged: &PartitionPlan| {
+        let lost = salvaged.verdict.salvage().map(Salvage::lost_records);
+        lost == Some(0) && salvaged.log_end_offset >= salvaged.high_watermark
+    };
+    let suspect = damage.first_suspect(&plan).unwrap_or(LAST_SEGMENT);
+    match salvage(driver, spec, Some(suspect), &mut Vec::new(), buffer) {
+        Ok(Some(salvaged)) if loses_nothing(&salvaged) => Ok(salvaged),
+        Err(SalvageFailure::Read(ReadFailure::Cancelled)) => Err(EngineError::Cancelled),
+        // The repair options show what a salvage would lose, or why it is refused.
+        _ => Ok(plan),
+    }
+}
+
+fn with_segments(target: &LogTarget, verdict: Verdict) -> PartitionPlan {
+    let segments = target.segments.iter();
+    PartitionPlan {
+        segments: segments.map(|(base, len)| SegmentSummary::unread(*base, *len)).collect(),
+        ..target.untouched(verdict)
+    }
+}
+
+fn salvage(
+    driver: &LogDriver<'_>,
+    spec: &SalvageSpec,
+    suspect: Option<Offset>,
+    left: &mut Vec<Finding>,
+    buffer: &mut WindowBuffer,
+) -> Result<Option<PartitionPlan>, SalvageFailure> {
+    let reader = driver.reader;
+    let target = driver.target;
+    if matches!(target.parsed, DirName::Delete(_)) {
+        return Ok(None);
+    }
+    let mut names = target.entries.iter().map(|file| &file.stamp.name);
+    if let Some(name) = names.find(|name| matches!(PartitionFile::parse(name), PartitionFile::Swap { .. })) {
+        let cause = format!("Kafka would replace segments with {name} at startup");
+        return Err(SalvageRefusal::new(
+            cause,
+            format!("Finish that compaction with {} first.", CommandLine::recover()),
+        )
+        .into());
+    }
+    let dir = target.path();
+    let unknown = AtomicU64::new(0);
+    let abandoned = AtomicBool::new(false);
+    let counters = reader.context.dir(target.dir_index);
+    let source = ReadSource {
+        dir: &dir,
+        counter: counters.map_or(&unknown, |counters| &counters.bytes_done),
+        abandoned: &abandoned,
+    };
+    let unchanged = with_segments(target, Verdict::Nothing);
+    // A log that has lost all its segments is repaired like one whose only segment is empty.
+    let stand_in = lost_first_segment(reader, target, spec);
+    let files = stand_in.map(|base| (dir.join(segment_file_name(base, FileKind::Log)), Vec::new()));
+    let storage = PatchedStorage { inner: reader.storage, files: files.into_iter().collect(), contents: None };
+    let emptied = stand_in.map(|base| {
+        let target = LogTarget { segments: vec![(base, 0)], ..target.clone() };
+        (SegmentReader { storage: &storage, scans: None, ..*reader }, target)
+    });
+    let (reader, target) = emptied.as_ref().map_or((reader, target), |(reader, target)| (reader, target));
+    let driver = &LogDriver { reader, target, ..*driver };
+    let planner = SalvagePlanner { driver, target, spec, source };
+    let Some(repaired) = planner.plan(suspect, left, buffer)? else {
+        return Ok(None);
+    };
+    let stamps = target.entries.iter().map(|file| (file.stamp.name.as_str(), file.stamp.len));
+    let lens: HashMap<&str, u64> = stamps.collect();
+    let mut steps = steps(&repaired.salvage.rewrites, &repaired.files, |name| lens.get(name).copied());
+    let plan = if spec.is_standalone {
+        PartitionPlan {
+            log_start_offset: Some(repaired.salvage.log_start),
+            log_end_offset: Some(repaired.log_end),
+            ..unchanged
+        }
+    } else {
+        PartitionPlan { stamps: unchanged.stamps, ..recover(driver, &planner, &repaired, &mut steps, buffer)? }
+    };
+    Ok(Some(PartitionPlan {
+        verdict: Verdict::Salvage(Box::new(repaired.salvage)),
+        findings: [repaired.findings, plan.findings].concat(),
+        steps,
+        ..plan
+    }))
+}
+
+/// Returns the base offset of the segment that replaces all others, if the log has none.
+fn lost_first_segment(reader: &SegmentReader<'_>, target: &LogTarget, spec: &SalvageSpec) -> Option<Offset> {
+    target.segments.is_empty().then(|| {
+        let indexed = target.entries.iter().find_map(|file| match PartitionFile::parse(&file.stamp.name) {
+            PartitionFile::Segment { offset, kind } if kind.is_index() => Some(offset),
+            _ => None,
+        });
+        let listed = || target.log_context(reader.storage).epochs.first().map(|entry| entry.start_offset);
+        let known = indexed.or_else(listed).unwrap_or_default();
+        let start = known.max(target.inputs.log_start_or_zero());
+        // The log start offset can be inside a batch, and a donor need not have the batches before that one.
+        let copied = (start.0 > 0).then(|| Donors::new(reader, target, spec).batch_start(start)).flatten();
+        copied.or(indexed).unwrap_or(start)
+    })
+}
+
+/// Plans Kafka's recovery of the repaired files, and adds its steps to `steps`.
+fn recover(
+    driver: &LogDriver<'_>,
+    planner: &SalvagePlanner<'_>,
+    repaired: &Repaired,
+    steps: &mut Vec<Step>,
+    buffer: &mut WindowBuffer,
+) -> Result<PartitionPlan, SalvageFailure> {
+    let storage = planner.patched(repaired.new_files());
+    let reader = SegmentReader { storage: &storage, scans: None, ..*driver.reader };
+    let target = repaired_target(driver.target, repaired);
+    // Other workers would read the damaged files, so nothing is read ahead.
+    let driver = LogDriver { reader: &reader, target: &target, ahead: 0, salvaged: Some(&repaired.salvage), ..*driver };
+    let mut damage = ScannedDamage::default();
+    let mut plan = driver.plan(&mut damage, buffer).map_err(|_| ReadFailure::Cancelled)?;
+    if let Some(error) = damage.unreadable {
+        return Err(ReadFailure::Unreadable(error).into());
+    }
+    let cause = match &plan.verdict {
+        Verdict::Nothing | Verdict::Recover => {
+            append_recovery(steps, std::mem::take(&mut plan.steps))?;
+            return Ok(plan);
+        }
+        Verdict::Refused { cause } => format!("Kafka still could not load the partition: {cause}"),
+        _ => "Kafka would still delete valid records for another reason".to_owned(),
+    };
+    Err(SalvageRefusal::new(cause, "Choose another repair.").into())
+}
+
+/// Returns the partition with the listing that it has after its salvage.
+fn repaired_target(target: &LogTarget, repaired: &Repaired) -> LogTarget {
+    let files = repaired.new_files();
+    let mut lens: BTreeMap<&str, u64> =
+        files.map(|(name, parts)| (name, parts.iter().map(RewritePart::size).sum())).collect();
+    let mut target = target.clone();
+    // Choosing the salvage was the decision, and its loss account lists a tail that stays lost.
+    target.protects_acknowledged = false;
+    for (base, len) in &mut target.segments {
+        *len = lens.get(segment_file_name(*base, FileKind::Log).as_str()).copied().unwrap_or(*len);
+    }
+    for DirEntry { stamp, .. } in &mut target.entries {
+        stamp.len = lens.remove(stamp.name.as_str()).unwrap_or(stamp.len);
+    }
+    target.entries.extend(lens.into_iter().map(|(name, len)| DirEntry {
+        kind: EntryKind::File,
+        stamp: FileStamp { name: name.to_owned(), inode: 0, len, mtime_ns: 0 },
+    }));
+    target.entries.order_by(|a, b| a.stamp.name.cmp(&b.stamp.name));
+    target
+}
+
+/// A damaged range, and what its first header says.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct AssessedRange {
+    /// The base offset of its segment.
+    pub(super) segment: Offset,
+    pub(super) range: DamagedRange,
+    pub(super) stored_offset: Option<Offset>,
+    /// The offset after it, also at the end of the log.
+    pub(super) next_offset: Offset,
+    /// Whether checksums and neighbors restore all its bytes.
+    pub(super) is_repairable: bool,
+}
+
+impl AssessedRange {
+    pub(super) fn doubt(&self) -> Option<RangeDoubt> {
+        if self.is_repairable { None } else { self.range.doubt }
+    }
+}
+
+/// Everything in a log that is not intact. A torn tail is not part of it.
+#[derive(Debug, Clone, Default)]
+pub(super) struct DamageAssessment {
+    pub(super) ranges: Vec<AssessedRange>,
+    /// The segments whose `.txnindex` does not fit their markers, and is not rebuilt at startup.
+    pub(super) wrong_txn_indexes: Vec<Offset>,
+}
+
+/// Reads the log from the snapshot before `suspect`, or all of it. The inner error says why it could not be read.
+pub(super) fn assess(
+    driver: &LogDriver<'_>,
+    suspect: Option<Offset>,
+) -> Result<Result<DamageAssessment, FileError>, EngineError> {
+    let reader = driver.reader;
+    let target = driver.target;
+    let spec = SalvageSpec::default();
+    let dir = target.path();
+    let cache = &driver.cache.assessments;
+    let inputs = SalvageInputs::of(target, &spec);
+    if let Some(known) = suspect.and_then(|base| cache.get(base, &inputs)) {
+        return Ok(Ok(known));
+    }
+    let source = ReadSource { dir: &dir, counter: &AtomicU64::new(0), abandoned: &AtomicBool::new(false) };
+    let mut found = Inspection::new(driver, &spec, false);
+    let is_complete = match found.read_log(source, suspect) {
+        Ok(()) => true,
+        Err(SalvageFailure::Refused(..)) => false,
+        Err(SalvageFailure::Read(ReadFailure::Cancelled)) => return Err(EngineError::Cancelled),
+        Err(SalvageFailure::Read(ReadFailure::Unreadable(cause) | ReadFailure::BadSector(cause))) => {
+            return Ok(Err(cause));
+        }
+    };
+    if let Some(first) = found.earlier_start() {
+        return assess(driver, Some(first));
+    }
+    let mut wrong = Vec::new();
+    if is_complete {
+        let indexes = read_txn_indexes(reader.storage, target, &found);
+        let evidence = TransactionEvidence { indexes: &indexes, decisions: &spec.transactions };
+        let markers = found.transactions.markers(&evidence).unwrap_or_default();
+        found.aborts.restore(&markers);
+        wrong = corrected_txn_indexes(target, &found, &indexes, |_| false);
+    }
+    // The entries of a segment with lost offsets are the business of its salvage.
+    let gaps = &found.transactions.gaps;
+    let wrong = wrong.into_iter().map(|(base, _)| base);
+    let wrong = wrong.filter(|base| gaps.binary_search_by_key(base, |gap| gap.segment).is_err());
+    let assessment = DamageAssessment { wrong_txn_indexes: wrong.collect(), ranges: found.assessed };
+    if let Some(suspect) = suspect {
+        let bytes = size_of_val(assessment.ranges.as_slice());
+        cache.insert(suspect, inputs, &assessment, bytes);
+    }
+    Ok(Ok(assessment))
+}

@@ -1,0 +1,477 @@
+//! Measures the disk usage of log dirs and their volumes.
+//!
+//! The contents of a log dir cost one `stat` call for each file. Segments are not read, with one exception: while no
+//! broker is running, the end of a segment that spans too many offsets for its size is checked for a gap.
+//!
+//! The facts about a volume come from the operating system. A bounded history of each volume's used space is stored as
+//! JSON lines in `STATE/volumes.jsonl`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+use crate::disk::{
+    DeletedOpenFile, DiskAction, DiskEntryKind, DiskError, ListedEntry, LockState, Storage, Volume, VolumeSpace,
+    deleted_open_files, files, lock_state, pool_of, tree_usage,
+};
+use crate::engine::job::worker_pool::Volumes;
+use crate::engine::read::dir_facts::read_whole;
+use crate::engine::retention::offset_gaps;
+use crate::engine::store::plan_store::{create_dirs, write_synced};
+use crate::format::file_name::{
+    CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, LOCK,
+    LOG_START_CHECKPOINT, META_PROPERTIES, PartitionFile, RECOVERY_POINT_CHECKPOINT,
+};
+use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::log::{GapSearch, Usage, UsageKind};
+use crate::plan::volumes::{
+    DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SegmentTimes, SpaceFacts, UsedSample,
+    VolumeFacts, WINDOWS_MS, Written,
+};
+use crate::terms::{FileError, Order, Timestamp, TopicPartition, limits};
+
+/// Kafka's top-level files in a log dir. Each may also exist with a `.tmp` suffix.
+const OWN_FILES: [&str; 8] = [
+    CLEAN_SHUTDOWN_MARKER,
+    CLEANER_CHECKPOINT,
+    HIGH_WATERMARK_CHECKPOINT,
+    LOCK,
+    LOG_START_CHECKPOINT,
+    META_PROPERTIES,
+    RECOVERY_POINT_CHECKPOINT,
+    "bootstrap.checkpoint",
+];
+
+const SAMPLES_FILE: &str = "volumes.jsonl";
+/// The minimum interval between two stored samples of a volume, in milliseconds.
+const MIN_SAMPLE_INTERVAL_MS: i64 = 60_000;
+/// Old samples are dropped above this file size, which holds a day of 40 volumes at one sample a minute.
+const MAX_SAMPLES_LEN: usize = 8 << 20;
+
+/// An incremental result of [`survey`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum SurveyEvent {
+    /// A log dir was listed.
+    Begun {
+        /// The index of the log dir.
+        dir: usize,
+        /// The usage of its top-level files and of entries that are not Kafka's.
+        usage: DirUsage,
+        /// The number of [`SurveyEvent::Log`] events that will follow for it.
+        logs: usize,
+    },
+    /// One subdirectory was measured.
+    Log {
+        /// The index of its log dir.
+        dir: usize,
+        usage: Box<LogUsage>,
+    },
+    /// A log dir cannot be listed.
+    Failed {
+        /// The index of the log dir.
+        dir: usize,
+        /// Why the log dir cannot be listed.
+        cause: FileError,
+    },
+}
+
+/// Measures everything in `dirs`, with several threads for each volume. `emit` receives the results in any order.
+/// Setting `stop` ends the survey early.
+pub(crate) fn survey(
+    storage: &dyn Storage,
+    dirs: &[PathBuf],
+    now: Timestamp,
+    stop: &AtomicBool,
+    emit: impl FnMut(SurveyEvent) + Send,
+) {
+    let emit = Mutex::new(emit);
+    let emit = |event| (emit.lock().unwrap_or_else(PoisonError::into_inner))(event);
+    let mut logs: Vec<(usize, ListedEntry)> = Vec::new();
+    let mut devices = Vec::new();
+    for (dir, path) in dirs.iter().enumerate() {
+        devices.push(storage.stat(path).map_or(0, |stat| stat.device));
+        match storage.list(path) {
+            Ok(entries) => {
+                let (own, found) = split_entries(path, entries);
+                let count = found.len();
+                emit(SurveyEvent::Begun { dir, usage: own, logs: count });
+                logs.extend(found.into_iter().map(|entry| (dir, entry)));
+            }
+            Err(error) => emit(SurveyEvent::Failed { dir, cause: error.file_error() }),
+        }
+    }
+    let is_free = |dir: &PathBuf| matches!(lock_state(dir), Ok(LockState::Free));
+    // Read no file content while a broker is running.
+    let may_read = dirs.iter().all(is_free);
+    let cleaned: Vec<Option<BTreeSet<TopicPartition>>> =
+        dirs.iter().map(|dir| may_read.then(|| compacted(storage, dir)).flatten()).collect();
+    let on: Vec<Option<Volume>> = dirs.iter().map(|dir| Volume::of(dir).ok()).collect();
+    let volumes = Volumes::of(on.iter().map(Option::as_ref), None);
+    let of_logs: Vec<usize> = logs.iter().map(|(dir, _)| *dir).collect();
+    let stopped = volumes.for_each_log(&of_logs, |number| {
+        if stop.load(Ordering::Relaxed) {
+            return Err(());
+        }
+        let Some((dir, entry)) = logs.get(number) else {
+            return Ok(());
+        };
+        let (Some(path), Some(device)) = (dirs.get(*dir), devices.get(*dir)) else {
+            return Ok(());
+        };
+        let cleaned = cleaned.get(*dir).and_then(Option::as_ref);
+        let is_wanted = || !stop.load(Ordering::Relaxed);
+        let usage = measure_dir(storage, path, entry, *device, cleaned, &is_wanted, now);
+        emit(SurveyEvent::Log { dir: *dir, usage: Box::new(usage) });
+        Ok(())
+    });
+    // A stopped survey has already emitted its partial results.
+    let _ = stopped;
+}
+
+/// Returns the partitions that the cleaner has compacted; `None` where its checkpoint cannot be read.
+fn compacted(storage: &dyn Storage, dir: &Path) -> Option<BTreeSet<TopicPartition>> {
+    let bytes = match read_whole(storage, &dir.join(CLEANER_CHECKPOINT), limits::OFFSET_CHECKPOINT.bytes()) {
+        Ok(bytes) => bytes,
+        Err(error) if error.is_not_found() => return Some(BTreeSet::new()),
+        Err(_) => return None,
+    };
+    let entries = OffsetCheckpoint::parse(&bytes).ok()?.into_entries();
+    Some(entries.map(|(partition, _)| partition).collect())
+}
+
+/// Runs `survey` and returns the usage of each log dir, or the reason why it cannot be listed.
+#[cfg(feature = "testing")]
+pub fn survey_all(storage: &dyn Storage, dirs: &[PathBuf], now: Timestamp) -> Vec<Result<DirUsage, String>> {
+    let mut found: Vec<Result<DirUsage, String>> = dirs.iter().map(|_| Ok(DirUsage::default())).collect();
+    survey(storage, dirs, now, &AtomicBool::new(false), |event| match event {
+        SurveyEvent::Begun { dir, usage, .. } => {
+            if let Some(slot) = found.get_mut(dir) {
+                *slot = Ok(usage);
+            }
+        }
+        SurveyEvent::Log { dir, usage } => {
+            if let Some(Ok(slot)) = found.get_mut(dir) {
+                slot.logs.push(*usage);
+            }
+        }
+        SurveyEvent::Failed { dir, cause } => {
+            if let Some(slot) = found.get_mut(dir) {
+                *slot = Err(cause.message);
+            }
+        }
+    });
+    for usage in found.iter_mut().flatten() {
+        usage.logs.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+        usage.is_whole = true;
+    }
+    found
+}
+
+/// Splits a log dir's entries into the usage of its top-level and unknown files, and the subdirectories to measure.
+fn split_entries(path: &Path, entries: Vec<ListedEntry>) -> (DirUsage, Vec<ListedEntry>) {
+    let mut usage = DirUsage::default();
+    let mut dirs = Vec::new();
+    for entry in entries {
+        let is_dir = entry.stat.kind == DiskEntryKind::Dir;
+        if is_kafka_dir(&entry) {
+            dirs.push(entry);
+            continue;
+        }
+        let own = OWN_FILES.contains(&entry.name.strip_suffix(".tmp").unwrap_or(&entry.name));
+        if !is_dir && own {
+            usage.own.add(of_file(&entry));
+            continue;
+        }
+        let size = if is_dir && entry.is_utf8 {
+            let tree = tree_usage(&path.join(&entry.name));
+            Usage { files: tree.files, len: tree.len, allocated: tree.allocated }
+        } else {
+            of_file(&entry)
+        };
+        usage.foreign.push(ForeignEntry { name: entry.name, usage: size, stops_boot: is_dir });
+    }
+    (usage, dirs)
+}
+
+pub(super) fn is_kafka_dir(entry: &ListedEntry) -> bool {
+    entry.stat.kind == DiskEntryKind::Dir && entry.is_utf8 && DirName::parse(&entry.name) != DirName::Invalid
+}
+
+fn of_file(entry: &ListedEntry) -> Usage {
+    Usage { files: 1, len: entry.stat.len, allocated: entry.stat.allocated }
+}
+
+/// Measures one subdirectory of a log dir.
+fn measure_dir(
+    storage: &dyn Storage,
+    log_dir: &Path,
+    entry: &ListedEntry,
+    device: u64,
+    cleaned: Option<&BTreeSet<TopicPartition>>,
+    is_wanted: &(dyn Fn() -> bool + Sync),
+    now: Timestamp,
+) -> LogUsage {
+    let path = log_dir.join(&entry.name);
+    let mut log = empty_usage(log_dir, entry, device);
+    match storage.list(&path) {
+        Ok(files) => {
+            let partition = DirName::parse(&entry.name);
+            let was_compacted = |cleaned: &BTreeSet<TopicPartition>| {
+                let partition = partition.partition();
+                partition.is_none_or(|partition| cleaned.contains(partition))
+            };
+            if log.kind == UsageKind::Topics && cleaned.is_some_and(|cleaned| !was_compacted(cleaned)) {
+                log.gaps = offset_gaps(storage, &path, &files, is_wanted);
+            }
+            add_files(&mut log, &path, files, now);
+        }
+        // A live broker removes dirs while they are listed.
+        Err(error) if error.is_not_found() => {}
+        Err(error) => log.error = Some(error.file_error()),
+    }
+    log
+}
+
+/// Returns the usage of a subdirectory without its files. `device` is that of the log dir.
+pub(super) fn empty_usage(log_dir: &Path, entry: &ListedEntry, device: u64) -> LogUsage {
+    let kind = UsageKind::of_dir(&DirName::parse(&entry.name));
+    let mut log = LogUsage {
+        name: entry.name.clone(),
+        kind,
+        usage: crate::log::UsageByKind::default(),
+        segments: 0,
+        data: Usage::default(),
+        indexes: Usage::default(),
+        holes: 0,
+        written_at: None,
+        written: Written::default(),
+        elsewhere: entry.stat.device != device && pool_of(&log_dir.join(&entry.name)) != pool_of(log_dir),
+        error: None,
+        gaps: GapSearch::default(),
+    };
+    log.usage.add(kind, Usage { allocated: entry.stat.allocated, ..Usage::default() });
+    log
+}
+
+pub(super) fn add_files(log: &mut LogUsage, path: &Path, files: Vec<ListedEntry>, now: Timestamp) {
+    let mut segments: Vec<SegmentTimes> = Vec::new();
+    let mut indexes: Vec<(i64, Usage)> = Vec::new();
+    let mut created = None;
+    for file in files {
+        if file.stat.kind == DiskEntryKind::Dir && file.is_utf8 {
+            // Kafka creates no directory here, so its content is not Kafka's.
+            let tree = tree_usage(&path.join(&file.name));
+            let usage = Usage { files: tree.files, len: tree.len, allocated: tree.allocated };
+            log.usage.add(UsageKind::Foreign, usage);
+            continue;
+        }
+        let parsed = PartitionFile::parse(&file.name);
+        let usage = of_file(&file);
+        let written_at = Timestamp(file.stat.mtime_ns.div_euclid(1_000_000));
+        match parsed {
+            PartitionFile::Segment { offset, kind: FileKind::Log } => {
+                log.segments += 1;
+                log.data.add(usage);
+                // Allocation is in whole blocks, so this counts only whole missing blocks.
+                let holes = file.stat.len.saturating_sub(file.stat.allocated);
+                log.holes = log.holes.saturating_add(holes);
+                log.written_at = log.written_at.max(Some(written_at));
+                segments.push(SegmentTimes {
+                    base_offset: offset.0,
+                    bytes: usage.len.saturating_sub(holes),
+                    written_at,
+                });
+            }
+            PartitionFile::Segment { offset, kind } if kind.is_index() => {
+                log.indexes.add(usage);
+                indexes.push((offset.0, usage));
+                continue;
+            }
+            PartitionFile::PartitionMetadata => created = Some(written_at),
+            _ => {}
+        }
+        log.usage.add(log.kind.of_file(&parsed), usage);
+    }
+    log.written = Written::of(&mut segments, created, now);
+    for (base, usage) in indexes {
+        let has_log = segments.binary_search_by_key(&base, |segment| segment.base_offset).is_ok();
+        let is_whole_dirs = log.kind.is_leftover();
+        let kind = if has_log || is_whole_dirs || log.kind == UsageKind::IndexCache {
+            log.kind
+        } else {
+            UsageKind::OrphanIndexes
+        };
+        log.usage.add(kind, usage);
+    }
+}
+
+/// Lists the files of one subdirectory of a log dir, classified as [`survey`] does.
+///
+/// # Errors
+///
+/// Returns a message if the directory cannot be listed.
+pub(crate) fn log_files(storage: &dyn Storage, log_dir: &Path, name: &str) -> Result<Vec<FileUsage>, String> {
+    let kind = UsageKind::of_dir(&DirName::parse(name));
+    let files = storage.list(&log_dir.join(name)).map_err(|error| error.message())?;
+    let parsed: Vec<(ListedEntry, PartitionFile)> = files
+        .into_iter()
+        .map(|file| {
+            let parsed = PartitionFile::parse(&file.name);
+            (file, parsed)
+        })
+        .collect();
+    let bases: BTreeSet<i64> = parsed
+        .iter()
+        .filter_map(|(_, file)| match file {
+            PartitionFile::Segment { offset, kind: FileKind::Log } => Some(offset.0),
+            _ => None,
+        })
+        .collect();
+    let of = |(file, parsed): (ListedEntry, PartitionFile)| {
+        let base_offset = match &parsed {
+            PartitionFile::Segment { offset, .. } => Some(offset.0),
+            _ => None,
+        };
+        let is_orphan = match &parsed {
+            PartitionFile::Segment { offset, kind } => kind.is_index() && !bases.contains(&offset.0),
+            _ => false,
+        };
+        let is_log = parsed.is_log();
+        let in_kind = if is_orphan && !kind.is_leftover() && kind != UsageKind::IndexCache {
+            UsageKind::OrphanIndexes
+        } else {
+            kind.of_file(&parsed)
+        };
+        FileUsage {
+            kind: in_kind,
+            base_offset: if is_orphan { None } else { base_offset },
+            is_log,
+            usage: of_file(&file),
+            written_at: Timestamp(file.stat.mtime_ns.div_euclid(1_000_000)),
+            name: file.name,
+        }
+    };
+    Ok(parsed.into_iter().map(of).collect())
+}
+
+/// Inspects the volumes of `dirs` through the mount table, `statvfs` and the open files of processes. The caller adds
+/// the usage and any problems that other sources report.
+pub fn volume_facts(dirs: &[PathBuf]) -> Vec<VolumeFacts> {
+    let volumes: Vec<Option<Volume>> = dirs.iter().map(|dir| Volume::of(dir).ok()).collect();
+    let devices: Vec<u64> = volumes.iter().flatten().map(|volume| volume.device).collect();
+    let held = deleted_open_files(&devices);
+    dirs.iter().zip(&volumes).map(|(dir, volume)| facts_of(dir, volume.as_ref(), &held)).collect()
+}
+
+fn facts_of(dir: &Path, volume: Option<&Volume>, held: &[DeletedOpenFile]) -> VolumeFacts {
+    let mut problems = Vec::new();
+    if let Some(mount_point) = Volume::missing_mount(dir) {
+        problems.push(DirProblem::NotMounted { mount_point });
+    }
+    if volume.is_some_and(|volume| volume.read_only) {
+        problems.push(DirProblem::ReadOnly);
+    }
+    VolumeFacts {
+        dir: dir.to_owned(),
+        volume: volume.map(Volume::identity),
+        mount_point: volume.map(|volume| volume.mount_point.clone()),
+        fs_type: volume.map(|volume| volume.fs_type.clone()),
+        source: volume.map(|volume| volume.source.clone()),
+        options: volume.map_or_default(|volume| volume.options.clone()),
+        space: VolumeSpace::of(dir).ok().map(|space| SpaceFacts {
+            total: space.total,
+            free: space.free_user,
+            free_root: space.free_root,
+            inodes: space.inodes,
+            free_inodes: space.free_inodes,
+        }),
+        device_bytes: volume.and_then(|volume| volume.device_bytes),
+        problems,
+        usage: DirUsage::default(),
+        held: volume.map_or_else(Vec::new, |volume| held_on(volume.device, held)),
+    }
+}
+
+/// Sums the deleted files that each process holds open on one device, largest total first.
+fn held_on(device: u64, held: &[DeletedOpenFile]) -> Vec<OpenDeletedFiles> {
+    let mut by_process: BTreeMap<u32, OpenDeletedFiles> = BTreeMap::new();
+    // The largest file of a process comes first.
+    for file in held.iter().filter(|file| file.device == device) {
+        let sum = by_process.entry(file.pid).or_insert_with(|| OpenDeletedFiles {
+            pid: file.pid,
+            command: file.command.clone(),
+            files: 0,
+            allocated: 0,
+            largest: file.file.clone(),
+        });
+        sum.files += 1;
+        sum.allocated = sum.allocated.saturating_add(file.allocated);
+    }
+    let mut sums: Vec<OpenDeletedFiles> = by_process.into_values().collect();
+    sums.order_by_key(|sum| std::cmp::Reverse(sum.allocated));
+    sums
+}
+
+/// Returns the samples of a state dir, oldest first; lines that cannot be read are left out.
+pub fn volume_samples(state_dir: &Path) -> Vec<UsedSample> {
+    let Ok(text) = std::fs::read(state_dir.join(SAMPLES_FILE)) else {
+        return Vec::new();
+    };
+    text.split(|byte| *byte == b'\n').filter_map(|sample_line| serde_json::from_slice(sample_line).ok()).collect()
+}
+
+/// Stores each new sample, unless its volume has one from the last minute. `known` is the result of [`volume_samples`].
+pub(crate) fn keep_volume_samples(state_dir: &Path, known: &[UsedSample], new: &[UsedSample]) -> Result<(), DiskError> {
+    let is_due = |sample: &&UsedSample| {
+        let of_volume = known.iter().filter(|old| old.volume == sample.volume);
+        let last = of_volume.map(|old| old.at).max();
+        last.is_none_or(|last| sample.at.0.saturating_sub(last.0) >= MIN_SAMPLE_INTERVAL_MS)
+    };
+    let due: Vec<&UsedSample> = new.iter().filter(is_due).collect();
+    if due.is_empty() {
+        return Ok(());
+    }
+    create_dirs(state_dir)?;
+    let path = state_dir.join(SAMPLES_FILE);
+    let long = std::fs::metadata(&path).is_ok_and(|metadata| metadata.len() > MAX_SAMPLES_LEN as u64);
+    if long {
+        let now = due.iter().map(|sample| sample.at).max().unwrap_or(Timestamp(0));
+        let oldest = now.0.saturating_sub(WINDOWS_MS[1].saturating_mul(2));
+        let kept = known.iter().filter(|sample| sample.at.0 >= oldest);
+        let text: Vec<u8> = kept.chain(due).flat_map(sample_line).collect();
+        let temp = state_dir.join(format!("{SAMPLES_FILE}.tmp"));
+        write_synced(&temp, &text)?;
+        return files::rename(&temp, &path).map_err(DiskError::of(DiskAction::Rename, &temp));
+    }
+    let text: Vec<u8> = due.into_iter().flat_map(sample_line).collect();
+    let mut file = files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
+    file.write_all(&text).map_err(DiskError::of(DiskAction::Write, &path))
+}
+
+fn sample_line(sample: &UsedSample) -> Vec<u8> {
+    let mut text = serde_json::to_vec(sample).unwrap_or_default();
+    text.push(b'\n');
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::fs::File;
+
+    #[test]
+    fn a_volume_is_sampled_once_a_minute_and_torn_lines_are_skipped() {
+        let dir = tempfile::tempdir().unwrap();
+        let sample = |at, volume: &str| UsedSample { at: Timestamp(at), volume: volume.to_owned(), used: 7 };
+        let keep = |new: &[UsedSample]| {
+            keep_volume_samples(dir.path(), &volume_samples(dir.path()), new).unwrap();
+        };
+        keep(&[sample(0, "a"), sample(0, "b")]);
+        keep(&[sample(59_999, "a"), sample(60_000, "b")]);
+        let mut file = File::options().append(true).open(dir.path().join(SAMPLES_FILE)).unwrap();
+        file.write_all(b"{\"at\":").unwrap();
+        assert_eq!(volume_samples(dir.path()), [sample(0, "a"), sample(0, "b"), sample(60_000, "b")]);
+    }
+}

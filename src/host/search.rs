@@ -1,0 +1,667 @@
+//! Finds the broker from the command line, or else from the evidence on this host.
+//!
+//! A stopped broker that no service starts is found by a configuration in a usual place whose log dirs were used. A
+//! broker whose configuration is unknown is found by the `meta.properties` of its log dirs.
+//!
+//! Among several nodes, one is chosen by the name of a container or by a node id. For access to its cluster, any one
+//! will do.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::{PoisonError, RwLock};
+use std::time::SystemTime;
+
+use super::identity::read_meta;
+use super::launch::{LastBroker, Launches, ReadConfig, Standing, engine_volumes, expand, usual_configs};
+use super::pod::Pod;
+use super::ports::{is_dedicated_controller, node_noun};
+use super::{BrokerCandidate, BrokerIdentity};
+use crate::context::{Context, ErrorCode, OpError};
+use crate::demo::MARKER;
+use crate::disk::read_mounts;
+use crate::format::file_name::META_PROPERTIES;
+use crate::format::meta_properties::MetaPropertiesVersion;
+use crate::format::quorum_state::QuorumState;
+use crate::observe::{is_protected, open_under, read_text};
+use crate::plan::preflight::METADATA_LOG_DIR;
+use crate::settings::{BrokerConfig, SettingSource, SettingsError, Sourced};
+use crate::terms::shell;
+
+/// The most configurations with unused log dirs that an error names.
+const MAX_OFFERS: usize = 3;
+
+/// The value of `--node`. It is set before the settings are read, because parsing looks up the names of log dirs.
+static CHOSEN_NODE: RwLock<Option<String>> = RwLock::new(None);
+
+/// A broker's configuration has at least one of these keys.
+const BROKER_KEYS: [&str; 5] = ["log.dirs", "log.dir", "process.roles", "broker.id", "node.id"];
+
+/// The places on the root file system that are searched like a volume.
+const DATA_DIRS: [&str; 12] = [
+    "/var/lib/*kafka*",
+    "/var/local/*kafka*",
+    "/var/*kafka*",
+    "/var/lib/containers/storage/volumes/*/_data",
+    "/bitnami/kafka",
+    "/*kafka*",
+    "/data*",
+    "/srv/*kafka*",
+    "/mnt/*kafka*",
+    "/opt/*kafka*/*data*",
+    "/tmp/kafka-logs*",
+    "/tmp/kraft-*-logs",
+];
+/// The file systems that are searched. A network file system can block for minutes.
+const FILE_SYSTEMS: [&str; 8] = ["ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "f2fs", "tmpfs"];
+/// The mounts that hold the system and no log dir of their own.
+const SYSTEM_MOUNTS: [&str; 11] =
+    ["/", "/boot", "/dev", "/etc", "/home", "/proc", "/run", "/sys", "/tmp", "/usr", "/var"];
+/// How far below a volume's root a log dir is looked for, as in `VOLUME/kafka/data/kafka-log0`.
+const MAX_DEPTH: usize = 3;
+/// The most directory entries that are read on one volume, which keeps the search short.
+const MAX_ENTRIES: usize = 2000;
+
+/// The result of a search for brokers.
+#[derive(Debug, Default)]
+pub(crate) struct SearchResult {
+    /// The brokers whose configuration could be read, without duplicates.
+    pub candidates: Vec<BrokerCandidate>,
+    /// A sentence for each running broker whose configuration was not found, and each configuration that could not be
+    /// read.
+    pub notes: Vec<String>,
+}
+
+impl SearchResult {
+    /// Finds brokers like [`find_candidates`], also those with a value that Kafka rejects, so that a check can report it.
+    pub(crate) fn to_check(context: &Context) -> Result<Self, OpError> {
+        find(context, BrokerConfig::read_leniently_in)
+    }
+
+    /// Adds a candidate, unless an earlier one has the same log dirs.
+    fn add(&mut self, candidate: BrokerCandidate) {
+        let dirs = candidate.real_log_dirs();
+        if !self.candidates.iter().any(|known| known.real_log_dirs() == dirs) {
+            self.candidates.push(candidate);
+        }
+    }
+
+    fn note(&mut self, text: String) {
+        if !self.notes.contains(&text) {
+            self.notes.push(text);
+        }
+    }
+}
+
+/// Finds the brokers that a command could apply to.
+///
+/// # Errors
+///
+/// The file given with `--config` cannot be read, or no broker has the name given with `--node`.
+pub(crate) fn find_candidates(context: &Context) -> Result<SearchResult, OpError> {
+    find(context, BrokerConfig::read_in)
+}
+
+fn find(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError> {
+    let found = find_all(context, read)?;
+    let Some(name) = chosen_node() else {
+        return Ok(found);
+    };
+    narrow(found, &name, || {
+        if context.settings.config.is_some() || context.settings.log_dirs.is_some() {
+            return SearchResult::default();
+        }
+        let mut launches = Launches::of_host(context);
+        launches.found.clear();
+        search(&launches, read)
+    })
+}
+
+fn find_all(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError> {
+    let settings = &context.settings;
+    let Some(log_dirs) = &settings.log_dirs else {
+        return match &settings.config {
+            Some(config) => {
+                Ok(SearchResult { candidates: vec![configured(context, config, read)?], notes: Vec::new() })
+            }
+            None => Ok(search(&Launches::of_host(context), read)),
+        };
+    };
+    let log_dirs = Sourced::new(log_dirs.value.iter().map(|dir| absolute(dir)).collect(), log_dirs.source.clone());
+    let candidate = match &settings.config {
+        Some(config) => {
+            let mut candidate = configured(context, config, read)?;
+            let own = std::mem::replace(&mut candidate.broker.log_dirs, log_dirs);
+            candidate.replaced_log_dirs = own.value;
+            candidate
+        }
+        // No search is needed: locks and open files show whether these log dirs are in use.
+        None => BrokerCandidate::new(log_dirs.source.to_string(), BrokerConfig::of_log_dirs(log_dirs)),
+    };
+    Ok(SearchResult { candidates: vec![candidate], notes: Vec::new() })
+}
+
+/// Returns the only candidate.
+///
+/// # Errors
+///
+/// A usage error that explains how to name a broker, if there is none or more than one.
+pub(crate) fn only_candidate(found: SearchResult) -> Result<BrokerCandidate, OpError> {
+    let mut candidates = found.candidates;
+    let noted = |error: OpError| found.notes.iter().cloned().fold(error, OpError::hint);
+    match candidates.len() {
+        1 => candidates
+            .pop()
+            .ok_or_else(|| OpError::failed("the broker is no longer there").code(ErrorCode::BrokerNotFound)),
+        0 => Err(noted(OpError::usage("no broker found on this host").code(ErrorCode::BrokerNotFound))
+            .hint("Pass its configuration (--config FILE) or its log dirs (--log-dirs A,B).")),
+        several => {
+            let error =
+                OpError::usage(format!("{several} brokers found on this host")).code(ErrorCode::BrokerAmbiguous);
+            Err(choice_lines(&candidates).into_iter().fold(noted(error), OpError::hint))
+        }
+    }
+}
+
+/// Returns the broker of a given configuration, with its process and unit if they are found.
+fn configured(context: &Context, config: &Sourced<PathBuf>, read: ReadConfig) -> Result<BrokerCandidate, OpError> {
+    // Kafka's scripts keep the working directory, so a relative log dir is resolved against the current one.
+    let cwd = Some(absolute(Path::new(".")));
+    let launch = Launches::of_host(context).of_config(&absolute(&config.value), cwd);
+    Ok(BrokerCandidate { found_by: config.source.to_string(), ..launch.candidate(read)? })
+}
+
+/// Searches in steps from the strongest evidence to the weakest, and stops at the first step that finds a broker.
+fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
+    let mut found = SearchResult { candidates: Vec::new(), notes: launches.notes.clone() };
+    let mut packaged = Vec::new();
+    let is_unclear = launches.unclear_service.is_some();
+    for launch in launches.found.iter().filter(|launch| !is_unclear || launch.standing == Standing::Intended) {
+        match launches.completed(launch.clone()).candidate(read) {
+            Ok(candidate) if launch.standing == Standing::Intended || candidate.was_used() => found.add(candidate),
+            Ok(candidate) if launch.standing == Standing::Alternative && !is_temporary(&candidate) => {
+                found.add(candidate);
+            }
+            Ok(candidate) if launch.standing == Standing::Packaged => packaged.push(candidate),
+            Ok(_) => {}
+            Err(error) => found.note(error_message(&error)),
+        }
+    }
+    if let several @ [_, _, ..] = found.candidates.as_mut_slice() {
+        // The paths and process ids of containers mean nothing to the operator who chooses.
+        for candidate in several {
+            let name = candidate.pid.and_then(|pid| launches.container_name(pid));
+            candidate.found_by.extend(name.map(|name| format!(" in container {name}")));
+        }
+    }
+    if !found.candidates.is_empty() {
+        return found;
+    }
+    if Pod::of_session().is_some() {
+        // Any other configuration is a sample of the image.
+        found.candidates = by_log_dirs(launches, &mut found.notes);
+        return found;
+    }
+    let has_gaps = !found.notes.is_empty();
+    let unused = add_configured(&mut found, launches, read);
+    if is_unclear {
+        // Only the broker that was seen running is evidence of what the service starts.
+        let last = launches.last.as_ref().map(|last| &last.config);
+        let others = found.candidates.extract_if(.., |candidate| candidate.broker.path.as_ref() != last);
+        found.notes.extend(others.filter_map(|other| offer(&other)));
+    }
+    if found.candidates.iter().any(|candidate| !is_temporary(candidate)) {
+        return found;
+    }
+    // Log dirs alone, or those in `/tmp`, may be a copy or what a trial left. They are no substitute for a broker that is
+    // there but cannot be inspected.
+    if has_gaps || found.candidates.is_empty() && !found.notes.is_empty() {
+        found.notes.extend(found.candidates.drain(..).filter_map(|candidate| offer(&candidate)));
+    } else {
+        let last = launches.last.as_ref().map(LastBroker::by_log_dirs);
+        let others = match last.filter(BrokerCandidate::was_used) {
+            Some(last) => vec![last],
+            None => by_log_dirs(launches, &mut found.notes),
+        };
+        let known: BTreeSet<PathBuf> = found.candidates.iter().flat_map(BrokerCandidate::real_log_dirs).collect();
+        found.candidates.extend(others.into_iter().filter(|other| other.real_log_dirs().is_disjoint(&known)));
+    }
+    let is_empty = found.candidates.is_empty();
+    for candidate in packaged {
+        if is_empty || !is_sample(&candidate) {
+            found.add(candidate);
+        }
+    }
+    if found.candidates.is_empty() {
+        add_working_dir(&mut found, launches, read);
+    }
+    if found.candidates.is_empty() {
+        unused.iter().filter_map(offer).take(MAX_OFFERS).for_each(|text| found.note(text));
+    } else if !is_empty {
+        for candidate in unused.into_iter().filter(|candidate| !is_sample(candidate)) {
+            found.add(candidate);
+        }
+    }
+    found
+}
+
+fn is_temporary(candidate: &BrokerCandidate) -> bool {
+    candidate.broker.log_dirs.value.iter().all(|dir| dir.starts_with("/tmp"))
+}
+
+/// Checks whether the log dirs are those of a sample of Apache Kafka or of a package.
+fn is_sample(candidate: &BrokerCandidate) -> bool {
+    is_temporary(candidate) || candidate.broker.log_dirs.value == [Path::new("/var/lib/kafka")]
+}
+
+/// Returns a sentence about a configuration that the search has not chosen.
+fn offer(candidate: &BrokerCandidate) -> Option<String> {
+    let path = candidate.broker.path.as_ref()?;
+    let doubt = if candidate.was_used() {
+        "which a trial or an earlier setup may have left"
+    } else {
+        "which is new, not mounted or never used"
+    };
+    Some(format!(
+        "{} names {}, {doubt}. If that is this broker, pass --config {}",
+        path.display(),
+        candidate.log_dirs_text(),
+        shell::quote(path)
+    ))
+}
+
+fn absolute(path: &Path) -> PathBuf {
+    std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
+}
+
+/// Returns an error and its cause in one sentence.
+fn error_message(error: &SettingsError) -> String {
+    match std::error::Error::source(error) {
+        Some(cause) => format!("{error}: {cause}"),
+        None => error.to_string(),
+    }
+}
+
+/// Narrows every search of this process to the node with this container name or id.
+pub(crate) fn choose_node(name: Option<String>) {
+    *CHOSEN_NODE.write().unwrap_or_else(PoisonError::into_inner) = name;
+}
+
+pub(crate) fn chosen_node() -> Option<String> {
+    CHOSEN_NODE.read().unwrap_or_else(PoisonError::into_inner).clone()
+}
+
+/// The names by which `--node` selects a candidate.
+struct NodeNames {
+    container: Option<String>,
+    id: Option<i32>,
+}
+
+impl NodeNames {
+    fn of(candidate: &BrokerCandidate) -> Self {
+        Self { container: candidate.container_name(), id: candidate.node_id(&identity(candidate)) }
+    }
+
+    fn has(&self, name: &str) -> bool {
+        self.container.as_deref() == Some(name) || self.id.is_some_and(|id| name.parse() == Ok(id))
+    }
+}
+
+fn identity(candidate: &BrokerCandidate) -> BrokerIdentity {
+    BrokerIdentity::read(&candidate.broker.log_dirs.value)
+}
+
+/// Keeps the candidates that are named `name`. `weaker` searches on, because a search stops at its strongest evidence.
+fn narrow(mut found: SearchResult, name: &str, weaker: impl FnOnce() -> SearchResult) -> Result<SearchResult, OpError> {
+    let is_named = |candidate: &BrokerCandidate| NodeNames::of(candidate).has(name);
+    let (mut named, others): (Vec<_>, Vec<_>) = found.candidates.into_iter().partition(is_named);
+    if named.is_empty() {
+        named = weaker().candidates.into_iter().filter(is_named).collect();
+    }
+    if named.is_empty() {
+        let text = format!("no broker on this host has the container name or node id {}", shell::quote(name));
+        let error = OpError::usage(text).code(ErrorCode::BrokerNotFound);
+        return Err(found.notes.into_iter().chain(choice_lines(&others)).fold(error, OpError::hint));
+    }
+    found.candidates = named;
+    Ok(found)
+}
+
+/// Returns one line for each candidate: the option that selects it, and what tells it from the others.
+fn choice_lines(candidates: &[BrokerCandidate]) -> Vec<String> {
+    let names: Vec<NodeNames> = candidates.iter().map(NodeNames::of).collect();
+    let is_unique = |name: &String| names.iter().filter(|other| other.has(name)).count() == 1;
+    let mut lines = Vec::new();
+    for (candidate, own) in candidates.iter().zip(&names) {
+        let name = own.container.clone().into_iter().chain(own.id.map(|id| id.to_string())).find(is_unique);
+        let option = match (name, &candidate.broker.path) {
+            (Some(name), _) => format!("--node {}", shell::quote(name)),
+            (None, Some(path)) => format!("--config {}", shell::quote(path)),
+            (None, None) => format!("--log-dirs {}", shell::quote(candidate.label())),
+        };
+        let role = node_noun(&candidate.broker);
+        let node = own.id.map_or_default(|id| format!("{role} {id}, "));
+        let state = if candidate.was_used() { "" } else { ", new or not mounted" };
+        lines.push(format!("{option}  ({node}{}; log dirs: {}{state})", candidate.found_by, candidate.log_dirs_text()));
+    }
+    lines
+}
+
+/// The node through which a command reaches the cluster.
+pub(crate) struct ClusterEntry {
+    pub(crate) candidate: BrokerCandidate,
+    /// Whether it is one of several brokers, so that a command about one broker must name that.
+    pub(crate) is_arbitrary: bool,
+}
+
+/// Returns the only node, or any broker if all nodes belong to one cluster. A running one is preferred.
+pub(crate) fn cluster_entry(found: SearchResult) -> Result<ClusterEntry, OpError> {
+    let clusters: BTreeSet<Option<String>> =
+        found.candidates.iter().map(|candidate| identity(candidate).cluster_id).collect();
+    let is_one_cluster = clusters.len() == 1 && !clusters.contains(&None);
+    let is_broker = |candidate: &&BrokerCandidate| !is_dedicated_controller(&candidate.broker);
+    let rank = |candidate: &&BrokerCandidate| {
+        (!is_broker(candidate), candidate.pid.is_none(), candidate.broker.path.is_none())
+    };
+    match found.candidates.iter().min_by_key(rank) {
+        Some(best) if is_one_cluster => Ok(ClusterEntry {
+            candidate: best.clone(),
+            is_arbitrary: found.candidates.iter().filter(is_broker).count() > 1,
+        }),
+        _ => Ok(ClusterEntry { candidate: only_candidate(found)?, is_arbitrary: false }),
+    }
+}
+
+/// The evidence that a configuration is the one in use, strongest first. Less is better.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[expect(clippy::struct_excessive_bools, reason = "the fields are the keys of an order")]
+struct ConfigRank {
+    is_not_last_run: bool,
+    contradicts_log_dirs: bool,
+    place: usize,
+    last_logged: Reverse<Option<SystemTime>>,
+    has_other_name: bool,
+}
+
+/// Adds the brokers whose configuration is in a usual place, or is the one that last ran. Of the configurations that share a
+/// log dir, only those with the best evidence count. Returns the main configurations whose log dirs are unused.
+fn add_configured(found: &mut SearchResult, launches: &Launches, read: ReadConfig) -> Vec<BrokerCandidate> {
+    let last = launches.last.as_ref().map(|last| &last.config).filter(|config| config.is_file());
+    let usual = usual_configs(&launches.root, &mut found.notes);
+    let usual = usual.into_iter().filter(|(path, _)| Some(path) != last);
+    let mut ranked = Vec::new();
+    let mut unused = Vec::new();
+    for (path, place) in last.map(|config| (config.clone(), Some(0))).into_iter().chain(usual) {
+        // Kafka's scripts are usually run from the installation.
+        let home = path.ancestors().find(|dir| dir.join("bin").is_dir());
+        let launch = launches.of_config(&path, home.map(Path::to_owned));
+        let candidate = match launch.candidate(read) {
+            Ok(candidate) => candidate,
+            Err(error) => {
+                found.note(error_message(&error));
+                continue;
+            }
+        };
+        let broker = &candidate.broker;
+        if place.is_none() && !has_broker_key(broker) {
+            continue;
+        }
+        let rank = ConfigRank {
+            is_not_last_run: Some(&path) != last,
+            contradicts_log_dirs: contradicts_log_dirs(broker),
+            place: place.unwrap_or(usize::MAX),
+            last_logged: Reverse(launch.server_log().and_then(|stat| stat.metadata().ok()?.modified().ok())),
+            has_other_name: !path.ends_with("server.properties"),
+        };
+        // A broker that ran counts even if its disk is gone, unless there is another one.
+        if candidate.was_used() || !rank.is_not_last_run {
+            ranked.push((rank, candidate));
+        } else if place.is_some() || !rank.has_other_name {
+            unused.push(candidate);
+        }
+    }
+    if ranked.len() > 1 {
+        ranked.retain(|(_, candidate)| candidate.was_used());
+    }
+    for (rank, candidate) in &ranked {
+        let dirs = candidate.real_log_dirs();
+        let is_better = |(other_rank, other): &(ConfigRank, BrokerCandidate)| {
+            other_rank < rank && !other.real_log_dirs().is_disjoint(&dirs)
+        };
+        if !ranked.iter().any(is_better) {
+            found.candidates.push(candidate.clone());
+        }
+    }
+    unused
+}
+
+/// Adds the broker of `./server.properties`, the weakest evidence. It is only offered if the search has noted a broker that
+/// it cannot inspect, because the file may be an old copy.
+fn add_working_dir(found: &mut SearchResult, launches: &Launches, read: ReadConfig) {
+    let Ok(dir) = std::env::current_dir().map(|dir| open_under(&launches.root, &dir)) else { return };
+    let path = dir.join("server.properties");
+    if !path.is_file() {
+        return;
+    }
+    // Entering a folder must not let its owner choose the files that krescue reads and the servers that it asks.
+    let user = nix::unistd::geteuid();
+    let is_own = !user.is_root() && path.symlink_metadata().is_ok_and(|stat| stat.uid() == user.as_raw());
+    if !is_own && !is_protected(&path) {
+        return found.note(format!(
+            "Another user can change ./server.properties, so it is not used. To use it, pass --config {}",
+            shell::quote(&path)
+        ));
+    }
+    match launches.of_config(&path, Some(dir)).candidate(read) {
+        Ok(candidate) if !has_broker_key(&candidate.broker) => {}
+        Ok(candidate) if candidate.was_used() && found.notes.is_empty() => found.add(candidate),
+        Ok(candidate) => offer(&candidate).into_iter().for_each(|text| found.note(text)),
+        Err(error) => found.note(error_message(&error)),
+    }
+}
+
+fn has_broker_key(broker: &BrokerConfig) -> bool {
+    BROKER_KEYS.iter().any(|key| broker.properties.contains_key(*key))
+}
+
+/// Checks whether the log dirs belong to another node id, another metadata mode or another kind of quorum.
+fn contradicts_log_dirs(broker: &BrokerConfig) -> bool {
+    let configured = broker.node_id.as_ref().map(|id| id.value).filter(|id| *id >= 0);
+    let mut metas = broker.log_dirs.value.iter().filter_map(|dir| read_meta(dir));
+    let has_other_identity = metas.any(|meta| {
+        configured.zip(meta.node_id).is_some_and(|(ours, stored)| ours != stored)
+            || broker.uses_zookeeper() == (meta.version == MetaPropertiesVersion::V1)
+    });
+    let is_dynamic =
+        broker.metadata_log_dir.as_ref().and_then(|dir| is_dynamic_quorum(&dir.value.join(METADATA_LOG_DIR)));
+    let is_static = broker.properties.contains_key("controller.quorum.voters");
+    has_other_identity || is_dynamic == Some(is_static)
+}
+
+/// A dynamic quorum writes version 1 of `quorum-state`. Before its first startup, it has only the snapshot of its voters.
+fn is_dynamic_quorum(metadata_log: &Path) -> Option<bool> {
+    let Ok(state) = read_text(&metadata_log.join("quorum-state")) else {
+        let first_snapshot = metadata_log.join("00000000000000000000-0000000000.checkpoint");
+        return first_snapshot.exists().then_some(true);
+    };
+    Some(QuorumState::parse(state.as_bytes()).ok()?.data_version > 0)
+}
+
+/// Returns one broker for each node that has log dirs on this host's volumes. If one log dir is a copy of another, each is a
+/// broker of its own, so that the operator chooses.
+fn by_log_dirs(launches: &Launches, notes: &mut Vec<String>) -> Vec<BrokerCandidate> {
+    let root = launches.root.as_path();
+    let mut starts = launches.unconfigured_volumes();
+    starts.extend(DATA_DIRS.iter().flat_map(|pattern| expand(root, pattern, notes)));
+    starts.extend(engine_volumes(root, notes).iter().map(|volume| volume.dir().to_owned()));
+    let volumes = read_mounts().into_iter().filter(|mount| FILE_SYSTEMS.contains(&mount.fs_type.as_str()));
+    starts.extend(volumes.map(|mount| mount.mount_point).filter(|point| is_data_volume(root, point)));
+    let mut seen = BTreeSet::new();
+    let mut by_identity: BTreeMap<_, Vec<PathBuf>> = BTreeMap::new();
+    for dir in starts.iter().flat_map(|start| log_dirs_below(start, notes)) {
+        if let (Some(meta), Ok(found)) = (read_meta(&dir), dir.metadata())
+            && meta.node_id.is_some()
+            && seen.insert((found.dev(), found.ino()))
+        {
+            by_identity.entry((meta.cluster_id, meta.node_id)).or_default().push(dir);
+        }
+    }
+    let brokers = by_identity.into_values().flat_map(|dirs| {
+        if have_a_partition_twice(&dirs) { dirs.into_iter().map(|dir| vec![dir]).collect() } else { vec![dirs] }
+    });
+    let candidate = |dirs| {
+        let how = format!("a search for {META_PROPERTIES}");
+        let dirs = Sourced::new(dirs, SettingSource::Detected { how: how.clone() });
+        BrokerCandidate::new(how, BrokerConfig::of_log_dirs(dirs))
+    };
+    brokers.map(candidate).collect()
+}
+
+fn is_data_volume(root: &Path, point: &Path) -> bool {
+    let is_hidden = point.iter().any(|part| part.as_encoded_bytes().starts_with(b"."));
+    let is_system = SYSTEM_MOUNTS.iter().any(|mount| point == Path::new(mount))
+        || ["/dev", "/proc", "/run", "/sys", "/tmp"].iter().any(|dir| point.starts_with(dir));
+    point.starts_with(root) && !is_hidden && !is_system
+}
+
+fn log_dirs_below(start: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    let mut queue = VecDeque::from([(start.to_owned(), 0)]);
+    let mut entries_left = MAX_ENTRIES;
+    while let Some((dir, depth)) = queue.pop_front() {
+        // The state dir holds backups, and a demo's folder holds a broker that never ran here.
+        if dir.ends_with("krescue") || dir.join(MARKER).exists() {
+            continue;
+        }
+        if !expand(&dir, META_PROPERTIES, notes).is_empty() {
+            found.push(dir);
+        } else if depth < MAX_DEPTH {
+            for entry in dir.read_dir().into_iter().flatten().flatten().take(entries_left) {
+                entries_left = entries_left.saturating_sub(1);
+                let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
+                if !is_hidden && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                    queue.push_back((entry.path(), depth + 1));
+                }
+            }
+        }
+    }
+    found.sort();
+    found
+}
+
+fn have_a_partition_twice(log_dirs: &[PathBuf]) -> bool {
+    let mut names = BTreeSet::new();
+    let entries = log_dirs.iter().flat_map(|dir| dir.read_dir().into_iter().flatten().flatten());
+    let mut dirs =
+        entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()) && entry.file_name() != "lost+found");
+    dirs.any(|dir| !names.insert(dir.file_name()))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    fn write(root: &Path, path: &str, text: &str) {
+        let path = root.join(path);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+
+    /// A host with a broker's configuration at `config`, its log dir used.
+    fn add_broker(root: &Path, name: &str) -> PathBuf {
+        let data = root.join(name).join("data");
+        write(root, &format!("{name}/data/meta.properties"), "version=1\n");
+        write(root, &format!("{name}/config/server.properties"), &format!("node.id=3\nlog.dirs={}\n", data.display()));
+        root.join(name).join("config/server.properties")
+    }
+
+    fn add_process(root: &Path, pid: u32, config: &Path) {
+        write(
+            root,
+            &format!("proc/{pid}/cmdline"),
+            &format!("java\0-cp\0/opt/kafka_2.13-4.1.2.jar\0kafka.Kafka\0{}\0", config.display()),
+        );
+    }
+
+    fn found_in(root: &Path) -> SearchResult {
+        search(&Launches::under(root), BrokerConfig::read_in)
+    }
+
+    #[test]
+    fn a_process_and_its_unit_are_one_broker() {
+        let tmp = tempfile::tempdir().unwrap();
+        let root = tmp.path();
+        let config = add_broker(root, "opt/kafka");
+        add_process(root, 12, &config);
+        write(
+            root,
+            "etc/systemd/system/kafka.service",
+            &format!("[Service]\nExecStart=/opt/kafka/bin/kafka-server-start.sh {}\n", config.display()),
+        );
+        let candidate = only_candidate(found_in(root)).unwrap();
+        assert_eq!(candidate.found_by, "process 12");
+        assert_eq!(candidate.pid, Some(12));
+        assert_eq!(candidate.jar.unwrap().1, "class path of process 12");
+    }
+
+    #[test]
+    fn the_environment_provider_reads_the_process_or_else_the_unit() {
+        let tmp = tempfile::tempdir().unwrap();
+        let root = tmp.path();
+        let config = root.join("server.properties");
+        let settings = "config.providers=env\nlog.dirs=${env:DATA_DIRS}\n\
+            config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n";
+        write(root, "server.properties", settings);
+        let unit = format!(
+            "[Service]\nEnvironment=DATA_DIRS=/of-unit\nExecStart=/opt/kafka/bin/kafka-server-start.sh {}\n",
+            config.display()
+        );
+        write(root, "etc/systemd/system/kafka.service", &unit);
+        let log_dirs = || found_in(root).candidates.remove(0).broker.log_dirs.value;
+        assert_eq!(log_dirs(), [Path::new("/of-unit")]);
+        add_process(root, 12, &config);
+        write(root, "proc/12/environ", "DATA_DIRS=/of-process\0");
+        assert_eq!(log_dirs(), [Path::new("/of-process")]);
+    }
+
+    #[test]
+    fn a_running_and_a_crashed_broker_make_a_choice() {
+        let tmp = tempfile::tempdir().unwrap();
+        let root = tmp.path();
+        let running = add_broker(root, "opt/kafka-1");
+        let crashed = add_broker(root, "opt/kafka-2");
+        add_process(root, 12, &running);
+        write(
+            root,
+            "etc/systemd/system/kafka2.service",
+            &format!("[Service]\nExecStart=/opt/kafka/bin/kafka-server-start.sh {}\n", crashed.display()),
+        );
+        let error = only_candidate(found_in(root)).unwrap_err();
+        assert_eq!(error.exit, crate::context::Exit::Usage);
+        assert_eq!(error.hints.len(), 2, "{error:?}");
+    }
+
+    #[test]
+    fn nothing_found_says_what_was_seen() {
+        let tmp = tempfile::tempdir().unwrap();
+        let root = tmp.path();
+        write(root, "proc/9/cmdline", "java\0kafka.Kafka\0server.properties\0");
+        let error = only_candidate(found_in(root)).unwrap_err();
+        assert!(error.hints.iter().any(|hint| hint.contains("Process 9")), "{error:?}");
+        assert!(error.hints.iter().any(|hint| hint.contains("--log-dirs")));
+    }
+
+    #[test]
+    fn jars_beside_the_configuration_give_the_release() {
+        let tmp = tempfile::tempdir().unwrap();
+        let root = tmp.path();
+        let config = add_broker(root, "opt/kafka");
+        write(root, "opt/kafka/libs/kafka_2.13-3.9.1.jar", "");
+        let launch = Launches::under(root).of_config(&config, None);
+        let candidate = launch.candidate(BrokerConfig::read_in).unwrap();
+        assert_eq!(candidate.jar.unwrap().0.version.to_string(), "3.9.1");
+    }
+}

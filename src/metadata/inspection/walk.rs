@@ -1,0 +1,160 @@
+//! Splits a file into valid batches and the invalid bytes between them.
+
+use crate::format::batch::{FrameEnd, LOG_OVERHEAD, frame};
+use crate::format::record_batch::{Batch, BatchError, BatchHeader, HEADER_LEN, MAGIC, UncheckedBatch, crc_matches};
+use crate::format::zeros::are_zeros;
+use crate::metadata::metadata_dir::WINDOW;
+use crate::terms::limits;
+
+/// The size of a batch that holds one no-op record. No record that changes metadata is this small.
+const NO_OP_BATCH_BYTES: u64 = 72;
+
+/// Why bytes are not a valid batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BadKind {
+    /// The file ends inside the batch.
+    Incomplete,
+    /// The bytes are all zero.
+    Zeros,
+    /// The checksum does not match.
+    Checksum,
+    /// The length field is wrong.
+    Length,
+    Magic(i8),
+    /// The bytes do not look like a batch at all.
+    Garbage,
+}
+
+/// A range of bytes that holds no valid batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct BadBytes {
+    pub(crate) kind: BadKind,
+    /// The bytes up to the next valid batch, or to the end of the file.
+    pub(crate) len: u64,
+    /// The size of the batch: `len`, or for an incomplete batch what its length field says.
+    pub(crate) batch_bytes: Option<u64>,
+    /// The number of records by the header of an incomplete batch.
+    pub(crate) records: Option<i32>,
+    /// Whether Kafka takes this position for the end of the file and reports no error.
+    pub(crate) looks_like_end: bool,
+}
+
+impl BadBytes {
+    /// Returns whether the range is too small to have held a change of metadata.
+    pub(crate) fn is_no_op(&self) -> bool {
+        self.batch_bytes == Some(NO_OP_BATCH_BYTES)
+    }
+}
+
+/// What begins at a position of a file.
+#[derive(Clone, Copy)]
+pub(super) enum WalkItem<'a> {
+    Batch(&'a Batch<'a>),
+    Bad(BadBytes),
+}
+
+/// Calls `visit` with the position of each item in a file of `len` bytes.
+pub(super) fn walk<E>(
+    len: u64,
+    read: impl FnMut(u64, usize) -> Result<Vec<u8>, E>,
+    mut visit: impl FnMut(u64, WalkItem<'_>),
+) -> Result<(), E> {
+    let mut file = Window { read, len, start: 0, bytes: Vec::new() };
+    let mut position = 0;
+    while position < len {
+        let kind = match frame(file.at(position, HEADER_LEN)?, len - position) {
+            Err(FrameEnd::EndOfLog) => BadKind::Incomplete,
+            Err(FrameEnd::TooSmall { .. }) => BadKind::Garbage,
+            Ok(frame) if frame.is_legacy() => BadKind::Magic(frame.magic),
+            Ok(frame) => match file.batch(position, frame.size)? {
+                Ok(batch) => {
+                    visit(position, WalkItem::Batch(&batch));
+                    position += frame.size;
+                    continue;
+                }
+                Err(BatchError::Crc { .. }) => BadKind::Checksum,
+                Err(_) => BadKind::Garbage,
+            },
+        };
+        let end = file.next_batch(position + 1)?;
+        let range = file.at(position, capped(end - position))?;
+        let range = range.get(..capped(end - position)).unwrap_or(range);
+        visit(position, WalkItem::Bad(classify(kind, range, end - position, end == len)));
+        position = end;
+    }
+    Ok(())
+}
+
+/// Refines `kind` now that the extent of the bad range is known.
+fn classify(kind: BadKind, range: &[u8], len: u64, reaches_end: bool) -> BadBytes {
+    // The checksum covers neither the length nor the magic.
+    let is_whole_batch = crc_matches(range);
+    let refined = match kind {
+        _ if are_zeros(range) && range.len() >= LOG_OVERHEAD => BadKind::Zeros,
+        BadKind::Magic(_) if is_whole_batch => kind,
+        BadKind::Magic(_) => BadKind::Garbage,
+        _ if is_whole_batch => BadKind::Length,
+        BadKind::Incomplete if !reaches_end => BadKind::Garbage,
+        _ => kind,
+    };
+    let is_incomplete = refined == BadKind::Incomplete;
+    let length = range.get(8..).and_then(<[u8]>::first_chunk);
+    let declared = length.map(|length| u64::from(u32::from_be_bytes(*length)) + LOG_OVERHEAD as u64);
+    let header = if is_incomplete { BatchHeader::decode(range) } else { None };
+    BadBytes {
+        kind: refined,
+        len,
+        batch_bytes: if is_incomplete { declared } else { Some(len) },
+        records: header.map(|header| header.records_count),
+        looks_like_end: kind == BadKind::Incomplete,
+    }
+}
+
+fn capped(bytes: u64) -> usize {
+    usize::try_from(bytes).unwrap_or(limits::METADATA_BATCH.len()).min(limits::METADATA_BATCH.len())
+}
+
+/// A file that is read through one large buffer.
+struct Window<R> {
+    read: R,
+    len: u64,
+    start: u64,
+    bytes: Vec<u8>,
+}
+
+impl<E, R: FnMut(u64, usize) -> Result<Vec<u8>, E>> Window<R> {
+    /// Returns the bytes from `position` on: at least `count`, unless the file ends.
+    #[inline]
+    fn at(&mut self, position: u64, count: usize) -> Result<&[u8], E> {
+        let end = (position + count as u64).min(self.len);
+        if position < self.start || end > self.start + self.bytes.len() as u64 {
+            self.bytes = (self.read)(position, count.max(WINDOW))?;
+            self.start = position;
+        }
+        Ok(self.bytes.get(capped(position - self.start)..).unwrap_or_default())
+    }
+
+    #[inline]
+    fn batch(&mut self, position: u64, size: u64) -> Result<Result<Batch<'_>, BatchError>, E> {
+        let bytes = self.at(position, capped(size))?;
+        Ok(UncheckedBatch::split_first(bytes).and_then(|(batch, _)| batch.check_crc()))
+    }
+
+    /// Returns the position of the first valid batch from `from` on, or the length of the file.
+    fn next_batch(&mut self, from: u64) -> Result<u64, E> {
+        for position in from..self.len {
+            let Some(header) = BatchHeader::decode(self.at(position, HEADER_LEN)?) else {
+                break;
+            };
+            // Metadata batches have no producer. That rules out nearly all positions without a checksum.
+            let is_candidate = header.magic == MAGIC
+                && header.producer_id.0 == -1
+                && header.base_sequence == -1
+                && header.size() <= self.len - position;
+            if is_candidate && self.batch(position, header.size())?.is_ok() {
+                return Ok(position);
+            }
+        }
+        Ok(self.len)
+    }
+}

@@ -1,0 +1,732 @@
+//! Resolves the settings of a log, each with the config level that set it.
+//!
+//! [`LogConfig`] has the typed values. [`SettingsTable`] has them as text, with the values that they override.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use crate::metadata::config_key::{ConfigKey, ConfigUnit};
+use crate::metadata::image::MetadataImage;
+use crate::terms::Order;
+
+/// The broker setting that limits what a follower fetches from a partition at once. It cannot be set dynamically.
+pub(crate) const REPLICA_FETCH_MAX_BYTES: &str = "replica.fetch.max.bytes";
+/// The result of [`min_segment_bytes`] for Kafka's defaults, which is the default of `max.message.bytes`.
+pub(crate) const DEFAULT_MIN_SEGMENT_BYTES: u64 = 1_048_588;
+
+/// The config level that set a value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum ConfigSource {
+    /// An override of the topic.
+    Topic,
+    Broker,
+    AllBrokers,
+    /// The value is set in `server.properties`.
+    Static,
+    /// Kafka's default: no level sets the value.
+    Default,
+    /// A hypothetical value from a what-if calculation.
+    WhatIf,
+}
+
+impl fmt::Display for ConfigSource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Topic => "topic",
+            Self::Broker => "dynamic broker",
+            Self::AllBrokers => "dynamic default",
+            Self::Static => "server.properties",
+            Self::Default => "default",
+            Self::WhatIf => "what-if",
+        })
+    }
+}
+
+/// A setting's value with its origin.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogConfigValue<T> {
+    /// The parsed value, in the topic key's unit.
+    pub value: T,
+    /// The level that set the value.
+    pub source: ConfigSource,
+    pub key: &'static str,
+}
+
+/// The value of `cleanup.policy`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum CleanupPolicy {
+    /// Kafka deletes old segments.
+    Delete,
+    /// Kafka removes old values of each key.
+    Compact,
+    /// Kafka compacts the log and deletes old segments.
+    CompactDelete,
+    /// Kafka deletes nothing: the policy is empty (4.2 and later).
+    Nothing,
+}
+
+impl CleanupPolicy {
+    /// Returns whether the size and time limits apply.
+    pub fn deletes(self) -> bool {
+        matches!(self, Self::Delete | Self::CompactDelete)
+    }
+
+    /// Returns whether the cleaner compacts the log.
+    pub(crate) fn compacts(self) -> bool {
+        matches!(self, Self::Compact | Self::CompactDelete)
+    }
+}
+
+/// The phase of the broker for which settings are resolved.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum ConfigPhase {
+    /// The broker is loading its logs, so its dynamic configs are not in effect yet.
+    Boot,
+    /// The broker is serving requests.
+    Running,
+}
+
+/// An effective value that the running broker reported.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReportedConfig {
+    /// The value, in the unit of the topic's key.
+    pub value: String,
+    /// The level that set the value, according to the broker.
+    pub source: ConfigSource,
+}
+
+/// The sources in which a setting is looked up.
+#[derive(Debug, Clone, Copy)]
+pub struct ConfigLevels<'a> {
+    /// The effective values that the running broker reported, by topic key. They take precedence over all levels.
+    pub told: Option<&'a BTreeMap<String, ReportedConfig>>,
+    /// The metadata, if there is any.
+    pub image: Option<&'a MetadataImage>,
+    /// The broker, if it is known.
+    pub broker_id: Option<i32>,
+    /// The topic overrides that the operator supplied. They take precedence over those in the metadata.
+    pub named: Option<&'a BTreeMap<String, String>>,
+    /// `server.properties`, key to value.
+    pub server_properties: &'a BTreeMap<String, String>,
+    /// The phase of the broker, which decides whether dynamic configs apply.
+    pub moment: ConfigPhase,
+}
+
+/// A config value that Kafka rejects.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{key} has the value {value:?} ({origin}), which Kafka rejects")]
+pub struct InvalidConfig {
+    pub key: &'static str,
+    /// The rejected text.
+    pub value: String,
+    pub origin: ConfigSource,
+}
+
+/// Returns the lowest valid `segment.bytes`. A setting that is `None` has Kafka's default.
+///
+/// Kafka refuses an append that is larger than a segment: a producer's batch, or all that a follower has fetched at once.
+pub(crate) fn min_segment_bytes(max_message_bytes: Option<u64>, replica_fetch_max_bytes: Option<u64>) -> u64 {
+    max_message_bytes.unwrap_or(DEFAULT_MIN_SEGMENT_BYTES).max(replica_fetch_max_bytes.unwrap_or(1 << 20))
+}
+
+/// The settings of a log.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct LogConfig {
+    /// Bytes of data between two entries of an index.
+    pub index_interval_bytes: LogConfigValue<i32>,
+    /// The maximum size of an index, in bytes.
+    pub segment_index_bytes: LogConfigValue<i32>,
+    /// The maximum size of a segment, in bytes.
+    pub segment_bytes: LogConfigValue<i32>,
+    /// The lowest `segment.bytes` with which the log still takes every append.
+    pub min_segment_bytes: u64,
+    /// Whether new segments are created at their full size.
+    pub preallocate: LogConfigValue<bool>,
+    /// The time after a segment's first record at which Kafka rolls it, in ms.
+    pub segment_ms: LogConfigValue<i64>,
+    /// The maximum random jitter that is subtracted from `segment_ms`, in ms.
+    pub segment_jitter_ms: LogConfigValue<i64>,
+    /// How long a segment is kept after its newest record, in ms. −1 is unlimited.
+    pub retention_ms: LogConfigValue<i64>,
+    /// The size limit of a partition, in bytes. A negative value is unlimited.
+    pub retention_bytes: LogConfigValue<i64>,
+    /// The time limit for the local part of a tiered log, in ms. −2 means `retention_ms`.
+    pub local_retention_ms: LogConfigValue<i64>,
+    /// The size limit for the local part of a tiered log, in bytes. −2 means `retention_bytes`.
+    pub local_retention_bytes: LogConfigValue<i64>,
+    /// The delay between renaming a segment to `.deleted` and unlinking it, in ms.
+    pub file_delete_delay_ms: LogConfigValue<i64>,
+    /// Whether old records are deleted, compacted or both.
+    pub cleanup_policy: LogConfigValue<CleanupPolicy>,
+    /// The number of replicas that must be in sync for a write with `acks=all`.
+    pub min_insync_replicas: LogConfigValue<i32>,
+    /// How long a tombstone is kept, in ms.
+    pub delete_retention_ms: LogConfigValue<i64>,
+    /// The minimum age of a record before compaction, in ms.
+    pub min_compaction_lag_ms: LogConfigValue<i64>,
+    /// The maximum time for which a record stays ineligible for compaction, in ms.
+    pub max_compaction_lag_ms: LogConfigValue<i64>,
+    /// The share of dirty bytes at which a log is compacted, from 0 to 1.
+    pub min_cleanable_dirty_ratio: LogConfigValue<f64>,
+    /// Whether the log is tiered, if the broker allows it.
+    pub remote_storage_enable: LogConfigValue<bool>,
+    /// Whether a tiered log has stopped copying segments to remote storage.
+    pub remote_log_copy_disable: LogConfigValue<bool>,
+}
+
+impl LogConfig {
+    /// Resolves the settings of the logs of `topic`.
+    pub fn resolve(topic: &str, levels: &ConfigLevels<'_>) -> Result<Self, InvalidConfig> {
+        let at = Lookup { topic, levels };
+        let segment_bytes = match at.topic_override(ConfigKey::INTERNAL_SEGMENT_BYTES) {
+            Some(found) => found.parse(int(1, i32::MAX))?,
+            None => at.get(ConfigKey::SEGMENT_BYTES, int(14, i32::MAX))?,
+        };
+        Ok(Self {
+            index_interval_bytes: at.get(ConfigKey::INDEX_INTERVAL_BYTES, int(0, i32::MAX))?,
+            segment_index_bytes: at.get(ConfigKey::SEGMENT_INDEX_BYTES, int(4, i32::MAX))?,
+            segment_bytes,
+            min_segment_bytes: min_segment_bytes(
+                at.find(ConfigKey::MAX_MESSAGE_BYTES).text.trim().parse().ok(),
+                levels.server_properties.get(REPLICA_FETCH_MAX_BYTES).and_then(|text| text.trim().parse().ok()),
+            ),
+            preallocate: at.get(ConfigKey::PREALLOCATE, boolean)?,
+            segment_ms: at.get(ConfigKey::SEGMENT_MS, long(1))?,
+            segment_jitter_ms: at.get(ConfigKey::SEGMENT_JITTER_MS, long(0))?,
+            retention_ms: at.get(ConfigKey::RETENTION_MS, retention_ms)?,
+            retention_bytes: at.get(ConfigKey::RETENTION_BYTES, long(i64::MIN))?,
+            local_retention_ms: at.get(ConfigKey::LOCAL_RETENTION_MS, long(-2))?,
+            local_retention_bytes: at.get(ConfigKey::LOCAL_RETENTION_BYTES, long(-2))?,
+            file_delete_delay_ms: at.get(ConfigKey::FILE_DELETE_DELAY_MS, long(0))?,
+            cleanup_policy: at.get(ConfigKey::CLEANUP_POLICY, policy)?,
+            min_insync_replicas: at.get(ConfigKey::MIN_INSYNC_REPLICAS, int(1, i32::MAX))?,
+            delete_retention_ms: at.get(ConfigKey::DELETE_RETENTION_MS, long(0))?,
+            min_compaction_lag_ms: at.get(ConfigKey::MIN_COMPACTION_LAG_MS, long(0))?,
+            max_compaction_lag_ms: at.get(ConfigKey::MAX_COMPACTION_LAG_MS, long(1))?,
+            min_cleanable_dirty_ratio: at.get(ConfigKey::MIN_CLEANABLE_DIRTY_RATIO, ratio)?,
+            remote_storage_enable: at.get(ConfigKey::REMOTE_STORAGE_ENABLE, boolean)?,
+            remote_log_copy_disable: at.get(ConfigKey::REMOTE_LOG_COPY_DISABLE, boolean)?,
+        })
+    }
+}
+
+impl Default for LogConfig {
+    /// Returns Kafka's own defaults.
+    fn default() -> Self {
+        Self {
+            index_interval_bytes: built_in(ConfigKey::INDEX_INTERVAL_BYTES, 4096),
+            segment_index_bytes: built_in(ConfigKey::SEGMENT_INDEX_BYTES, 10 << 20),
+            segment_bytes: built_in(ConfigKey::SEGMENT_BYTES, 1 << 30),
+            min_segment_bytes: DEFAULT_MIN_SEGMENT_BYTES,
+            preallocate: built_in(ConfigKey::PREALLOCATE, false),
+            segment_ms: built_in(ConfigKey::SEGMENT_MS, 604_800_000),
+            segment_jitter_ms: built_in(ConfigKey::SEGMENT_JITTER_MS, 0),
+            retention_ms: built_in(ConfigKey::RETENTION_MS, 604_800_000),
+            retention_bytes: built_in(ConfigKey::RETENTION_BYTES, -1),
+            local_retention_ms: built_in(ConfigKey::LOCAL_RETENTION_MS, -2),
+            local_retention_bytes: built_in(ConfigKey::LOCAL_RETENTION_BYTES, -2),
+            file_delete_delay_ms: built_in(ConfigKey::FILE_DELETE_DELAY_MS, 60_000),
+            cleanup_policy: built_in(ConfigKey::CLEANUP_POLICY, CleanupPolicy::Delete),
+            min_insync_replicas: built_in(ConfigKey::MIN_INSYNC_REPLICAS, 1),
+            delete_retention_ms: built_in(ConfigKey::DELETE_RETENTION_MS, 86_400_000),
+            min_compaction_lag_ms: built_in(ConfigKey::MIN_COMPACTION_LAG_MS, 0),
+            max_compaction_lag_ms: built_in(ConfigKey::MAX_COMPACTION_LAG_MS, i64::MAX),
+            min_cleanable_dirty_ratio: built_in(ConfigKey::MIN_CLEANABLE_DIRTY_RATIO, 0.5),
+            remote_storage_enable: built_in(ConfigKey::REMOTE_STORAGE_ENABLE, false),
+            remote_log_copy_disable: built_in(ConfigKey::REMOTE_LOG_COPY_DISABLE, false),
+        }
+    }
+}
+
+fn built_in<T>(key: ConfigKey, value: T) -> LogConfigValue<T> {
+    LogConfigValue { value, source: ConfigSource::Default, key: key.topic }
+}
+
+struct Lookup<'a> {
+    topic: &'a str,
+    levels: &'a ConfigLevels<'a>,
+}
+
+/// An unparsed value with its unit and origin.
+struct Found<'a> {
+    text: &'a str,
+    unit: ConfigUnit,
+    source: ConfigSource,
+    key: &'static str,
+}
+
+impl<'a> Lookup<'a> {
+    fn get<T>(
+        &self,
+        key: ConfigKey,
+        parse: impl Fn(&str, ConfigUnit, ConfigSource) -> Option<T>,
+    ) -> Result<LogConfigValue<T>, InvalidConfig> {
+        self.find(key).parse(parse)
+    }
+
+    fn find(&self, key: ConfigKey) -> Found<'a> {
+        self.reported(key)
+            .or_else(|| self.topic_override(key))
+            .or_else(|| self.dynamic(key, self.levels.broker_id?, ConfigSource::Broker))
+            .or_else(|| self.dynamic(key, None, ConfigSource::AllBrokers))
+            .or_else(|| self.in_file(key))
+            .unwrap_or(Found {
+                text: key.default,
+                unit: ConfigUnit::Same,
+                source: ConfigSource::Default,
+                key: key.topic,
+            })
+    }
+
+    fn reported(&self, key: ConfigKey) -> Option<Found<'a>> {
+        let told = self.levels.told?.get(key.topic)?;
+        Some(Found { text: &told.value, unit: ConfigUnit::Same, source: told.source, key: key.topic })
+    }
+
+    fn topic_override(&self, key: ConfigKey) -> Option<Found<'a>> {
+        let named = self.levels.named.and_then(|named| named.get(key.topic));
+        let in_image = || self.levels.image?.topic_config(self.topic, key.topic);
+        Some(Found {
+            text: named.map(String::as_str).or_else(in_image)?,
+            unit: ConfigUnit::Same,
+            source: ConfigSource::Topic,
+            key: key.topic,
+        })
+    }
+
+    fn dynamic(&self, key: ConfigKey, broker_id: impl Into<Option<i32>>, source: ConfigSource) -> Option<Found<'a>> {
+        if self.levels.moment == ConfigPhase::Boot {
+            return None;
+        }
+        let (key, unit) = *key.broker.first()?;
+        Some(Found { text: self.levels.image?.broker_config(broker_id.into(), key)?, unit, source, key })
+    }
+
+    fn in_file(&self, key: ConfigKey) -> Option<Found<'a>> {
+        key.broker.iter().find_map(|(key, unit)| {
+            Some(Found {
+                text: self.levels.server_properties.get(*key)?,
+                unit: *unit,
+                source: ConfigSource::Static,
+                key,
+            })
+        })
+    }
+}
+
+impl Found<'_> {
+    fn parse<T>(
+        self,
+        parse: impl Fn(&str, ConfigUnit, ConfigSource) -> Option<T>,
+    ) -> Result<LogConfigValue<T>, InvalidConfig> {
+        match parse(self.text.trim(), self.unit, self.source) {
+            Some(value) => Ok(LogConfigValue { value, source: self.source, key: self.key }),
+            None => Err(InvalidConfig { key: self.key, value: self.text.to_owned(), origin: self.source }),
+        }
+    }
+}
+
+fn int(at_least: i32, at_most: i32) -> impl Fn(&str, ConfigUnit, ConfigSource) -> Option<i32> {
+    move |text, _, _| {
+        let value = text.parse().ok()?;
+        (at_least..=at_most).contains(&value).then_some(value)
+    }
+}
+
+fn long(at_least: i64) -> impl Fn(&str, ConfigUnit, ConfigSource) -> Option<i64> {
+    move |text, unit, _| {
+        let value = text.parse::<i64>().ok()?.checked_mul(unit.factor())?;
+        (value >= at_least).then_some(value)
+    }
+}
+
+/// Parses a retention time. A topic's value must be at least −1. Any negative broker value means −1.
+fn retention_ms(text: &str, unit: ConfigUnit, source: ConfigSource) -> Option<i64> {
+    let value = long(i64::MIN)(text, unit, source)?;
+    match source {
+        ConfigSource::Topic => (value >= -1).then_some(value),
+        _ if value == 0 => None,
+        _ => Some(value.max(-1)),
+    }
+}
+
+fn boolean(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<bool> {
+    match text.to_ascii_lowercase().as_str() {
+        "true" => Some(true),
+        "false" => Some(false),
+        _ => None,
+    }
+}
+
+fn ratio(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<f64> {
+    let value = text.parse().ok()?;
+    (0.0..=1.0).contains(&value).then_some(value)
+}
+
+fn policy(text: &str, _: ConfigUnit, _: ConfigSource) -> Option<CleanupPolicy> {
+    let words: Vec<String> =
+        text.split(',').map(|word| word.trim().to_ascii_lowercase()).filter(|word| !word.is_empty()).collect();
+    let known = |word: &String| matches!(word.as_str(), "compact" | "delete");
+    if !words.iter().all(known) {
+        return None;
+    }
+    let has = |wanted: &str| words.iter().any(|word| word == wanted);
+    Some(match (has("compact"), has("delete")) {
+        (true, true) => CleanupPolicy::CompactDelete,
+        (true, false) => CleanupPolicy::Compact,
+        (false, true) => CleanupPolicy::Delete,
+        (false, false) => CleanupPolicy::Nothing,
+    })
+}
+
+/// The value of a setting on one config level.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LeveledValue {
+    /// The value in the topic key's unit: milliseconds even if the broker key uses hours.
+    pub value: String,
+    /// The level that sets the value.
+    pub source: ConfigSource,
+    pub key: String,
+}
+
+/// A setting of a topic's logs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EffectiveSetting {
+    /// The topic-level config key, such as `retention.ms`.
+    pub name: String,
+    pub in_force: LeveledValue,
+    /// The overridden values in order of precedence. Kafka's default is last.
+    pub behind: Vec<LeveledValue>,
+}
+
+/// The settings of all topics: the shared broker levels, each topic's overrides, and the values that the running broker
+/// reported.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct SettingsTable {
+    base: Vec<EffectiveSetting>,
+    overrides: BTreeMap<String, BTreeMap<String, String>>,
+    reported: BTreeMap<String, BTreeMap<String, ReportedConfig>>,
+}
+
+impl SettingsTable {
+    /// Collects the broker-level settings from `levels`, ignoring its per-topic fields `named` and `told`.
+    ///
+    /// `overrides` holds each topic's own values. `told` holds the effective values that the running broker reported
+    /// for each topic.
+    pub fn new(
+        levels: &ConfigLevels<'_>,
+        overrides: BTreeMap<String, BTreeMap<String, String>>,
+        told: BTreeMap<String, BTreeMap<String, ReportedConfig>>,
+    ) -> Self {
+        let base = ConfigKey::ALL.iter().chain(ConfigKey::OTHERS);
+        Self { base: base.filter_map(|key| broker_setting(*key, levels)).collect(), overrides, reported: told }
+    }
+
+    /// Removes the broker's levels whose values are unknown, and the settings that such a level decides.
+    pub(crate) fn without_levels(mut self, is_unknown: impl Fn(ConfigSource) -> bool) -> Self {
+        self.base.retain_mut(|setting| {
+            setting.behind.retain(|overridden| !is_unknown(overridden.source));
+            !is_unknown(setting.in_force.source)
+        });
+        self
+    }
+
+    /// Checks whether the broker sets the timestamps of a topic's records.
+    pub(crate) fn uses_broker_time(&self, topic: &str) -> bool {
+        let mut settings = self.of(topic).into_iter();
+        settings.any(|setting| setting.name == "message.timestamp.type" && setting.in_force.value == "LogAppendTime")
+    }
+
+    /// Returns the settings of a topic, sorted by source (topic overrides first) and then by name. Overrides of keys
+    /// that krescue does not know are included.
+    pub fn of(&self, topic: &str) -> Vec<EffectiveSetting> {
+        let mut settings = self.base.clone();
+        for (key, value) in self.overrides.get(topic).into_iter().flatten() {
+            let in_force = LeveledValue { value: value.clone(), source: ConfigSource::Topic, key: key.clone() };
+            match settings.iter_mut().find(|setting| setting.name == *key) {
+                Some(setting) => {
+                    let before = std::mem::replace(&mut setting.in_force, in_force);
+                    setting.behind.insert(0, before);
+                }
+                None => settings.push(EffectiveSetting { name: key.clone(), in_force, behind: Vec::new() }),
+            }
+        }
+        for (key, told) in self.reported.get(topic).into_iter().flatten() {
+            apply_reported(&mut settings, key, told);
+        }
+        settings.order_by(|a, b| (a.in_force.source, &a.name).cmp(&(b.in_force.source, &b.name)));
+        settings
+    }
+}
+
+/// Makes the value that the broker reported the effective one. Values from files on the same or a higher-precedence
+/// level are outdated, so they are dropped.
+fn apply_reported(settings: &mut Vec<EffectiveSetting>, key: &str, told: &ReportedConfig) {
+    let in_force = LeveledValue { value: told.value.clone(), source: told.source, key: key.to_owned() };
+    let Some(setting) = settings.iter_mut().find(|setting| setting.name == *key) else {
+        settings.push(EffectiveSetting { name: key.to_owned(), in_force, behind: Vec::new() });
+        return;
+    };
+    let is_same = |of: &LeveledValue| (&of.value, of.source) == (&told.value, told.source);
+    if is_same(&setting.in_force) {
+        // Keep the entry from the files, because it has the key's name on that level.
+        return;
+    }
+    let before = std::mem::replace(&mut setting.in_force, in_force);
+    setting.behind.insert(0, before);
+    setting.behind.retain(|of| of.source > told.source);
+}
+
+/// Resolves a setting on the broker levels. Returns `None` if no level sets it and it has no default.
+fn broker_setting(key: ConfigKey, levels: &ConfigLevels<'_>) -> Option<EffectiveSetting> {
+    let mut values = Vec::new();
+    if let Some((name, unit)) = key.broker.first()
+        && levels.moment == ConfigPhase::Running
+    {
+        let dynamic = |id: Option<i32>| levels.image?.broker_config(id, name);
+        let own = levels.broker_id.and_then(|id| dynamic(Some(id)));
+        let found = [(own, ConfigSource::Broker), (dynamic(None), ConfigSource::AllBrokers)];
+        values.extend(found.into_iter().filter_map(|(value, source)| {
+            Some(LeveledValue { value: in_unit(value?, *unit), source, key: (*name).to_owned() })
+        }));
+    }
+    values.extend(key.broker.iter().filter_map(|(name, unit)| {
+        let value = levels.server_properties.get(*name)?;
+        Some(LeveledValue { value: in_unit(value, *unit), source: ConfigSource::Static, key: (*name).to_owned() })
+    }));
+    if !key.default.is_empty() {
+        values.push(LeveledValue {
+            value: key.default.to_owned(),
+            source: ConfigSource::Default,
+            key: key.topic.to_owned(),
+        });
+    }
+    let mut values = values.into_iter();
+    Some(EffectiveSetting { name: key.topic.to_owned(), in_force: values.next()?, behind: values.collect() })
+}
+
+/// Converts a value to the topic key's unit. Text that is not a number is only trimmed.
+fn in_unit(text: &str, unit: ConfigUnit) -> String {
+    let text = text.trim();
+    let factor = unit.factor();
+    if factor == 1 {
+        return text.to_owned();
+    }
+    text.parse::<i64>().map_or_else(|_| text.to_owned(), |value| value.saturating_mul(factor).to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format::metadata_record::{ConfigRecord, MetadataRecord, ResourceType};
+
+    fn image(configs: &[(ResourceType, &str, &str, &str)]) -> MetadataImage {
+        let mut image = MetadataImage::default();
+        for (resource_type, name, key, value) in configs {
+            image.apply(MetadataRecord::Config(ConfigRecord {
+                resource_type: *resource_type,
+                resource_name: (*name).to_owned(),
+                key: (*key).to_owned(),
+                value: Some((*value).to_owned()),
+            }));
+        }
+        image
+    }
+
+    fn resolve(image: &MetadataImage, file: &[(&str, &str)], moment: ConfigPhase) -> Result<LogConfig, InvalidConfig> {
+        let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
+        let server_properties = file.iter().map(owned).collect();
+        LogConfig::resolve(
+            "t",
+            &ConfigLevels {
+                told: None,
+                image: Some(image),
+                broker_id: Some(1),
+                named: None,
+                server_properties: &server_properties,
+                moment,
+            },
+        )
+    }
+
+    const BROKER: ResourceType = ResourceType::Broker;
+    const TOPIC: ResourceType = ResourceType::Topic;
+
+    #[test]
+    fn the_most_specific_level_wins() {
+        use ConfigPhase::{Boot, Running};
+        let file = [("log.retention.hours", "2"), ("log.retention.minutes", "3")];
+        let of = |configs: &[_], moment| {
+            let found = resolve(&image(configs), &file, moment).unwrap().retention_ms;
+            (found.value, found.source, found.key)
+        };
+        let in_file = (180_000, ConfigSource::Static, "log.retention.minutes");
+        assert_eq!(of(&[], Running), in_file);
+        let all = (BROKER, "", "log.retention.ms", "4");
+        let own = (BROKER, "1", "log.retention.ms", "-5");
+        let topic = (TOPIC, "t", "retention.ms", "6");
+        assert_eq!(of(&[all], Running), (4, ConfigSource::AllBrokers, "log.retention.ms"));
+        assert_eq!(of(&[all], Boot), in_file);
+        assert_eq!(of(&[all, own], Running), (-1, ConfigSource::Broker, "log.retention.ms"));
+        assert_eq!(of(&[all, own, topic], Running), (6, ConfigSource::Topic, "retention.ms"));
+        assert_eq!(of(&[topic], Boot), (6, ConfigSource::Topic, "retention.ms"));
+    }
+
+    #[test]
+    fn reported_values_override_all_levels() {
+        let image = image(&[(TOPIC, "t", "retention.ms", "6"), (TOPIC, "t", "retention.bytes", "7")]);
+        let told = ReportedConfig { value: "10800000".to_owned(), source: ConfigSource::Static };
+        let told = BTreeMap::from([("retention.ms".to_owned(), told)]);
+        let levels = ConfigLevels {
+            told: Some(&told),
+            image: Some(&image),
+            broker_id: Some(1),
+            named: None,
+            server_properties: &BTreeMap::new(),
+            moment: ConfigPhase::Running,
+        };
+        let found = LogConfig::resolve("t", &levels).unwrap();
+        let ms = found.retention_ms;
+        assert_eq!((ms.value, ms.source), (10_800_000, ConfigSource::Static));
+        assert_eq!(found.retention_bytes.value, 7, "it told nothing of that");
+    }
+
+    #[test]
+    fn keys_that_cannot_be_dynamic_are_stored_without_effect() {
+        let configs = [(BROKER, "", "log.retention.hours", "1"), (BROKER, "", "retention.ms", "2")];
+        let found = resolve(&image(&configs), &[], ConfigPhase::Running).unwrap();
+        assert_eq!(found.retention_ms.source, ConfigSource::Default);
+    }
+
+    #[test]
+    fn unset_keys_use_kafka_defaults() {
+        let found = resolve(&image(&[]), &[], ConfigPhase::Running).unwrap();
+        assert_eq!(found, LogConfig::default());
+    }
+
+    #[test]
+    fn the_internal_segment_size_wins() {
+        let configs = [(TOPIC, "t", "segment.bytes", "1048576"), (TOPIC, "t", "internal.segment.bytes", "20000")];
+        let found = resolve(&image(&configs), &[], ConfigPhase::Boot).unwrap();
+        assert_eq!(found.segment_bytes.value, 20_000);
+        assert_eq!(found.segment_bytes.key, "internal.segment.bytes");
+    }
+
+    #[test]
+    fn a_value_that_kafka_refuses_names_its_level() {
+        for (key, value) in [
+            ("retention.ms", "-2"),
+            ("segment.bytes", "13"),
+            ("preallocate", "yes"),
+            ("cleanup.policy", "keep"),
+            ("min.cleanable.dirty.ratio", "1.5"),
+        ] {
+            let configs = [(TOPIC, "t", key, value)];
+            let error = resolve(&image(&configs), &[], ConfigPhase::Boot).unwrap_err();
+            assert_eq!((error.key, error.origin), (key, ConfigSource::Topic));
+        }
+        let zero = [("log.retention.ms", "0")];
+        assert!(resolve(&image(&[]), &zero, ConfigPhase::Boot).is_err());
+    }
+
+    #[test]
+    fn policies_are_read_in_any_order_and_case() {
+        for (text, wanted) in [
+            ("delete", CleanupPolicy::Delete),
+            ("Compact", CleanupPolicy::Compact),
+            ("delete, compact", CleanupPolicy::CompactDelete),
+            ("", CleanupPolicy::Nothing),
+        ] {
+            let configs = [(TOPIC, "t", "cleanup.policy", text)];
+            let found = resolve(&image(&configs), &[], ConfigPhase::Boot).unwrap();
+            assert_eq!(found.cleanup_policy.value, wanted, "{text:?}");
+        }
+    }
+
+    #[test]
+    fn all_levels_and_synonyms_are_listed_in_order() {
+        let properties: BTreeMap<String, String> = [
+            ("log.retention.hours", "2"),
+            ("log.retention.minutes", "3"),
+            ("log.message.timestamp.type", "LogAppendTime"),
+        ]
+        .map(|(key, value)| (key.to_owned(), value.to_owned()))
+        .into();
+        let levels = ConfigLevels {
+            told: None,
+            image: None,
+            broker_id: Some(1),
+            named: None,
+            server_properties: &properties,
+            moment: ConfigPhase::Running,
+        };
+        let own = [("retention.ms", "9"), ("no.such.key", "x")].map(|(key, value)| (key.to_owned(), value.to_owned()));
+        let overrides = BTreeMap::from([("t".to_owned(), own.into())]);
+        let table = SettingsTable::new(&levels, overrides, BTreeMap::new());
+        let settings = table.of("t");
+        let of = |name: &str| {
+            let mut found = settings.iter().filter(|setting| setting.name == name);
+            found.next().unwrap()
+        };
+        let words = |value: &LeveledValue| format!("{} {} {}", value.value, value.source, value.key);
+        let retention = of("retention.ms");
+        assert_eq!(words(&retention.in_force), "9 topic retention.ms");
+        let behind: Vec<String> = retention.behind.iter().map(words).collect();
+        assert_eq!(
+            behind,
+            [
+                "180000 server.properties log.retention.minutes",
+                "7200000 server.properties log.retention.hours",
+                "604800000 default retention.ms"
+            ]
+        );
+        assert_eq!(
+            words(&of("message.timestamp.type").in_force),
+            "LogAppendTime server.properties log.message.timestamp.type"
+        );
+        // Topic overrides come first, including unknown keys.
+        assert_eq!(settings[0].name, "no.such.key");
+        assert_eq!(settings[1].name, "retention.ms");
+        assert!(!settings.iter().any(|of| of.name == "internal.segment.bytes"));
+        let other = table.of("u");
+        let retention = other.iter().find(|of| of.name == "retention.ms").unwrap();
+        assert_eq!(retention.in_force.source, ConfigSource::Static);
+    }
+
+    #[test]
+    fn reported_values_override_files() {
+        let properties = BTreeMap::from([("log.retention.hours".to_owned(), "2".to_owned())]);
+        let levels = ConfigLevels {
+            told: None,
+            image: None,
+            broker_id: Some(1),
+            named: None,
+            server_properties: &properties,
+            moment: ConfigPhase::Running,
+        };
+        let own = [("retention.ms", "9"), ("retention.bytes", "5")];
+        let own = own.map(|(key, value)| (key.to_owned(), value.to_owned()));
+        let overrides = BTreeMap::from([("t".to_owned(), own.into())]);
+        let told = [
+            // The topic override was removed, and a dynamic broker config was set.
+            ("retention.ms", "60000", ConfigSource::Broker),
+            ("retention.bytes", "5", ConfigSource::Topic),
+            ("new.key", "1", ConfigSource::Default),
+        ];
+        let told = told.map(|(key, value, source)| {
+            let value = value.to_owned();
+            (key.to_owned(), ReportedConfig { value, source })
+        });
+        let told = BTreeMap::from([("t".to_owned(), told.into())]);
+        let settings = SettingsTable::new(&levels, overrides, told).of("t");
+        let of = |name: &str| {
+            let setting = settings.iter().find(|of| of.name == name).unwrap();
+            let values = std::iter::once(&setting.in_force).chain(&setting.behind);
+            let words = values.map(|of| format!("{} {}", of.value, of.source));
+            words.collect::<Vec<_>>().join(", ")
+        };
+        assert_eq!(of("retention.ms"), "60000 dynamic broker, 7200000 server.properties, 604800000 default");
+        assert_eq!(of("retention.bytes"), "5 topic, -1 default");
+        assert_eq!(of("new.key"), "1 default");
+    }
+}

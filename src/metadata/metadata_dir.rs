@@ -1,0 +1,274 @@
+//! Reads the files of `__cluster_metadata-0` in replay order and folds them into an image.
+//!
+//! [`FollowedDir`] follows a growing directory, and reads only the new batches.
+
+use std::collections::BTreeMap;
+
+use crate::format::batch::{FrameEnd, frame};
+use crate::format::file_name::{FileKind, PartitionFile};
+use crate::format::metadata_record::Voter;
+use crate::format::record_batch::{Batch, UncheckedBatch};
+use crate::metadata::fold::{FoldError, FoldFinding, ImageFold};
+use crate::metadata::image::MetadataImage;
+use crate::terms::{Offset, Uuid, limits};
+
+/// The number of bytes per read.
+pub(super) const WINDOW: usize = 4 << 20;
+
+/// The result of replaying `__cluster_metadata-0`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct FoldedDir {
+    /// The metadata after the last replayed record.
+    pub image: MetadataImage,
+    /// The file name of the snapshot that the replay started from.
+    pub snapshot: Option<String>,
+    /// The topics that were deleted after the snapshot, by id. Their directories may still exist.
+    pub deleted_topics: BTreeMap<Uuid, String>,
+    /// The first 100 anomalies.
+    pub findings: Vec<FoldFinding>,
+    /// The number of further anomalies.
+    pub findings_left_out: u64,
+    /// The voters of a dynamic quorum, or `None` for a static one.
+    pub voters: Option<Vec<Voter>>,
+    /// The `kraft.version`. `None` if no record sets it, which means 0.
+    pub kraft_version: Option<i16>,
+    /// The damaged or incomplete snapshots that were skipped, and the segment at which the replay stopped.
+    pub given_up: Vec<(String, FoldError)>,
+}
+
+impl FoldedDir {
+    pub(super) fn of(fold: ImageFold, snapshot: Option<String>, given_up: Vec<(String, FoldError)>) -> Self {
+        let (findings, findings_left_out) = fold.findings();
+        let (voters, kraft_version) = fold.quorum();
+        Self {
+            snapshot,
+            findings: findings.to_vec(),
+            findings_left_out,
+            deleted_topics: fold.deleted_topics().clone(),
+            voters: voters.map(<[Voter]>::to_vec),
+            kraft_version,
+            given_up,
+            image: fold.finish(),
+        }
+    }
+}
+
+/// Folds a `__cluster_metadata-0` directory whose files are called `names`.
+///
+/// `read` returns the bytes of a file from a position, as many as requested unless the file ends. Records at or after
+/// `high_watermark` are skipped. Returns `None` if there is neither a complete snapshot nor a segment.
+pub fn fold_dir<E>(
+    names: &[String],
+    high_watermark: Option<Offset>,
+    read: impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
+) -> Result<Option<FoldedDir>, E> {
+    let Some(whole) = fold_files(names, high_watermark, read)? else {
+        return Ok(None);
+    };
+    Ok(Some(FoldedDir::of(whole.fold, whole.snapshot, whole.given_up)))
+}
+
+/// A fold with the position at which it can continue.
+struct FoldedFiles {
+    fold: ImageFold,
+    snapshot: Option<String>,
+    given_up: Vec<(String, FoldError)>,
+    /// The last segment and the position after its last complete batch.
+    end: Option<(String, u64)>,
+}
+
+fn fold_files<E>(
+    names: &[String],
+    high_watermark: Option<Offset>,
+    mut read: impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
+) -> Result<Option<FoldedFiles>, E> {
+    let mut snapshots = vec![];
+    let mut segments = vec![];
+    for name in names {
+        match PartitionFile::parse(name) {
+            PartitionFile::MetadataSnapshot { end_offset, epoch } => {
+                snapshots.push((end_offset, epoch, name));
+            }
+            PartitionFile::Segment { offset, kind: FileKind::Log } => segments.push((offset, name)),
+            _ => {}
+        }
+    }
+    snapshots.retain(|(end, ..)| high_watermark.is_none_or(|limit| *end <= limit));
+    snapshots.sort_unstable_by(|a, b| b.cmp(a));
+    segments.sort_unstable();
+
+    let new_fold = || high_watermark.map_or_else(ImageFold::new, ImageFold::up_to);
+    let mut fold = new_fold();
+    let mut snapshot = None;
+    let mut given_up = vec![];
+    for (end_offset, epoch, name) in snapshots {
+        let read = |position, count| read(name, position, count);
+        let walked = for_each_batch(0, read, |batch| fold.snapshot_batch(batch))?;
+        match walked {
+            Ok(_) if fold.end_snapshot(end_offset, epoch) => {
+                snapshot = Some(name.clone());
+                break;
+            }
+            Ok(_) => given_up.push((name.clone(), FoldError::NoFooter)),
+            Err(error) => given_up.push((name.clone(), error)),
+        }
+        fold = new_fold();
+    }
+    if snapshot.is_none() && segments.is_empty() {
+        return Ok(None);
+    }
+    let next_bases: Vec<_> = segments.iter().skip(1).map(|(base, _)| *base).collect();
+    let next_bases = next_bases.into_iter().map(Some).chain([None]);
+    let mut end = None;
+    for ((_, name), next_base) in segments.into_iter().zip(next_bases) {
+        if next_base.is_some_and(|next_base| next_base <= fold.image().next_offset) {
+            continue;
+        }
+        let read = |position, count| read(name, position, count);
+        match for_each_batch(0, read, |batch| fold.log_batch(batch))? {
+            Ok(position) => end = Some((name.clone(), position)),
+            Err(error) => {
+                given_up.push((name.clone(), error));
+                break;
+            }
+        }
+    }
+    Ok(Some(FoldedFiles { fold, snapshot, given_up, end }))
+}
+
+/// Calls `f` for each batch from position `start` and returns the end of the last one. A torn tail is not an error.
+pub(super) fn for_each_batch<E>(
+    start: u64,
+    mut read: impl FnMut(u64, usize) -> Result<Vec<u8>, E>,
+    mut f: impl FnMut(&Batch<'_>),
+) -> Result<Result<u64, FoldError>, E> {
+    let mut position = start;
+    let mut window = WINDOW;
+    loop {
+        let bytes = read(position, window)?;
+        let is_last = bytes.len() < window;
+        match walk(&bytes, position, &mut f) {
+            Err(error) => return Ok(Err(error)),
+            Ok(walked) if is_last => return Ok(Ok(position + walked.consumed as u64)),
+            Ok(Walked { consumed: 0, needed }) if needed > limits::METADATA_BATCH.len() => {
+                return Ok(Err(FoldError::Corrupt { position }));
+            }
+            Ok(Walked { consumed: 0, needed }) => window = needed.max(WINDOW),
+            Ok(Walked { consumed, .. }) => {
+                position += consumed as u64;
+                window = WINDOW;
+            }
+        }
+    }
+}
+
+struct Walked {
+    consumed: usize,
+    /// The size of the incomplete batch that follows, in bytes.
+    needed: usize,
+}
+
+/// Calls `f` for each complete batch in `bytes`, which begin with a batch at file position `start`.
+fn walk(bytes: &[u8], start: u64, f: &mut impl FnMut(&Batch<'_>)) -> Result<Walked, FoldError> {
+    let mut rest = bytes;
+    loop {
+        let consumed = bytes.len() - rest.len();
+        let position = start + consumed as u64;
+        let corrupt = FoldError::Corrupt { position };
+        let needed = match frame(rest, u64::MAX) {
+            Err(FrameEnd::EndOfLog) => WINDOW,
+            Err(FrameEnd::TooSmall { size }) => return Err(FoldError::TooSmall { position, size }),
+            Ok(frame) if frame.is_legacy() => return Err(corrupt),
+            Ok(frame) => usize::try_from(frame.size).unwrap_or(usize::MAX),
+        };
+        if needed > rest.len() {
+            return Ok(Walked { consumed, needed });
+        }
+        let (batch, tail) = UncheckedBatch::split_first(rest).map_err(|_| corrupt.clone())?;
+        f(&batch.check_crc().map_err(|_| corrupt)?);
+        rest = tail;
+    }
+}
+
+/// The replay state of a metadata log that is read incrementally.
+#[derive(Debug, Default)]
+pub struct FollowedDir {
+    fold: Option<ImageFold>,
+    /// The segment and the position where the next batch begins.
+    end: Option<(String, u64)>,
+}
+
+impl FollowedDir {
+    /// Folds the batches appended since the last call and returns the image.
+    ///
+    /// The first call reads the whole log. So does a call that cannot continue at the previous position. `names` and
+    /// `read` are as for [`fold_dir`].
+    ///
+    /// A log that was truncated and has grown again looks like one that only grew. A caller that sees a file shrink
+    /// must start with a new `FollowedDir`.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of `read`.
+    pub fn advance<E>(
+        &mut self,
+        names: &[String],
+        mut read: impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
+    ) -> Result<Option<&MetadataImage>, E> {
+        if !self.read_appended(names, &mut read)? {
+            let whole = fold_files(names, None, read)?;
+            (self.fold, self.end) = match whole {
+                Some(whole) => (Some(whole.fold), whole.end),
+                None => (None, None),
+            };
+        }
+        Ok(self.fold.as_ref().map(ImageFold::image))
+    }
+
+    /// Returns the state after the last [`Self::advance`].
+    pub(crate) fn fold(&self) -> Option<&ImageFold> {
+        self.fold.as_ref()
+    }
+
+    /// Folds the new batches. Returns `false` if the log does not continue at the previous position.
+    fn read_appended<E>(
+        &mut self,
+        names: &[String],
+        read: &mut impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
+    ) -> Result<bool, E> {
+        let (Some(fold), Some((segment, position))) = (&mut self.fold, &mut self.end) else {
+            return Ok(false);
+        };
+        if !names.contains(segment) {
+            return Ok(false);
+        }
+        let Some(first) = base_offset(segment) else {
+            return Ok(false);
+        };
+        let mut segments: Vec<_> = names
+            .iter()
+            .filter_map(|name| Some((base_offset(name)?, name)))
+            .filter(|(base, _)| *base >= first)
+            .collect();
+        segments.sort_unstable();
+        for (_, name) in segments {
+            if name != segment {
+                name.clone_into(segment);
+                *position = 0;
+            }
+            let read = |position, count| read(name, position, count);
+            match for_each_batch(*position, read, |batch| fold.log_batch(batch))? {
+                Ok(end) => *position = end,
+                Err(_) => return Ok(false),
+            }
+        }
+        Ok(true)
+    }
+}
+
+fn base_offset(name: &str) -> Option<Offset> {
+    match PartitionFile::parse(name) {
+        PartitionFile::Segment { offset, kind: FileKind::Log } => Some(offset),
+        _ => None,
+    }
+}

@@ -1,0 +1,185 @@
+//! Collects what decides whether Kafka can replay a metadata log: feature levels, record types and
+//! records that contradict earlier ones.
+
+use std::collections::BTreeSet;
+
+use crate::format::control_record::ControlType;
+use crate::format::metadata_record::{MetadataRecord, RecordType, ResourceType, decode_kraft_version};
+use crate::format::record::Record;
+use crate::format::{Cursor, FormatError};
+use crate::metadata::image::MetadataImage;
+use crate::metadata::release_support::{KRAFT_VERSION, newest_record_version};
+use crate::terms::{KafkaVersion, Offset};
+
+/// The type of `ProducerIdsRecord`.
+pub(super) const PRODUCER_IDS: u32 = 15;
+
+/// Why Kafka cannot apply a record whose checksum is correct.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ReplayFault {
+    /// The bytes do not have the layout of the record's type.
+    Malformed,
+    /// The record changes a topic, partition or broker that no earlier record created.
+    UnknownTarget,
+    /// The record creates a topic whose name is already in use.
+    DuplicateTopic,
+    /// The record changes a broker registration that has another epoch.
+    WrongBrokerEpoch,
+    /// The record begins a transaction inside another one, or ends one that was never begun.
+    TransactionOrder,
+}
+
+/// A new retention limit of an existing topic that is not above its earlier override.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct NewLimit {
+    pub(crate) topic: String,
+    pub(crate) key: String,
+    pub(crate) value: u64,
+    /// `None` if the topic had no override.
+    pub(crate) before: Option<i64>,
+}
+
+/// A record that matters for a prediction.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum ReplayEvent {
+    /// The record sets a feature level.
+    Feature { name: String, level: i16 },
+    /// The record is the first of its type and version.
+    FirstOfType(RecordType),
+    /// The record creates a topic whose name is in use. A fault follows.
+    Duplicate(String),
+    /// The record may shorten a topic's retention.
+    Limit(NewLimit),
+    /// The record allocates the producer ids below this one.
+    NextProducerId(i64),
+    /// Kafka cannot apply the record.
+    Fault(ReplayFault),
+}
+
+/// Observes the records of an [`ImageFold`](super::ImageFold).
+#[derive(Debug, Clone, Default)]
+pub(super) struct ReplayTrace {
+    events: Vec<(Offset, ReplayEvent)>,
+    /// Records of one type come in long runs, so most records need no lookup in `types`.
+    last_type: Option<RecordType>,
+    types: BTreeSet<(u32, u32)>,
+}
+
+impl ReplayTrace {
+    pub(super) fn take(&mut self) -> Vec<(Offset, ReplayEvent)> {
+        std::mem::take(&mut self.events)
+    }
+
+    pub(super) fn fault(&mut self, offset: Offset, fault: ReplayFault) {
+        self.events.push((offset, ReplayEvent::Fault(fault)));
+    }
+
+    /// Checks a control record.
+    pub(super) fn control(&mut self, offset: Offset, kind: Option<ControlType>, value: &[u8]) {
+        match (kind, decode_kraft_version(value)) {
+            (Some(ControlType::KRaftVersion), Ok(level)) => {
+                let name = KRAFT_VERSION.to_owned();
+                self.events.push((offset, ReplayEvent::Feature { name, level }));
+            }
+            (
+                Some(
+                    ControlType::LeaderChange
+                    | ControlType::SnapshotHeader
+                    | ControlType::SnapshotFooter
+                    | ControlType::KRaftVoters,
+                ),
+                _,
+            ) => {}
+            _ => self.fault(offset, ReplayFault::Malformed),
+        }
+    }
+
+    /// Decodes a data record as Kafka does.
+    pub(super) fn decode(
+        &mut self,
+        record: &Record<'_>,
+        is_in_transaction: bool,
+    ) -> Result<MetadataRecord, FormatError> {
+        let value = record.value.unwrap_or_default();
+        let kind = MetadataRecord::decode_type(value)?;
+        if self.last_type.replace(kind) != Some(kind) && self.types.insert((kind.key, kind.version)) {
+            self.events.push((record.offset, ReplayEvent::FirstOfType(kind)));
+        }
+        if record.key.is_some() {
+            self.fault(record.offset, ReplayFault::Malformed);
+        }
+        let decoded = match MetadataRecord::decode(value)? {
+            MetadataRecord::Other(kind) if kind.is_unknown() => decode_as_newest(value, kind)?,
+            decoded => decoded,
+        };
+        if kind.key == PRODUCER_IDS {
+            self.events.push((record.offset, ReplayEvent::NextProducerId(next_producer_id(value)?)));
+        }
+        let is_out_of_order = match decoded {
+            MetadataRecord::BeginTransaction => is_in_transaction,
+            MetadataRecord::EndTransaction | MetadataRecord::AbortTransaction => !is_in_transaction,
+            _ => false,
+        };
+        if is_out_of_order {
+            self.fault(record.offset, ReplayFault::TransactionOrder);
+        }
+        Ok(decoded)
+    }
+
+    /// Checks a record against the image that it is about to change.
+    pub(super) fn before_apply(&mut self, offset: Offset, record: &MetadataRecord, image: &MetadataImage) {
+        match record {
+            MetadataRecord::FeatureLevel { name, level } => {
+                let name = name.clone();
+                let level = *level;
+                self.events.push((offset, ReplayEvent::Feature { name, level }));
+            }
+            MetadataRecord::Topic { name, .. } if image.topic(name).is_some() => {
+                self.events.push((offset, ReplayEvent::Duplicate(name.clone())));
+                self.fault(offset, ReplayFault::DuplicateTopic);
+            }
+            MetadataRecord::Config(config)
+                if config.resource_type == ResourceType::Topic
+                    && matches!(config.key.as_str(), "retention.ms" | "retention.bytes") =>
+            {
+                let topic = config.resource_name.clone();
+                let key = config.key.clone();
+                let before = image.topic_config(&topic, &key).and_then(|text| text.parse::<i64>().ok());
+                // A new topic gets its overrides before its partitions.
+                if image.topic(&topic).is_some_and(|topic| !topic.partitions.numbered().is_empty())
+                    && let Some(value) = config.value.as_ref().and_then(|text| text.parse::<u64>().ok())
+                    && before.is_none_or(|limit| limit < 0 || limit.unsigned_abs() > value)
+                {
+                    self.events.push((offset, ReplayEvent::Limit(NewLimit { topic, key, value, before })));
+                }
+            }
+            MetadataRecord::BrokerRegistrationChange(change) => {
+                let broker = image.broker(change.broker_id);
+                if broker.is_some_and(|broker| broker.broker_epoch != change.broker_epoch) {
+                    self.fault(offset, ReplayFault::WrongBrokerEpoch);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Returns the first id that a `ProducerIdsRecord` leaves free. The frame, a broker's id and its epoch precede it.
+pub(super) fn next_producer_id(value: &[u8]) -> Result<i64, FormatError> {
+    let mut fields = Cursor::new(value);
+    fields.bytes(3 + 4 + 8)?;
+    fields.i64()
+}
+
+/// Decodes a record of an unknown version with the newest layout of its type. Kafka does not check
+/// the version, so such a record loads if and only if its fields fit that layout.
+fn decode_as_newest(value: &[u8], kind: RecordType) -> Result<MetadataRecord, FormatError> {
+    let newest = newest_record_version(KafkaVersion::NEWEST_KNOWN, kind.key);
+    match (value, newest) {
+        // Each number of the frame takes one byte if it is below 128.
+        ([frame, key, version, fields @ ..], Some(newest)) if *version < 128 && *key < 128 => {
+            MetadataRecord::decode(&[&[*frame, *key, newest], fields].concat())
+        }
+        _ => Ok(MetadataRecord::Other(kind)),
+    }
+}

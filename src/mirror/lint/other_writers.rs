@@ -1,0 +1,264 @@
+//! Rules that detect other writers to a remote topic: producer ids, records without an original, and excess records.
+
+use std::collections::BTreeSet;
+
+use super::Rules;
+use crate::mirror::copy_inspection::CopyFact;
+use crate::mirror::facts::MirrorClusterFacts;
+use crate::mirror::flow::Flow;
+use crate::mirror::lag::{PartitionLag, flow_status};
+use crate::mirror::syncs::{SyncEvent, SyncEventKind};
+use crate::mirror::translate::partition_syncs;
+use crate::terms::CommandLine;
+
+/// The number of producers that a message lists. The rest are counted.
+const MAX_LISTED: usize = 4;
+/// A part of the transactional id of every MirrorMaker 2 source task, whatever the worker's group.
+const OWN_ID: &str = "MirrorSourceConnector-";
+const NEXT: &str = "Find the producer with kafka-transactions.sh describe-producers, and give it its own topic.";
+
+pub(super) fn apply(rules: &mut Rules<'_>) {
+    for flow in rules.active() {
+        let Some(target) = rules.cluster(&flow.name.target) else {
+            no_records(rules, &flow.name.target);
+            continue;
+        };
+        let own = OwnProducers::of(rules, flow, target);
+        for lag in flow_status(rules.facts, flow).partitions {
+            if lag.target.is_none() {
+                continue;
+            }
+            let Some(remote) = lag.remote_topic.as_deref() else {
+                continue;
+            };
+            let copies = target.copies.get(remote);
+            let copy = copies.and_then(|copies| copies.get(&lag.partition));
+            let place = format!("{remote}-{}", lag.partition);
+            let is_foreign = producers(rules, flow, &own, target, &lag, copy, &place);
+            if let Some(copy) = copy {
+                codecs(rules, flow, target, copy, &place);
+            }
+            let syncs = partition_syncs(rules.facts, flow, &lag.topic, lag.partition).flatten();
+            let events = syncs.into_iter().flat_map(|syncs| &syncs.events);
+            for event in events.filter(|event| event.kind == SyncEventKind::Excess) {
+                excess(rules, flow, &own, &lag, copy, event, is_foreign);
+            }
+        }
+    }
+}
+
+fn no_records(rules: &mut Rules<'_>, alias: &str) {
+    let missing = format!(
+        "the records of the remote topics on {alias} (pass its log dirs or --cluster \
+         {alias}=HOST:PORT)"
+    );
+    rules.skip(&["E-FOREIGN"], missing);
+}
+
+/// Identifies MirrorMaker 2's own producer ids.
+struct OwnProducers<'a> {
+    /// Whether it uses exactly-once; `None` if it is unknown.
+    exactly_once: Option<bool>,
+    /// Whether its producers are idempotent. Their ids then cannot be distinguished from those of other producers.
+    idempotent: bool,
+    ids: Option<&'a crate::mirror::TransactionalIds>,
+}
+
+impl<'a> OwnProducers<'a> {
+    fn of(rules: &Rules<'a>, flow: &Flow, target: &'a MirrorClusterFacts) -> Self {
+        let file = rules.facts.properties.as_ref();
+        let value = |key: String| {
+            let property = file.and_then(|file| file.get(&key));
+            property.map(|property| property.value.trim().to_ascii_lowercase())
+        };
+        let alias = &flow.name.target;
+        let support = value(format!("{alias}.exactly.once.source.support"));
+        let idempotent = [
+            format!("{alias}.producer.enable.idempotence"),
+            format!("{}.producer.override.enable.idempotence", flow.name),
+        ];
+        let ids = target.transactional_ids.as_ref();
+        let by_ids = ids.and_then(|ids| {
+            let has = ids.by_producer.values().any(|id| id.contains(OWN_ID));
+            (has || ids.complete).then_some(has)
+        });
+        let by_file = file.map(|_| matches!(support.as_deref(), Some("enabled" | "preparing")));
+        Self {
+            exactly_once: match (by_file, by_ids) {
+                (Some(true), _) | (_, Some(true)) => Some(true),
+                _ => by_file.or(by_ids),
+            },
+            idempotent: idempotent.into_iter().any(|key| value(key).as_deref() == Some("true")),
+            ids,
+        }
+    }
+
+    /// Returns whether a producer is not MirrorMaker 2's; `None` if it is unknown.
+    fn is_foreign(&self, producer: i64) -> Option<bool> {
+        if self.idempotent {
+            return None;
+        }
+        let named = self.ids.and_then(|ids| ids.by_producer.get(&producer));
+        match (named, self.exactly_once) {
+            (Some(id), _) => Some(!id.contains(OWN_ID)),
+            (None, Some(false)) => Some(true),
+            // Compaction may have removed an earlier id of MirrorMaker 2 itself.
+            (None, _) => None,
+        }
+    }
+}
+
+/// Reports evidence of another producer. Returns whether there is any.
+fn producers(
+    rules: &mut Rules<'_>,
+    flow: &Flow,
+    own: &OwnProducers<'_>,
+    target: &MirrorClusterFacts,
+    lag: &PartitionLag,
+    copy: Option<&CopyFact>,
+    place: &str,
+) -> bool {
+    let alias = &flow.name.target;
+    let live = target.live.as_ref();
+    let reported = lag.remote_topic.as_ref().and_then(|remote| {
+        let of_topic = live?.producers.get(remote)?;
+        of_topic.get(&lag.partition)
+    });
+    if copy.is_none() && reported.is_none() {
+        no_records(rules, alias);
+        return false;
+    }
+    let on_disk = copy.into_iter().flat_map(|copy| &copy.producers);
+    let on_disk = on_disk.map(|(id, producer)| {
+        let label = format!("id {id}: offsets {} to {}", producer.first_offset, producer.last_offset);
+        (*id, label)
+    });
+    let on_leader = reported.into_iter().flatten();
+    let on_leader = on_leader.map(|producer| (producer.producer_id.0, format!("id {}", producer.producer_id)));
+    let mut seen = BTreeSet::new();
+    let mut foreign = vec![];
+    for (id, label) in on_disk.chain(on_leader) {
+        match own.is_foreign(id) {
+            Some(true) if seen.insert(id) => foreign.push(label),
+            Some(_) => {}
+            None => {
+                let missing = format!(
+                    "MirrorMaker 2's producer ids on {alias} (pass --mm2 FILE, or log dirs with \
+                     all of __transaction_state)"
+                );
+                rules.skip(&["E-FOREIGN"], missing);
+            }
+        }
+    }
+    let mut evidence = vec![];
+    if !foreign.is_empty() {
+        let more = foreign.len().saturating_sub(MAX_LISTED);
+        foreign.truncate(MAX_LISTED);
+        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+        let whose = if own.exactly_once == Some(true) {
+            "other than MirrorMaker 2"
+        } else {
+            "with an id (MirrorMaker 2 has none)"
+        };
+        evidence.push(format!("a producer {whose} wrote to the topic ({}{more})", foreign.join(", ")));
+    }
+    match copy.map(|copy| copy.unlike) {
+        Some(Some(unlike)) if unlike.unlike > 0 => evidence.push(format!(
+            "{} of {} records have no match on {}, the first at offset {}",
+            unlike.unlike,
+            unlike.compared,
+            flow.name.source,
+            unlike.first.map_or_else(|| "unknown".to_owned(), |offset| offset.to_string())
+        )),
+        _ => {}
+    }
+    if evidence.is_empty() {
+        return false;
+    }
+    let text = format!("Offsets cannot be translated after a foreign write: {}.", evidence.join("; "));
+    rules.add_for_flow("E-FOREIGN", flow, Some(place.to_owned()), text, NEXT);
+    true
+}
+
+/// Reports batches with a codec other than MirrorMaker 2's. This is weak evidence.
+fn codecs(rules: &mut Rules<'_>, flow: &Flow, target: &MirrorClusterFacts, copy: &CopyFact, place: &str) {
+    let Some(file) = &rules.facts.properties else {
+        return rules.skip(&["I-CODEC"], "MirrorMaker 2's compression type (pass --mm2 FILE)");
+    };
+    let topic = place.rsplit_once('-').map_or(place, |(topic, _)| topic);
+    let by_broker = target.topic_setting(topic, "compression.type");
+    if by_broker.is_some_and(|codec| codec != "producer") {
+        return;
+    }
+    let keys = [
+        format!("{}.producer.override.compression.type", flow.name),
+        format!("{}.producer.compression.type", flow.name.target),
+    ];
+    let set = keys.iter().find_map(|key| file.get(key));
+    let configured = set.map_or("none", |property| property.value.trim());
+    // A producer does not compress a batch that would not get smaller.
+    let others = copy.codecs.iter().map(String::as_str);
+    let others: Vec<&str> = others.filter(|codec| *codec != configured && *codec != "none").collect();
+    if !others.is_empty() {
+        let text = format!(
+            "Some batches are compressed with {}, but MirrorMaker 2 is set to {configured}. \
+             Either the setting changed or another producer wrote them.",
+            others.join(", ")
+        );
+        rules.add_for_flow("I-CODEC", flow, Some(place.to_owned()), text, NEXT);
+    }
+}
+
+/// Reports more records on the target than on the source between two syncs. They are duplicates from a restart, or
+/// another producer's.
+fn excess(
+    rules: &mut Rules<'_>,
+    flow: &Flow,
+    own: &OwnProducers<'_>,
+    lag: &PartitionLag,
+    copy: Option<&CopyFact>,
+    event: &SyncEvent,
+    is_foreign: bool,
+) {
+    let before = event.before;
+    let after = event.after;
+    let up = after.upstream.0.saturating_sub(before.upstream.0);
+    let down = after.downstream.0.saturating_sub(before.downstream.0);
+    let analysis = copy.and_then(|copy| copy.excesses.get(&after.downstream.0));
+    let markers = analysis.map_or(0, |analysis| i64::try_from(analysis.markers).unwrap_or(i64::MAX));
+    let more = down.saturating_sub(up).saturating_sub(markers);
+    // Each flush of an exactly-once task writes a marker, and only the batches show how many there are.
+    if more <= 0 || (analysis.is_none() && own.exactly_once == Some(true)) {
+        return;
+    }
+    let at = Some(format!("{}-{}", lag.topic, lag.partition));
+    let text = format!(
+        "Between the syncs ({},{}) and ({},{}), the target received {more} more records than the \
+         source had",
+        before.upstream, before.downstream, after.upstream, after.downstream
+    );
+    match analysis {
+        Some(analysis) if analysis.copied_again => rules.add_for_flow(
+            "I-RECOPY",
+            flow,
+            at,
+            format!("{text}. They are duplicates: a task restarted and copied them again."),
+            "Make sure that consumers on the target can handle duplicates.",
+        ),
+        Some(_) if is_foreign => {}
+        Some(_) => rules.add_for_flow(
+            "W-FOREIGN-ARITH",
+            flow,
+            at,
+            format!("{text}. They are not duplicates: another producer wrote them."),
+            "Find the producer and revoke its write access. Translated offsets there skip records.",
+        ),
+        None => rules.add_for_flow(
+            "I-EXCESS",
+            flow,
+            at,
+            format!("{text}. Either a restart copied them again or another producer writes there."),
+            format!("Run {} with the target's log dirs to compare the records.", CommandLine::mirror_lint()),
+        ),
+    }
+}

@@ -1,0 +1,701 @@
+//! Reads MirrorMaker 2 facts from a running cluster: its internal topics, the offsets of every partition, groups and
+//! commits.
+//!
+//! Nothing is written, and no request creates a topic. Records are fetched from the leaders, up to the last stable
+//! offset. Some details are read in a second pass, because they are needed only once the flows are known.
+//!
+//! Groups, their members and their commits come from the coordinators. Only the records of `__consumer_offsets` show
+//! when an empty group last committed and when it lost its last member.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Instant;
+
+use tracing::Instrument as _;
+
+use crate::client::{
+    Client, ClientError, ClusterMetadata, Committed, ConfigOrigin, ConfigResource, Fetched, ListedGroup, OffsetResult,
+    OffsetSpec, PartitionMetadata, Recipient,
+};
+use crate::format::batch::{HEADER_UP_TO_MAGIC, frame};
+use crate::format::group_record::partition_of_group;
+use crate::format::record_batch::BatchHeader;
+use crate::mirror::{
+    AclFact, Acls, CommitFact, CommittedRecords, DetailRequest, FactFinding, FactSource, Folded, GROUPS_TOPIC,
+    GroupFacts, InternalTopic, InternalTopicContent, LiveFacts, MirrorClusterFacts, MirrorClusterMetadata,
+    MirrorLogFacts, ProducerFact, Thinning, TopicMetadata, UncopiedFact, records_copy_progress,
+};
+use crate::terms::{Offset, Timestamp, TopicPartition};
+
+/// The number of topics in one `DescribeConfigs` request.
+const TOPICS_PER_REQUEST: usize = 200;
+
+/// A fetch size that returns exactly one batch.
+const ONE_BATCH: i32 = 1;
+
+/// A partition of `__consumer_offsets` with more offsets is skipped. Reading only its end would not do, because a
+/// group's last commit may be the oldest record.
+const MAX_GROUPS_TOPIC_OFFSETS: i64 = 2_000_000;
+
+/// The fetch size in bytes. A larger batch is still returned whole.
+const FETCH_BYTES: i32 = 4 << 20;
+/// The number of offsets read from the end of a heartbeats topic. Only the newest heartbeat of a flow matters, and a
+/// user's topic may have the same name.
+const MAX_HEARTBEAT_OFFSETS: i64 = 100_000;
+
+/// The parameters for reading a running cluster.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LiveRequest<'a> {
+    /// The bootstrap address, as the user gave it.
+    pub address: &'a str,
+    pub now: Timestamp,
+    /// The rule for thinning out offset syncs.
+    pub thinning: Thinning,
+}
+
+/// Reads everything that the MirrorMaker 2 model can use from a cluster.
+///
+/// A broker's refusal becomes a finding, and the fact stays unknown.
+///
+/// # Errors
+///
+/// Fails if no broker answers.
+pub(crate) async fn read_live_facts(
+    client: &Client,
+    request: LiveRequest<'_>,
+) -> Result<MirrorClusterFacts, ClientError> {
+    let started = Instant::now();
+    let span = tracing::debug_span!(target: "mirror", "read_mirror_facts");
+    let facts = read_facts(client, request).instrument(span).await?;
+    tracing::debug!(
+        target: "mirror",
+        cluster_id = facts.cluster_id.as_deref(),
+        topics = facts.logs.len(),
+        groups = facts.live_groups.as_ref().map(BTreeMap::len),
+        problems = facts.findings.len(),
+        elapsed = ?started.elapsed(),
+        "Read the MirrorMaker 2 facts of a cluster."
+    );
+    Ok(facts)
+}
+
+async fn read_facts(client: &Client, request: LiveRequest<'_>) -> Result<MirrorClusterFacts, ClientError> {
+    let described = client.metadata(None).await?;
+    let mut facts = MirrorClusterFacts {
+        cluster_id: described.cluster_id.clone(),
+        sources: vec![FactSource {
+            host: "its brokers".to_owned(),
+            places: vec![request.address.to_owned()],
+            node_id: None,
+            read_at: request.now,
+            live: true,
+        }],
+        metadata: Some(mirror_metadata(&described, request.now)),
+        ..MirrorClusterFacts::default()
+    };
+    if !client.sees_all_topics().await? {
+        let text = "ACLs may hide topics: this client may not describe every topic";
+        add_finding(&mut facts, "topics", text);
+    }
+    read_configs(client, &mut facts).await?;
+    read_ends(client, &described, &mut facts).await?;
+    read_contents(client, &described, request.thinning, &mut facts).await?;
+    read_groups(client, &mut facts).await?;
+    read_commit_times(client, &described, &mut facts).await;
+    facts.live = Some(LiveFacts {
+        auto_create: auto_create(client).await,
+        offsets_retention_ms: offsets_retention(client).await,
+        ..LiveFacts::default()
+    });
+    Ok(facts)
+}
+
+/// Records a problem in reading the cluster.
+fn add_finding(facts: &mut MirrorClusterFacts, place: impl Into<String>, text: impl Into<String>) {
+    let place = place.into();
+    // The text is not logged: a decoding error may quote a record, and connector configurations hold secrets.
+    tracing::debug!(target: "mirror", place, "Some facts could not be read.");
+    facts.findings.push(FactFinding { place, text: text.into() });
+}
+
+fn mirror_metadata(described: &ClusterMetadata, now: Timestamp) -> MirrorClusterMetadata {
+    let mut topics: BTreeMap<String, TopicMetadata> = BTreeMap::new();
+    for (partition, known) in &described.partitions {
+        topics.entry(partition.topic.clone()).or_default().replicas.insert(partition.partition, known.replicas.clone());
+    }
+    MirrorClusterMetadata {
+        timestamp: Some(now),
+        brokers: described.brokers.iter().map(|broker| (broker.id, broker.rack.clone())).collect(),
+        hosts: BTreeMap::new(),
+        topics,
+    }
+}
+
+async fn read_configs(client: &Client, facts: &mut MirrorClusterFacts) -> Result<(), ClientError> {
+    let names: Vec<String> = facts.topics().into_iter().map(str::to_owned).collect();
+    for names in names.chunks(TOPICS_PER_REQUEST) {
+        let resources: Vec<_> = names.iter().cloned().map(ConfigResource::Topic).collect();
+        for (resource, answer) in client.configs(Recipient::Any, &resources, &[]).await? {
+            let ConfigResource::Topic(name) = resource else {
+                continue;
+            };
+            let entries = match answer {
+                Ok(entries) => entries,
+                Err(error) => {
+                    add_finding(facts, &name, format!("cannot read its settings: {error}"));
+                    continue;
+                }
+            };
+            let mut topics = facts.metadata.iter_mut().map(|metadata| &mut metadata.topics);
+            let Some(topic) = topics.find_map(|topics| topics.get_mut(&name)) else {
+                continue;
+            };
+            for (key, entry) in entries {
+                let place = match entry.origin {
+                    ConfigOrigin::Topic => &mut topic.configs,
+                    _ => &mut topic.in_force,
+                };
+                place.extend(entry.value.map(|value| (key, value)));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Asks each leader for the start offset, the high watermark and the newest timestamp of its partitions.
+async fn read_ends(
+    client: &Client,
+    described: &ClusterMetadata,
+    facts: &mut MirrorClusterFacts,
+) -> Result<(), ClientError> {
+    for (leader, partitions) in described.by_leader() {
+        let starts = client.offsets(leader, OffsetSpec::LogStart, &partitions).await;
+        let ends = client.offsets(leader, OffsetSpec::HighWatermark, &partitions).await;
+        let (starts, ends) = match (starts, ends) {
+            (Ok(starts), Ok(ends)) => (starts, ends),
+            (Err(error), _) | (_, Err(error)) => {
+                let text =
+                    format!("the end offsets of {} partitions are unknown: {}", partitions.len(), error.in_one_line());
+                add_finding(facts, format!("broker {leader}"), text);
+                continue;
+            }
+        };
+        // Brokers before 3.0 do not support this request.
+        let newest = client.newest(leader, &partitions).await.unwrap_or_default();
+        for partition in &partitions {
+            let offset = |answers: &BTreeMap<TopicPartition, OffsetResult>| {
+                answers.get(partition).and_then(|answer| answer.ok().flatten())
+            };
+            let (Some(start), Some(end)) = (offset(&starts), offset(&ends)) else {
+                add_finding(facts, partition.to_string(), "its start and end offsets are unknown");
+                continue;
+            };
+            let known = described.partitions.get(partition);
+            let log = MirrorLogFacts {
+                host: format!("broker {leader}"),
+                dir: String::new(),
+                leader_epoch: known.and_then(|known| known.leader_epoch),
+                log_start_offset: start,
+                log_end_offset: end.max(start),
+                newest_timestamp: newest.get(partition).copied(),
+                content: None,
+            };
+            facts.put(&partition.topic, partition.partition, log);
+        }
+    }
+    for (partition, known) in &described.partitions {
+        if known.leader.is_none() {
+            add_finding(facts, partition.to_string(), leaderless(known));
+        }
+    }
+    for (topic, error) in &described.refused {
+        add_finding(facts, topic, format!("cannot describe the topic: {error}"));
+    }
+    Ok(())
+}
+
+fn leaderless(known: &PartitionMetadata) -> String {
+    let cause = known.error.map_or_else(String::new, |error| format!(": {error}"));
+    format!("its state is unknown because it has no leader{cause}")
+}
+
+/// Returns whether any broker creates topics automatically; `None` if a broker does not report the setting.
+async fn auto_create(client: &Client) -> Option<bool> {
+    let values = broker_settings(client, "auto.create.topics.enable").await?;
+    Some(values.iter().any(|value| value == "true"))
+}
+
+/// Returns the shortest offset retention of all brokers, in ms; `None` if a broker does not report it.
+async fn offsets_retention(client: &Client) -> Option<i64> {
+    let values = broker_settings(client, "offsets.retention.minutes").await?;
+    let minutes = values.iter().map(|value| value.parse::<i64>().ok());
+    let minutes: Option<Vec<i64>> = minutes.collect();
+    Some(minutes?.into_iter().min()?.saturating_mul(60_000))
+}
+
+/// Returns each broker's value of `key`; `None` if a broker does not report it.
+async fn broker_settings(client: &Client, key: &str) -> Option<Vec<String>> {
+    let mut values = vec![];
+    for broker in client.brokers() {
+        let resource = ConfigResource::Broker(broker);
+        let asked = std::slice::from_ref(&resource);
+        let found = client.configs(Recipient::Broker(broker), asked, &[key]).await;
+        let mut entries = found.ok()?.remove(&resource)?.ok()?;
+        values.push(entries.remove(key)?.value?);
+    }
+    Some(values)
+}
+
+/// Returns the offset at which the last `most` offsets of a partition start.
+fn tail_start(start: Offset, end: Offset, most: i64) -> Offset {
+    start.max(Offset(end.0.saturating_sub(most)))
+}
+
+/// Reads the first uncopied records, the producers and the ACLs that `request` asks for. Refused facts stay unknown.
+///
+/// # Errors
+///
+/// Fails if no broker answers.
+pub(crate) async fn read_details(
+    client: &Client,
+    request: &DetailRequest,
+    facts: &mut MirrorClusterFacts,
+) -> Result<(), ClientError> {
+    let described = client.metadata(None).await?;
+    let leader = |partition: &TopicPartition| described.partitions.get(partition)?.leader;
+    let mut sizes: BTreeMap<i32, BTreeMap<TopicPartition, u64>> = BTreeMap::new();
+    for (partition, first) in &request.uncopied {
+        let Some(leader) = leader(partition) else {
+            continue;
+        };
+        if let Entry::Vacant(entry) = sizes.entry(leader) {
+            entry.insert(replica_bytes(client, leader).await);
+        }
+        let bytes = sizes.get(&leader).and_then(|of| of.get(partition));
+        let log = facts.log(&partition.topic, partition.partition);
+        let share = bytes.zip(log).map(|(bytes, log)| bytes_from(*bytes, log, *first));
+        if let Some(fact) = first_record(client, leader, partition, *first, share).await {
+            let here = facts.uncopied.entry(partition.topic.clone()).or_default();
+            here.insert(partition.partition, fact);
+        }
+    }
+    let mut copies: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
+    for partition in &request.copies {
+        if let Some(leader) = leader(partition) {
+            copies.entry(leader).or_default().push(partition.clone());
+        }
+    }
+    let mut live = facts.live.take().unwrap_or_default();
+    for (leader, partitions) in copies {
+        let response = client.producers(leader, &partitions).await;
+        for (partition, producers) in response.unwrap_or_default() {
+            let producers = producers.iter().map(|producer| ProducerFact {
+                producer_id: producer.producer_id,
+                last_timestamp: producer.last_timestamp,
+            });
+            let here = live.producers.entry(partition.topic).or_default();
+            here.insert(partition.partition, producers.collect());
+        }
+    }
+    match client.topic_acls().await {
+        Ok(None) => live.acls = Some(Acls::NoAuthorizer),
+        Ok(Some(rules)) => {
+            let rule = |rule: crate::client::TopicAcl| AclFact {
+                topic: rule.topic,
+                prefixed: rule.prefixed,
+                principal: rule.principal,
+                operation: rule.operation.to_owned(),
+                allows: rule.allows,
+            };
+            live.acls = Some(Acls::Rules(rules.into_iter().map(rule).collect()));
+        }
+        // A source's ACLs only refine the promotion advice, which already says when they are unknown.
+        Err(_) if request.copies.is_empty() => {}
+        Err(error) => add_finding(facts, "topic ACLs", error.in_one_line()),
+    }
+    facts.live = Some(live);
+    Ok(())
+}
+
+/// Describes the first record at or after `first`, from its batch header; `None` if there is none.
+async fn first_record(
+    client: &Client,
+    leader: i32,
+    partition: &TopicPartition,
+    first: Offset,
+    bytes_behind: Option<u64>,
+) -> Option<UncopiedFact> {
+    let fetched = client.fetch(leader, partition, first, ONE_BATCH).await;
+    let header = BatchHeader::decode(&fetched.ok()?.records)?;
+    let timestamp: Timestamp = header.max_timestamp;
+    (timestamp.0 >= 0).then(|| UncopiedFact { offset: header.base_offset.max(first), timestamp, bytes_behind })
+}
+
+/// Returns the size of each replica of a broker. The result is empty if the request fails.
+async fn replica_bytes(client: &Client, broker: i32) -> BTreeMap<TopicPartition, u64> {
+    let dirs = client.log_dirs(broker).await.unwrap_or_default();
+    let replicas = dirs.into_iter().flat_map(|dir| dir.replicas);
+    let current = replicas.filter(|replica| !replica.is_future);
+    current.map(|replica| (replica.partition, replica.bytes)).collect()
+}
+
+/// Estimates the bytes of a partition from offset `first` on, in proportion to its offsets.
+fn bytes_from(bytes: u64, log: &MirrorLogFacts, first: Offset) -> u64 {
+    let count = |from: Offset, to: Offset| u128::try_from(to.0 - from.0).unwrap_or(0);
+    let all = count(log.log_start_offset, log.log_end_offset).max(1);
+    let after = count(first.max(log.log_start_offset), log.log_end_offset).min(all);
+    u64::try_from(u128::from(bytes) * after / all).unwrap_or(u64::MAX)
+}
+
+/// Reads every group. If none could be listed because of an error or ACLs, the groups stay unknown.
+///
+/// # Errors
+///
+/// Never fails: a broker's refusal becomes a finding.
+async fn read_groups(client: &Client, facts: &mut MirrorClusterFacts) -> Result<(), ClientError> {
+    let listing = client.all_groups().await;
+    let is_whole = listing.hidden.is_none() && listing.failures.is_empty();
+    if let Some(reason) = listing.hidden {
+        add_finding(facts, "groups", reason);
+    }
+    for (broker, error) in listing.failures {
+        add_finding(facts, format!("broker {broker}"), format!("cannot list its groups: {}", error.in_one_line()));
+    }
+    let mut groups = BTreeMap::new();
+    for (broker, group) in listing.groups {
+        match read_group(client, broker, &group).await {
+            Ok(read) => {
+                groups.insert(group.id, read);
+            }
+            Err(error) => add_finding(facts, format!("group {}", group.id), error.in_one_line()),
+        }
+    }
+    // An empty result of an incomplete listing does not prove that there are no groups.
+    if is_whole || !groups.is_empty() {
+        facts.live_groups = Some(groups);
+    }
+    Ok(())
+}
+
+async fn read_group(client: &Client, broker: i32, group: &ListedGroup) -> Result<GroupFacts, ClientError> {
+    let mut facts = GroupFacts {
+        protocol_type: Some(group.protocol_type.clone()),
+        state: group.state.clone(),
+        ..GroupFacts::default()
+    };
+    if facts.state.is_none() || facts.is_active() {
+        // `DescribeGroups` does not cover the newer group protocols. For those, only the state shows that there are
+        // members.
+        facts.members = client.members(broker, &group.id).await.unwrap_or_default();
+    }
+    for commit in client.commits(broker, &group.id, None).await? {
+        let Committed { partition, offset, leader_epoch, metadata } = commit;
+        facts.commits.entry(partition.topic).or_default().insert(
+            partition.partition,
+            CommitFact { offset, leader_epoch, metadata, timestamp: None, record_offset: Offset(0) },
+        );
+    }
+    Ok(facts)
+}
+
+/// Reads the times for the groups that have checkpoints on the cluster, because their commits expire unless they are
+/// renewed.
+///
+/// If a partition is unreadable or too long, the times of its groups stay unknown. Brokers have no API for them.
+async fn read_commit_times(client: &Client, described: &ClusterMetadata, facts: &mut MirrorClusterFacts) {
+    let count = described.partitions.keys().filter(|partition| partition.topic == GROUPS_TOPIC).count();
+    let count = i32::try_from(count).unwrap_or(0);
+    let wanted: BTreeSet<i32> =
+        idle_groups(facts).into_iter().filter_map(|group| partition_of_group(&group, count)).collect();
+    for number in wanted {
+        let partition = TopicPartition::new(GROUPS_TOPIC, number);
+        let leader = described.partitions.get(&partition).and_then(|known| known.leader);
+        let (Some(leader), Some(log)) = (leader, facts.log(GROUPS_TOPIC, number)) else {
+            continue;
+        };
+        let start = log.log_start_offset;
+        let end = log.log_end_offset;
+        if end.0.saturating_sub(start.0) > MAX_GROUPS_TOPIC_OFFSETS {
+            tracing::debug!(target: "mirror", %partition, "Skipped the commit times because the partition is too long.");
+            continue;
+        }
+        let topic = InternalTopic::Groups;
+        let thinning = Thinning::default();
+        let read = read_content(client, topic, thinning, leader, &partition, start..end).await;
+        if read.error.is_some() {
+            continue;
+        }
+        if let (Folded::Groups(stored), Some(groups)) = (read.content.folded, &mut facts.live_groups) {
+            take_times(groups, &stored);
+        }
+    }
+}
+
+/// Returns the groups that have a checkpoint here, commits and no member.
+fn idle_groups(facts: &MirrorClusterFacts) -> BTreeSet<String> {
+    let groups = facts.live_groups.as_ref();
+    let is_idle = |name: &String| {
+        let group = groups.and_then(|groups| groups.get(name));
+        group.is_some_and(|group| !group.is_active() && !group.commits.is_empty())
+    };
+    let topics = facts.topics().into_iter();
+    let named = topics.filter_map(|topic| facts.checkpoints(topic));
+    named.flat_map(BTreeMap::keys).filter(|name| is_idle(name)).cloned().collect()
+}
+
+/// Adds the times to the groups that the coordinators reported. A commit that has changed in between gets no time.
+fn take_times(groups: &mut BTreeMap<String, GroupFacts>, stored: &BTreeMap<String, GroupFacts>) {
+    for (name, from) in stored {
+        let Some(group) = groups.get_mut(name).filter(|group| !group.is_active()) else {
+            continue;
+        };
+        group.state_timestamp = from.state_timestamp;
+        for (topic, partitions) in &mut group.commits {
+            for (partition, commit) in partitions {
+                let same = from
+                    .commits
+                    .get(topic)
+                    .and_then(|partitions| partitions.get(partition))
+                    .filter(|stored_commit| stored_commit.offset == commit.offset);
+                commit.timestamp = same.and_then(|stored_commit| stored_commit.timestamp);
+            }
+        }
+    }
+}
+
+/// Reads only the internal topics that show what was copied from a cluster.
+///
+/// An unreadable topic is left out, with a finding.
+///
+/// # Errors
+///
+/// Fails if no broker answers.
+pub(crate) async fn read_copied(client: &Client, now: Timestamp) -> Result<MirrorClusterFacts, ClientError> {
+    let mut described = client.metadata(None).await?;
+    let mut facts =
+        MirrorClusterFacts { metadata: Some(mirror_metadata(&described, now)), ..MirrorClusterFacts::default() };
+    described.partitions.retain(|partition, _| records_copy_progress(&partition.topic) && partition.partition == 0);
+    for (partition, known) in &described.partitions {
+        if let Some(leader) = known.leader
+            && let Some((start, end)) = start_and_end(client, leader, partition).await
+        {
+            let log = MirrorLogFacts {
+                host: format!("broker {leader}"),
+                dir: String::new(),
+                leader_epoch: known.leader_epoch,
+                log_start_offset: start,
+                log_end_offset: end.max(start),
+                newest_timestamp: None,
+                content: None,
+            };
+            facts.put(&partition.topic, partition.partition, log);
+        }
+    }
+    read_contents(client, &described, Thinning::default(), &mut facts).await?;
+    Ok(facts)
+}
+
+async fn start_and_end(client: &Client, leader: i32, partition: &TopicPartition) -> Option<(Offset, Offset)> {
+    let one = std::slice::from_ref(partition);
+    let mut ends = [None; 2];
+    for (place, special) in ends.iter_mut().zip([OffsetSpec::LogStart, OffsetSpec::HighWatermark]) {
+        let mut answers = client.offsets(leader, special, one).await.ok()?;
+        *place = answers.remove(partition)?.ok().flatten();
+    }
+    let [start, end] = ends;
+    start.zip(end)
+}
+
+/// Reads every internal topic of MirrorMaker 2 and Connect. Group offsets come from the coordinators instead.
+///
+/// # Errors
+///
+/// Never fails: an unreadable partition becomes a finding, and the records read so far are kept.
+async fn read_contents(
+    client: &Client,
+    described: &ClusterMetadata,
+    thinning: Thinning,
+    facts: &mut MirrorClusterFacts,
+) -> Result<(), ClientError> {
+    for (partition, known) in &described.partitions {
+        if partition.topic == GROUPS_TOPIC {
+            continue;
+        }
+        let topic = InternalTopic::of(&partition.topic);
+        let (Some(topic), Some(leader)) = (topic, known.leader) else {
+            continue;
+        };
+        let Some(log) = facts.log(&partition.topic, partition.partition) else {
+            continue;
+        };
+        let start = log.log_start_offset;
+        let end = log.log_end_offset;
+        let from = match topic {
+            InternalTopic::Heartbeats => tail_start(start, end, MAX_HEARTBEAT_OFFSETS),
+            _ => start,
+        };
+        let reader = read_content(client, topic, thinning, leader, partition, from..end).await;
+        if let Some(error) = reader.error {
+            let text = format!("could not be read to its end: {}", error.in_one_line());
+            add_finding(facts, partition.to_string(), text);
+        }
+        for text in reader.left_out {
+            add_finding(facts, partition.to_string(), text);
+        }
+        let content = reader.content;
+        if topic != InternalTopic::Heartbeats
+            && let Some(error) = &content.first_error
+        {
+            let text = format!(
+                "{} of {} records could not be decoded; first error: {error}",
+                content.undecodable, content.records
+            );
+            add_finding(facts, partition.to_string(), text);
+        }
+        let logs = facts.logs.get_mut(&partition.topic);
+        if let Some(log) = logs.and_then(|logs| logs.get_mut(&partition.partition)) {
+            log.content = Some(content);
+        }
+    }
+    Ok(())
+}
+
+/// Reads the offsets `range` of a partition of `topic`. The records read before an error are kept.
+async fn read_content(
+    client: &Client,
+    topic: InternalTopic,
+    thinning: Thinning,
+    leader: i32,
+    partition: &TopicPartition,
+    range: Range<Offset>,
+) -> ContentReader {
+    let mut reader = ContentReader {
+        content: InternalTopicContent::new(topic, thinning),
+        records: CommittedRecords::of_broker(),
+        left_out: vec![],
+        error: None,
+    };
+    let from = range.start.0;
+    let to = range.end.0;
+    reader.error = reader.read(client, leader, partition, range).await.err();
+    tracing::debug!(
+        target: "mirror",
+        %partition,
+        leader,
+        from,
+        to,
+        records = reader.content.records,
+        undecodable = reader.content.undecodable,
+        skipped_batches = reader.left_out.len(),
+        error = reader.error.as_ref().map(ClientError::in_one_line),
+        "Read an internal partition."
+    );
+    reader
+}
+
+/// The records read from one partition.
+struct ContentReader {
+    content: InternalTopicContent,
+    records: CommittedRecords,
+    left_out: Vec<String>,
+    error: Option<ClientError>,
+}
+
+impl ContentReader {
+    /// Reads the offsets `range`, stopping early at the last stable offset.
+    async fn read(
+        &mut self,
+        client: &Client,
+        leader: i32,
+        partition: &TopicPartition,
+        range: Range<Offset>,
+    ) -> Result<(), ClientError> {
+        let mut next = range.start;
+        while next < range.end {
+            let fetched = client.fetch(leader, partition, next, FETCH_BYTES).await?;
+            for (producer, first_offset) in &fetched.aborted {
+                self.records.is_to_abort(*producer, *first_offset);
+            }
+            let before = next;
+            next = next.max(self.take(&fetched, next));
+            if next == before {
+                // No progress: this is the last stable offset, or compaction has removed the rest.
+                return Ok(());
+            }
+        }
+        Ok(())
+    }
+
+    /// Consumes the complete batches of a response. Returns the offset after the last one.
+    fn take(&mut self, fetched: &Fetched, from: Offset) -> Offset {
+        let mut rest = &fetched.records[..];
+        let mut next = from;
+        while rest.len() >= HEADER_UP_TO_MAGIC {
+            let Ok(framed) = frame(rest, rest.len() as u64) else {
+                break;
+            };
+            let size = usize::try_from(framed.size).unwrap_or(usize::MAX);
+            let Some((batch, after)) = rest.split_at_checked(size) else {
+                break;
+            };
+            let content = &mut self.content;
+            let taken = self.records.push(framed, batch, &mut |record| {
+                // The first batch may start before the requested offset.
+                if record.offset >= from {
+                    content.push(record);
+                }
+            });
+            if let Err(text) = taken {
+                let text = format!("skipped the batch at offset {}: {text}", framed.offset);
+                self.left_out.push(text);
+            }
+            next = next.max(framed.offset.plus(1)).max(self.records.log_end_offset().unwrap_or(next));
+            rest = after;
+        }
+        next
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mirror::CommitFact;
+    use crate::terms::{Offset, Timestamp};
+
+    fn group(offset: i64, timestamp: Option<i64>, members: &[&str]) -> GroupFacts {
+        let commit = CommitFact {
+            offset: Offset(offset),
+            leader_epoch: None,
+            metadata: String::new(),
+            timestamp: timestamp.map(Timestamp),
+            record_offset: Offset(0),
+        };
+        GroupFacts {
+            members: members.iter().map(|member| (*member).to_owned()).collect(),
+            state_timestamp: timestamp.map(Timestamp),
+            commits: BTreeMap::from([("t".to_owned(), BTreeMap::from([(0, commit)]))]),
+            ..GroupFacts::default()
+        }
+    }
+
+    #[test]
+    fn times_are_those_of_the_same_commit_of_an_idle_group() {
+        let mut groups = BTreeMap::from([
+            ("same".to_owned(), group(7, None, &[])),
+            ("moved".to_owned(), group(8, None, &[])),
+            ("busy".to_owned(), group(7, None, &["a"])),
+        ]);
+        let stored = ["same", "moved", "busy", "gone"].map(|name| (name.to_owned(), group(7, Some(1000), &[])));
+        take_times(&mut groups, &BTreeMap::from(stored));
+        let time = |name: &str| {
+            let group: &GroupFacts = &groups[name];
+            (group.state_timestamp, group.commits["t"][&0].timestamp)
+        };
+        let at = Some(Timestamp(1000));
+        assert_eq!(time("same"), (at, at));
+        assert_eq!(time("moved"), (at, None));
+        assert_eq!(time("busy"), (None, None));
+        assert!(!groups.contains_key("gone"));
+    }
+}

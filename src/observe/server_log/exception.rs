@@ -1,0 +1,179 @@
+//! Finds exceptions and JVM errors in lines that have no time or level.
+//!
+//! Such lines follow an event of the server log. They also make up a bare stack trace, and the output of a container or
+//! a start script.
+
+use super::cause_kind::needs_frame;
+use super::event::{StartupEvent, capped};
+
+/// The longest prefix from the journal, a container runtime or a log collector, in bytes.
+const PREFIX_CAP: usize = 512;
+/// The longest class name, in bytes.
+const CLASS_CAP: usize = 256;
+const CAUSED_BY: &str = "Caused by: ";
+/// The starts of the lines with which the JVM itself reports the end of the process.
+const JVM_FAILURES: [&str; 4] = [
+    "Terminating due to java.lang.OutOfMemoryError",
+    "Exception in thread \"main\" ",
+    "# There is insufficient memory for the Java Runtime Environment",
+    "# A fatal error has been detected by the Java Runtime Environment",
+];
+
+/// The JVM gives the reason on the next line.
+pub(super) const VM_FAILED: &str = "Error occurred during initialization of VM";
+/// Part of the only line that a JVM without memory writes to stderr. That line has the word INFO.
+pub(super) const COMMIT_FAILED: &str = "os::commit_memory(";
+/// Parts of the lines with which a shell, an image's entry point or the `java` launcher gives up.
+const LAUNCH_ERRORS: [&str; 18] = [
+    "Error: ",
+    "Error opening zip file",
+    ": unbound variable",
+    VM_FAILED,
+    "Could not reserve enough space",
+    "Could not allocate compressed class space",
+    COMMIT_FAILED,
+    "Unrecognized VM option",
+    "Invalid maximum heap size",
+    "Initial heap size set to a larger value",
+    " is required",
+    "] FAILED",
+    ": Permission denied",
+    ": Read-only file system",
+    ": No space left on device",
+    ": Disk quota exceeded",
+    ": No such file or directory",
+    "java: not found",
+];
+/// The number of such lines that are quoted.
+const MAX_LAUNCH_ERRORS: usize = 3;
+/// The number of events that an excerpt keeps. The first ones are the causes.
+const MAX_EXCERPT_EVENTS: usize = 64;
+
+/// Returns the exception at the start of a line, after any prefix from the journal, a container runtime or a log
+/// collector. Returns `None` for stack frames and other text.
+pub fn cause(line: &str) -> Option<&str> {
+    exception(java_line(line)?)
+}
+
+/// Returns the exception of a `Caused by:` line.
+pub(super) fn nested_cause(line: &str) -> Option<&str> {
+    exception(java_line(line)?.strip_prefix(CAUSED_BY)?)
+}
+
+/// Returns a stack frame that a signature needs, as `at Class.method`.
+fn needed_frame(line: &str) -> Option<String> {
+    let frame = java_line(Some(line).filter(|line| needs_frame(line))?)?.strip_prefix("at ")?;
+    let mut names = capped(frame).split('(').next()?.rsplit('.');
+    let method = names.next()?;
+    let class = names.next()?;
+    Some(format!("at {class}.{method}"))
+}
+
+/// Returns what a later line of a stack trace adds to its first exception.
+pub(super) fn detail(line: &str) -> Option<String> {
+    nested_cause(line).map(str::to_owned).or_else(|| needed_frame(line))
+}
+
+/// Returns a line with which the JVM itself reports the end of the process, outside Kafka's logging.
+pub(super) fn jvm_failure(line: &str) -> Option<&str> {
+    // Most lines fail this quick test.
+    if !["\"main\"", "Java Runtime", "due to java"].iter().any(|part| line.contains(part)) {
+        return None;
+    }
+    let text = java_line(line).filter(|text| is_jvm_failure(text))?;
+    Some(capped(text.trim_start_matches("# ").trim_end()))
+}
+
+/// Returns a line of a stack trace or of a JVM failure without its prefix, whatever that is. The causes of a suppressed
+/// exception keep a character of their indentation.
+pub(super) fn java_line(line: &str) -> Option<&str> {
+    let bytes = line.bytes().take(PREFIX_CAP).enumerate();
+    let words = bytes.filter_map(|(at, byte)| b" \t:|]=".contains(&byte).then_some(at + 1));
+    std::iter::once(0).chain(words).find_map(|at| {
+        let (before, text) = line.split_at_checked(at)?;
+        if text.starts_with(CAUSED_BY) && (before.ends_with('\t') || before.ends_with("    ")) {
+            return line.get(at - 1..);
+        }
+        let is_java = text.starts_with(CAUSED_BY)
+            || text.starts_with("Suppressed: ")
+            || text.starts_with("Exception in thread ")
+            || (text.starts_with("at ") && (at == 0 || before.ends_with('\t') || before.ends_with("  ")))
+            || is_jvm_failure(text)
+            || exception(text).is_some();
+        is_java.then_some(text)
+    })
+}
+
+fn is_jvm_failure(text: &str) -> bool {
+    JVM_FAILURES.iter().any(|start| text.starts_with(start))
+}
+
+fn exception(text: &str) -> Option<&str> {
+    let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || b".$_".contains(byte);
+    let (class, rest) = text.split_at_checked(text.bytes().take(CLASS_CAP).take_while(is_name).count())?;
+    let is_class = class.contains('.') && (rest.is_empty() || rest.starts_with([':', ' ', '\r']));
+    let fails = class.ends_with("Exception") || class.ends_with("Error");
+    (is_class && fails).then(|| capped(text.trim_end()))
+}
+
+/// The errors of a text so far. They count only if no startup follows, because start scripts print harmless errors.
+#[derive(Debug, Default)]
+pub(super) struct Excerpt {
+    events: Vec<StartupEvent>,
+    /// Whether the last event is a log line that has no exception yet.
+    expects_exception: bool,
+    launch_errors: Vec<String>,
+}
+
+impl Excerpt {
+    /// Adds the event of a line that has a level.
+    pub(super) fn line(&mut self, event: StartupEvent) {
+        self.add(event);
+        self.expects_exception = true;
+    }
+
+    fn add(&mut self, event: StartupEvent) {
+        self.expects_exception = false;
+        if self.events.len() < MAX_EXCERPT_EVENTS {
+            self.events.push(event);
+        }
+    }
+
+    /// Adds a line without a level, before any line with a timestamp.
+    pub(super) fn text(&mut self, text: &str) {
+        let exception = cause(text).map(|exception| (exception, self.expects_exception));
+        let nested = || nested_cause(text).map(|exception| (exception, !self.events.is_empty()));
+        match (jvm_failure(text), exception.or_else(nested)) {
+            (Some(failure), _) => self.add(StartupEvent::Fatal(failure.to_owned())),
+            (None, Some((exception, true))) => self.add(StartupEvent::Cause(exception.to_owned())),
+            (None, Some((exception, false))) => self.add(StartupEvent::Error(exception.to_owned())),
+            (None, None) => match needed_frame(text) {
+                Some(frame) if !self.events.is_empty() => self.add(StartupEvent::Cause(frame)),
+                _ => self.script_output(text),
+            },
+        }
+    }
+
+    /// Forgets the errors of a script, because the process has logged after them.
+    pub(super) fn survive(&mut self) {
+        self.launch_errors.clear();
+    }
+
+    /// Adds a line that may come from a script.
+    pub(super) fn script_output(&mut self, text: &str) {
+        if self.launch_errors.len() < MAX_LAUNCH_ERRORS
+            && java_line(text).is_none()
+            && LAUNCH_ERRORS.iter().any(|part| text.contains(part))
+        {
+            self.launch_errors.push(capped(text.trim()).to_owned());
+        }
+    }
+
+    /// Returns the events. Java's errors come before those of a script, which often only reports that Java failed.
+    pub(super) fn into_events(self) -> Vec<StartupEvent> {
+        if self.events.is_empty() && !self.launch_errors.is_empty() {
+            return vec![StartupEvent::Fatal(self.launch_errors.join("; "))];
+        }
+        self.events
+    }
+}

@@ -1,0 +1,344 @@
+//! Reads the files of a server log: the current one across growth, rotation and truncation, and the rotated ones,
+//! compressed or not.
+//!
+//! ```text
+//! server.log.2026-11-30-07     Kafka's own, closed at the hour
+//! server.log.1, server.log.2.gz, server.log-20261130.gz
+//! ```
+
+use std::fs::File;
+use std::io::{self, Read, Seek as _, SeekFrom};
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
+use std::path::{Path, PathBuf};
+
+use flate2::read::MultiGzDecoder;
+use rustix::fs::{Mode, OFlags};
+
+/// The size limit of one read of the current file.
+const TAIL_CHUNK_BYTES: usize = 1 << 20;
+/// The backlog in bytes above which data is skipped. A startup with tens of thousands of partitions logs less.
+const MAX_BACKLOG: u64 = 256 << 20;
+/// The bytes at the end that are still read after a skip.
+const KEPT_BACKLOG: u64 = 64 << 20;
+
+/// The limit on the uncompressed bytes read from all rotated files. They are read to count startups, and a crash loop
+/// logs little.
+const MAX_ROTATED_BYTES: u64 = crate::terms::limits::ROTATED_LOGS.bytes();
+/// The limit on the number of rotated files.
+const MAX_ROTATED_FILES: usize = 48;
+/// The size of one read of a rotated file, in bytes.
+const ROTATED_CHUNK_BYTES: usize = 256 << 10;
+
+/// Opens a log file.
+///
+/// # Errors
+///
+/// Fails with [`io::ErrorKind::NotSeekable`] for a pipe, a socket or a device, which keep no lines. A pipe is not even
+/// opened: that would wait for its writer, and a read would take lines away from its real reader.
+pub(super) fn open_log(path: &Path) -> io::Result<File> {
+    let stat = std::fs::metadata(path)?;
+    if !stat.is_file() && !stat.is_dir() {
+        return Err(io::Error::new(io::ErrorKind::NotSeekable, "not a regular file"));
+    }
+    // The path may have been replaced since.
+    Ok(rustix::fs::open(path, OFlags::RDONLY | OFlags::NONBLOCK | OFlags::CLOEXEC, Mode::empty())?.into())
+}
+
+/// Follows a path like `tail -F`.
+#[derive(Debug)]
+pub(crate) struct FileTail {
+    path: PathBuf,
+    file: File,
+    position: u64,
+    skipped: u64,
+    turned: u64,
+    is_gone: bool,
+}
+
+impl FileTail {
+    /// Opens the file at `path`, at its beginning.
+    pub(crate) fn open(path: &Path) -> io::Result<Self> {
+        Ok(Self { path: path.to_owned(), file: open_log(path)?, position: 0, skipped: 0, turned: 0, is_gone: false })
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns the unread bytes of the current file.
+    pub(crate) fn unread(&self) -> io::Result<u64> {
+        Ok(self.file.metadata()?.len().saturating_sub(self.position))
+    }
+
+    /// Returns the bytes that were skipped because the backlog was too large.
+    pub(crate) fn skipped(&self) -> u64 {
+        self.skipped
+    }
+
+    /// Returns the number of times the file was replaced or truncated. Reading then restarts at its beginning.
+    pub(crate) fn turned(&self) -> u64 {
+        self.turned
+    }
+
+    /// Returns whether the path no longer exists. The open file is still read.
+    pub(crate) fn is_gone(&self) -> bool {
+        self.is_gone
+    }
+
+    /// Clears `buffer` and reads the next chunk into it. It stays empty if there is no new data.
+    pub(crate) fn read(&mut self, buffer: &mut Vec<u8>) -> io::Result<()> {
+        buffer.clear();
+        if self.unread()? > MAX_BACKLOG {
+            self.skip_to_last(KEPT_BACKLOG)?;
+        }
+        let mut bounded = (&mut self.file).take(TAIL_CHUNK_BYTES as u64);
+        let read = bounded.read_to_end(buffer)?;
+        self.position += read as u64;
+        if read == 0 {
+            self.reopen_if_rotated()?;
+        }
+        Ok(())
+    }
+
+    /// Skips all but the last `bytes` of the backlog, and returns whether it was longer.
+    pub(super) fn skip_to_last(&mut self, bytes: u64) -> io::Result<bool> {
+        let excess = self.unread()?.saturating_sub(bytes);
+        if excess == 0 {
+            return Ok(false);
+        }
+        tracing::debug!(target: "server_log", bytes = excess, "Skipped a backlog in the server log.");
+        self.skipped += excess;
+        self.position += excess;
+        self.file.seek(SeekFrom::Start(self.position))?;
+        Ok(true)
+    }
+
+    /// Returns the file's mtime in Unix ms.
+    pub(crate) fn written_at(&self) -> io::Result<i64> {
+        let meta = self.file.metadata()?;
+        Ok(meta.mtime() * 1000 + meta.mtime_nsec() / 1_000_000)
+    }
+
+    /// Reopens the path if the file was replaced or truncated.
+    fn reopen_if_rotated(&mut self) -> io::Result<()> {
+        let here = self.file.metadata()?;
+        // During a rotation the new file may not exist yet.
+        let there = std::fs::metadata(&self.path);
+        self.is_gone = there.is_err();
+        let Ok(there) = there else {
+            return Ok(());
+        };
+        let other = (here.dev(), here.ino()) != (there.dev(), there.ino());
+        if other || here.len() < self.position {
+            *self = Self { skipped: self.skipped, turned: self.turned + 1, ..Self::open(&self.path)? };
+            tracing::debug!(target: "server_log", path = %self.path.display(), replaced = other, "The server log was rotated.");
+        }
+        Ok(())
+    }
+}
+
+/// Returns the rotated files of the log at `path`, oldest first.
+pub(super) fn rotated_files(path: &Path) -> Vec<PathBuf> {
+    let Some((dir, name)) = path.parent().zip(path.file_name().and_then(|name| name.to_str())) else {
+        return Vec::new();
+    };
+    // A file name alone has an empty parent.
+    let dir = if dir.as_os_str().is_empty() { Path::new(".") } else { dir };
+    let mut files: Vec<_> = std::fs::read_dir(dir)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter_map(|entry| {
+            let of = entry.file_name();
+            let meta = entry.metadata().ok()?;
+            let is_older = is_rotated_name(of.to_str()?, name) && meta.is_file();
+            // The mtime is the time of the last line, and gzip preserves it.
+            is_older.then_some((meta.modified().ok()?, entry.path()))
+        })
+        .collect();
+    files.sort();
+    let unneeded = files.len().saturating_sub(MAX_ROTATED_FILES);
+    files.drain(..unneeded);
+    files.into_iter().map(|(_, path)| path).collect()
+}
+
+/// Returns whether `name` is `of` followed by a number or a date, and optionally `.gz`.
+fn is_rotated_name(name: &str, of: &str) -> bool {
+    let Some(rest) = name.strip_prefix(of) else {
+        return false;
+    };
+    let rest = rest.strip_suffix(".gz").unwrap_or(rest);
+    let is_number = |rest: &str| {
+        let digits = rest.bytes().filter(u8::is_ascii_digit).count();
+        digits > 0 && rest.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-')
+    };
+    rest.strip_prefix(['.', '-']).is_some_and(is_number)
+}
+
+/// Returns whether the file starts like gzip data, whatever its name.
+pub(super) fn is_compressed(path: &Path) -> bool {
+    let mut start = [0; 2];
+    let read = open_log(path).and_then(|file| file.read_exact_at(&mut start, 0));
+    read.is_ok() && start == [0x1f, 0x8b]
+}
+
+/// Opens a file, decompressing it if necessary.
+fn open_decompressed(path: &Path) -> io::Result<Box<dyn Read + Send>> {
+    let file = open_log(path)?;
+    Ok(if is_compressed(path) { Box::new(MultiGzDecoder::new(file)) } else { Box::new(file) })
+}
+
+/// Passes the uncompressed bytes of `files` to `take`, with an empty chunk after each file. If they exceed the limit,
+/// the oldest files are skipped.
+///
+/// A read error ends that file silently, so the startups in the rest of it are not counted.
+pub(super) fn read_all(files: &[PathBuf], mut take: impl FnMut(&[u8])) {
+    let mut left = MAX_ROTATED_BYTES;
+    let mut from = files.len();
+    // Estimate from the sizes on disk, assuming tenfold compression.
+    while let Some(file) = from.checked_sub(1).and_then(|at| files.get(at)) {
+        let len = std::fs::metadata(file).map_or(0, |meta| meta.len());
+        let plain = if is_compressed(file) { len.saturating_mul(10) } else { len };
+        if plain > left {
+            break;
+        }
+        left -= plain;
+        from -= 1;
+    }
+    for file in files.get(from..).unwrap_or_default() {
+        match open_decompressed(file) {
+            Ok(reader) => read_chunks(reader, &mut take),
+            Err(error) => {
+                tracing::debug!(target: "server_log", path = %file.display(), %error, "Skipped a rotated log.");
+            }
+        }
+        take(&[]);
+    }
+}
+
+fn read_chunks(reader: impl Read, take: &mut impl FnMut(&[u8])) {
+    // A compressed file may be larger than estimated.
+    let mut bounded = reader.take(MAX_ROTATED_BYTES);
+    let mut piece = vec![0; ROTATED_CHUNK_BYTES];
+    loop {
+        match bounded.read(&mut piece) {
+            Ok(0) => return,
+            Ok(read) => take(piece.get(..read).unwrap_or_default()),
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) => {
+                tracing::debug!(target: "server_log", %error, "Skipped the rest of a rotated log.");
+                return;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::io::Write as _;
+    use std::time::{Duration, SystemTime};
+
+    use super::*;
+
+    #[test]
+    fn a_log_that_is_far_ahead_is_read_from_near_its_end() {
+        let tmp = tempfile::tempdir().unwrap();
+        let path = tmp.path().join("server.log");
+        let file = File::create(&path).unwrap();
+        file.set_len(MAX_BACKLOG + 1).unwrap();
+        let mut tail = FileTail::open(&path).unwrap();
+        let mut buffer = Vec::new();
+        let mut read = 0;
+        loop {
+            tail.read(&mut buffer).unwrap();
+            read += buffer.len() as u64;
+            if buffer.is_empty() {
+                break;
+            }
+        }
+        assert_eq!((read, tail.skipped()), (KEPT_BACKLOG, MAX_BACKLOG + 1 - KEPT_BACKLOG));
+    }
+
+    #[test]
+    fn growth_rotation_and_truncation_are_followed() {
+        let tmp = tempfile::tempdir().unwrap();
+        let path = tmp.path().join("server.log");
+        fs::write(&path, "one\n").unwrap();
+        let mut tail = FileTail::open(&path).unwrap();
+        let mut buffer = Vec::new();
+        let mut next = |tail: &mut FileTail| {
+            tail.read(&mut buffer).unwrap();
+            String::from_utf8(buffer.clone()).unwrap()
+        };
+        assert_eq!(next(&mut tail), "one\n");
+        assert_eq!(next(&mut tail), "");
+        let mut file = fs::OpenOptions::new().append(true).open(&path).unwrap();
+        file.write_all(b"two\n").unwrap();
+        assert_eq!(next(&mut tail), "two\n");
+        // The file is renamed with unread bytes, is missing for a moment, and is then recreated.
+        file.write_all(b"three\n").unwrap();
+        fs::rename(&path, tmp.path().join("server.log.2026-11-30-07")).unwrap();
+        assert_eq!(next(&mut tail), "three\n");
+        assert_eq!((tail.is_gone(), tail.turned()), (false, 0));
+        assert_eq!(next(&mut tail), "");
+        assert_eq!((tail.is_gone(), tail.turned()), (true, 0));
+        fs::write(&path, "four\n").unwrap();
+        assert_eq!(next(&mut tail), "");
+        assert_eq!(next(&mut tail), "four\n");
+        assert_eq!((tail.is_gone(), tail.turned()), (false, 1));
+        fs::write(&path, "5\n").unwrap();
+        assert_eq!(next(&mut tail), "");
+        assert_eq!(next(&mut tail), "5\n");
+        assert_eq!((tail.is_gone(), tail.turned()), (false, 2));
+    }
+
+    #[test]
+    fn rotated_files_are_found_by_name_and_sorted_by_mtime() {
+        let tmp = tempfile::tempdir().unwrap();
+        let begin = SystemTime::UNIX_EPOCH + Duration::from_secs(1_000_000);
+        for (at, name) in [
+            (9, "server.log"),
+            (3, "server.log.2026-11-30-07"),
+            (1, "server.log.2.gz"),
+            (2, "server.log-20261130.gz"),
+            (4, "server.log.1"),
+            (5, "server.log.bak"),
+            (5, "server.log.gz"),
+            (5, "server.log.1.xz"),
+            (5, "controller.log.1"),
+            (5, "server.log."),
+        ] {
+            let file = File::create(tmp.path().join(name)).unwrap();
+            file.set_modified(begin + Duration::from_secs(at)).unwrap();
+        }
+        fs::create_dir(tmp.path().join("server.log.7")).unwrap();
+        let found = rotated_files(&tmp.path().join("server.log"));
+        let names: Vec<_> = found.iter().filter_map(|path| path.file_name()).collect();
+        assert_eq!(names, ["server.log.2.gz", "server.log-20261130.gz", "server.log.2026-11-30-07", "server.log.1"]);
+    }
+
+    #[test]
+    fn compressed_files_are_decompressed() {
+        let tmp = tempfile::tempdir().unwrap();
+        let packed = tmp.path().join("server.log.2.gz");
+        let mut gz = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        gz.write_all(b"one\n").unwrap();
+        let bytes = gz.finish().unwrap();
+        fs::write(&packed, &bytes).unwrap();
+        let torn = tmp.path().join("server.log.3.gz");
+        fs::write(&torn, &bytes[..bytes.len() / 2]).unwrap();
+        let plain = tmp.path().join("server.log.1");
+        fs::write(&plain, "two\nthr").unwrap();
+        let missing = tmp.path().join("server.log.4");
+        let mut pieces = Vec::new();
+        read_all(&[packed, torn, missing, plain], |piece| {
+            pieces.push(String::from_utf8_lossy(piece).into_owned());
+        });
+        // A truncated file gives as much as can be decompressed.
+        let whole = pieces.concat();
+        assert!(whole.starts_with("one\n") && whole.ends_with("two\nthr"), "{whole}");
+        assert!(whole.len() < "one\none\ntwo\nthr".len());
+        assert_eq!(pieces.iter().filter(|piece| piece.is_empty()).count(), 4);
+    }
+}

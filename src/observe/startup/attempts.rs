@@ -1,0 +1,114 @@
+//! Earlier failed startups, read from the broker's log.
+
+use std::path::Path;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::observe::server_log::{LineTime, LogSource, LoggedStartup, LoggedStartups, StartupEnd};
+use crate::observe::supervisor::{Supervision, supervision_by};
+use crate::observe::{find_units, open_under};
+use crate::terms::{CommandLine, shell};
+
+/// An earlier startup that has ended.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StartupAttempt {
+    /// The start time, in the log's time zone.
+    pub began: Option<LineTime>,
+    /// The duration in ms.
+    pub lasted_ms: Option<i64>,
+    /// The number of partitions loaded, and the total.
+    pub logs: (u64, u64),
+    pub end: StartupEnd,
+    /// Whether it had a log dir to recover.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_recovery: bool,
+}
+
+/// The earlier failed startups, and the limits that could kill the current one.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct StartupHistory {
+    /// The failed startups since the broker was last up, oldest first.
+    pub failed: Vec<StartupAttempt>,
+    /// The unit and cgroup limits of the process.
+    pub supervision: Supervision,
+}
+
+/// Returns the startups that failed before `present` since the broker was last up, oldest first.
+pub(super) fn failed_before(startups: &LoggedStartups, present: &LoggedStartup) -> Vec<StartupAttempt> {
+    let before = startups.all().iter().take_while(|startup| !std::ptr::eq(*startup, present));
+    failed_of(before)
+}
+
+impl StartupHistory {
+    /// Adds the limits of a stopped broker's `unit` to its failed startups.
+    pub(crate) fn of_stopped(failed: Vec<StartupAttempt>, unit: Option<&str>) -> Self {
+        let supervision = supervision_by(Path::new("/"), unit);
+        Self { failed, supervision }
+    }
+
+    /// Reads the history of a `unit` whose broker is down. `root` is `/`, except in tests.
+    pub(crate) fn of_unit(root: &Path, unit: &str) -> Self {
+        let mut supervision = supervision_by(root, Some(unit));
+        let startups = startups_of_unit(root, unit).unwrap_or_else(|| {
+            supervision.unseen.push(format!(
+                "the broker's log (journalctl -u {unit} | {})",
+                CommandLine::watch().log("-"),
+                unit = shell::quote_display(&unit)
+            ));
+            LoggedStartups::default()
+        });
+        Self { failed: failed_of(startups.all().iter()), supervision }
+    }
+}
+
+fn startups_of_unit(root: &Path, unit: &str) -> Option<LoggedStartups> {
+    let unit = find_units(root).into_iter().find(|of| of.name == unit)?;
+    let mut log = LogSource::file(&open_under(root, &unit.server_log?)).ok()?;
+    let mut startups = LoggedStartups::default();
+    log.take(&mut startups, Duration::ZERO).ok()?;
+    log.finish(&mut startups);
+    Some(startups)
+}
+
+/// Returns the failures since the last successful startup. All of `over` have ended, so a startup that logged neither
+/// an end nor a final error was killed.
+fn failed_of<'a>(over: impl Iterator<Item = &'a LoggedStartup>) -> Vec<StartupAttempt> {
+    let mut failed: Vec<StartupAttempt> = Vec::new();
+    for startup in over {
+        match startup.end_if_gone() {
+            // A successful startup ends the series of failures.
+            StartupEnd::Up => failed.clear(),
+            end => failed.push(StartupAttempt {
+                began: startup.began,
+                lasted_ms: startup
+                    .began
+                    .zip(startup.signal().map(|(at, _)| at).or(startup.last))
+                    .map(|(began, last)| last.0 - began.0),
+                logs: startup.logs_at_signal.unwrap_or_else(|| startup.logs()),
+                end,
+                was_recovery: startup.dirs.iter().any(|dir| dir.unclean == Some(true)),
+            }),
+        }
+    }
+    failed.retain(|attempt| attempt.began.is_some() || attempt.logs.1 > 0);
+    failed
+}
+
+impl StartupAttempt {
+    /// Returns the failed startups at the end of a stopped broker's log, oldest first.
+    pub(crate) fn last_of(startups: &LoggedStartups) -> Vec<Self> {
+        failed_of(startups.all().iter())
+    }
+
+    /// Returns whether a signal or a kill ended the startup.
+    pub(crate) fn was_killed(&self) -> bool {
+        matches!(self.end, StartupEnd::Killed | StartupEnd::Stopped { .. })
+    }
+
+    /// Returns the percentage of partitions loaded, or `None` if the total is unknown.
+    pub fn share(&self) -> Option<u64> {
+        let (done, all) = self.logs;
+        (all > 0).then(|| done * 100 / all)
+    }
+}

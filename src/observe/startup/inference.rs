@@ -1,0 +1,578 @@
+//! Infers startup progress when the server log cannot be read.
+//!
+//! The evidence is that recovery threads start and end, segments are opened, snapshots are written and a port opens. It
+//! is turned into the events that the server log would give, so the rest of the code needs no special case.
+//!
+//! These events are one poll late and do not show truncations. Positions inside a segment come from the thread
+//! counters. If those are not readable, only whole segments count.
+//!
+//! A partition's progress is inferred from its files, and from whether Kafka has opened it. During recovery, Kafka
+//! deletes the snapshots after the first segment that it reads, and writes one at the end of each segment. While it
+//! reads a segment other than the last, that segment's index has its full preallocated size. The last index entry and
+//! the descriptor's position are useless: both point to the end from the start.
+
+use std::collections::{BTreeMap, HashMap};
+use std::fs;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use super::log_bytes::{LogBytes, SegmentToRecover};
+use super::open_files::{OpenFileTracker, listening};
+use super::threads::ProcessIdentity;
+use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
+use crate::observe::server_log::{LineTime, LoggedStartups, StartupEvent, TimedEvent};
+use crate::terms::{Offset, Timestamp};
+
+/// The number of polls between two checks of the files. One more is added per `PARTITIONS_PER_POLL` partitions, because the
+/// cost of a check grows with them.
+const POLLS_PER_CHECK: usize = 2;
+const PARTITIONS_PER_POLL: usize = 1000;
+
+/// The preallocated size of an index (`segment.index.bytes`).
+const PREALLOCATED_INDEX_BYTES: u64 = 10 << 20;
+/// A dir that changed this recently may change again without a new mtime.
+const SETTLED_MS: i64 = 2000;
+
+/// The inputs for inferring a startup's progress without its server log.
+#[derive(Debug)]
+pub(crate) struct InferenceSources {
+    /// The broker's process.
+    pub life: ProcessIdentity,
+    /// The log dirs, in the order of the broker's settings.
+    pub dirs: Vec<LoadedDir>,
+    /// The ports on which the broker will listen for clients.
+    pub ports: Vec<u16>,
+    /// The reason why the server log is unavailable, as a clause.
+    pub no_log: String,
+}
+
+/// Infers the progress of one startup from its threads, files and sockets.
+#[derive(Debug)]
+pub(crate) struct InferredStartup {
+    process: ProcessIdentity,
+    began_ms: i64,
+    logs: InferredPartitions,
+    open: OpenFileTracker,
+    ports: Vec<u16>,
+    /// The sockets that were listening on those ports before the broker could.
+    others: Vec<u64>,
+    no_log: String,
+    phase: InferredPhase,
+    /// The number of polls since the files were last checked.
+    polls: usize,
+    /// Whether segments were open at the last poll although no recovery thread was seen.
+    was_opened: bool,
+    /// The time of the last inferred event.
+    at: Option<Timestamp>,
+    /// The time at which loading was first seen.
+    loading_since: Timestamp,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum InferredPhase {
+    Unseen,
+    Starting,
+    Loading,
+    Loaded,
+    Up,
+}
+
+impl InferredStartup {
+    /// Creates a tracker that has not polled yet.
+    pub(crate) fn new(sources: InferenceSources) -> Self {
+        let InferenceSources { life, dirs, ports, no_log } = sources;
+        let began_ms = life.began_ms(Path::new("/proc")).unwrap_or(0);
+        Self {
+            process: life,
+            began_ms,
+            logs: InferredPartitions::new(dirs, began_ms / 1000),
+            open: OpenFileTracker::default(),
+            ports,
+            others: Vec::new(),
+            no_log,
+            phase: InferredPhase::Unseen,
+            polls: 0,
+            was_opened: false,
+            at: None,
+            loading_since: Timestamp(began_ms),
+        }
+    }
+
+    /// Returns the reason why the server log is unavailable.
+    pub(super) fn no_log(&self) -> &str {
+        &self.no_log
+    }
+
+    /// Returns the time of the last inferred event.
+    pub(super) fn at(&self) -> Option<Timestamp> {
+        self.at
+    }
+
+    /// Polls the running process. `threads` is the number of live recovery threads.
+    pub(super) fn poll(&mut self, startups: &mut LoggedStartups, threads: usize, now: Timestamp) {
+        let mut events = Vec::new();
+        if self.phase == InferredPhase::Unseen {
+            startups.take(TimedEvent { time: LineTime(self.began_ms), event: StartupEvent::ProcessStarted });
+            self.phase = InferredPhase::Starting;
+        }
+        match self.phase {
+            InferredPhase::Unseen | InferredPhase::Up => {}
+            InferredPhase::Starting => self.poll_for_loading(threads, now, &mut events),
+            InferredPhase::Loading if threads == 0 => self.end_load(now, &mut events),
+            InferredPhase::Loading => self.poll_partitions(threads, now, &mut events),
+            InferredPhase::Loaded => {
+                if self.listens() {
+                    self.phase = InferredPhase::Up;
+                    events.push(StartupEvent::Started);
+                }
+            }
+        }
+        if !events.is_empty() {
+            self.at = Some(now);
+        }
+        let time = LineTime(now.0);
+        for event in events {
+            startups.take(TimedEvent { time, event });
+        }
+    }
+
+    fn poll_for_loading(&mut self, threads: usize, now: Timestamp, events: &mut Vec<StartupEvent>) {
+        self.polls += 1;
+        if threads > 0 {
+            self.phase = InferredPhase::Loading;
+            self.loading_since = now;
+            self.logs.begin(events);
+            self.polls = POLLS_PER_CHECK;
+            return self.poll_partitions(threads, now, events);
+        }
+        let opened = self.opened();
+        let sees_sockets = opened.is_some();
+        let opened = opened.is_some_and(|opened| self.logs.has_one_of(&opened));
+        if opened && !self.was_opened {
+            // A thread may have started since the threads were counted. Check once more, and report the open segments
+            // again then.
+            self.was_opened = true;
+            self.open = OpenFileTracker::default();
+        } else if opened || self.is_open(sees_sockets) {
+            self.logs.begin(events);
+            self.end_load(now, events);
+        } else {
+            let pid = self.process.pid;
+            self.others = listening(Path::new("/proc"), pid, &self.ports);
+        }
+    }
+
+    fn poll_partitions(&mut self, threads: usize, now: Timestamp, events: &mut Vec<StartupEvent>) {
+        self.polls += 1;
+        if self.polls <= POLLS_PER_CHECK + self.logs.left() / PARTITIONS_PER_POLL {
+            return;
+        }
+        self.polls = 0;
+        let opened = self.opened();
+        self.logs.poll(opened.as_deref(), threads, now, events);
+    }
+
+    fn end_load(&mut self, now: Timestamp, events: &mut Vec<StartupEvent>) {
+        self.phase = InferredPhase::Loaded;
+        let took = now.0.saturating_sub(self.loading_since.0);
+        events.push(StartupEvent::LogsLoaded { logs: self.logs.all() as u64, took_ms: took.max(0).unsigned_abs() });
+    }
+
+    /// Returns the segments opened since the last poll; `None` if the descriptors are not readable.
+    fn opened(&mut self) -> Option<Vec<PathBuf>> {
+        self.open.poll(Path::new("/proc"), self.process.pid).ok()
+    }
+
+    /// Returns whether a client port is open now.
+    fn listens(&mut self) -> bool {
+        let sees_sockets = self.opened().is_some();
+        self.is_open(sees_sockets)
+    }
+
+    /// Returns whether a client port is open, by the descriptors of the last poll. Opening it is the last step of a
+    /// startup.
+    fn is_open(&self, sees_sockets: bool) -> bool {
+        let sockets = listening(Path::new("/proc"), self.process.pid, &self.ports);
+        sockets.iter().any(
+            |inode| {
+                if sees_sockets { self.open.has_socket(*inode) } else { !self.others.contains(inode) }
+            },
+        )
+    }
+}
+
+/// A log dir that Kafka loads at startup.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct LoadedDir {
+    /// Its path, as the broker names it.
+    pub path: String,
+    /// The path by which krescue can open it.
+    pub here: PathBuf,
+    pub is_clean: bool,
+    /// Its partitions.
+    pub logs: Vec<LogBytes>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum InferredState {
+    Waiting,
+    /// Being recovered. The number is its position in the start order.
+    InProgress(usize),
+    Done,
+}
+
+#[derive(Debug)]
+struct InferredPartition {
+    dir: usize,
+    here: PathBuf,
+    log: LogBytes,
+    state: InferredState,
+    opened: bool,
+    segments_done: usize,
+    /// The dir's mtime when it was last listed.
+    changed: Option<(i64, i64)>,
+}
+
+/// The inferred state of all partitions in a startup.
+#[derive(Debug)]
+struct InferredPartitions {
+    dirs: Vec<LoadedDir>,
+    /// The number of finished partitions, by log dir.
+    done: Vec<u64>,
+    /// The number of partitions, by log dir.
+    totals: Vec<u64>,
+    logs: Vec<InferredPartition>,
+    by_name: HashMap<String, Vec<usize>>,
+    /// The start time of the process in Unix seconds. Older files are from an earlier run.
+    began_s: i64,
+    begun: usize,
+}
+
+impl InferredPartitions {
+    fn new(mut dirs: Vec<LoadedDir>, began_s: i64) -> Self {
+        let totals = dirs.iter().map(|dir| dir.logs.len() as u64).collect();
+        let mut logs = Vec::new();
+        let mut by_name: HashMap<String, Vec<usize>> = HashMap::new();
+        for (at, dir) in dirs.iter_mut().enumerate() {
+            for log in std::mem::take(&mut dir.logs) {
+                by_name.entry(log.name.clone()).or_default().push(logs.len());
+                logs.push(InferredPartition {
+                    dir: at,
+                    here: dir.here.join(&log.name),
+                    log,
+                    state: InferredState::Waiting,
+                    opened: false,
+                    segments_done: 0,
+                    changed: None,
+                });
+            }
+        }
+        Self { done: vec![0; dirs.len()], dirs, totals, logs, by_name, began_s, begun: 0 }
+    }
+
+    fn all(&self) -> usize {
+        self.logs.len()
+    }
+
+    /// Returns the number of unfinished partitions.
+    fn left(&self) -> usize {
+        let done = self.done.iter().sum::<u64>();
+        self.logs.len().saturating_sub(usize::try_from(done).unwrap_or(usize::MAX))
+    }
+
+    /// Emits the events that announce the log dirs.
+    fn begin(&self, events: &mut Vec<StartupEvent>) {
+        events.push(StartupEvent::LoadingLogs);
+        for (at, dir) in self.dirs.iter().enumerate() {
+            let logs = self.logs_of(at);
+            let dir_path = dir.path.clone();
+            events.push(match (logs, dir.is_clean) {
+                (0, _) => StartupEvent::DirEmpty { dir: dir_path },
+                (logs, true) => StartupEvent::DirClean { dir: dir_path, logs },
+                (logs, false) => StartupEvent::DirUnclean { dir: dir_path, logs },
+            });
+        }
+    }
+
+    fn logs_of(&self, dir: usize) -> u64 {
+        self.totals.get(dir).copied().unwrap_or(0)
+    }
+
+    /// Returns whether one of the `opened` segments belongs to a known partition.
+    fn has_one_of(&self, opened: &[PathBuf]) -> bool {
+        opened.iter().any(|segment| self.log_of(segment).is_some())
+    }
+
+    /// Returns the partition of a segment, given the path that the process sees.
+    fn log_of(&self, segment: &Path) -> Option<usize> {
+        let dir = segment.parent()?;
+        let found = self.by_name.get(dir.file_name()?.to_str()?)?;
+        let log_dir = dir.parent()?;
+        let is_its = |at: &&usize| {
+            let dir = self.logs.get(**at).and_then(|log| self.dirs.get(log.dir));
+            dir.is_some_and(|dir| Path::new(&dir.path) == log_dir || dir.here == log_dir)
+        };
+        let only = (found.len() == 1).then(|| found.first()).flatten();
+        found.iter().find(is_its).or(only).copied()
+    }
+
+    /// Emits the events since the last poll. `opened` lists the segments opened since then, or is `None` if the
+    /// descriptors are not readable.
+    fn poll(&mut self, opened: Option<&[PathBuf]>, threads: usize, now: Timestamp, events: &mut Vec<StartupEvent>) {
+        for segment in opened.unwrap_or_default() {
+            if let Some(log) = self.log_of(segment).and_then(|at| self.logs.get_mut(at)) {
+                log.opened = true;
+            }
+        }
+        let mut begun = Vec::new();
+        for at in 0..self.logs.len() {
+            let (began_s, Some(log)) = (self.began_s, self.logs.get_mut(at)) else {
+                continue;
+            };
+            if log.state == InferredState::Done {
+                continue;
+            }
+            let before = log.segments_done;
+            log.poll(began_s, now);
+            let in_work = matches!(log.state, InferredState::InProgress(_));
+            if in_work {
+                log.emit_segments(before, events);
+            }
+            let is_read = log.segments_done == log.log.segments.len();
+            let has_begun = in_work || log.opened || log.segments_done > 0 || (opened.is_none() && log.is_scanned());
+            match (in_work, has_begun, is_read) {
+                (true, _, true) => self.finish(at, events),
+                (false, true, _) => begun.push(at),
+                _ => {}
+            }
+        }
+        // Finished partitions come first, so that their threads are free for the new ones.
+        for at in begun {
+            let is_read = self.begin_log(at, events);
+            if is_read {
+                self.finish(at, events);
+            }
+        }
+        self.free_threads(threads, events);
+    }
+
+    /// Emits the start and the progress of a partition. Returns whether it is already read in full.
+    fn begin_log(&mut self, at: usize, events: &mut Vec<StartupEvent>) -> bool {
+        let (dirs, Some(log)) = (&self.dirs, self.logs.get_mut(at)) else {
+            return false;
+        };
+        self.begun += 1;
+        log.state = InferredState::InProgress(self.begun);
+        let first = log.log.segments.first();
+        if let (Some(first), Some(dir)) = (first, dirs.get(log.dir)) {
+            events.push(StartupEvent::SegmentBegun {
+                log: log.log.name.clone(),
+                dir: dir.path.clone(),
+                base_offset: first.base_offset,
+                of: Some((0, log.log.segments.len() as u64)),
+            });
+            log.emit_segments(0, events);
+        }
+        log.segments_done == log.log.segments.len()
+    }
+
+    fn finish(&mut self, at: usize, events: &mut Vec<StartupEvent>) {
+        let Some(log) = self.logs.get_mut(at) else {
+            return;
+        };
+        log.state = InferredState::Done;
+        let dir = log.dir;
+        if let Some(done) = self.done.get_mut(dir) {
+            *done += 1;
+        }
+        let (Some(log), Some(of)) = (self.logs.get(at), self.dirs.get(dir)) else {
+            return;
+        };
+        events.push(StartupEvent::LogDone {
+            dir: of.path.clone(),
+            name: log.log.name.clone(),
+            done: self.done.get(dir).copied().unwrap_or(0),
+            total: self.logs_of(dir),
+        });
+    }
+
+    /// Finishes the oldest partitions if more are in progress than there are threads. Such a partition wrote no new
+    /// snapshot: its last segment was emptied, or the snapshot already existed.
+    fn free_threads(&mut self, threads: usize, events: &mut Vec<StartupEvent>) {
+        let logs = self.logs.iter().enumerate();
+        let in_work = logs.filter_map(|(at, log)| match log.state {
+            InferredState::InProgress(order) => Some((order, at)),
+            _ => None,
+        });
+        let in_work: BTreeMap<usize, usize> = in_work.collect();
+        let over = in_work.len().saturating_sub(threads.max(1));
+        for at in in_work.values().take(over) {
+            self.finish(*at, events);
+        }
+    }
+}
+
+impl InferredPartition {
+    /// Updates the segment count if the dir has changed.
+    fn poll(&mut self, began_s: i64, now: Timestamp) {
+        if self.log.bytes() == 0 {
+            self.segments_done = self.log.segments.len();
+            return;
+        }
+        let Ok(meta) = fs::metadata(&self.here) else {
+            return;
+        };
+        let changed = (meta.mtime(), meta.mtime_nsec());
+        if self.changed == Some(changed) || changed.0 < began_s {
+            return;
+        }
+        let is_settled = now.0 - changed.0 * 1000 > SETTLED_MS;
+        self.changed = is_settled.then_some(changed);
+        if let Some(newest) = self.newest_snapshot(began_s) {
+            let next = self.log.segments.iter().skip(1).map(|next| Some(next.base_offset));
+            let ends = next.chain([None]).zip(&self.log.segments);
+            let is_done = |(end, segment): &(Option<Offset>, &SegmentToRecover)| {
+                end.map_or(newest > segment.base_offset, |end| newest >= end)
+            };
+            let done = ends.filter(is_done).count();
+            self.segments_done = self.segments_done.max(done);
+        }
+    }
+
+    /// Returns the offset of the newest snapshot that this startup wrote after the first segment.
+    fn newest_snapshot(&self, began_s: i64) -> Option<Offset> {
+        let first = self.log.segments.first()?.base_offset;
+        let entries = fs::read_dir(&self.here).ok()?.flatten();
+        let written = entries.filter_map(|entry| match PartitionFile::parse(entry.file_name().to_str()?) {
+            PartitionFile::Segment { offset, kind: FileKind::Snapshot } if offset > first => {
+                (entry.metadata().ok()?.mtime() >= began_s).then_some(offset)
+            }
+            _ => None,
+        });
+        written.max()
+    }
+
+    /// Returns whether the current segment's index is preallocated, which shows that it is being read. The last segment
+    /// is excluded, because its index always is.
+    fn is_scanned(&self) -> bool {
+        let Some((_, others)) = self.log.segments.split_last() else {
+            return false;
+        };
+        let Some(segment) = others.get(self.segments_done) else {
+            return false;
+        };
+        let index = segment_file_name(segment.base_offset, FileKind::Index);
+        fs::metadata(self.here.join(index)).is_ok_and(|meta| meta.len() == PREALLOCATED_INDEX_BYTES)
+    }
+
+    /// Emits an event for each segment finished after the first `before`.
+    fn emit_segments(&self, before: usize, events: &mut Vec<StartupEvent>) {
+        let segments = self.log.segments.get(before + 1..).unwrap_or_default();
+        for next in segments.iter().take(self.segments_done - before) {
+            events.push(StartupEvent::SnapshotWritten { log: self.log.name.clone(), offset: next.base_offset });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::SystemTime;
+
+    use super::*;
+    use crate::observe::startup::log_bytes::SegmentToRecover;
+
+    /// A log dir with the files of a startup.
+    struct Dir {
+        tmp: tempfile::TempDir,
+        signs: InferredPartitions,
+        began: SystemTime,
+    }
+
+    impl Dir {
+        fn of(logs: &[(&str, &[(i64, u64)])]) -> Self {
+            let tmp = tempfile::tempdir().unwrap();
+            let logs = logs.iter().map(|(name, segments)| {
+                fs::create_dir(tmp.path().join(name)).unwrap();
+                LogBytes {
+                    dir: "/d".to_owned(),
+                    name: (*name).to_owned(),
+                    segments: segments
+                        .iter()
+                        .map(|(base, bytes)| SegmentToRecover { base_offset: Offset(*base), bytes: *bytes, passes: 1 })
+                        .collect(),
+                    reads_per_byte: None,
+                }
+            });
+            let dir =
+                LoadedDir { path: "/d".to_owned(), here: tmp.path().to_owned(), is_clean: false, logs: logs.collect() };
+            let began = fs::metadata(tmp.path()).unwrap().modified().unwrap();
+            let since = began.duration_since(SystemTime::UNIX_EPOCH).unwrap();
+            let signs = InferredPartitions::new(vec![dir], i64::try_from(since.as_secs()).unwrap());
+            Self { tmp, signs, began }
+        }
+
+        fn write(&self, file: &str, len: u64) {
+            let file = fs::File::create(self.tmp.path().join(file)).unwrap();
+            file.set_len(len).unwrap();
+        }
+
+        /// Returns the events of one poll, each as a label and a number.
+        fn look(&mut self, opened: Option<&[&str]>, threads: usize) -> Vec<String> {
+            let opened: Option<Vec<PathBuf>> = opened.map(|names| names.iter().map(PathBuf::from).collect());
+            let mut events = Vec::new();
+            let signs = &mut self.signs;
+            signs.poll(opened.as_deref(), threads, Timestamp(0), &mut events);
+            let labels = events.into_iter().map(|event| match event {
+                StartupEvent::SegmentBegun { log, of, .. } => format!("{log} of {}", of.unwrap().1),
+                StartupEvent::SnapshotWritten { log, offset } => format!("{log} at {}", offset.0),
+                StartupEvent::LogDone { name, done, .. } => format!("{name} done {done}"),
+                event => panic!("{event:?}"),
+            });
+            labels.collect()
+        }
+    }
+
+    const INDEX: &str = "a-0/00000000000000000005.index";
+
+    #[test]
+    fn snapshots_and_index_sizes_show_progress_without_a_process() {
+        let mut dir = Dir::of(&[("a-0", &[(5, 10), (9, 10), (20, 10)]), ("b-0", &[(0, 10)])]);
+        dir.write(INDEX, 800);
+        // A snapshot of the previous run, which Kafka has not deleted yet.
+        let old = "a-0/00000000000000000009.snapshot";
+        dir.write(old, 1);
+        let before = dir.began - std::time::Duration::from_mins(1);
+        let file = fs::File::options().write(true).open(dir.tmp.path().join(old));
+        file.unwrap().set_modified(before).unwrap();
+        assert!(dir.look(None, 1).is_empty());
+        fs::remove_file(dir.tmp.path().join(old)).unwrap();
+        dir.write(INDEX, PREALLOCATED_INDEX_BYTES);
+        assert_eq!(dir.look(None, 1), ["a-0 of 3"]);
+        dir.write(INDEX, 800);
+        dir.write(old, 1);
+        assert_eq!(dir.look(None, 1), ["a-0 at 9"]);
+        assert!(dir.look(None, 1).is_empty());
+        // Two segments and another partition finish between two polls.
+        dir.write("a-0/00000000000000000020.snapshot", 1);
+        dir.write("a-0/00000000000000000031.snapshot", 1);
+        dir.write("b-0/00000000000000000001.snapshot", 1);
+        let labels = ["a-0 at 20", "a-0 done 1", "b-0 of 1", "b-0 done 2"];
+        assert_eq!(dir.look(None, 1), labels);
+        assert_eq!(dir.signs.left(), 0);
+    }
+
+    #[test]
+    fn an_open_partition_is_in_progress_or_done() {
+        let mut dir = Dir::of(&[("a-0", &[(0, 10)]), ("b-0", &[]), ("c-0", &[(0, 7)])]);
+        let a = "/d/a-0/00000000000000000000.log";
+        assert_eq!(dir.look(Some(&[a]), 1), ["a-0 of 1"]);
+        // This partition has nothing to read.
+        let b = "/d/b-0/00000000000000000000.log";
+        assert_eq!(dir.look(Some(&[b]), 2), ["b-0 done 1"]);
+        // A thread recovers one partition at a time, so the other is done although it wrote no snapshot.
+        let c = "/d/c-0/00000000000000000000.log";
+        assert_eq!(dir.look(Some(&[c]), 1), ["c-0 of 1", "a-0 done 2"]);
+        assert!(dir.signs.has_one_of(&[PathBuf::from("/elsewhere/c-0/1.log")]));
+        assert!(!dir.signs.has_one_of(&[PathBuf::from("/d/__cluster_metadata-0/1.log")]));
+    }
+}

@@ -1,0 +1,807 @@
+//! Measures the startup progress of each log dir in bytes, from the server log and the read counters of the recovery
+//! threads.
+//!
+//! Neither source is enough alone. Kafka logs nothing inside a segment, and it reads slightly more than the size of its
+//! segments. So each thread's position comes from its counter, clamped to the segment that the server log shows.
+//!
+//! The meter also measures how many bytes Kafka truncated from a segment, because Kafka logs only the offset.
+
+use std::collections::{BTreeMap, HashMap};
+use std::path::Path;
+
+use super::estimator::{
+    BATCH_COST, DirCpuUse, Estimator, ProgressSample, RemainingWork, SMALL_PARTITION_BYTES, TimeEstimate, last_end_ms,
+};
+use super::log_bytes::{LogBytes, as_float};
+use super::report::{ProgressSource, RecoveryProgress};
+use super::threads::ThreadReads;
+use crate::format::file_name::{FileKind, segment_file_name};
+use crate::observe::open_under;
+use crate::observe::server_log::{
+    FinishedPartition, LoggedProblem, LoggedStartup, RecoveringPartition, StartupEvent, StartupPhase,
+};
+use crate::terms::{Offset, Order};
+
+/// The assumed bytes read per segment byte while the batch size is unknown.
+const READS_PER_BYTE: f64 = 1.004;
+/// The bytes that must be recovered before the measured read ratio is trusted.
+const MEASURABLE: u64 = 64 << 20;
+/// An upper bound for the recovery threads of one log dir.
+const MAX_THREADS: usize = 256;
+
+/// The read counters of the recovery threads, sampled before and after the server log was read.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct ReadCounters {
+    /// The earlier sample, in the order in which the threads started.
+    pub before: Vec<ThreadReads>,
+    /// The later sample, in the same order.
+    pub after: Vec<ThreadReads>,
+}
+
+/// The progress of a partition that is being recovered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct PartitionProgress {
+    /// The bytes read so far. They never decrease.
+    pub(super) bytes_done: u64,
+    pub(super) bytes_total: u64,
+    pub(super) segments: u64,
+}
+
+/// Measures the progress of one startup.
+#[derive(Debug)]
+pub(crate) struct StartupMeter {
+    dirs: Vec<DirMeter>,
+    /// The number of entries of [`LoggedStartup::finished`] that were counted.
+    counted: usize,
+    /// Whether the thread counters gave the positions inside segments.
+    by_threads: bool,
+    /// The fraction of a core that the CPU quota allows, at most 1.
+    core_share: f64,
+}
+
+impl StartupMeter {
+    /// Creates a meter for a startup that reads `logs`.
+    pub(crate) fn new(logs: Vec<LogBytes>) -> Self {
+        let mut dirs: Vec<DirMeter> = Vec::new();
+        for log in logs {
+            if let Some(dir) = dirs.iter_mut().find(|dir| dir.path == log.dir) {
+                dir.add(log);
+            } else {
+                let mut dir = DirMeter::new(&log.dir);
+                dir.add(log);
+                dirs.push(dir);
+            }
+        }
+        dirs.iter_mut().for_each(DirMeter::begin);
+        Self { dirs, counted: 0, by_threads: false, core_share: 1.0 }
+    }
+
+    /// Sets the CPU quota in cores. Below one core, the JIT compiler makes proportionally less progress per byte read:
+    /// at 22 % of a core, the warm-up of Kafka 4.4.0 lasted the whole startup.
+    pub(super) fn under_quota(mut self, cores: Option<f64>) -> Self {
+        self.core_share = cores.map_or(1.0, |cores| cores.min(1.0));
+        self
+    }
+
+    /// Updates the progress at `now_ms`. `reads` is `None` if the thread counters are not readable.
+    pub(crate) fn measure(&mut self, startup: &LoggedStartup, reads: Option<&ReadCounters>, now_ms: i64) {
+        for done in startup.finished.get(self.counted..).unwrap_or_default() {
+            if let Some(dir) = self.dirs.iter_mut().find(|dir| dir.path == done.dir) {
+                dir.finish(done);
+            }
+        }
+        self.counted = startup.finished.len();
+        for dir in &mut self.dirs {
+            dir.apply_server_log(startup);
+        }
+        let reads = if startup.phase == StartupPhase::Loading { reads } else { None };
+        let threads = reads.and_then(|reads| Some((reads, self.threads(startup, reads.after.len())?)));
+        self.by_threads = threads.is_some();
+        let mut first = 0;
+        for (index, dir) in self.dirs.iter_mut().enumerate() {
+            let own = threads.as_ref().and_then(|(reads, counts)| {
+                let count = *counts.get(index)?;
+                let of = |reads: &[ThreadReads]| {
+                    let own = reads.get(first..first + count)?;
+                    Some(own.to_vec())
+                };
+                let own = (of(&reads.before)?, of(&reads.after)?);
+                first += count;
+                Some(own)
+            });
+            dir.place(startup, own.as_ref());
+        }
+        let warming = |cost: fn(&DirMeter) -> f64| self.dirs.iter().map(cost).sum::<f64>() * self.core_share;
+        let all_cost = warming(DirMeter::cost_done);
+        let all_left = warming(DirMeter::cost_left);
+        for (index, dir) in self.dirs.iter_mut().enumerate() {
+            let own = threads.as_ref().and_then(|(reads, counts)| {
+                let first: usize = counts.iter().take(index).sum();
+                reads.after.get(first..first + counts.get(index)?)
+            });
+            let has_begun = startup.phase >= StartupPhase::Loading;
+            dir.update_estimate(has_begun.then_some(now_ms), all_cost, all_left, own);
+        }
+        let shares: Option<Vec<_>> = self.dirs.iter().map(DirMeter::share).collect();
+        if let Some(end) = shares.as_deref().and_then(last_end_ms) {
+            for left in self.dirs.iter_mut().filter_map(|dir| dir.progress.left.as_mut()) {
+                left.likely_ms = left.likely_ms.min(end);
+                left.least_ms = left.least_ms.min(end);
+            }
+        }
+    }
+
+    /// Returns the source of the last byte positions: the thread counters, or else `told_by`.
+    pub(super) fn bytes_source(&self, told_by: ProgressSource) -> ProgressSource {
+        if self.by_threads { ProgressSource::Threads } else { told_by }
+    }
+
+    /// Returns the combined progress of all log dirs. The time left is that of the slowest.
+    pub(crate) fn progress(&self) -> RecoveryProgress {
+        let mut all = RecoveryProgress::default();
+        let mut left: Option<Option<TimeEstimate>> = None;
+        for dir in &self.dirs {
+            let progress = dir.progress;
+            all.bytes_done += progress.bytes_done;
+            all.bytes_total += progress.bytes_total;
+            if let Some(rate) = progress.bytes_per_s
+                && dir.is_busy()
+            {
+                all.bytes_per_s = Some(all.bytes_per_s.unwrap_or(0) + rate);
+            }
+            left = Some(match (left, progress.left) {
+                (None, left) => left,
+                (Some(Some(one)), Some(other)) => Some(TimeEstimate {
+                    least_ms: one.least_ms.max(other.least_ms),
+                    likely_ms: one.likely_ms.max(other.likely_ms),
+                    most_ms: one.most_ms.max(other.most_ms),
+                }),
+                _ => None,
+            });
+        }
+        all.left = left.flatten();
+        let mut busy = self.dirs.iter().filter(|dir| dir.is_busy()).peekable();
+        all.on_processor = busy.peek().is_some() && busy.all(|dir| dir.progress.on_processor);
+        all
+    }
+
+    /// Returns the progress of the log dir at `path`.
+    pub(crate) fn dir(&self, path: &str) -> Option<RecoveryProgress> {
+        let dir = self.dirs.iter().find(|dir| dir.path == path)?;
+        Some(dir.progress)
+    }
+
+    /// Returns the log dirs whose files were listed, with their partition counts.
+    pub(super) fn seen(&self) -> impl Iterator<Item = (&str, u64)> {
+        let dirs = self.dirs.iter();
+        dirs.map(|dir| (dir.path.as_str(), dir.logs.len() as u64))
+    }
+
+    /// Returns whether the log dir at `dir` has a partition dir of this name.
+    pub(super) fn knows(&self, dir: &str, name: &str) -> bool {
+        let mut dirs = self.dirs.iter();
+        dirs.any(|known| known.path == dir && known.by_name.contains_key(name))
+    }
+
+    /// Returns the size that a segment had before the startup, in bytes.
+    fn segment_bytes(&self, dir: &str, name: &str, base_offset: Offset) -> Option<u64> {
+        let dir = self.dirs.iter().find(|known| known.path == dir)?;
+        let log = dir.logs.get(*dir.by_name.get(name)?)?;
+        let mut segments = log.segments.iter();
+        let found = segments.find(|segment| segment.base_offset == base_offset)?;
+        Some(found.bytes)
+    }
+
+    /// Returns the progress of the partition `name`, which is being recovered.
+    pub(super) fn partition_progress(&self, work: &RecoveringPartition, name: &str) -> Option<PartitionProgress> {
+        let dir = self.dirs.iter().find(|dir| dir.path == work.dir)?;
+        let at = dir.by_name.get(name)?;
+        let log = dir.logs.get(*at)?;
+        Some(PartitionProgress {
+            bytes_done: dir.in_progress.get(at).copied().unwrap_or(0),
+            bytes_total: log.bytes(),
+            segments: log.segments.len() as u64,
+        })
+    }
+
+    /// Returns the number of recovery threads of each log dir, in the meter's order.
+    ///
+    /// Kafka starts the threads dir by dir, one per partition up to `num.recovery.threads.per.data.dir`. While some
+    /// have not started, this assumes the smallest setting that fits the server log. It is `None` if no setting fits.
+    fn threads(&self, startup: &LoggedStartup, found: usize) -> Option<Vec<usize>> {
+        // The meter's dirs must be in the order in which Kafka logged them, which is also the order of their threads.
+        let logged = startup.dirs.iter().map(|dir| dir.path.as_str());
+        let known = self.dirs.iter().take(startup.dirs.len());
+        if !logged.eq(known.map(|dir| dir.path.as_str())) {
+            return None;
+        }
+        let counts_of = |setting: usize| {
+            let mut left = found;
+            let counts = startup.dirs.iter().map(|dir| {
+                let logs = usize::try_from(dir.logs).unwrap_or(usize::MAX);
+                let count = logs.min(setting).min(left);
+                left -= count;
+                count
+            });
+            let counts: Vec<usize> = counts.collect();
+            (left == 0).then_some(counts)
+        };
+        let fits = |counts: &Vec<usize>| {
+            let mut both = counts.iter().zip(&self.dirs);
+            both.all(|(count, dir)| *count >= dir.min_threads())
+        };
+        let mut settings = (1..=MAX_THREADS).filter_map(counts_of);
+        let smallest = settings.next()?;
+        if fits(&smallest) {
+            return Some(smallest);
+        }
+        settings.find(fits).or(Some(smallest))
+    }
+
+    /// Sorts the log dirs into the order in which Kafka logged them.
+    pub(super) fn order(&mut self, startup: &LoggedStartup) {
+        for dir in &startup.dirs {
+            if !self.dirs.iter().any(|known| known.path == dir.path) {
+                self.dirs.push(DirMeter::new(&dir.path));
+            }
+        }
+        let place = |path: &str| startup.dirs.iter().position(|dir| dir.path == path);
+        self.dirs.order_by_key(|dir| place(&dir.path).unwrap_or(usize::MAX));
+    }
+}
+
+/// One recovery thread of a log dir.
+#[derive(Debug, Clone, Copy, Default)]
+struct Lane {
+    /// The estimated bytes that the thread read for its finished partitions.
+    done_reads: u64,
+    /// `done_reads` plus the bytes read of its current partition, according to the server log.
+    logged: u64,
+    /// The estimated bytes to read for its current segment.
+    current: u64,
+}
+
+/// The progress of one log dir and its recovery threads.
+#[derive(Debug)]
+struct DirMeter {
+    path: String,
+    logs: Vec<LogBytes>,
+    by_name: HashMap<String, usize>,
+    is_done: Vec<bool>,
+    done_logs: u64,
+    done_bytes: u64,
+    done_cost: f64,
+    lanes: Vec<Lane>,
+    /// The measured bytes read per estimated byte.
+    ratio: f64,
+    /// The bytes read of each partition in progress, by index into `logs`. They never decrease.
+    in_progress: BTreeMap<usize, u64>,
+    bytes_done: u64,
+    estimator: Estimator,
+    progress: RecoveryProgress,
+}
+
+impl DirMeter {
+    fn new(path: &str) -> Self {
+        Self {
+            path: path.to_owned(),
+            logs: Vec::new(),
+            by_name: HashMap::new(),
+            is_done: Vec::new(),
+            done_logs: 0,
+            done_bytes: 0,
+            done_cost: 0.0,
+            lanes: Vec::new(),
+            ratio: 1.0,
+            in_progress: BTreeMap::new(),
+            bytes_done: 0,
+            estimator: Estimator::default(),
+            progress: RecoveryProgress::default(),
+        }
+    }
+
+    fn add(&mut self, log: LogBytes) {
+        self.by_name.insert(log.name.clone(), self.logs.len());
+        self.logs.push(log);
+        self.is_done.push(false);
+    }
+
+    /// Computes the total after all partitions were added.
+    fn begin(&mut self) {
+        self.progress.bytes_total = self.logs.iter().map(LogBytes::bytes).sum();
+    }
+
+    /// Drops the partitions: the dir was shut down cleanly, so Kafka recovers none.
+    fn mark_clean(&mut self) {
+        self.logs.clear();
+        self.by_name.clear();
+        self.is_done.clear();
+        self.progress.bytes_total = 0;
+    }
+
+    fn lane(&mut self, lane: usize) -> Option<&mut Lane> {
+        // Missing lines in the server log could otherwise create thousands of lanes.
+        if lane < MAX_THREADS && self.lanes.len() <= lane {
+            self.lanes.resize(lane + 1, Lane::default());
+        }
+        self.lanes.get_mut(lane)
+    }
+
+    fn finish(&mut self, done: &FinishedPartition) {
+        let at = self.by_name.get(&done.name).or_else(|| self.by_name.get(&done.partition));
+        let Some(at) = at.copied() else { return };
+        let Some(is_done) = self.is_done.get_mut(at) else {
+            return;
+        };
+        if std::mem::replace(is_done, true) {
+            return;
+        }
+        let Some(log) = self.logs.get(at) else { return };
+        let bytes = log.bytes();
+        let work = log.work();
+        let cost = cost_factor(log);
+        let reads = scaled(work, read_factor(log));
+        self.done_logs += 1;
+        self.done_bytes += bytes;
+        self.done_cost += as_float(bytes) * cost;
+        self.in_progress.remove(&at);
+        if work < SMALL_PARTITION_BYTES
+            && let Some(ms) = done.took_ms
+        {
+            self.estimator.add_load_time(ms);
+        }
+        if let Some(lane) = done.lane.and_then(|lane| self.lane(lane)) {
+            lane.done_reads += reads;
+        }
+    }
+
+    /// Positions the threads according to the server log.
+    fn apply_server_log(&mut self, startup: &LoggedStartup) {
+        let dir = startup.dirs.iter().find(|dir| dir.path == self.path);
+        if dir.is_some_and(|dir| dir.unclean == Some(false)) && !self.logs.is_empty() {
+            self.mark_clean();
+        }
+        for lane in &mut self.lanes {
+            (lane.logged, lane.current) = (lane.done_reads, 0);
+        }
+        for (name, work) in &startup.working {
+            if work.dir != self.path {
+                continue;
+            }
+            let Some(&at) = self.by_name.get(name) else {
+                continue;
+            };
+            let Some(log) = self.logs.get(at) else {
+                continue;
+            };
+            let before = log.before(work.base_offset);
+            let factor = read_factor(log);
+            let logged = scaled(log.silent() + before, factor);
+            let current = scaled(log.segment(work.base_offset), factor);
+            let known = self.in_progress.entry(at).or_default();
+            *known = before.max(*known);
+            if let Some(lane) = self.lane(work.lane) {
+                lane.logged += logged;
+                lane.current = current;
+            }
+        }
+    }
+
+    /// Positions the threads by their read counters. `reads` holds the counters before and after the server log was
+    /// read.
+    ///
+    /// Only the sum is reliable: threads are matched to partitions by their order, which may be wrong.
+    fn place(&mut self, startup: &LoggedStartup, reads: Option<&(Vec<ThreadReads>, Vec<ThreadReads>)>) {
+        let mut in_work: u64 = 0;
+        if let Some((before, after)) = reads {
+            self.learn(before, after);
+            let (logged, current) = self.logged();
+            let all = over(sum(after), self.ratio).clamp(logged, logged + current) - logged;
+            let within = self.spread(after, all);
+            for (name, work) in startup.working.iter().filter(|(_, work)| work.dir == self.path) {
+                let Some((at, log)) = self.by_name.get(name).and_then(|at| Some((*at, self.logs.get(*at)?))) else {
+                    continue;
+                };
+                let within = within.get(work.lane).copied().unwrap_or(0);
+                let bytes = log.before(work.base_offset) + over(within, read_factor(log));
+                in_work += bytes;
+                let known = self.in_progress.entry(at).or_default();
+                *known = bytes.max(*known);
+            }
+        } else {
+            // Count whole segments only: the earlier estimates for each thread do not add up.
+            for (name, work) in startup.working.iter().filter(|(_, work)| work.dir == self.path) {
+                let log = self.by_name.get(name).and_then(|at| self.logs.get(*at));
+                in_work += log.map_or(0, |log| log.before(work.base_offset));
+            }
+        }
+        let total = self.progress.bytes_total;
+        let done = if startup.phase > StartupPhase::Loading { total } else { (self.done_bytes + in_work).min(total) };
+        self.bytes_done = self.bytes_done.max(done);
+    }
+
+    /// Returns the bytes read according to the server log, and the bytes of the segments in progress.
+    fn logged(&self) -> (u64, u64) {
+        let lanes = self.lanes.iter();
+        lanes.fold((0, 0), |(logged, current), lane| (logged + lane.logged, current + lane.current))
+    }
+
+    /// Distributes `all`, the bytes read of the segments in progress, among the threads by their counters.
+    fn spread(&self, after: &[ThreadReads], all: u64) -> Vec<u64> {
+        let mut threads: Vec<u64> = after.iter().map(|thread| thread.bytes).collect();
+        threads.sort_unstable_by(|a, b| b.cmp(a));
+        let mut lanes: Vec<(usize, &Lane)> = self.lanes.iter().enumerate().collect();
+        lanes.order_by_key(|(_, lane)| std::cmp::Reverse(lane.logged + lane.current / 2));
+        let mut within = vec![0; lanes.len()];
+        for ((at, lane), read) in lanes.into_iter().zip(threads) {
+            let position = over(read, self.ratio).clamp(lane.logged, lane.logged + lane.current);
+            if let Some(within) = within.get_mut(at) {
+                *within = position - lane.logged;
+            }
+        }
+        // Spread the remainder, or the excess, in proportion to the space in each segment.
+        let shared: u64 = within.iter().sum();
+        let (_, current) = self.logged();
+        for (within, lane) in within.iter_mut().zip(&self.lanes) {
+            if shared > all {
+                *within = share(*within, all, shared);
+            } else {
+                *within += share(lane.current - *within, all - shared, current - shared);
+            }
+        }
+        within
+    }
+
+    /// Narrows the read ratio: the counters cover at least the finished segments, and at most those plus the segments
+    /// in progress.
+    fn learn(&mut self, before: &[ThreadReads], after: &[ThreadReads]) {
+        let (logged, current) = self.logged();
+        let waits_silently = (self.logs.iter().zip(&self.is_done)).any(|(log, is_done)| !is_done && log.silent() > 0);
+        if logged + current >= MEASURABLE && !waits_silently {
+            self.ratio = self.ratio.max(as_float(sum(before)) / as_float(logged + current));
+        }
+        if logged >= MEASURABLE {
+            self.ratio = self.ratio.min(as_float(sum(after)) / as_float(logged));
+        }
+        self.ratio = self.ratio.clamp(0.9, 1.25);
+    }
+
+    fn cost_done(&self) -> f64 {
+        let in_work = self.in_progress.iter().filter_map(|(at, bytes)| {
+            let log = self.logs.get(*at)?;
+            Some(as_float(*bytes) * cost_factor(log))
+        });
+        self.done_cost + in_work.sum::<f64>()
+    }
+
+    fn cost_left(&self) -> f64 {
+        self.unfinished().map(|(log, bytes)| as_float(bytes) * cost_factor(log)).sum()
+    }
+
+    /// Returns the unfinished partitions with their remaining bytes.
+    fn unfinished(&self) -> impl Iterator<Item = (&LogBytes, u64)> {
+        let logs = self.logs.iter().enumerate().zip(&self.is_done);
+        logs.filter(|(_, is_done)| !**is_done).map(|((at, log), _)| {
+            let done = self.in_progress.get(&at).copied().unwrap_or(0);
+            (log, log.bytes().saturating_sub(done))
+        })
+    }
+
+    /// Returns the minimum number of threads that the server log implies.
+    fn min_threads(&self) -> usize {
+        self.lanes.len()
+    }
+
+    /// Returns the dir's share of the CPUs, or `None` while there is no estimate.
+    fn share(&self) -> Option<DirCpuUse> {
+        self.estimator.share(self.progress.left?, self.lanes.len())
+    }
+
+    fn is_busy(&self) -> bool {
+        self.progress.bytes_done < self.progress.bytes_total
+    }
+
+    fn update_estimate(&mut self, now_ms: Option<i64>, all_cost: f64, all_left: f64, threads: Option<&[ThreadReads]>) {
+        self.progress.bytes_done = self.bytes_done;
+        let Some(at_ms) = now_ms else { return };
+        let work_cost = self.cost_done();
+        self.estimator.add_sample(ProgressSample {
+            at_ms,
+            bytes: self.bytes_done,
+            cost: work_cost,
+            all_cost,
+            logs: self.done_logs,
+            cpu_ms: threads.and_then(|all| all.iter().map(|thread| thread.cpu_ms).sum()),
+            waited_ms: threads.map_or(0, |all| all.iter().map(|thread| thread.waited_ms).sum()),
+        });
+        let costs = self.unfinished().map(|(log, bytes)| as_float(bytes) * cost_factor(log));
+        let largest = costs.fold(0.0, f64::max);
+        let left = RemainingWork {
+            bytes: self.progress.bytes_total.saturating_sub(self.bytes_done),
+            cost: self.cost_left(),
+            all_cost: all_left,
+            logs: (self.logs.len() as u64).saturating_sub(self.done_logs),
+            largest,
+            threads: self.lanes.len().max(1),
+        };
+        self.progress.bytes_per_s = self.estimator.rate();
+        self.progress.left = self.estimator.left(&left);
+        self.progress.on_processor = self.estimator.is_cpu_bound(left.threads);
+    }
+}
+
+/// Returns the cost of one byte of a partition, where 1 is the cost without per-batch overhead. A missing index doubles
+/// it.
+fn cost_factor(log: &LogBytes) -> f64 {
+    let bytes = as_float(log.bytes().max(1));
+    // Kafka reads 17 extra bytes per batch.
+    let batches = log.reads_per_byte.map_or(1.0 / BATCH_COST, |ratio| (ratio - 1.0) / 17.0);
+    (1.0 + BATCH_COST * batches) * as_float(log.work().max(1)) / bytes
+}
+
+/// Returns the bytes that Kafka reads per byte of a partition.
+fn read_factor(log: &LogBytes) -> f64 {
+    log.reads_per_byte.unwrap_or(READS_PER_BYTE)
+}
+
+fn sum(reads: &[ThreadReads]) -> u64 {
+    reads.iter().map(|thread| thread.bytes).sum()
+}
+
+/// Returns `number * part / whole`.
+fn share(number: u64, part: u64, whole: u64) -> u64 {
+    let share = u128::from(number) * u128::from(part) / u128::from(whole.max(1));
+    u64::try_from(share).unwrap_or(u64::MAX)
+}
+
+fn over(reads: u64, ratio: f64) -> u64 {
+    scaled(reads, 1.0 / ratio)
+}
+
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a product of two positive numbers")]
+fn scaled(reads: u64, ratio: f64) -> u64 {
+    (as_float(reads) * ratio).round() as u64
+}
+
+/// Returns the segment's size before the startup, which `meter` knows, minus its size now. Kafka truncates the file
+/// before it logs the event. It is `None` for other events, and if the truncation happened before the first sample.
+///
+/// `root` is the root dir of the broker's process, because a container's log dirs have other paths on the host.
+pub(super) fn truncated_bytes(problem: &LoggedProblem, meter: &StartupMeter, root: Option<&Path>) -> Option<u64> {
+    let StartupEvent::Cut { log, dir, base_offset, .. } = &problem.event else {
+        return None;
+    };
+    let before = meter.segment_bytes(dir, log, *base_offset)?;
+    let file = segment_file_name(*base_offset, FileKind::Log);
+    let here = Path::new(dir).join(log).join(file);
+    let inside = root.and_then(|root| std::fs::metadata(open_under(root, &here)).ok());
+    let now = match inside {
+        Some(inside) => inside.len(),
+        None => std::fs::metadata(&here).ok()?.len(),
+    };
+    before.checked_sub(now).filter(|cut| *cut > 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::observe::SegmentToRecover;
+    use crate::observe::server_log::{LineTime, LoggedStartups, ServerLogReader};
+
+    const MB: u64 = 1 << 20;
+
+    fn log(dir: &str, name: &str, segments: &[(i64, u64)]) -> LogBytes {
+        LogBytes {
+            dir: dir.to_owned(),
+            name: name.to_owned(),
+            segments: segments
+                .iter()
+                .map(|(base, mb)| SegmentToRecover { base_offset: Offset(*base), bytes: mb * MB, passes: 1 })
+                .collect(),
+            reads_per_byte: None,
+        }
+    }
+
+    /// A startup that is fed line by line and measured each second.
+    struct Simulation {
+        meter: StartupMeter,
+        startups: LoggedStartups,
+        reader: ServerLogReader,
+        ms: i64,
+    }
+
+    impl Simulation {
+        fn of(logs: Vec<LogBytes>) -> Self {
+            Self {
+                meter: StartupMeter::new(logs),
+                startups: LoggedStartups::default(),
+                reader: ServerLogReader::new(),
+                ms: 0,
+            }
+        }
+
+        fn feed(&mut self, text: &str) {
+            let line = format!("[2026-11-30 07:51:11,146] INFO {text} (x)\n");
+            let startups = &mut self.startups;
+            self.reader.feed(line.as_bytes(), |event| startups.take(event));
+        }
+
+        fn begin(&mut self, dir: &str, log: &str, base: i64) {
+            self.feed(&format!(
+                "[LogLoader partition={log}, dir={dir}] Recovering unflushed segment {base}. 0 recovered for {log}."
+            ));
+        }
+
+        fn wrote(&mut self, log: &str, offset: i64) {
+            self.feed(&format!(
+                "[ProducerStateManager partition={log}] Wrote producer snapshot at offset {offset} with 1 producer ids in 1 ms."
+            ));
+        }
+
+        fn load(&mut self, dir: &str, log: &str, stray: &str, done: (u64, u64)) {
+            let (topic, partition) = log.rsplit_once('-').unwrap();
+            self.feed(&format!(
+                "Completed load of Log(dir={dir}/{log}{stray}, topic={topic}, partition={partition}, highWatermark=0, \
+                 lastStableOffset=0, logStartOffset=0, logEndOffset=99) with 2 segments, local-log-start-offset 0 and \
+                 log-end-offset 99 in 9ms ({}/{} completed in {dir})",
+                done.0, done.1
+            ));
+        }
+
+        /// Measures one second later. `reads` is in MB, by thread.
+        fn at(&mut self, reads: &[u64]) -> RecoveryProgress {
+            let reads: Vec<ThreadReads> =
+                reads.iter().map(|mb| ThreadReads { bytes: mb * MB, ..ThreadReads::default() }).collect();
+            let reads = ReadCounters { before: reads.clone(), after: reads };
+            self.ms += 1000;
+            let startup = self.startups.last().unwrap();
+            self.meter.order(startup);
+            self.meter.measure(startup, Some(&reads), self.ms);
+            self.meter.progress()
+        }
+    }
+
+    const UNCLEAN: &str = "since no clean shutdown file was found";
+
+    #[test]
+    fn counters_refine_the_server_log_and_progress_never_decreases() {
+        let mut startup = Simulation::of(vec![log("/d", "a-0", &[(0, 100), (50, 100)]), log("/d", "b-0", &[(0, 10)])]);
+        startup.feed(&format!("Recovering 2 logs from /d {UNCLEAN}"));
+        startup.begin("/d", "a-0", 0);
+        assert!(startup.at(&[1]).bytes_done <= MB);
+        let half = startup.at(&[51]);
+        assert!((48 * MB..=51 * MB).contains(&half.bytes_done), "{half:?}");
+        assert_eq!(half.bytes_total, 210 * MB);
+        let rate = half.bytes_per_s.unwrap();
+        assert!((48 * MB..=51 * MB).contains(&rate), "{rate}");
+        // Progress never exceeds the current segment, whatever else the thread reads.
+        assert_eq!(startup.at(&[151]).bytes_done, 100 * MB);
+        startup.wrote("a-0", 50);
+        let next = startup.at(&[152]).bytes_done;
+        assert!((100 * MB..=152 * MB).contains(&next));
+        startup.load("/d", "a-0", ".0123456789abcdef0123456789abcdef-stray", (1, 2));
+        assert_eq!(startup.at(&[201]).bytes_done, 200 * MB);
+        startup.feed("Loaded 2 logs in 5000ms (unclean log dirs = [/d])");
+        let end = startup.at(&[]);
+        assert_eq!(end.bytes_done, end.bytes_total);
+    }
+
+    #[test]
+    fn threads_are_assigned_to_log_dirs_by_start_order() {
+        let mut startup = Simulation::of(vec![
+            log("/2", "b-0", &[(0, 100)]),
+            log("/1", "a-0", &[(0, 100)]),
+            log("/1", "a-1", &[(0, 100)]),
+        ]);
+        startup.feed(&format!("Recovering 2 logs from /1 {UNCLEAN}"));
+        startup.feed(&format!("Recovering 1 logs from /2 {UNCLEAN}"));
+        startup.begin("/1", "a-0", 0);
+        startup.begin("/1", "a-1", 0);
+        startup.begin("/2", "b-0", 0);
+        // Two for /1, one for /2.
+        startup.at(&[20, 30, 70]);
+        let one = startup.meter.dir("/1").unwrap().bytes_done / MB;
+        let two = startup.meter.dir("/2").unwrap().bytes_done / MB;
+        assert!((49..=50).contains(&one) && (69..=70).contains(&two), "{one} {two}");
+    }
+
+    #[test]
+    fn finishing_a_partition_keeps_the_other_thread_s_progress() {
+        let mut startup = Simulation::of(vec![
+            log("/d", "a-0", &[(0, 1000)]),
+            log("/d", "b-0", &[(0, 100)]),
+            log("/d", "c-0", &[(0, 100)]),
+        ]);
+        startup.feed(&format!("Recovering 3 logs from /d {UNCLEAN}"));
+        startup.begin("/d", "a-0", 0);
+        startup.begin("/d", "b-0", 0);
+        let before = startup.at(&[400, 90]).bytes_done;
+        startup.load("/d", "b-0", "", (1, 3));
+        startup.begin("/d", "c-0", 0);
+        let after = startup.at(&[450, 120]).bytes_done;
+        assert!(before > 480 * MB && after > 560 * MB, "{before} {after}");
+        let work = startup.startups.last().unwrap().working["a-0"].clone();
+        let in_work = startup.meter.partition_progress(&work, "a-0").unwrap();
+        assert!((440 * MB..=450 * MB).contains(&in_work.bytes_done));
+    }
+
+    #[test]
+    fn the_broker_s_own_ratio_is_learned() {
+        // Tiny batches: 1.10 bytes are read for a byte.
+        let logs = (0..20).map(|at| log("/d", &format!("a-{at}"), &[(0, 100)]));
+        let mut startup = Simulation::of(logs.collect());
+        startup.feed(&format!("Recovering 20 logs from /d {UNCLEAN}"));
+        for at in 0..10 {
+            let name = format!("a-{at}");
+            startup.begin("/d", &name, 0);
+            startup.at(&[at * 110 + 55]);
+            startup.load("/d", &name, "", (at + 1, 20));
+            startup.at(&[(at + 1) * 110]);
+        }
+        startup.begin("/d", "a-10", 0);
+        let done = startup.at(&[1100 + 55]).bytes_done / MB;
+        assert!((1045..=1055).contains(&done), "{done}");
+    }
+
+    #[test]
+    fn a_clean_dir_is_not_read() {
+        let mut startup = Simulation::of(vec![log("/d", "a-0", &[(0, 100)])]);
+        startup.feed("Skipping recovery of 1 logs from /d since clean shutdown file was found");
+        let progress = startup.at(&[1]);
+        assert_eq!((progress.bytes_done, progress.bytes_total), (0, 0));
+    }
+
+    #[test]
+    fn a_cpu_quota_prolongs_the_warm_up() {
+        let left_ms = |cores| {
+            let mut startup = Simulation::of(vec![log("/a", "t-0", &[(0, 6000)])]);
+            startup.meter = startup.meter.under_quota(cores);
+            startup.feed("Loading logs from log dirs ArrayBuffer(/a)");
+            startup.feed("Recovering 1 logs from /a since no clean shutdown file was found");
+            startup.begin("/a", "t-0", 0);
+            for second in 0..20 {
+                startup.at(&[second * 60]);
+            }
+            startup.meter.progress().left.unwrap().likely_ms
+        };
+        assert_eq!(left_ms(Some(4.0)), left_ms(None));
+        let quota = left_ms(Some(0.22));
+        let free = left_ms(None);
+        assert!(quota * 4 < free * 3, "{quota} {free}");
+    }
+
+    #[test]
+    fn truncated_bytes_are_the_difference_in_file_size() {
+        let tmp = tempfile::tempdir().unwrap();
+        let dir = tmp.path().to_str().unwrap().to_owned();
+        std::fs::create_dir(tmp.path().join("t-0")).unwrap();
+        let file = tmp.path().join("t-0/00000000000000000700.log");
+        std::fs::write(&file, [0; 60]).unwrap();
+        let meter = StartupMeter::new(vec![LogBytes {
+            dir: dir.clone(),
+            name: "t-0".to_owned(),
+            segments: vec![SegmentToRecover { base_offset: Offset(700), bytes: 100, passes: 1 }],
+            reads_per_byte: None,
+        }]);
+        let truncated = |base: i64| {
+            let problem = LoggedProblem {
+                time: LineTime(0),
+                event: StartupEvent::Cut {
+                    log: "t-0".to_owned(),
+                    dir: dir.clone(),
+                    base_offset: Offset(base),
+                    offset: Offset(750),
+                },
+                cause: None,
+                cut_bytes: None,
+            };
+            truncated_bytes(&problem, &meter, None)
+        };
+        assert_eq!(truncated(700), Some(40));
+        assert_eq!(truncated(0), None, "its size before is not known");
+        std::fs::write(&file, [0; 100]).unwrap();
+        assert_eq!(truncated(700), None, "it was truncated before the first sample");
+        std::fs::remove_file(&file).unwrap();
+        assert_eq!(truncated(700), None);
+    }
+}

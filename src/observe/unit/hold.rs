@@ -1,0 +1,86 @@
+//! The commands that keep a systemd unit from starting, and that start it again.
+
+use std::fs;
+use std::path::Path;
+
+use crate::terms::shell;
+
+const RUNTIME_DIR: &str = "/run/systemd/system";
+const ADMIN_DIR: &str = "/etc/systemd/system";
+/// `systemctl mask --runtime` writes a link to [`RUNTIME_DIR`]. A unit file in these dirs hides the link or is in its way.
+const UNMASKABLE_DIRS: [&str; 8] = [
+    "/etc/systemd/system.control",
+    "/run/systemd/system.control",
+    "/run/systemd/transient",
+    "/run/systemd/generator.early",
+    ADMIN_DIR,
+    "/etc/systemd/system.attached",
+    RUNTIME_DIR,
+    "/run/systemd/system.attached",
+];
+/// The drop-in that makes every start fail, as the format of `printf`. A drop-in applies wherever the unit file is.
+const ASSERTION: &str = r"[Unit]\nAssertPathExists=!/\n";
+
+/// Shell commands for one unit on this host. A hold ends with the next reboot.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct UnitCommands {
+    /// Stops the unit, and keeps it from starting.
+    pub(crate) hold: String,
+    /// Undoes `hold`.
+    pub(crate) release: String,
+}
+
+impl UnitCommands {
+    /// Chooses the commands by the files of `unit`.
+    pub(crate) fn of(unit: &str) -> Self {
+        let name = shell::quote(unit);
+        let is_maskable = UNMASKABLE_DIRS
+            .iter()
+            .all(|dir| is_masked(dir, unit) || Path::new(dir).join(unit).symlink_metadata().is_err());
+        let (prevent, release) = if is_maskable {
+            (format!("systemctl mask --runtime {name}"), format!("systemctl unmask --runtime {name}"))
+        } else {
+            let [dir, file] = drop_in(unit).map(shell::quote);
+            (
+                format!("mkdir -p {dir} && printf '{ASSERTION}' > {file} && systemctl daemon-reload"),
+                format!("rm -f {file} && systemctl daemon-reload"),
+            )
+        };
+        Self {
+            // The stop comes first: a masked unit has lost its ExecStop= and its timeout. It also cancels a pending restart.
+            hold: format!("systemctl stop {name} && {prevent}"),
+            release,
+        }
+    }
+
+    /// Checks whether the drop-in of [`Self::hold`] keeps `unit` from starting. Its dependencies still start.
+    pub(crate) fn has_drop_in(unit: &str) -> bool {
+        let [_, file] = drop_in(unit);
+        Path::new(&file).exists()
+    }
+
+    /// Returns the programs, with their arguments, that undo whatever holds `unit` now and then start it.
+    pub(crate) fn start(unit: &str) -> Vec<Vec<String>> {
+        let [_, file] = drop_in(unit);
+        let has_drop_in = Self::has_drop_in(unit);
+        let calls = [
+            (is_masked(ADMIN_DIR, unit), vec!["systemctl", "unmask", unit]),
+            (is_masked(RUNTIME_DIR, unit), vec!["systemctl", "unmask", "--runtime", unit]),
+            (has_drop_in, vec!["rm", "-f", file.as_str()]),
+            (has_drop_in, vec!["systemctl", "daemon-reload"]),
+            (crate::observe::is_start_limit_hit(unit), vec!["systemctl", "reset-failed", unit]),
+            (true, vec!["systemctl", "start", unit]),
+        ];
+        let needed = calls.into_iter().filter(|(is_needed, _)| *is_needed);
+        needed.map(|(_, words)| words.into_iter().map(str::to_owned).collect()).collect()
+    }
+}
+
+fn is_masked(dir: &str, unit: &str) -> bool {
+    fs::read_link(Path::new(dir).join(unit)).is_ok_and(|to| to == Path::new("/dev/null"))
+}
+
+/// Returns the directory and the file of the drop-in that holds `unit`.
+fn drop_in(unit: &str) -> [String; 2] {
+    ["", "/krescue.conf"].map(|file| format!("{RUNTIME_DIR}/{unit}.d{file}"))
+}

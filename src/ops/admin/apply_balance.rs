@@ -1,0 +1,359 @@
+//! Applies a balance: sets Kafka's throttle, makes the moves, and removes the throttle again.
+//!
+//! The moves run a few at a time, because Kafka pauses retention and compaction for each moving partition.
+//!
+//! Kafka keeps the throttle across restarts, and it would slow every later move. Three things remove it:
+//!
+//! 1. The balance, when it ends or fails.
+//! 2. A guard process, which waits on a pipe from the balance and so notices even SIGKILL.
+//! 3. `balance --remove-throttle`, if the host went down. `status` asks for it while the saved throttle exists.
+
+use std::collections::VecDeque;
+use std::os::unix::process::CommandExt as _;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use super::apply::{ApplyResult, MoveEnd};
+use super::facts::{MAX_MISSING_POLLS, POLL_INTERVAL};
+use super::plan::log_dirs::replicas_by_dir;
+use crate::client::{
+    Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, KafkaError, LogDirReport, Recipient,
+};
+use crate::context::clock;
+use crate::engine::{AuditAction, BalanceLock, Confirmed, SavedThrottle, audit_change, saved_throttles};
+use crate::host::chosen_node;
+use crate::observe::cluster::MoveMeter;
+use crate::ops::cluster::connection::bootstrap_list;
+use crate::ops::offline::planning_options;
+use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::{LivePlan, MOVE_THROTTLE, ReplicaMove, ReplicaMoves};
+use crate::present::admin::ResultLine;
+use crate::present::text::{plural, rate};
+use crate::terms::CommandLine;
+
+/// How long the broker may take to apply the throttle, and the time between two checks.
+const APPLY_TIMEOUT: Duration = Duration::from_secs(15);
+const APPLY_POLL: Duration = Duration::from_millis(100);
+
+/// The first pause after a move has started. It doubles up to [`POLL_INTERVAL`], so that small partitions do not wait.
+const FIRST_PAUSE: Duration = Duration::from_millis(125);
+
+/// A balance that may start.
+pub(super) struct Balancing {
+    lock: BalanceLock,
+    /// The throttle to set, and the process that removes it if this one cannot.
+    throttle: Option<(SavedThrottle, Child)>,
+}
+
+impl Balancing {
+    /// Locks the broker, saves its throttle and starts the guard. It changes nothing in the cluster.
+    pub(super) async fn prepare(
+        context: &Context,
+        client: &Client,
+        plan: &LivePlan,
+        planned: &ReplicaMoves,
+    ) -> Result<Self, OpError> {
+        let broker = planned.broker;
+        let lock = lock(context, plan.cluster_id.as_deref(), broker)?;
+        let Some(bytes_per_s) = planned.throttle else {
+            return Ok(Self { lock, throttle: None });
+        };
+        let before = match (own_throttle(client, broker).await?, lock.saved()?) {
+            // That is the throttle of a balance that was killed, not the operator's.
+            (Some(value), Some(saved)) if value == saved.bytes_per_s.to_string() => saved.before,
+            (value, _) => value,
+        };
+        let guard = start_guard(context, client, broker)?;
+        let saved = SavedThrottle { plan: plan.clone(), broker, bytes_per_s, before };
+        lock.save(&saved)?;
+        Ok(Self { lock, throttle: Some((saved, guard)) })
+    }
+
+    /// Makes the moves under the throttle.
+    pub(super) async fn run(
+        self,
+        client: &Client,
+        planned: &ReplicaMoves,
+        end: MoveEnd<'_>,
+    ) -> Result<ApplyResult, ClientError> {
+        let Self { lock, throttle } = self;
+        let Some((saved, mut guard)) = throttle else {
+            return make_moves(client, planned, end).await;
+        };
+        let moved = match set_throttle(client, &saved).await {
+            Ok(()) => make_moves(client, planned, end).await,
+            Err(error) => Err(error),
+        };
+        let removed = remove_throttle(client, &lock, &saved).await;
+        // The guard needs the lock, and starts when its handle is dropped.
+        drop(lock);
+        if removed.is_ok() {
+            let _ = guard.kill().and_then(|()| guard.wait());
+        }
+        let mut done = moved?;
+        match removed {
+            Ok(text) => done.lines.push(ResultLine::Done(text)),
+            Err(error) => done.left.push(format!(
+                "the throttle is still set: {}. krescue keeps trying to remove it, and {} shows it until then",
+                error.in_one_line(),
+                CommandLine::status()
+            )),
+        }
+        Ok(done)
+    }
+}
+
+/// Removes the throttle that an interrupted balance left on `broker`. Returns what was done, or `None` if none is saved.
+pub(crate) async fn remove_saved(context: &Context, client: &Client, broker: i32) -> Result<Option<String>, OpError> {
+    if let Some(why) = context.forbidden() {
+        return Err(OpError::refused(why).code(ErrorCode::ReadOnly));
+    }
+    let cluster_id = client.metadata(Some(&[])).await?.cluster_id;
+    let lock = lock(context, cluster_id.as_deref(), broker)?;
+    let Some(saved) = lock.saved()? else {
+        return Ok(None);
+    };
+    let text = remove_throttle(client, &lock, &saved).await?;
+    // The removal is the last step of the plan that the operator confirmed.
+    let action = AuditAction::Live {
+        cluster_id: saved.plan.cluster_id.clone(),
+        what: saved.plan.description(),
+        line: removal_command(context, broker),
+        outcome: format!("interrupted; {text}"),
+    };
+    audit_change(
+        &context.state_dir()?.value,
+        (&context.who(), clock::now()),
+        (&saved.plan.hash(), saved.plan.restores.clone(), None),
+        (Confirmed::ByHash, client.broker_login()),
+        action,
+    )?;
+    Ok(Some(text))
+}
+
+/// Returns a sentence for each throttle that a balance from this host has set and not removed.
+pub(crate) fn reminders(context: &Context) -> Vec<String> {
+    let dirs = context.settings.state_dir.iter();
+    let saved = dirs.flat_map(|dir| saved_throttles(&dir.value));
+    let reminder = saved.map(|saved| match saved {
+        Ok(saved) => format!(
+            "A balance has throttled the moves on broker {} to {}. If it no longer runs: {}",
+            saved.broker,
+            rate(saved.bytes_per_s),
+            removal_command(context, saved.broker)
+        ),
+        Err(error) => format!(
+            "A broker may still have {MOVE_THROTTLE} from a balance: {}. Check it with kafka-configs.sh, then delete that file",
+            error.sentence()
+        ),
+    });
+    reminder.collect()
+}
+
+fn removal_command(context: &Context, broker: i32) -> String {
+    CommandLine::balance().broker(broker).remove_throttle().with(&planning_options(context)).to_string()
+}
+
+fn lock(context: &Context, cluster_id: Option<&str>, broker: i32) -> Result<BalanceLock, OpError> {
+    BalanceLock::take(&context.state_dir()?.value, cluster_id, broker)?.ok_or_else(|| {
+        OpError::refused(format!("another krescue is balancing broker {broker}"))
+            .hint("Wait for it, or end it. Its throttle is removed either way.")
+    })
+}
+
+/// Starts the process that removes the throttle when its input ends. Its own process group spares it from Ctrl-C.
+fn start_guard(context: &Context, client: &Client, broker: i32) -> Result<Child, OpError> {
+    // This path still works if the binary was replaced in the meantime.
+    let mut command = Command::new("/proc/self/exe");
+    command.arg0("krescue");
+    command.arg("--state-dir").arg(&context.state_dir()?.value);
+    command.arg("--bootstrap").arg(bootstrap_list(client));
+    if let Some(config) = &context.settings.config {
+        command.arg("--config").arg(&config.value);
+    }
+    if let Some(node) = chosen_node() {
+        command.arg(format!("--node={node}"));
+    }
+    if let Some(dirs) = &context.settings.log_dirs {
+        let dirs: Vec<_> = dirs.value.iter().map(|dir| dir.to_string_lossy()).collect();
+        command.arg("--log-dirs").arg(dirs.join(","));
+    }
+    if let Some(file) = &context.command_config {
+        command.arg("--command-config").arg(file);
+    }
+    if client.broker_login().is_some() {
+        command.arg("--broker-login");
+    }
+    command.args(["balance", "--remove-throttle", "--as-guard"]);
+    command.arg(format!("--broker={broker}"));
+    command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+    command.process_group(0).spawn().map_err(|error| {
+        OpError::failed("cannot start the process that removes the throttle after a kill").because(&error)
+    })
+}
+
+/// Returns the throttle that is set on the broker itself.
+async fn own_throttle(client: &Client, broker: i32) -> Result<Option<String>, ClientError> {
+    let resource = ConfigResource::Broker(broker);
+    let one = std::slice::from_ref(&resource);
+    let mut found = client.configs(Recipient::Broker(broker), one, &[MOVE_THROTTLE]).await?;
+    let entries = found.remove(&resource).unwrap_or(Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION));
+    let mut entries = entries.map_err(|code| ClientError::Refused {
+        what: format!("the settings of {resource}"),
+        code,
+        message: None,
+    })?;
+    let own = entries.remove(MOVE_THROTTLE).filter(|setting| setting.origin == ConfigOrigin::Broker);
+    Ok(own.and_then(|entry| entry.value))
+}
+
+/// Changes the throttle, and waits until the broker reports it. The controller has stored it even if that times out.
+async fn alter_throttle(client: &Client, broker: i32, value: Option<String>) -> Result<(), ClientError> {
+    let change = ConfigChange { key: MOVE_THROTTLE.to_owned(), value };
+    let resource = ConfigResource::Broker(broker);
+    let changes = std::slice::from_ref(&change);
+    client.alter_configs(&resource, changes, Alter::Commit).await?;
+    let begin = Instant::now();
+    while own_throttle(client, broker).await? != change.value && begin.elapsed() < APPLY_TIMEOUT {
+        tokio::time::sleep(APPLY_POLL).await;
+    }
+    Ok(())
+}
+
+async fn set_throttle(client: &Client, saved: &SavedThrottle) -> Result<(), ClientError> {
+    alter_throttle(client, saved.broker, Some(saved.bytes_per_s.to_string())).await
+}
+
+/// Sets the earlier value again, unless someone has set a third one, and forgets the throttle.
+async fn remove_throttle(client: &Client, lock: &BalanceLock, saved: &SavedThrottle) -> Result<String, OpError> {
+    let broker = saved.broker;
+    let now = own_throttle(client, broker).await?;
+    let is_foreign = |value: &String| *value != saved.bytes_per_s.to_string() && Some(value) != saved.before.as_ref();
+    let text = if let Some(value) = now.filter(is_foreign) {
+        format!("the throttle of broker {broker} stays at {value} B/s, because someone else has set that")
+    } else {
+        // The broker may not report a change that was sent just before a kill, so the old value is always sent.
+        alter_throttle(client, broker, saved.before.clone()).await?;
+        saved.before.as_ref().map_or_else(
+            || format!("the throttle of broker {broker} was removed"),
+            |value| format!("the throttle of broker {broker} is {value} B/s again"),
+        )
+    };
+    lock.forget()?;
+    Ok(text)
+}
+
+/// Makes all moves, and returns when the last one has ended.
+async fn make_moves(client: &Client, planned: &ReplicaMoves, mut end: MoveEnd<'_>) -> Result<ApplyResult, ClientError> {
+    let mut turns =
+        Turns { planned, waiting: planned.moves.iter().collect(), copying: Vec::new(), moved: 0, left: Vec::new() };
+    let mut meter = MoveMeter::default();
+    let mut pause = FIRST_PAUSE;
+    let mut reported: Option<Instant> = None;
+    loop {
+        let dirs = client.log_dirs(planned.broker).await?;
+        let (records, bytes) = turns.update(&dirs);
+        if let (Some(records), MoveEnd::Follow(on_progress)) = (records, &mut end)
+            && reported.is_none_or(|at| at.elapsed() >= POLL_INTERVAL)
+        {
+            meter.note(clock::now(), i64::try_from(bytes).unwrap_or(i64::MAX));
+            on_progress(records, meter.moved_in());
+            reported = Some(Instant::now());
+        }
+        while turns.copying.len() < planned.at_once()
+            && let Some(next) = turns.waiting.pop_front()
+        {
+            turns.start(client, &dirs, next).await?;
+            pause = FIRST_PAUSE;
+        }
+        if turns.copying.is_empty() {
+            let done = format!(
+                "broker {} has moved {}; Kafka deletes the old copies after 60 s",
+                planned.broker,
+                plural(turns.moved, "partition", "partitions")
+            );
+            return Ok(ApplyResult::new(vec![done], turns.left));
+        }
+        tokio::time::sleep(pause).await;
+        pause = (pause * 2).min(POLL_INTERVAL);
+    }
+}
+
+/// The moves of a plan, by their stage.
+struct Turns<'a> {
+    planned: &'a ReplicaMoves,
+    waiting: VecDeque<&'a ReplicaMove>,
+    /// Each move with the time at which the broker last reported its copy.
+    copying: Vec<(&'a ReplicaMove, Instant)>,
+    moved: u64,
+    left: Vec<String>,
+}
+
+impl<'a> Turns<'a> {
+    /// Ends the moves that have arrived or vanished. Returns the records that the running ones have left,
+    /// and the bytes that all have left.
+    fn update(&mut self, dirs: &[LogDirReport]) -> (Option<i64>, u64) {
+        let places = replicas_by_dir(dirs);
+        let mut records = None;
+        let mut bytes: u64 = self.waiting.iter().map(|replica_move| replica_move.bytes).sum();
+        for (replica_move, seen) in std::mem::take(&mut self.copying) {
+            match places.get(&(Path::new(&replica_move.to), &replica_move.partition)) {
+                Some(copy) if copy.is_future => {
+                    records = Some(records.unwrap_or(0) + copy.offset_lag.max(0));
+                    let source = places.get(&(Path::new(&replica_move.from), &replica_move.partition));
+                    let size = source.map_or(replica_move.bytes, |source| source.bytes);
+                    bytes += size.saturating_sub(copy.bytes);
+                    self.copying.push((replica_move, Instant::now()));
+                }
+                Some(_) => self.moved += 1,
+                // While a copy replaces its replica, the broker may briefly report neither.
+                None if seen.elapsed() < POLL_INTERVAL * MAX_MISSING_POLLS => {
+                    self.copying.push((replica_move, seen));
+                }
+                None => self.give_up(replica_move, "the move was canceled or the log dir failed"),
+            }
+        }
+        (records, bytes)
+    }
+
+    /// Starts a move if it still fits. Only the failure of the very first one is an error.
+    async fn start(
+        &mut self,
+        client: &Client,
+        dirs: &[LogDirReport],
+        replica_move: &'a ReplicaMove,
+    ) -> Result<(), ClientError> {
+        let places = replicas_by_dir(dirs);
+        let to = Path::new(&replica_move.to);
+        // An earlier apply of this plan has started or finished the move.
+        if places.contains_key(&(to, &replica_move.partition)) {
+            self.copying.push((replica_move, Instant::now()));
+            return Ok(());
+        }
+        let size = |copy: &ReplicaMove, dir: &str| {
+            let replica = places.get(&(Path::new(dir), &copy.partition));
+            replica.map_or(0, |replica| replica.bytes)
+        };
+        let arriving = self.copying.iter().map(|(other, _)| *other).chain([replica_move]);
+        let arriving = arriving.filter(|other| other.to == replica_move.to);
+        let needed = arriving.map(|copy| size(copy, &copy.from).saturating_sub(size(copy, &copy.to)));
+        let needed: u64 = needed.sum();
+        let free = dirs.iter().find(|dir| dir.path == to).and_then(|dir| dir.usable);
+        if free.is_some_and(|free| free < needed) {
+            self.give_up(replica_move, "it no longer fits");
+            return Ok(());
+        }
+        match client.move_replica(self.planned.broker, &replica_move.partition, to).await {
+            Ok(()) => self.copying.push((replica_move, Instant::now())),
+            Err(error) if self.moved == 0 && self.copying.is_empty() => return Err(error),
+            Err(error) => self.left.push(error.in_one_line()),
+        }
+        Ok(())
+    }
+
+    fn give_up(&mut self, replica_move: &ReplicaMove, why: &str) {
+        let text = format!("{} was not moved to {}, because {why}", replica_move.partition, replica_move.to);
+        self.left.push(text);
+    }
+}

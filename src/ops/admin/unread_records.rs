@@ -1,0 +1,289 @@
+//! Finds the consumer groups and the MirrorMaker 2 flows that have not read the records that a plan deletes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::loss::DeletedRanges;
+use crate::client::{Client, ClientError, ClusterMetadata, Committed, ListedGroup};
+use crate::context::clock;
+use crate::mirror::{CopiedTo, MirrorClusterFacts, copied_to, hidden_mirrors, may_be_mirrored, unread_syncs};
+use crate::observe::mirror::read_copied;
+use crate::plan::cleanup::GroupCommits;
+use crate::plan::{GroupBelow, LiveMirrors, MirrorBelow};
+use crate::terms::{Offset, TopicPartition};
+
+/// The most groups that are checked on one broker.
+const MAX_GROUPS: usize = 1000;
+/// The topic of committed offsets. The leader of a group's partition in it is the group's coordinator.
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// The protocol type of a share group, which keeps its position in another topic and commits no offsets.
+const SHARE_PROTOCOL: &str = "share";
+
+/// The groups whose committed offsets are below the new log start offsets.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct GroupsBelow {
+    /// The groups, sorted.
+    pub(crate) below: Vec<GroupBelow>,
+    /// Why some groups could not be checked, one phrase each.
+    pub(crate) unchecked: Vec<String>,
+}
+
+/// Returns the groups with a committed offset below a new log start offset. `cuts` is `None` if those are unknown.
+/// It asks for the commits unless they are `known`.
+///
+/// # Errors
+///
+/// No broker answers.
+pub(crate) async fn groups_below(
+    client: &Client,
+    cuts: Option<&DeletedRanges>,
+    known: Option<GroupCommits>,
+) -> Result<GroupsBelow, ClientError> {
+    let mut found = GroupsBelow::default();
+    let Some(cuts) = cuts else {
+        let text = "it is unknown which records will be deleted, and so which groups have not read them";
+        found.unchecked.push(text.to_owned());
+        return Ok(found);
+    };
+    let cut = cuts.iter().filter(|(_, (start, cut))| cut > start);
+    let partitions: Vec<TopicPartition> = cut.map(|(partition, _)| partition.clone()).collect();
+    if partitions.is_empty() {
+        return Ok(found);
+    }
+    let commits = match known {
+        Some(commits) => commits,
+        None => group_commits(client, &partitions).await?,
+    };
+    for (partition, groups) in commits.committed {
+        let cut = cuts.get(&partition).filter(|(start, cut)| cut > start).map(|(_, cut)| *cut);
+        let below = groups.into_iter().filter(|(_, at)| Some(*at) < cut);
+        found.below.extend(below.map(|(group, committed)| GroupBelow {
+            group,
+            partition: partition.clone(),
+            committed,
+        }));
+    }
+    found.below.sort();
+    found.unchecked = commits.unread;
+    Ok(found)
+}
+
+/// Returns what the groups of all brokers have committed in `partitions`. They are all known if `unread` is empty.
+///
+/// # Errors
+///
+/// No broker answers.
+pub(crate) async fn group_commits(client: &Client, partitions: &[TopicPartition]) -> Result<GroupCommits, ClientError> {
+    let mut listed = all_commits(client, Some(partitions), &[]).await?;
+    listed.unread.append(&mut listed.share_groups);
+    let mut found = GroupCommits::default();
+    for (group, commits) in listed.groups {
+        for commit in commits {
+            let groups = found.committed.entry(commit.partition).or_default();
+            groups.insert(group.id.clone(), commit.offset);
+        }
+    }
+    if listed.unread.is_empty() {
+        found.read = listed.offsets_partitions.into_iter().collect();
+        found.partitions = i32::try_from(found.read.len()).ok();
+    }
+    found.unread = listed.unread;
+    Ok(found)
+}
+
+/// The consumer groups that read some topics, and how far.
+pub(super) struct Readers {
+    pub(super) commits: GroupCommits,
+    /// The groups that have a commit in each topic, or whose members may subscribe to it.
+    of_topic: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Readers {
+    /// Asks about all partitions in `metadata`, because a commit in any of them makes a group a reader of the topic.
+    pub(super) async fn ask(client: &Client, metadata: &ClusterMetadata) -> Result<Self, ClientError> {
+        let commits = group_commits(client, &metadata.partitions.keys().cloned().collect::<Vec<_>>()).await?;
+        let mut of_topic: BTreeMap<String, BTreeSet<String>> =
+            metadata.partitions.keys().map(|partition| (partition.topic.clone(), BTreeSet::new())).collect();
+        for (partition, groups) in &commits.committed {
+            of_topic.entry(partition.topic.clone()).or_default().extend(groups.keys().cloned());
+        }
+        // A group may have just begun to read, or may keep its offsets outside of Kafka.
+        let subscriptions = if commits.unread.is_empty() { client.subscriptions().await? } else { BTreeMap::new() };
+        for (group, topics) in subscriptions {
+            for (topic, readers) in &mut of_topic {
+                if topics.as_ref().is_none_or(|topics| topics.contains(topic)) {
+                    readers.insert(group.clone());
+                }
+            }
+        }
+        Ok(Self { commits, of_topic })
+    }
+
+    /// Returns the offset before which every group has read `partition`, or a phrase that says why it is unknown.
+    pub(super) fn consumed(&self, partition: &TopicPartition, high_watermark: Offset) -> Result<Offset, String> {
+        if let Some(why) = self.commits.unread.first() {
+            return Err(format!("not all consumer groups are known: {why}"));
+        }
+        let mut offsets = Vec::new();
+        for group in self.of_topic.get(&partition.topic).into_iter().flatten() {
+            match self.commits.committed.get(partition).and_then(|groups| groups.get(group)) {
+                None => return Err(format!("group {group} may read the topic and has no commit in the partition")),
+                // The commit is of records that were truncated, so it says nothing about those that are there now.
+                Some(offset) if *offset > high_watermark => {
+                    return Err(format!("the commit of group {group} is after the end of the log"));
+                }
+                Some(offset) => offsets.push(*offset),
+            }
+        }
+        offsets.into_iter().min().ok_or_else(|| "no consumer group has committed an offset in the topic".to_owned())
+    }
+}
+
+/// The groups of all brokers.
+#[derive(Debug, Default)]
+pub(crate) struct ListedCommits {
+    pub(crate) groups: Vec<(ListedGroup, Vec<Committed>)>,
+    /// Why some groups are missing, one phrase each.
+    pub(crate) unread: Vec<String>,
+    /// A phrase for each share group, whose position is unknown.
+    pub(crate) share_groups: Vec<String>,
+    offsets_partitions: Vec<i32>,
+}
+
+/// Returns the commits of the `named` groups, or of all, in `partitions`, or in all.
+pub(crate) async fn all_commits(
+    client: &Client,
+    partitions: Option<&[TopicPartition]>,
+    named: &[String],
+) -> Result<ListedCommits, ClientError> {
+    let metadata = client.metadata(Some(&[OFFSETS_TOPIC.to_owned()])).await?;
+    let mut found = ListedCommits {
+        offsets_partitions: metadata.partitions.keys().map(|partition| partition.partition).collect(),
+        ..ListedCommits::default()
+    };
+    let leaderless = metadata.partitions.iter();
+    let leaderless = leaderless.filter(|(_, known)| known.leader.is_none());
+    found.unread.extend(leaderless.map(|(of, _)| format!("{of} has no leader: groups that commit to it are unknown")));
+    let mut listing = client.all_groups().await;
+    found.unread.extend(listing.hidden);
+    // A request for all commits of a group silently leaves out the topics that the client may not describe.
+    if partitions.is_none() && !client.sees_all_topics().await? {
+        let text =
+            "ACLs may hide topics and the commits in them: this client needs Describe on the cluster and on all topics";
+        found.unread.push(text.to_owned());
+    }
+    found.unread.extend(listing.failures.iter().map(|(_, error)| error.in_one_line()));
+    listing.groups.retain(|(_, group)| named.is_empty() || named.contains(&group.id));
+    for groups in listing.groups.chunk_by(|a, b| a.0 == b.0) {
+        if let Some((broker, _)) = groups.get(MAX_GROUPS) {
+            let more = groups.len() - MAX_GROUPS;
+            let text = format!("broker {broker} has {more} more groups that were not checked");
+            found.unread.push(text);
+        }
+        for (broker, group) in groups.iter().take(MAX_GROUPS) {
+            if group.protocol_type == SHARE_PROTOCOL {
+                let text = format!(
+                    "the position of share group {} is unknown (kafka-share-groups.sh shows and resets it)",
+                    group.id
+                );
+                found.share_groups.push(text);
+                continue;
+            }
+            match client.commits(*broker, &group.id, partitions).await {
+                Ok(commits) => found.groups.push((group.clone(), commits)),
+                Err(error) => found.unread.push(error.in_one_line()),
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Returns the mirrors that are not known to have copied everything that `cuts` delete from `topic`.
+///
+/// This includes mirrors that keep their offset syncs on another cluster. `cuts` is `None` if the deleted range is
+/// unknown.
+///
+/// # Errors
+///
+/// No broker answers.
+pub(crate) async fn mirrors_below(
+    client: &Client,
+    topic: &str,
+    cuts: Option<&DeletedRanges>,
+) -> Result<LiveMirrors, ClientError> {
+    if cuts.is_some_and(|cuts| cuts.values().all(|(start, cut)| cut <= start)) {
+        return Ok(LiveMirrors::default());
+    }
+    Ok(Mirrors::read(client, may_be_mirrored(topic)).await?.below(topic, cuts))
+}
+
+/// What the cluster shows about its mirrors.
+pub(super) struct Mirrors {
+    facts: MirrorClusterFacts,
+    copied: Vec<CopiedTo>,
+    may_be_hidden: bool,
+}
+
+impl Mirrors {
+    /// Checks the ACLs only if `may_be_mirrored` holds for a topic in question.
+    pub(super) async fn read(client: &Client, may_be_mirrored: bool) -> Result<Self, ClientError> {
+        let facts = read_copied(client, clock::now()).await?;
+        let may_be_hidden = may_be_mirrored && !client.sees_all_topics().await?;
+        Ok(Self { copied: copied_to(&facts), facts, may_be_hidden })
+    }
+
+    /// Works like [`mirrors_below`].
+    pub(super) fn below(&self, topic: &str, cuts: Option<&DeletedRanges>) -> LiveMirrors {
+        let mirrors = self.copied.iter().filter(|mirror| mirror.partitions.contains_key(topic));
+        let mut unread = unreadable_mirrors(&self.facts, topic);
+        if may_be_mirrored(topic) && self.may_be_hidden {
+            let text = "ACLs may hide MirrorMaker 2's topics: this client may not describe every topic";
+            unread.push(text.to_owned());
+        }
+        let Some(cuts) = cuts else {
+            unread.extend(mirrors.map(|mirror| {
+                let mirror = &mirror.mirror;
+                format!(
+                    "the mirror to {mirror} copies {topic}, but it is unknown which records will be deleted and \
+                     whether they were copied"
+                )
+            }));
+            return LiveMirrors { below: Vec::new(), unread };
+        };
+        let mut below = Vec::new();
+        for mirror in mirrors {
+            for (partition, (start, cut)) in cuts {
+                let copied = mirror.copied(partition).flatten();
+                let first = copied.map_or(*start, |copied| copied.plus(1).max(*start));
+                let uncopied = u64::try_from(cut.0 - first.0).unwrap_or(0);
+                if uncopied > 0 {
+                    below.push(MirrorBelow {
+                        mirror: mirror.mirror.clone(),
+                        partition: partition.clone(),
+                        copied,
+                        uncopied,
+                        last_sync: mirror.last_sync,
+                    });
+                }
+            }
+        }
+        below.sort();
+        LiveMirrors { below, unread }
+    }
+}
+
+/// Describes the mirrors that may copy `topic` but whose offset syncs are unreadable or on another cluster.
+fn unreadable_mirrors(facts: &MirrorClusterFacts, topic: &str) -> Vec<String> {
+    if !may_be_mirrored(topic) {
+        return Vec::new();
+    }
+    let missing = unread_syncs(facts).into_iter();
+    let missing =
+        missing.map(|partition| format!("no leader of {}-{} responded", partition.topic, partition.partition));
+    let findings = facts.findings.iter();
+    let findings = findings.map(|finding| format!("{}: {}", finding.place, finding.text));
+    let hidden = hidden_mirrors(facts).into_iter();
+    let hidden = hidden
+        .filter(|mirror| mirror.may_copy(topic))
+        .map(|hidden| format!("unknown whether {} has all of these records: {hidden}", hidden.mirror));
+    findings.chain(missing).chain(hidden).collect()
+}

@@ -1,0 +1,260 @@
+//! Reads what frees a volume while its broker keeps serving it, including what the log cleaner could free of the large
+//! compacted topics.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::path::{Path, PathBuf};
+
+use super::dirs_of_volume;
+use super::offer::without_data_loss;
+use super::other_files::{backups, files};
+use crate::disk::{ReadRateLimiter, Storage as _};
+use crate::engine::{EndNeed, HeldSpace, TombstoneSearch, read_segment_time, read_tombstones};
+use crate::format::file_name::DirName;
+use crate::host::{Host, HostBrokerState};
+use crate::log::UsageKind;
+use crate::ops::cluster::of_host;
+use crate::ops::offline::planning_options;
+use crate::ops::offline::request::Request;
+use crate::ops::retention::compaction::{TopicOnVolume, dir_of, sample_kept_shares, segment_sizes};
+use crate::ops::retention::host_logs::{Extent, ask_and_read, read_logs};
+use crate::ops::startup::probe::locking_krescue;
+use crate::ops::volumes::pressure::pressures;
+use crate::ops::volumes::usage::cordoned;
+use crate::ops::{Context, OpError};
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{
+    Choices, Remedy, RemedyList, RowName, ServedVolume, Tombstones, can_shorten, cleaned_record_bytes,
+};
+use crate::plan::retention::{CompactionFacts, LogFacts, RetainedLog, WhatIf};
+use crate::plan::volumes::Pressure;
+use crate::present::cleanup::list::cleaner_obstacle_text;
+use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup};
+use crate::present::text::capitalized;
+use crate::route;
+use crate::terms::{CommandLine, Timestamp, TopicPartition};
+
+/// Checks whether a running broker serves a log dir on the volume of the log dir `dir`.
+pub(crate) fn is_served(host: &Host, dir: &Path) -> bool {
+    let HostBrokerState::Running { locked, .. } = &host.presence else {
+        return false;
+    };
+    dirs_of_volume(host, Some(dir)).is_ok_and(|dirs| dirs.iter().any(|log_dir| locked.contains(log_dir)))
+        && locking_krescue(&host.presence).is_none()
+}
+
+/// Checks whether a cleanup is on a served volume and selects no file of Kafka, so that the broker can keep running.
+pub(crate) fn spares_broker(host: &Host, request: &CleanupRequest, rows: &[RowName]) -> bool {
+    let is_outside = |row: &RowName| matches!(row, RowName::File(_) | RowName::Logs(_) | RowName::Backup(_));
+    let marks_nothing = matches!(&request.ask, RequestedCleanup::Marked(marked) if marked.is_empty());
+    (marks_nothing || matches!(request.ask, RequestedCleanup::Free(_)))
+        && !rows.is_empty()
+        && rows.iter().all(is_outside)
+        && request.on.as_ref().is_some_and(|dir| is_served(host, dir))
+}
+
+/// Returns the cleanup that deletes `files` from the volume of `dir` while the broker runs.
+pub(crate) fn files_request(dir: &Path, files: &Remedy) -> Request {
+    Request::Cleanup {
+        request: CleanupRequest {
+            ask: RequestedCleanup::Marked(Vec::new()),
+            on: Some(dir.to_owned()),
+            copies: BackupChoice::Kept,
+        },
+        choices: Choices { rows: files.name().into_iter().collect(), ..Choices::default() },
+        beside_broker: true,
+    }
+}
+
+/// Returns the arguments after `krescue` that plan a row of the volume of `dir`.
+pub(crate) fn way_command(context: &Context, dir: &Path, way: &Remedy) -> CommandLine {
+    if way.is_outside_kafka() {
+        return files_request(dir, way).command_line(context);
+    }
+    let line = way.request().map_or_else(|| CommandLine::dashboard().build(), |request| request.command_line());
+    line.lasting(way.is_lasting()).with(&planning_options(context))
+}
+
+/// Returns the ways for a cleanup that asks for an amount on a served volume, within the loss that its flags allow.
+pub(crate) fn ways_for(context: &Context, host: &Host, request: &Request) -> Option<RemedyList> {
+    let Request::Cleanup {
+        request: asked @ CleanupRequest { ask: RequestedCleanup::Free(target @ 1..), on, .. },
+        choices,
+        beside_broker,
+    } = request
+    else {
+        return None;
+    };
+    if *beside_broker && spares_broker(host, asked, &choices.rows) {
+        return None;
+    }
+    let dir = on.as_ref().filter(|dir| is_served(host, dir))?;
+    // The plan reports an unknown topic. No row may come before that, because it would not spare the one that was meant.
+    let volumes = pressures(context, host);
+    let is_known = |topic: &String| {
+        volumes.iter().flat_map(|volume| volume.shares.iter()).any(|share| share.cause.topic() == Some(topic))
+    };
+    if !choices.topics.keys().all(is_known) {
+        return None;
+    }
+    let mut ways = read_ways(context, host, dir, Some(*target), choices).ok()?;
+    let by_hand = without_data_loss(context, host, dir);
+    ways.warnings
+        .extend(by_hand.iter().map(|alternative| format!("{}: {}", capitalized(&alternative.text), alternative.next)));
+    Some(ways)
+}
+
+/// Returns the ways to free `target` bytes on the volume of the log dir `dir`. Without a target, it proposes one.
+pub(crate) fn live_ways(
+    context: &Context,
+    host: &Host,
+    dir: &Path,
+    target: Option<u64>,
+) -> Result<RemedyList, OpError> {
+    let mut list = read_ways(context, host, dir, target, &Choices::default())?;
+    if target.is_none() {
+        let budgets: Vec<_> = pressures(context, host).iter().map(VolumeBudget::of).collect();
+        let ask_brokers =
+            || of_host::ask(context, host, async |client| Some(of_host::broker_spaces(client, host.node_id()).await));
+        let brokers = if route::is_at_risk(&list.pressure) { ask_brokers() } else { None };
+        if let Some(remedy) = route::best_for_volume(&list, &budgets, brokers.unwrap_or_default()) {
+            list.set_best(remedy);
+        }
+    }
+    Ok(list)
+}
+
+/// Returns the remedies for the volume of `dir`, without a choice among them.
+pub(crate) fn remedies(context: &Context, host: &Host, dir: &Path) -> Result<RemedyList, OpError> {
+    read_ways(context, host, dir, None, &Choices::default())
+}
+
+fn read_ways(
+    context: &Context,
+    host: &Host,
+    dir: &Path,
+    target: Option<u64>,
+    choices: &Choices,
+) -> Result<RemedyList, OpError> {
+    let on = dirs_of_volume(host, Some(dir))?;
+    let volumes = pressures(context, host);
+    let pressure = volumes.iter().find(|volume| on.iter().any(|dir| volume.holds(dir)));
+    let pressure =
+        pressure.ok_or_else(|| OpError::failed(format!("cannot read the free space of {}", dir.display())))?;
+    let mut read = ask_and_read(context, host, None, Extent::Cleanup(&[], WhatIf::default(), EndNeed::Now))?;
+    let tombstones = read_compacted(context, host, pressure, &mut read.host.logs)?;
+    if pressure.is_tight() && VolumeBudget::of(pressure).growing_topic().is_none() {
+        read_ages(host, &on, &mut read.host.logs);
+    }
+    let image = &host.all_topics().image;
+    let holders = |topic: &str, only: Option<&TopicPartition>| {
+        let Some(image) = image.as_deref() else {
+            return Vec::new();
+        };
+        let count = image.topic(topic).map_or(0, |topic| topic.partitions.numbered().len());
+        let all = (0..).take(count).map(|number| TopicPartition::new(topic, number));
+        let known = all
+            .filter(|partition| only.is_none_or(|only| only == partition))
+            .filter_map(|partition| image.partition(&partition));
+        let ids: BTreeSet<i32> = known.flat_map(|partition| partition.replicas.to_vec()).collect();
+        ids.into_iter().collect()
+    };
+    let closed = cordoned(host, image.as_deref(), &host.log_dirs);
+    let is_open = |dir: &&PathBuf| !host.presence.is_offline(dir) && !closed.contains(dir);
+    let held = HeldSpace::of_served(host.disk(), &on, &mut read.host.logs);
+    let mut warnings: Vec<String> = held.warnings().collect();
+    let other_files = files(context, host, dir, &mut warnings);
+    let volume = ServedVolume {
+        held: &|log, count| held.of_oldest(&log.facts, count),
+        pressure,
+        volumes: &volumes,
+        open_dirs: host.log_dirs.iter().filter(is_open).cloned().collect(),
+        host: &read.host,
+        broker: host.node_id(),
+        holders: &holders,
+        files: [other_files.remedies, backups(context, dir)].concat(),
+        deleted_dirs: on.iter().flat_map(|log_dir| deleted_dirs(host, log_dir)).collect(),
+        tombstones,
+    };
+    let mut ways = volume.ways(dir, target, choices);
+    warnings.extend(ways.cleaner_obstacle.as_ref().map(cleaner_obstacle_text));
+    ways.warnings = warnings;
+    ways.file_in_use = other_files.in_use;
+    if target.is_some() {
+        ways.best = route::best_for_amount(&ways, choices);
+    }
+    Ok(ways)
+}
+
+/// Reads when each closed segment in the log dirs `on` ends. That decides which topic loses its oldest records first.
+fn read_ages(host: &Host, on: &[PathBuf], logs: &mut [RetainedLog]) {
+    let rate = ReadRateLimiter::limited(Some(host.context().settings.live_read_rate.value));
+    for log in logs.iter_mut().filter(|log| can_shorten(log, on)) {
+        for index in 0..log.facts.segments.len().saturating_sub(1) {
+            read_segment_time(host.disk(), Some(&rate), &mut log.facts, index);
+        }
+    }
+}
+
+/// Returns the size of each `-delete` dir, and when it was renamed. Kafka may remove one at any moment.
+fn deleted_dirs(host: &Host, log_dir: &Path) -> Vec<(u64, Timestamp)> {
+    let list = |dir: &Path| host.disk().list(dir).unwrap_or_default();
+    let dirs = list(log_dir).into_iter();
+    let dirs = dirs.filter(|dir| UsageKind::of_dir(&DirName::parse(&dir.name)) == UsageKind::DeleteDirs);
+    dirs.map(|dir| {
+        let bytes = list(&log_dir.join(&dir.name)).iter().map(|file| file.stat.allocated).sum();
+        (bytes, Timestamp(dir.stat.changed_ns / 1_000_000))
+    })
+    .collect()
+}
+
+/// Returns the rows that touch no file of Kafka.
+pub(super) fn outside_ways(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> Vec<Remedy> {
+    [files(context, host, dir, warnings).remedies, backups(context, dir)].concat()
+}
+
+/// Completes the `logs` of the compacted topics that are worth a step on a volume, and returns their tombstones by
+/// partition dir. A cleanup has not read their timestamps and open transactions, which limit the cleaner.
+///
+/// `status` takes these samples too. Its next step would otherwise delete records where a compaction is enough.
+fn read_compacted(
+    context: &Context,
+    host: &Host,
+    pressure: &Pressure,
+    logs: &mut [RetainedLog],
+) -> Result<HashMap<PathBuf, Tombstones>, OpError> {
+    let mut sizes: BTreeMap<String, u64> = BTreeMap::new();
+    for log in logs.iter().filter(|log| log.limits.policy.compacts() && pressure.holds(&log.facts.log_dir)) {
+        *sizes.entry(log.facts.topic_partition.topic.clone()).or_default() += log.facts.bytes();
+    }
+    let least = VolumeBudget::of(pressure).least_step();
+    sizes.retain(|_, bytes| *bytes >= least);
+    let is_large = |log: &RetainedLog| sizes.contains_key(&log.facts.topic_partition.topic);
+    let selection: BTreeSet<_> =
+        logs.iter().filter(|log| is_large(log)).map(|log| log.facts.topic_partition.clone()).collect();
+    if selection.is_empty() {
+        return Ok(HashMap::new());
+    }
+    let complete = read_logs(context, host, (Some(selection), None), Extent::Everything, &|| true)?.host.logs;
+    let mut complete: HashMap<_, _> = complete.into_iter().map(|log| (dir_of(&log.facts), log.facts)).collect();
+
+    for log in logs.iter_mut() {
+        if let Some(facts) = complete.remove(&dir_of(&log.facts)) {
+            // The brokers were asked for these two.
+            let LogFacts { high_watermark, log_start_offset, .. } = log.facts;
+            log.facts = LogFacts { log_start_offset, high_watermark, ..facts };
+        }
+    }
+    let is_here =
+        |topic: &TopicOnVolume<'_>| topic.logs.iter().any(|log| is_large(log) && pressure.holds(&log.facts.log_dir));
+    sample_kept_shares(host, logs, &is_here);
+    let large = logs.iter().filter(|log| is_large(log));
+    Ok(large.filter_map(|log| Some((dir_of(&log.facts), tombstones(host, log, context.now)?))).collect())
+}
+
+/// Returns `None` for a log whose cleaned part was not sampled.
+fn tombstones(host: &Host, log: &RetainedLog, now: Timestamp) -> Option<Tombstones> {
+    let dirty = CompactionFacts { log: &log.facts, limits: &log.limits, now }.dirty_part()?;
+    let search =
+        TombstoneSearch { first_dirty: dirty.first_dirty, record_bytes: cleaned_record_bytes(log, &dirty)?, now };
+    Some(read_tombstones(host.disk(), &dir_of(&log.facts), &segment_sizes(&log.facts), search))
+}

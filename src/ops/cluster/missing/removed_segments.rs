@@ -1,0 +1,324 @@
+//! Finds the replicas that lack segments which their leader has: the oldest ones, or some between two others.
+//!
+//! A follower never fetches below its own end, so such a replica rejoins the ISR as it is. Once a replica without its
+//! oldest segments leads, the others adopt its log start offset. When Kafka deletes segments, it also moves the first
+//! leader epoch, which `rm` does not.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::{MissingRecords, Replica, TIMEOUT};
+use crate::check::gaps::{ComparedGap, OnLeader};
+use crate::client::FirstSince;
+use crate::disk::{RealStorage, Storage};
+use crate::engine::{last_timed_offset, read_epochs};
+use crate::format::file_name::{
+    CLEANER_CHECKPOINT, FileKind, LEADER_EPOCH_CHECKPOINT, LOG_START_CHECKPOINT, leading_offset, segment_file_name,
+};
+use crate::format::record_batch::BatchHeader;
+use crate::log::{FindingCode, OffsetGap, Severity};
+use crate::ops::cluster::missing::Holder;
+use crate::ops::retention::EffectiveConfig;
+use crate::plan::loss::{LossCause, LossEntry, OtherCopies, RecordState};
+use crate::plan::preflight::{PartitionFacts, Problem, ProblemKind, StartupEffect};
+use crate::terms::{Offset, Timestamp, TopicPartition};
+
+/// The offsets `first..end`, which a replica lacks before its first segment.
+struct Head<'a> {
+    replica: &'a Replica<'a>,
+    first: Offset,
+    end: Offset,
+    /// The running leader, which has them.
+    leader: Option<i32>,
+    /// Whether the replica's leader epochs still cover them.
+    is_removed: bool,
+    /// The oldest timestamp that retention keeps, in ms.
+    kept_since: Option<i64>,
+    /// When the segment after them was last written, in ms.
+    written_before: i64,
+}
+
+impl<'a> Head<'a> {
+    /// The offsets below the `checkpointed` log start were deleted on purpose.
+    fn of(
+        broker: &Holder<'_>,
+        replica: &'a Replica<'a>,
+        checkpointed: Offset,
+        config: &EffectiveConfig,
+    ) -> Option<Self> {
+        let segment = *replica.log.segments().first()?;
+        let end = segment.base_offset;
+        let leader = broker.host.cluster().and_then(|cluster| cluster.leaders.get(replica.partition));
+        let recorded = super::epochs(replica.log).first().map(|epoch| epoch.start_offset);
+        let first = leader.map(|leader| leader.local_start).or(recorded)?.max(checkpointed);
+        if first >= end {
+            return None;
+        }
+        let is_removed = recorded.is_some_and(|start| start < end);
+        let (settings, invalid) = config.of(&replica.partition.topic);
+        let is_known = invalid.is_none() && config.has_server_properties() && broker.image().is_some();
+        let policy = settings.cleanup_policy.value;
+        // A follower also deletes segments to restart at its leader's log start, and a running broker's files move.
+        let only_compacts = is_known
+            && policy.compacts()
+            && !policy.deletes()
+            && (leader.is_some() || replica.assigned.len() == 1)
+            && broker.host.presence.is_down();
+        if is_kafka_at_work(broker, replica, first, end, only_compacts) {
+            return None;
+        }
+        let limit = |value: i64| (is_known && policy.deletes() && value >= 0).then_some(value);
+        let is_over_size = limit(settings.retention_bytes.value)
+            .is_some_and(|bytes| !is_removed || replica.log.bytes() >= bytes.unsigned_abs());
+        let is_tiered =
+            settings.remote_storage_enable.value || leader.is_some_and(|leader| leader.log_start < leader.local_start);
+        // Each replica applies its own retention, so a later start alone proves nothing.
+        let may_be_kafka = !is_removed && (!is_known || policy.compacts());
+        (!is_over_size && !is_tiered && !may_be_kafka).then(|| Self {
+            replica,
+            first,
+            end,
+            leader: leader.map(|leader| leader.leader),
+            is_removed,
+            kept_since: limit(settings.retention_ms.value)
+                .map(|millis| broker.facts.now.0.saturating_sub(millis).max(0)),
+            written_before: segment.mtime_ns / 1_000_000,
+        })
+    }
+
+    fn is_settled(&self) -> bool {
+        let log = self.replica.log;
+        let was_listed = |name: &str| log.entries.iter().any(|file| file.name == name);
+        is_still_removed(&self.replica.dir.path.join(&log.dir_name), self.end, was_listed)
+    }
+
+    fn problem(&self, broker: &Holder<'_>) -> Problem {
+        let first = self.first;
+        let last = self.end.plus(-1);
+        let holder = self.leader.map_or_else(String::new, |id| format!(", which the leader, broker {id}, has"));
+        let (kind, effect, next) = if self.replica.assigned.len() > 1 {
+            let effect = "Kafka does not fetch them again. Once this broker leads, the other replicas delete them too";
+            (ProblemKind::RemovedHead, effect, broker.refetch_advice(self.replica))
+        } else {
+            let effect = "Kafka did not delete them, and there is no other replica";
+            let next = "Restore the segments from a backup if there is one.";
+            (ProblemKind::Other("removed_only_head"), effect, next.to_owned())
+        };
+        let text = format!("The oldest segments are missing: offsets {first} to {last}{holder}. {effect}.");
+        let is_certain = self.is_removed && self.leader.is_some() && broker.host.presence.is_down();
+        let mut problem = Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, text)
+            .severity(if is_certain { Severity::Loss } else { Severity::Warning })
+            .dir(&self.replica.dir.path)
+            .partition(&self.replica.log.dir_name)
+            .next(next);
+        (problem.kind, problem.finding.offset) = (kind, Some(first));
+        problem
+    }
+
+    fn losses(&self) -> impl Iterator<Item = LossEntry> {
+        let range = (Some(self.first), Some(self.end));
+        let has_others = self.replica.assigned.len() > 1;
+        let causes = std::iter::once(LossCause::AlreadyLost).chain(has_others.then_some(LossCause::OtherBrokers));
+        causes.map(move |cause| LossEntry {
+            other_copies: if has_others && self.leader.is_none() { OtherCopies::Unknown } else { OtherCopies::None },
+            ..LossEntry::new(&self.replica.log.dir_name, range, cause, RecordState::Missing)
+        })
+    }
+}
+
+/// Reports the replicas whose oldest segments were removed.
+pub(super) fn report_removed_head(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
+    let config = broker.config();
+    let starts = broker.checkpoints(LOG_START_CHECKPOINT);
+    let is_down = broker.host.presence.is_down();
+    let heads = replicas
+        .iter()
+        // Under a running leader, the other replicas have deleted the records already.
+        .filter(|replica| is_down || replica.assigned.len() > 1 && replica.leader != Some(broker.id))
+        .filter_map(|replica| {
+            let start = starts.get(replica.dir.path.as_path()).and_then(|all| all.get(replica.partition));
+            Head::of(broker, replica, start.unwrap_or_default(), &config)
+        });
+    let heads: Vec<_> = heads.collect();
+    let first_kept = first_kept(broker, &heads).unwrap_or_default();
+    for head in &heads {
+        let is_kept = match (head.kept_since, first_kept.get(head.replica.partition)) {
+            (None, _) => true,
+            (_, Some(FirstSince::At(first) | FirstSince::NoLaterThan(first))) if *first < head.end => true,
+            (_, Some(FirstSince::At(_) | FirstSince::AllOlder)) => false,
+            (Some(since), _) => head.is_removed && head.written_before >= since,
+        };
+        if is_kept && (is_down || head.is_removed && broker.image().is_some() && head.is_settled()) {
+            found.add_compared_gap(head.replica, head.first);
+            found.problems.push(head.problem(broker));
+            if is_down {
+                found.losses.extend(head.losses());
+            }
+        }
+    }
+}
+
+/// Asks the leaders for their first offsets that are within `retention.ms`.
+fn first_kept(broker: &Holder<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicPartition, FirstSince>> {
+    let mut requests: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for head in heads {
+        if let Some(key) = head.leader.zip(head.kept_since) {
+            requests.entry(key).or_default().push(head.replica.partition.clone());
+        }
+    }
+    let cluster = broker.host.cluster()?;
+    if requests.is_empty() {
+        return None;
+    }
+    cluster.ask_again(|client| async move {
+        let ask = async {
+            let mut kept = BTreeMap::new();
+            for ((leader, since), partitions) in requests {
+                kept.extend(client.first_since(leader, Timestamp(since), &partitions).await.unwrap_or_default());
+            }
+            kept
+        };
+        timeout(TIMEOUT, ask).await.ok()
+    })?
+}
+
+/// Reads a running broker's partition `dir` again, and checks that Kafka has not just deleted the segments before `end`.
+///
+/// A listing can miss a file under both names while it is renamed, and Kafka writes the leader epochs in the background.
+fn is_still_removed(dir: &Path, end: Offset, was_listed: impl Fn(&str) -> bool) -> bool {
+    let is_changing = |name: &str| {
+        name.strip_suffix(".tmp") == Some(LEADER_EPOCH_CHECKPOINT)
+            || leading_offset(name).is_some_and(|base| base < end) && !was_listed(name)
+    };
+    RealStorage.list(dir).is_ok_and(|all| !all.iter().any(|file| is_changing(&file.name)))
+        && read_epochs(&RealStorage, dir).first().is_some_and(|epoch| epoch.start_offset < end)
+}
+
+/// Checks whether Kafka was replacing a segment before `end`, or deleting one of `first..end`.
+///
+/// The cleaner works from the oldest segment on and keeps its base offset. So once it has replaced the segment at
+/// `end`, the earlier `.deleted` files of a log that `only_compacts` explain no gap.
+fn is_kafka_at_work(
+    broker: &Holder<'_>,
+    replica: &Replica<'_>,
+    first: Offset,
+    end: Offset,
+    only_compacts: bool,
+) -> bool {
+    let end = segment_file_name(end, FileKind::Log);
+    let dir = replica.dir.path.join(&replica.log.dir_name);
+    // The log start offset can be in the middle of a segment.
+    let reaches_first = |base| base >= first || last_indexed_of_deleted(broker.host.disk(), &dir, base) >= Some(first);
+    let entries = &replica.log.entries;
+    let replaced = format!("{end}.deleted");
+    let is_cleaned =
+        only_compacts && replica.log.segments().len() > 1 && entries.iter().any(|file| file.name == replaced);
+    entries.iter().take_while(|file| file.name < end).any(|file| {
+        file.name.ends_with(".log.swap")
+            || !is_cleaned
+                && file.name.ends_with(".log.deleted")
+                && leading_offset(&file.name).is_some_and(reaches_first)
+    })
+}
+
+/// Returns the last offset in the time index of a segment that Kafka is deleting. Kafka renames the files one by one.
+fn last_indexed_of_deleted(disk: &dyn Storage, dir: &Path, base: Offset) -> Option<Offset> {
+    let name = segment_file_name(base, FileKind::TimeIndex);
+    let names = [format!("{name}.deleted"), name];
+    let file = names.iter().find_map(|name| disk.open(&dir.join(name)).ok())?;
+    Some(base.plus(last_timed_offset(file.as_ref())?.into()))
+}
+
+/// Checks whether the leader epochs of a topic's log begin before its first segment.
+pub(super) fn is_suspect(log: &PartitionFacts) -> bool {
+    let base = log.segments().first().map(|segment| segment.base_offset);
+    !log.parsed.is_cluster_metadata() && super::epochs(log).first().is_some_and(|epoch| Some(epoch.start_offset) < base)
+}
+
+/// Reports the offsets that replicas lack between two of their segments, compared with their leaders.
+pub(super) fn report_removed_middle(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
+    let config = broker.config();
+    let cleaned = broker.checkpoints(CLEANER_CHECKPOINT);
+    let mut gaps = Vec::new();
+    for replica in
+        replicas.iter().filter(|replica| !replica.log.gaps.gaps.is_empty() && !broker.is_last_in_sync(replica))
+    {
+        let cleaned = cleaned.get(replica.dir.path.as_path()).and_then(|checkpoint| checkpoint.get(replica.partition));
+        let emptied = replica.log.emptied_segments();
+        let inner = replica.log.gaps.gaps.iter().filter(|gap| {
+            gap.after < gap.from && cleaned < Some(gap.to) && emptied.iter().all(|segment| segment.0 != gap.from)
+        });
+        gaps.extend(inner.map(|gap| (replica, *gap)));
+    }
+    let mut answers = ask_leaders(broker, &gaps).unwrap_or_default().into_iter();
+    for (replica, gap) in gaps {
+        let compared = ComparedGap {
+            log_dir: &replica.dir.path,
+            dir_name: &replica.log.dir_name,
+            gap,
+            on_leader: match answers.next().flatten() {
+                Some(true) => OnLeader::Records,
+                Some(false) => OnLeader::Nothing,
+                None => OnLeader::Unknown,
+            },
+            is_compacted: config.of(&replica.partition.topic).0.cleanup_policy.value.compacts(),
+        };
+        if let Some(problem) = compared.problem() {
+            found.problems.push(problem.next(broker.refetch_advice(replica)));
+            found.losses.extend(compared.loss());
+            found.add_compared_gap(replica, gap.after);
+        }
+    }
+}
+
+/// Returns for each gap whether the leader has records in it, or `None` without an answer. It fetches one batch for each.
+fn ask_leaders(broker: &Holder<'_>, gaps: &[(&Replica<'_>, OffsetGap)]) -> Option<Vec<Option<bool>>> {
+    let cluster = broker.host.cluster()?;
+    if gaps.is_empty() {
+        return None;
+    }
+    cluster.ask_again(|client| async move {
+        let deadline = Instant::now() + TIMEOUT;
+        let mut answers = Vec::new();
+        for (replica, gap) in gaps {
+            let ask = async {
+                let copy = cluster.leaders.get(replica.partition)?;
+                let from = gap.from.max(copy.log_start);
+                if from >= gap.to {
+                    return Some(false);
+                }
+                let fetch = client.fetch_uncommitted(copy.leader, replica.partition, from, 1);
+                let batch = BatchHeader::decode(&timeout_at(deadline, fetch).await.ok()?.ok()?.records)?;
+                let is_inside = batch.base_offset < gap.to;
+                // An empty batch says nothing about the rest of the gap.
+                (!is_inside || batch.records_count > 0).then_some(is_inside)
+            };
+            answers.push(ask.await);
+        }
+        answers
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_deletion_that_kafka_began_during_the_listing_is_no_removal() {
+        for (name, text, was_listed, is_removed) in [
+            ("00000000000000002292.log.deleted", "", false, false),
+            ("leader-epoch-checkpoint.tmp", "", true, false),
+            ("leader-epoch-checkpoint", "0\n1\n7 2357\n", true, false),
+            ("00000000000000002292.index", "", true, true),
+            ("00000000000000002400.log", "", false, true),
+        ] {
+            let home = tempfile::tempdir().unwrap();
+            let dir = home.path();
+            std::fs::write(dir.join(LEADER_EPOCH_CHECKPOINT), "0\n1\n7 2292\n").unwrap();
+            std::fs::write(dir.join(name), text).unwrap();
+            assert_eq!(is_still_removed(dir, Offset(2357), |_| was_listed), is_removed, "{name}");
+        }
+    }
+}

@@ -1,0 +1,269 @@
+//! Diagnoses what the broker's process runs in: its container, its limit of open files, and its `server.properties`.
+//!
+//! Some failures are known only to the container's engine. The limit is reported when the broker is at it or close to
+//! it, and the file when it differs from what the broker runs with.
+
+use std::cmp::Reverse;
+use std::path::{Path, PathBuf};
+
+use super::RunningFacts;
+use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::context::clock;
+use crate::disk::refuse_links_below;
+use crate::format::config_table::Type;
+use crate::format::file_name::{DirName, META_PROPERTIES, PartitionFile};
+use crate::format::metadata_record::EndPoint;
+use crate::host::config_edits::{ConfigEdit, ConfigEdits, dropped_log_dirs};
+use crate::host::identity::read_meta;
+use crate::host::last_run::modified_at;
+use crate::host::launch::LeftVolume;
+use crate::host::{BrokerCandidate, BrokerIdentity, Host, topic_settings};
+use crate::log::{FindingCode, Severity};
+use crate::metadata::MetadataImage;
+use crate::observe::process::{OpenFileUsage, open_sockets};
+use crate::observe::server_log::ErrorCauseKind;
+use crate::ops::startup::last_stop::{out_of_memory, unexplained_restarts};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, StartupFacts};
+use crate::present::text::{bytes, count, plural, topic_list};
+use crate::settings::{BrokerConfig, SettingSource, Sourced};
+use crate::terms::{Order, Timestamp, TopicPartition, shell};
+
+const HOUR_MS: i64 = 3_600_000;
+/// A kill for lack of memory is reported for this many ms.
+const RECENT_KILL_MS: i64 = HOUR_MS;
+/// Log dirs that are older than this many ms, which is Kafka's default retention, are the ones that the operator wants.
+const NEW_LOG_DIR_MS: i64 = 7 * 24 * HOUR_MS;
+/// With the cluster id of an image, only a volume that was in use this many ms before is taken for the same broker's.
+const SUCCESSION_MS: i64 = HOUR_MS;
+/// The length of the host name that an engine makes up for each container.
+const MADE_UP_HOST_LEN: usize = 12;
+
+/// The lowest limit of open files that Kafka's documentation recommends.
+const RECOMMENDED_OPEN_FILES: u64 = 100_000;
+const RECENT_OPEN_FILES_ERROR_MS: i64 = 60_000;
+
+const EDITED: &str = "The configuration was edited after the broker started";
+
+/// Reports a broker that runs between two failures of its container, which Kafka's log need not show.
+pub(crate) fn container_failures(host: &Host) -> Option<Diagnosis> {
+    let run = host.launch.container_run().filter(|run| run.restarts > 0)?;
+    let since_exit = clock::now().0 - run.exit.at.0;
+    if run.is_out_of_memory && since_exit <= RECENT_KILL_MS {
+        let (reason, step) = out_of_memory(&run);
+        return Some(Diagnosis::new("oom_killed", Harm::Risk, reason, step));
+    }
+    // This run is in doubt until it has clearly outlived the last one.
+    let lasted = run.exit.at.0 - run.exit.started_at?.0;
+    if !run.is_repeated() || !run.was_short() || since_exit > 2 * lasted {
+        return None;
+    }
+    let (reason, step) = unexplained_restarts(&run);
+    Some(Diagnosis::new("container_restarts", Harm::Risk, reason, step))
+}
+
+/// Reports a recreated container that has begun with empty log dirs, while records that no other broker has are in the
+/// volume of an earlier one.
+pub(super) fn records_left_behind(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    let (reason, step) = describe_left_volumes(facts.host, facts.image.as_deref()?)?;
+    Some(Diagnosis::new("volume_left_behind", Harm::Loss, reason, step))
+}
+
+/// Works like [`records_left_behind`] for a stopped container. Its start loses nothing, so this is only a warning.
+pub(crate) fn left_behind_warning(host: &Host, startup: &StartupFacts) -> Option<Problem> {
+    let (text, step) = describe_left_volumes(host, startup.image.as_ref()?)?;
+    let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text);
+    Some(Problem { kind: ProblemKind::Other("volume_left_behind"), ..problem.severity(Severity::Warning).next(step) })
+}
+
+/// Returns the description of all volumes that earlier containers have left, and the way back to the largest.
+fn describe_left_volumes(host: &Host, image: &MetadataImage) -> Option<(String, String)> {
+    let (engine, name) = host.launch.engine_container()?;
+    let formatted_at = host.log_dirs.iter().filter_map(|dir| modified_at(&dir.join(META_PROPERTIES))).max()?;
+    if clock::now().0 - formatted_at.0 > NEW_LOG_DIR_MS {
+        return None;
+    }
+    let volumes = host.launch.left_volumes(&host.log_dirs).into_iter();
+    let mut earlier: Vec<_> = volumes.filter_map(|volume| Predecessor::of(host, image, formatted_at, volume)).collect();
+    earlier.order_by_key(|predecessor| Reverse((predecessor.size, predecessor.used_at)));
+    let (largest, others) = earlier.split_first()?;
+    let mut sentences = vec![
+        format!("The container {} was recreated without its records.", shell::quote(name)),
+        format!("An unused volume still has {}.", largest.content_text()),
+    ];
+    sentences.extend(others.iter().map(|other| format!("Another one has {}.", other.content_text())));
+    let volume = &largest.volume;
+    let mount = shell::quote(format!("{}:{}", volume.name, volume.mount_point.display()));
+    let which = if others.is_empty() { "the records" } else { "the records of the largest one" };
+    let step = format!(
+        "Do not prune volumes. To get {which} back, recreate the container with -v {mount}. Records that were written \
+         since then stay in the new volume. If the old records are not needed, run `{} volume rm {}`.",
+        engine.program(),
+        volume.name,
+    );
+    Some((sentences.join(" "), step))
+}
+
+/// A volume in which this broker ran before its log dirs were formatted.
+struct Predecessor {
+    volume: LeftVolume,
+    used_at: Timestamp,
+    /// The partitions that have records, and their bytes.
+    partitions: u64,
+    size: u64,
+}
+
+impl Predecessor {
+    /// The ids alone are too little evidence, because every container of an image can have the same ones.
+    fn of(host: &Host, image: &MetadataImage, formatted_at: Timestamp, volume: LeftVolume) -> Option<Self> {
+        let dir = &volume.log_dir;
+        refuse_links_below(&volume.dir);
+        let dirs = vec![dir.clone()];
+        if host.identity.cluster_id.is_none() || BrokerIdentity::read(&dirs) != host.identity {
+            return None;
+        }
+        let used_at = entries(dir).filter_map(|path| modified_at(&path)).max()?;
+        let has_own_id = !host.launch.cluster_id_variables().is_empty();
+        if used_at > formatted_at || !has_own_id && formatted_at.0 - used_at.0 > SUCCESSION_MS {
+            return None;
+        }
+        let source = SettingSource::Detected { how: volume.name.clone() };
+        let candidate = BrokerCandidate::new("", BrokerConfig::of_log_dirs(Sourced::new(dirs.clone(), source)));
+        let old = topic_settings(&host.context().settings, &candidate, &dirs, true).ok()?.image?;
+        let node = host.node_id()?;
+        let is_same_broker = addresses(&old.broker(node)?.endpoints) == addresses(&image.broker(node)?.endpoints);
+        if !is_same_broker || is_copy_in(dir, &host.log_dirs) {
+            return None;
+        }
+        // A cluster that has outlived the container restores the partitions that have another replica, and no longer needs
+        // those of a deleted topic.
+        let is_same_history = old.topics().any(|(_, topic)| image.topic_name(topic.topic_id).is_some());
+        let is_only_replica = |partition: &TopicPartition| {
+            let topic_id = |of: &MetadataImage| Some(of.topic(&partition.topic)?.topic_id);
+            topic_id(&old) == topic_id(image)
+                && image.partition(partition).is_some_and(|state| *state.replicas == [node])
+        };
+        let mut sizes = Vec::new();
+        for path in entries(dir) {
+            if let Some(partition) = user_partition(&path)
+                && (!is_same_history || is_only_replica(&partition))
+            {
+                sizes.push(segment_bytes(&path));
+            }
+        }
+        sizes.retain(|size| *size > 0);
+        (!sizes.is_empty()).then(|| Self { partitions: sizes.len() as u64, size: sizes.iter().sum(), used_at, volume })
+    }
+
+    fn content_text(&self) -> String {
+        format!("{} in {}: {}", bytes(self.size), plural(self.partitions, "partition", "partitions"), self.volume.name)
+    }
+}
+
+fn entries(dir: &Path) -> impl Iterator<Item = PathBuf> {
+    let entries = dir.read_dir().into_iter().flatten().flatten();
+    entries.filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink())).map(|entry| entry.path())
+}
+
+/// Checks whether one of `log_dirs` was copied from `dir`. Each format gives a log dir a new id.
+fn is_copy_in(dir: &Path, log_dirs: &[PathBuf]) -> bool {
+    let id = |dir: &Path| read_meta(dir)?.directory_id;
+    id(dir).is_some_and(|old| log_dirs.iter().any(|log_dir| id(log_dir) == Some(old)))
+}
+
+fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// Returns the partition whose dir is at `path`, unless its topic is Kafka's own.
+fn user_partition(path: &Path) -> Option<TopicPartition> {
+    match DirName::parse(&file_name(path)) {
+        DirName::Normal(partition) if !partition.topic.starts_with("__") => Some(partition),
+        _ => None,
+    }
+}
+
+fn segment_bytes(dir: &Path) -> u64 {
+    let segments = entries(dir).filter(|path| PartitionFile::parse(&file_name(path)).is_log());
+    segments.filter_map(|path| Some(path.metadata().ok()?.len())).sum()
+}
+
+/// Returns the advertised listeners, without a host name that changes with each container.
+fn addresses(endpoints: &[EndPoint]) -> Vec<(&str, &str, u16)> {
+    let is_made_up = |host: &str| host.len() == MADE_UP_HOST_LEN && host.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let all = endpoints.iter();
+    all.map(|endpoint| {
+        (endpoint.name.as_str(), if is_made_up(&endpoint.host) { "" } else { endpoint.host.as_str() }, endpoint.port)
+    })
+    .collect()
+}
+
+/// Reports a broker that is at its limit of open files, or close to it.
+pub(super) fn diagnose_open_files(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    let pid = facts.pid?;
+    let OpenFileUsage { open, soft_limit, hard_limit } = OpenFileUsage::of(pid)?;
+    let logged = facts.log.error(ErrorCauseKind::OpenFiles);
+    let has_failed =
+        logged.is_some_and(|error| facts.now.0.saturating_sub(error.times.last().0) < RECENT_OPEN_FILES_ERROR_MS);
+    // The step at least triples the limit, so an error from before it no longer counts.
+    let (harm, state) = if open >= Some(soft_limit) || has_failed && open.is_none_or(|open| open > soft_limit / 2) {
+        (Harm::Outage, "has too many open files")
+    } else if open? >= soft_limit - soft_limit / 10 {
+        (Harm::Risk, "is close to its limit of open files")
+    } else {
+        return None;
+    };
+    let usage = open.map(|open| {
+        format!(": {} of {}, including {} sockets", count(open), count(soft_limit), count(open_sockets(pid)))
+    });
+    let reason =
+        format!("The broker {state}{}. At the limit, connections fail and Kafka can exit.", usage.unwrap_or_default());
+    let least = soft_limit.saturating_mul(3);
+    let wanted = least.max(RECOMMENDED_OPEN_FILES);
+    // Raising the hard limit takes a capability that containers lack.
+    let limits = if hard_limit >= least { format!("{}:", wanted.min(hard_limit)) } else { wanted.to_string() };
+    let step = format!(
+        "Run `prlimit --pid {pid} --nofile={limits}` as root. For the next startup, set LimitNOFILE or ulimit -n to {wanted}."
+    );
+    Some(Diagnosis::new("open_files_limit", harm, reason, step))
+}
+
+/// Reports a `server.properties` that differs from what the broker runs with.
+pub(super) fn diagnose_edited_config(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    let path = facts.host.candidate.broker.path.as_ref()?.display();
+    if let Some(dir) = dropped_log_dirs(&facts.host.candidate, &facts.host.presence).first() {
+        let reason = format!("{EDITED}: log.dirs no longer names {}.", dir.display());
+        let step = format!("Unless you are moving that data, revert the edit in {path}");
+        return Some(Diagnosis::new("config_edited", Harm::Upkeep, reason, step));
+    }
+    let edits = match facts.host.config_edits() {
+        ConfigEdits::Unchanged => return None,
+        ConfigEdits::Compared { edits, .. } => edits,
+        ConfigEdits::Unknown => {
+            let reason = "The configuration file changed after the broker started, and the broker did not report what it runs with.";
+            let step = "Pass --bootstrap HOST:PORT, and --command-config FILE if the broker needs a login.";
+            return Some(Diagnosis::new("config_edited", Harm::Note, reason, step));
+        }
+    };
+    let reason = match edits.split_first()? {
+        (only, []) => format!("{EDITED}: {}.", describe_edit(only)),
+        (first, others) => {
+            format!(
+                "{EDITED}: {}. Also edited: {}.",
+                describe_edit(first),
+                topic_list(others.iter().map(|edit| edit.key))
+            )
+        }
+    };
+
+    let step = format!("Restart the broker when preflight --stop allows it, or revert the edit in {path}");
+    Some(Diagnosis::new("config_edited", Harm::Upkeep, reason, step))
+}
+
+/// A value that is text may hold a secret, and is not shown.
+fn describe_edit(edit: &ConfigEdit) -> String {
+    if matches!(edit.kind, Type::String | Type::List | Type::Class) {
+        return format!("{} differs", edit.key);
+    }
+    let [running, in_file] = [&edit.running, &edit.in_file].map(|value| value.as_deref().unwrap_or("not set"));
+    format!("{} is {running} in the broker and {in_file} in the file", edit.key)
+}

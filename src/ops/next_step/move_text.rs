@@ -1,0 +1,99 @@
+//! Says how long moves take, and how full they leave their destination.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use crate::disk::pool_of;
+use crate::ops::volumes::load::space_of;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{Remedy, RemedyAction};
+use crate::plan::volumes::Heading;
+use crate::plan::{RecoveryPlan, Verdict};
+use crate::present::volumes::rough_duration;
+use crate::route::copy_seconds;
+
+/// Returns both in a few words: `about 4 min, fills to 61%`.
+pub(super) fn brief(moves: &[&Remedy], budgets: &[VolumeBudget]) -> String {
+    brief_with(moves, fullest_destination(moves, budgets).map(|(_, percent)| percent))
+}
+
+/// Works like [`brief`] for moves that follow other steps. It takes the usage from the `ends` of their route.
+pub(super) fn brief_at_end(moves: &[&Remedy], budgets: &[VolumeBudget], ends: &[(PathBuf, Heading)]) -> String {
+    let end_of = |dir: &Path| {
+        let budget = budgets.iter().find(|budget| budget.holds(dir))?;
+        ends.iter().find(|(other, _)| budget.holds(other)).map(|(_, heading)| heading.percent())
+    };
+    brief_with(moves, added_bytes(moves).into_keys().filter_map(end_of).max())
+}
+
+fn brief_with(moves: &[&Remedy], percent: Option<u64>) -> String {
+    match percent {
+        Some(percent) => format!("{}, fills to {percent}%", time(moves)),
+        None => time(moves),
+    }
+}
+
+/// Returns both as the end of an action.
+pub(super) fn remark(moves: &[&Remedy], budgets: &[VolumeBudget]) -> String {
+    format!(". {}", duration_and_fill_text(&time(moves), fullest_destination(moves, budgets)))
+}
+
+/// Returns both as a sentence, if `plan` copies partitions to another volume.
+pub(crate) fn of_plan(plan: &RecoveryPlan) -> Option<String> {
+    if plan.evacuation().is_some() {
+        return None;
+    }
+    let mut added = BTreeMap::new();
+    for log in plan.partitions() {
+        if let Verdict::Move(relocation) = &log.verdict
+            && relocation.copied_bytes > 0
+        {
+            let (_, bytes) = added.entry(pool_of(&relocation.to)).or_insert((relocation.to.as_path(), 0));
+            *bytes += relocation.copied_bytes;
+        }
+    }
+    let usages = added
+        .values()
+        .filter_map(|&(dir, bytes)| Some((dir, VolumeBudget::of_space(space_of(dir)?).percent_with(bytes))));
+    let fullest = usages.max_by_key(|(_, percent)| *percent)?;
+    Some(duration_and_fill_text(&time_of(added.values().map(|(_, bytes)| bytes).sum()), Some(fullest)) + ".")
+}
+
+fn duration_and_fill_text(time: &str, destination: Option<(&Path, u64)>) -> String {
+    let usage = destination.map(|(dir, percent)| format!(", and leaves {} {percent}% full", dir.display()));
+    format!("The copy takes {time}{}", usage.unwrap_or_default())
+}
+
+fn time(moves: &[&Remedy]) -> String {
+    time_of(moves.iter().map(|remedy| remedy.freed).sum())
+}
+
+fn time_of(bytes: u64) -> String {
+    match copy_seconds(bytes) {
+        seconds @ ..10 => rough_duration(seconds),
+        seconds => format!("about {}", rough_duration(seconds)),
+    }
+}
+
+fn added_bytes<'a>(moves: &[&'a Remedy]) -> BTreeMap<&'a Path, u64> {
+    let mut added: BTreeMap<&Path, u64> = BTreeMap::new();
+    for remedy in moves {
+        match &remedy.action {
+            RemedyAction::Move { to, .. } => *added.entry(to).or_default() += remedy.gain(),
+            RemedyAction::Balance(all) => {
+                for transfer in all {
+                    *added.entry(&transfer.to).or_default() += transfer.bytes;
+                }
+            }
+            _ => {}
+        }
+    }
+    added
+}
+
+fn fullest_destination<'a>(moves: &[&'a Remedy], budgets: &[VolumeBudget]) -> Option<(&'a Path, u64)> {
+    let usage = |(dir, bytes): (&'a Path, u64)| {
+        Some((dir, budgets.iter().find(|budget| budget.holds(dir))?.percent_with(bytes)))
+    };
+    added_bytes(moves).into_iter().filter_map(usage).max_by_key(|(_, percent)| *percent)
+}

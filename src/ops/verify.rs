@@ -1,0 +1,461 @@
+//! Verifies every batch and index entry of every segment, including those below the recovery point.
+//!
+//! The KRaft metadata log gets the same checks as in `preflight`. The bytes that a recovery has skipped after a process
+//! crash can be found and checked alone.
+
+use std::collections::{BTreeSet, HashMap};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::RecvTimeoutError;
+use std::time::Duration;
+
+use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::engine::{
+    DraftPlan, EngineError, JobEvent, LogState, PlanHandle, Reading, SkippedSegment, SkippedStore, VerifiedLog,
+    VerifyStore, WrongIndex, is_wrong_index, plan_indexes, start_plan, verify_stamp,
+};
+use crate::format::file_name::DirName;
+use crate::host::startup::metadata_log_facts;
+use crate::host::{Host, WhileRunning, broken_dir, has_problems, overflow_dir};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::next_step::drop_covered_advice;
+use crate::ops::offline::location_options;
+use crate::ops::{Context, ErrorCode, Exit, OpError};
+use crate::plan::preflight::{LogContents, METADATA_LOG_DIR, Problem, metadata_log_problems};
+use crate::plan::{PartitionPlan, RecoveryPlan};
+use crate::present::findings::summary;
+use crate::present::status::segment_bytes;
+use crate::present::text::{bytes, plural};
+use crate::settings::is_writable;
+use crate::terms::{CommandLine, Order, TopicPartition};
+
+/// How often the caller is given the progress.
+const TICK: Duration = Duration::from_millis(50);
+
+/// A log dir and the name of a partition dir in it.
+type Key = (PathBuf, String);
+
+/// A verification in progress.
+pub(crate) struct Verification<'a> {
+    context: &'a Context,
+    host: &'a Host,
+    /// Saves each partition's result for `--resume`. `None` without a writable state dir.
+    store: Option<VerifyStore>,
+    /// The partitions to read, with their files as they were before reading.
+    pending: HashMap<Key, &'a PartitionPlan>,
+    /// The only flushed segments that are read, if the verification is of those that a recovery has skipped.
+    skipped: Option<Vec<SkippedSegment>>,
+    result: VerifyResult,
+}
+
+/// What a verification found.
+#[derive(Debug)]
+pub(crate) struct VerifyResult {
+    /// The verified partitions, ordered by log dir and name.
+    pub(crate) logs: Vec<VerifiedLog>,
+    /// The log dirs that cannot be read, each with the reason.
+    pub(crate) unread_dirs: Vec<(PathBuf, Finding)>,
+    selected: u64,
+    /// How many results come from an earlier run.
+    reused: u64,
+    /// How many deleted or stray partitions were left out. `status` and `scan` count them.
+    unserved: u64,
+    /// Why the metadata log was not checked.
+    metadata_note: Option<String>,
+    /// Whether the run was stopped before its end.
+    pub(crate) is_stopped: bool,
+}
+
+impl<'a> Verification<'a> {
+    /// Verifies the metadata log and works out which partitions must be read. `listing` is a plan made from
+    /// [`Host::structure_spec`]. With `resume`, saved results are reused for partitions that have not changed.
+    ///
+    /// # Errors
+    ///
+    /// A selected partition does not exist, or the saved results cannot be opened.
+    pub(crate) fn prepare(
+        context: &'a Context,
+        host: &'a Host,
+        listing: &'a RecoveryPlan,
+        selected: &[TopicPartition],
+        resume: bool,
+    ) -> Result<Self, OpError> {
+        let wants_metadata = selected.is_empty() || selected.iter().any(is_metadata_log);
+        let checked = wants_metadata.then(|| verify_metadata_log(host));
+        let (metadata, metadata_note) = match checked {
+            Some(MetadataResult::Checked(log)) => (Some(log), None),
+            Some(MetadataResult::NotFound(text)) => (None, Some(text)),
+            Some(MetadataResult::NotApplicable) | None => (None, None),
+        };
+        // The metadata log may be in metadata.log.dir, which `listing` does not cover.
+        let mut in_log_dirs = selected.to_vec();
+        in_log_dirs.retain(|partition| metadata.is_none() || !is_metadata_log(partition));
+        host.check_selection(&in_log_dirs, listing)?;
+        let store = open_store(context, host, resume)?;
+        let mut logs = Vec::new();
+        let mut pending = HashMap::new();
+        for (dir, log) in selected_logs(listing, selected) {
+            let stamp = verify_stamp(&log.stamps);
+            let saved = store.as_ref().and_then(|store| store.known(&dir, &log.dir_name, &stamp));
+            if let Some(saved) = saved {
+                logs.push(saved.clone());
+            } else {
+                pending.insert((dir, log.dir_name.clone()), log);
+            }
+        }
+        let reused = logs.len() as u64;
+        logs.extend(metadata);
+        let unserved = listing.partitions().filter(|log| {
+            selected.is_empty() && matches!(DirName::parse(&log.dir_name), DirName::Delete(_) | DirName::Stray(_))
+        });
+        let result = VerifyResult {
+            unserved: unserved.count() as u64,
+            selected: (logs.len() + pending.len()) as u64,
+            unread_dirs: unread_dirs(host, listing),
+            logs,
+            reused,
+            metadata_note,
+            is_stopped: false,
+        };
+        Ok(Self { context, host, store, pending, skipped: None, result })
+    }
+
+    /// Prepares the verification of the segments that a recovery has skipped. Each run continues with what is left.
+    pub(crate) fn of_skipped(context: &'a Context, host: &'a Host, listing: &'a RecoveryPlan) -> Self {
+        let skipped = unchecked_segments(context, &host.log_dirs);
+        let keys: BTreeSet<_> = skipped.iter().map(|segment| (&segment.log_dir, &segment.dir_name)).collect();
+        let logs = selected_logs(listing, &[]).into_iter().filter(|(dir, log)| keys.contains(&(dir, &log.dir_name)));
+        let pending: HashMap<_, _> = logs.map(|(dir, log)| ((dir, log.dir_name.clone()), log)).collect();
+        let result = VerifyResult {
+            logs: Vec::new(),
+            unread_dirs: unread_dirs(host, listing),
+            selected: pending.len() as u64,
+            reused: 0,
+            unserved: 0,
+            metadata_note: None,
+            is_stopped: false,
+        };
+        Self { context, host, store: None, pending, skipped: Some(skipped), result }
+    }
+
+    /// Reads the remaining partitions. `on_tick` is called many times a second, and may cancel the run.
+    ///
+    /// # Errors
+    ///
+    /// Those of the engine, of saving a result, and of `on_tick`.
+    pub(crate) fn run(
+        mut self,
+        on_tick: impl FnMut(&PlanHandle) -> Result<(), OpError>,
+    ) -> Result<VerifyResult, OpError> {
+        if !self.pending.is_empty() {
+            let mut spec = self.host.spec(self.context);
+            spec.reading = Reading::Everything;
+            spec.verify = true;
+            spec.state_dir = overflow_dir(self.context);
+            let names = self.pending.values();
+            spec.selection = Some(names.filter_map(|log| log.topic_partition.clone()).collect());
+            if let Some(skipped) = &self.skipped {
+                spec.verify_only(skipped);
+            }
+            let handle = self.host.start_check(self.context, spec)?;
+            self.follow(&handle, on_tick)?;
+            match handle.join() {
+                Ok(made) => self.add_results(&made.plan),
+                Err(EngineError::Cancelled) => self.result.is_stopped = true,
+                Err(error) => return Err(error.into()),
+            }
+        }
+        let logs = &mut self.result.logs;
+        logs.order_by(|a, b| (&a.log_dir, &a.dir_name).cmp(&(&b.log_dir, &b.dir_name)));
+        let findings = logs.iter_mut().flat_map(|log| &mut log.findings);
+        drop_covered_advice(&self.host.presence, findings);
+        Ok(self.result)
+    }
+
+    /// Saves the result of each partition as soon as it has been read, so that a stopped run can be resumed.
+    fn follow(
+        &mut self,
+        handle: &PlanHandle,
+        mut on_tick: impl FnMut(&PlanHandle) -> Result<(), OpError>,
+    ) -> Result<(), OpError> {
+        let mut findings: HashMap<Key, Vec<Finding>> = HashMap::new();
+        loop {
+            match handle.events().recv_timeout(TICK) {
+                Ok(JobEvent::Finding { log_dir, dir_name: Some(dir_name), finding }) => {
+                    findings.entry((log_dir, dir_name)).or_default().push(finding);
+                }
+                Ok(JobEvent::Log { log_dir, dir_name, state: LogState::Planned | LogState::Left, .. }) => {
+                    let key = (log_dir, dir_name);
+                    if let (Some(store), Some(log)) = (&mut self.store, self.pending.get(&key)) {
+                        let found = findings.get(&key).cloned().unwrap_or_default();
+                        store.add(&verified_log(&key.0, log, found))?;
+                    }
+                }
+                Err(RecvTimeoutError::Disconnected) => return Ok(()),
+                Ok(_) | Err(RecvTimeoutError::Timeout) => {}
+            }
+            on_tick(handle)?;
+        }
+    }
+
+    /// Picks the results by name. Verdicts are of no use: while the broker is running, every partition is skipped.
+    fn add_results(&mut self, plan: &RecoveryPlan) {
+        for dir in &plan.log_dirs {
+            for log in &dir.partitions {
+                let key = (dir.path.clone(), log.dir_name.clone());
+                if self.pending.contains_key(&key) {
+                    let mut verified = verified_log(&dir.path, log, log.findings.clone());
+                    if self.skipped.is_some() {
+                        let read = log.segments.iter().filter(|segment| segment.valid_bytes.is_some());
+                        verified.segments = read.clone().count() as u64;
+                        verified.bytes = read.map(|segment| segment.bytes).sum();
+                    }
+                    self.result.logs.push(verified);
+                }
+            }
+        }
+    }
+}
+
+impl VerifyResult {
+    fn with_problems(&self) -> u64 {
+        let logs = self.logs.iter();
+        logs.filter(|log| has_problems(&log.findings)).count() as u64
+    }
+
+    pub(crate) fn exit(&self) -> Exit {
+        let problems = self.with_problems() + self.unread_dirs.len() as u64;
+        match (self.is_stopped, problems) {
+            (true, _) => Exit::Stopped,
+            (false, 0) => Exit::Ok,
+            (false, _) => Exit::Findings,
+        }
+    }
+
+    /// Returns the answer as a sentence.
+    pub(crate) fn headline(&self) -> String {
+        if self.is_stopped {
+            let all = plural(self.selected, "partition", "partitions");
+            return format!("The verification of {all} was stopped before it finished.");
+        }
+        if self.selected == 0 && self.unread_dirs.is_empty() {
+            return "There is nothing to verify.".to_owned();
+        }
+        let bytes = self.logs.iter().map(|log| log.bytes).sum();
+        let problems = self.with_problems();
+        let read = self.logs.len() as u64;
+        let dirs = plural(self.unread_dirs.len() as u64, "log dir", "log dirs");
+        match (self.unread_dirs.len(), problems) {
+            (0, _) => summary(problems, read, bytes),
+            (_, 0) => format!(
+                "krescue cannot read {dirs}. It verified {} in the others.",
+                plural(read, "partition", "partitions")
+            ),
+            _ => format!("krescue cannot read {dirs}. {}", summary(problems, read, bytes)),
+        }
+    }
+
+    /// Returns a sentence for each part that this run did not read.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        let reused = (self.reused > 0).then(|| {
+            let partitions = plural(self.reused, "unchanged partition", "unchanged partitions");
+            format!("The earlier result was reused for {partitions}.")
+        });
+        let unserved = (self.unserved > 0).then(|| {
+            let partitions = plural(self.unserved, "deleted or stray partition", "deleted or stray partitions");
+            format!("Skipped {partitions}, which Kafka does not serve.")
+        });
+        reused.into_iter().chain(unserved).chain(self.metadata_note.clone()).collect()
+    }
+
+    /// Returns the findings of all log dirs and partitions.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
+        let dirs = self.unread_dirs.iter().map(|(dir, finding)| Problem::of_finding(finding, Some(dir)));
+        let logs = self.findings();
+        let logs = logs.map(|(log, finding)| Problem::of_finding(finding, Some(&log.log_dir)).partition(&log.dir_name));
+        dirs.chain(logs).collect()
+    }
+
+    /// Returns the indexes that can be rebuilt.
+    pub(crate) fn wrong_indexes(&self) -> BTreeSet<WrongIndex> {
+        let wrong = self.findings().filter(|(_, finding)| is_wrong_index(finding));
+        let indexes = wrong.filter_map(|(log, finding)| {
+            Some(WrongIndex {
+                log_dir: log.log_dir.clone(),
+                dir_name: log.dir_name.clone(),
+                file: finding.file.clone()?,
+            })
+        });
+        indexes.collect()
+    }
+
+    /// Counts the problems that rebuilding the indexes does not repair.
+    pub(crate) fn unrepairable(&self) -> usize {
+        self.findings().filter(|(_, finding)| is_damage(finding)).count()
+    }
+
+    /// Returns the partitions that have such a problem.
+    pub(crate) fn damaged(&self) -> impl Iterator<Item = TopicPartition> {
+        let logs = self.logs.iter();
+        let logs = logs.filter(|log| log.findings.iter().any(is_damage));
+        logs.filter_map(|log| DirName::parse(&log.dir_name).partition().cloned())
+    }
+
+    fn findings(&self) -> impl Iterator<Item = (&VerifiedLog, &Finding)> {
+        let logs = self.logs.iter();
+        logs.flat_map(|log| log.findings.iter().map(move |finding| (log, finding)))
+    }
+}
+
+fn is_damage(finding: &Finding) -> bool {
+    finding.severity > Severity::Routine && !is_wrong_index(finding)
+}
+
+/// Plans to rebuild the `wrong` indexes from the batches.
+///
+/// # Errors
+///
+/// The quarantine cannot be used, or a segment cannot be read.
+pub(crate) fn plan_index_repair(
+    context: &Context,
+    host: &Host,
+    wrong: &BTreeSet<WrongIndex>,
+) -> Result<DraftPlan, OpError> {
+    let mut spec = host.spec(context);
+    spec.quarantine = context.quarantine(&host.log_dirs)?;
+    spec.state_dir = overflow_dir(context);
+    Ok(plan_indexes(&spec, wrong)?)
+}
+
+/// Returns the log dirs whose partitions are unknown, each with the reason.
+fn unread_dirs(host: &Host, listing: &RecoveryPlan) -> Vec<(PathBuf, Finding)> {
+    let broken = host.broken.iter().map(|error| {
+        let (dir, error) = broken_dir(error);
+        (dir.unwrap_or_default(), Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error))
+    });
+    let empty = listing.log_dirs.iter().filter(|dir| dir.partitions.is_empty());
+    let failed = empty.filter_map(|dir| {
+        let is_failure =
+            |finding: &&Finding| (finding.code, finding.severity) == (FindingCode::LogDir, Severity::Fatal);
+        Some((dir.path.clone(), dir.findings.iter().find(is_failure)?.clone()))
+    });
+    broken.chain(failed).collect()
+}
+
+fn open_store(context: &Context, host: &Host, resume: bool) -> Result<Option<VerifyStore>, OpError> {
+    let dir = context.settings.state_dir.as_ref().map(|dir| &dir.value);
+    let may_write = context.forbidden().is_none();
+    match dir.filter(|dir| may_write && is_writable(dir)) {
+        Some(dir) => Ok(Some(VerifyStore::open(dir, &host.log_dirs, resume)?)),
+        None if resume => Err(OpError::refused("cannot resume, because there is no writable state dir")
+            .code(ErrorCode::StateDirUnusable)
+            .hint("Name the state dir of the stopped run with --state-dir DIR.")),
+        None => Ok(None),
+    }
+}
+
+/// Returns the selected partitions that Kafka loads, each with its log dir. An empty selection means all.
+fn selected_logs<'a>(plan: &'a RecoveryPlan, selected: &[TopicPartition]) -> Vec<(PathBuf, &'a PartitionPlan)> {
+    let is_loaded = |log: &PartitionPlan| {
+        let parsed = DirName::parse(&log.dir_name);
+        matches!(parsed, DirName::Normal(_) | DirName::Future(_)) && !parsed.is_cluster_metadata()
+    };
+    let dirs = plan.log_dirs.iter();
+    dirs.flat_map(|dir| dir.partitions.iter().map(|log| (dir.path.clone(), log)))
+        .filter(|(_, log)| is_loaded(log))
+        .filter(|(_, log)| {
+            let partition = log.topic_partition.as_ref();
+            selected.is_empty() || partition.is_some_and(|partition| selected.contains(partition))
+        })
+        .collect()
+}
+
+fn verified_log(log_dir: &Path, log: &PartitionPlan, findings: Vec<Finding>) -> VerifiedLog {
+    VerifiedLog {
+        log_dir: log_dir.to_owned(),
+        dir_name: log.dir_name.clone(),
+        stamp: verify_stamp(&log.stamps),
+        findings,
+        bytes: segment_bytes(log),
+        segments: log.segments.len() as u64,
+    }
+}
+
+/// What `verify` knows about the metadata log.
+enum MetadataResult {
+    /// The node has no metadata log and needs none.
+    NotApplicable,
+    /// krescue does not know where the log is. The text says so.
+    NotFound(String),
+    Checked(VerifiedLog),
+}
+
+/// Returns whether `partition` is the metadata log.
+fn is_metadata_log(partition: &TopicPartition) -> bool {
+    DirName::parse(&partition.to_string()).is_cluster_metadata()
+}
+
+/// Checks the metadata log. `--resume` never skips it, because it was already read with the host.
+fn verify_metadata_log(host: &Host) -> MetadataResult {
+    let facts = host.startup();
+    let metadata = metadata_log_facts(host, &facts, WhileRunning::Read);
+    let problems = metadata_log_problems(&facts, &metadata).into_iter();
+    let findings: Vec<Finding> = problems.map(|problem| problem.finding).collect();
+    let Some(log_dir) = facts.config.metadata_dir.clone() else {
+        let text = findings.first().map(|finding| format!("{} {}", finding.text, finding.next));
+        return text.map_or(MetadataResult::NotApplicable, MetadataResult::NotFound);
+    };
+    let (segments, snapshot) = match &metadata.contents {
+        LogContents::Inspected(log) => (&log.segments[..], log.snapshots.last()),
+        _ if findings.is_empty() => return MetadataResult::NotApplicable,
+        _ => (&[][..], None),
+    };
+    let segment_bytes: u64 = segments.iter().map(|segment| segment.bytes).sum();
+    MetadataResult::Checked(VerifiedLog {
+        log_dir,
+        dir_name: METADATA_LOG_DIR.to_owned(),
+        stamp: String::new(),
+        findings,
+        bytes: segment_bytes + snapshot.map_or(0, |snapshot| snapshot.bytes),
+        segments: segments.len() as u64,
+    })
+}
+
+/// Returns the segments of a broker that are not checked yet.
+pub(crate) fn unchecked_segments(context: &Context, log_dirs: &[PathBuf]) -> Vec<SkippedSegment> {
+    let state_dir = context.settings.state_dir.as_ref();
+    state_dir.map_or_default(|dir| SkippedStore::open(&dir.value).unchecked_in(log_dirs))
+}
+
+pub(crate) fn unchecked_bytes(host: &Host) -> u64 {
+    unchecked_segments(host.context(), &host.log_dirs).iter().map(|segment| segment.bytes).sum()
+}
+
+/// Returns the note on the bytes that are not checked yet, if there are any.
+pub(crate) fn diagnose_unchecked(host: &Host) -> Option<Diagnosis> {
+    let unchecked = unchecked_bytes(host);
+    if unchecked == 0 {
+        return None;
+    }
+    let reason =
+        format!("A recovery has skipped {} of batches, which are not checked for damage yet.", bytes(unchecked));
+    let command = CommandLine::verify().skipped().with(&location_options(host.context()));
+    let step = format!("Check them once the broker is in sync: {command}");
+    Some(
+        Diagnosis::new(Diagnosis::UNCHECKED_BYTES, Harm::Note, reason, step)
+            .on_screen(None, "type :verify skipped to check them."),
+    )
+}
+
+/// Checks `segments`, and records their damage. Returns `None` if that has failed, or once `stop` is set.
+pub(crate) fn check_segments(host: &Host, segments: &[SkippedSegment], stop: &AtomicBool) -> Option<RecoveryPlan> {
+    let mut spec = host.spec(host.context());
+    spec.verify_only(segments);
+    let handle = start_plan(spec).ok()?;
+    while !matches!(handle.events().recv_timeout(TICK), Err(RecvTimeoutError::Disconnected)) {
+        if stop.load(Ordering::Relaxed) {
+            handle.cancel();
+        }
+    }
+    Some(handle.join().ok()?.plan)
+}

@@ -1,0 +1,1136 @@
+//! Selects what a cleanup deletes among everything that frees space on a volume, least loss first.
+//!
+//! The last resort is an active segment, whose deletion leaves its partition empty. If a selection frees less than it
+//! was asked for, a [`SelectionObstacle`] says why. A cleanup of several volumes splits its list by volume, and joins
+//! the selections.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+use super::inputs::is_protected;
+use super::remedy::{Also, RowName};
+use super::{
+    CleanupGoal, DeletionCost, FreeableLog, FreeableSegment, GroupCommits, MoveDestination, Remedy, RemedyAction,
+    StaleFiles, StaleProof, VolumeRemedies,
+};
+use crate::log::UsageKind;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::retention::{PolicyEvidence, RetainedLog};
+use crate::plan::volumes::TopicChoices;
+use crate::terms::{Offset, Order as _, Timestamp, TopicPartition};
+
+/// Everything that can be selected.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Candidates<'a> {
+    pub(crate) stale: &'a [StaleFiles],
+    pub(crate) logs: &'a [FreeableLog],
+    /// The partitions whose deletable segments are in tiered storage.
+    pub(crate) uploaded: &'a BTreeSet<TopicPartition>,
+    pub(crate) groups: &'a GroupCommits,
+    pub(crate) others: &'a VolumeRemedies,
+}
+
+/// What the operator adds to a request for an amount of space.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct Choices {
+    /// The kinds of ways that are taken before any valid record.
+    pub(crate) also: BTreeSet<Also>,
+    /// Whether the selection ends before the valid records, even if it frees less than the amount.
+    pub(crate) is_lossless: bool,
+    /// The rows that are selected whatever the amount is.
+    pub(crate) rows: Vec<RowName>,
+    /// The only topic whose valid records are selected for the amount.
+    pub(crate) topic: Option<String>,
+    /// The topics that keep their valid records, and those that may be shortened although they are protected.
+    pub(crate) topics: TopicChoices,
+    /// The other volumes that the same plan frees.
+    pub(crate) volumes: Vec<VolumeGoal>,
+}
+
+impl Choices {
+    /// Checks whether the operator has kept the valid records of `topic` out of the selection.
+    pub(crate) fn spares(&self, topic: &str) -> bool {
+        self.topic.as_ref().is_some_and(|only| only != topic) || self.topics.get(topic) == Some(&false)
+    }
+
+    /// Returns the choices that allow every automatic way.
+    pub(crate) fn all(is_lossless: bool) -> Self {
+        Self { also: Also::ALL.into(), is_lossless, ..Self::default() }
+    }
+
+    pub(crate) fn without(mut self, kind: Also) -> Self {
+        self.also.remove(&kind);
+        self
+    }
+}
+
+/// The rows that are selected before the automatic selection begins, by their indexes in [`Candidates`].
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Marks {
+    pub(crate) stale: BTreeSet<usize>,
+    /// The number of oldest segments of each log.
+    pub(crate) segments: BTreeMap<usize, usize>,
+    ways: BTreeSet<usize>,
+}
+
+/// The result of a selection.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Selection {
+    /// Kafka's stale files and segments. Its totals include the ways.
+    pub(crate) plan: CleanupPlan,
+    /// All ways, with their marks and the destinations of the moves.
+    pub(crate) ways: Vec<Remedy>,
+    /// By how much the volume has more space once the broker has caught up.
+    pub(crate) gain: u64,
+}
+
+impl Selection {
+    pub(crate) fn marked(&self) -> impl Iterator<Item = &Remedy> + Clone {
+        self.ways.iter().filter(|remedy| remedy.is_marked)
+    }
+
+    /// Returns the kinds of the marked ways.
+    pub(crate) fn also(&self) -> BTreeSet<Also> {
+        self.marked().filter_map(Remedy::also).collect()
+    }
+
+    pub(crate) fn deletes_records(&self) -> bool {
+        let mut costs = self.plan.segments().into_values();
+        costs.any(|(_, cost)| cost == DeletionCost::Records)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.plan.choices.is_empty() && self.marked().next().is_none()
+    }
+
+    /// Takes the space of the selected moves from `rooms`, which all volumes of a plan share.
+    pub(crate) fn occupy(&self, rooms: &mut [MoveDestination]) {
+        for way in self.marked() {
+            if let RemedyAction::Move { to, .. } = &way.action
+                && let Some(room) = rooms.iter_mut().find(|room| room.dir == *to)
+            {
+                room.bytes = room.bytes.saturating_sub(way.gain());
+            }
+        }
+    }
+}
+
+/// One item that a cleanup deletes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum CleanupChoice {
+    /// The stale file or directory at this index of the input.
+    Leftover(usize),
+    /// The oldest segments of one log.
+    Segments {
+        /// The index of the log in the input.
+        log: usize,
+        /// The number of segments, including those of cheaper choices for the same log.
+        count: usize,
+        /// The risk of deleting these segments.
+        cost: DeletionCost,
+        freed: u64,
+    },
+}
+
+/// The items that a cleanup deletes, least risky first.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct CleanupPlan {
+    /// The items in the order of selection.
+    pub choices: Vec<CleanupChoice>,
+    pub freed: u64,
+    /// The requested bytes that cannot be freed.
+    pub missing: u64,
+    /// The indexes of the logs whose segments are in tiered storage, whether or not they are selected.
+    pub uploaded: BTreeSet<usize>,
+}
+
+impl CleanupPlan {
+    /// Returns, by log index, the number of oldest segments to delete and their highest cost.
+    pub fn segments(&self) -> BTreeMap<usize, (usize, DeletionCost)> {
+        let mut by_log: BTreeMap<usize, (usize, DeletionCost)> = BTreeMap::new();
+        for choice in &self.choices {
+            if let CleanupChoice::Segments { log, count, cost, .. } = choice {
+                let of_log = by_log.entry(*log).or_insert((0, *cost));
+                *of_log = (of_log.0.max(*count), of_log.1.max(*cost));
+            }
+        }
+        by_log
+    }
+
+    /// Returns the cost of the segments of log `index` that are marked as past retention.
+    pub(crate) fn harmless_cost(&self, index: usize) -> DeletionCost {
+        if self.uploaded.contains(&index) { DeletionCost::Uploaded } else { DeletionCost::PastRetention }
+    }
+}
+
+/// How much deleting a segment of valid records loses, in ascending order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum RecordRisk {
+    Read,
+    SoleCopyRead,
+    Unread,
+    SoleCopyUnread,
+}
+
+/// The reason why a cleanup keeps some segments.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum SelectionObstacle {
+    /// They are active segments of a topic that the operator has not named.
+    Active,
+    /// They have valid records, and the request allows no loss.
+    Unexpired,
+    /// The topic is compacted or internal.
+    Protected,
+    Tiered,
+    UnknownSettings,
+    /// They end after the high watermark, or it is unknown.
+    Uncommitted,
+    /// The other replicas are unknown, or the files are damaged, shared or in use.
+    Unproved,
+}
+
+impl<'a> Candidates<'a> {
+    /// Ranks the records of `partition` below `end`. Without a committed offset, they count as unread.
+    pub(crate) fn risk(&self, partition: &TopicPartition, end: Offset) -> RecordRisk {
+        let commits = self.groups.committed.get(partition);
+        let slowest = commits.and_then(|groups| groups.values().min());
+        match (self.others.sole.contains(partition), slowest.is_some_and(|committed| *committed >= end)) {
+            (false, true) => RecordRisk::Read,
+            (false, false) => RecordRisk::Unread,
+            (true, true) => RecordRisk::SoleCopyRead,
+            (true, false) => RecordRisk::SoleCopyUnread,
+        }
+    }
+
+    /// Returns the place of those records in the order of deletion, if the `newest` of them is from this time.
+    ///
+    /// What every group has read goes first. After ordinary growth, that holds among the large topics, which then lose
+    /// the same share of their time.
+    pub(crate) fn rank(&self, partition: &TopicPartition, end: Offset, newest: Timestamp) -> impl Ord + use<> {
+        let cut = self.others.budget.ordinary.as_ref().and_then(|ordinary| ordinary.cut(&partition.topic, newest));
+        let risk = self.risk(partition, end);
+        (cut.is_none(), risk >= RecordRisk::Unread, cut, risk)
+    }
+
+    /// Finds the rows with these names.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first name that is not in the list.
+    pub(crate) fn marks(&self, names: &[RowName]) -> Result<Marks, RowName> {
+        let mut marks = Marks::default();
+        let ways = self.others.ways.iter().enumerate();
+        let ways: BTreeMap<RowName, usize> = ways.filter_map(|(at, remedy)| Some((remedy.name()?, at))).collect();
+        for name in names {
+            let unknown = || name.clone();
+            match name {
+                RowName::Stale(dir) => {
+                    let found = self.stale.iter().enumerate();
+                    let found = found.filter(|(_, files)| files.dir_name == *dir && is_offered(files));
+                    let found: Vec<usize> = found.map(|(at, _)| at).collect();
+                    found.first().ok_or_else(unknown)?;
+                    marks.stale.extend(found);
+                }
+                RowName::Segments(dir, count) => {
+                    let has = |log: &FreeableLog| log.dir_name == *dir && log.segments.len() >= *count;
+                    let at = self.logs.iter().position(has).ok_or_else(unknown)?;
+                    let marked = marks.segments.entry(at).or_default();
+                    *marked = (*marked).max(*count);
+                }
+                _ => {
+                    marks.ways.insert(*ways.get(name).ok_or_else(unknown)?);
+                }
+            }
+        }
+        Ok(marks)
+    }
+
+    /// Adds rows to `marks` until the volume gains `target` bytes. A marked move that no volume has room for is
+    /// unmarked.
+    pub(crate) fn select(&self, target: u64, choices: &Choices, marks: &Marks) -> Selection {
+        let selection = self.select_in_order(target, choices, marks);
+        if selection.plan.missing == 0 || choices.is_lossless || !choices.also.contains(&Also::Replicas) {
+            return selection;
+        }
+        // Kafka fetches a dropped replica again, so its oldest records can free more than the whole of it.
+        let keeping_replicas = self.select_in_order(target, &choices.clone().without(Also::Replicas), marks);
+        if keeping_replicas.gain > selection.gain { keeping_replicas } else { selection }
+    }
+
+    /// Uses up each kind of row before the next, the least loss first.
+    fn select_in_order(&self, target: u64, choices: &Choices, marks: &Marks) -> Selection {
+        let mut selector = Selector::new(*self, target);
+        for at in &marks.stale {
+            selector.take_stale(*at);
+        }
+        for (at, count) in &marks.segments {
+            selector.take_segments(*at, *count);
+        }
+        for at in &marks.ways {
+            selector.take_way(*at);
+        }
+        let ways = |selector: &mut Selector<'_>, kind| {
+            if choices.also.contains(&kind) {
+                selector.fill_with_ways(kind);
+            }
+        };
+        selector.fill_with_stale_files();
+        ways(&mut selector, Also::Backups);
+        selector.fill_with_given_up_segments();
+        if choices.also.contains(&Also::Compaction) {
+            selector.fill_with_compactions();
+        }
+        ways(&mut selector, Also::Moves);
+        ways(&mut selector, Also::Replicas);
+        if !choices.is_lossless {
+            selector.fill_with_records(choices);
+            if let Some(topic) = choices.topic.as_ref().filter(|topic| !choices.spares(topic)) {
+                selector.fill_with_active_segments(topic);
+            }
+        }
+        selector.finish()
+    }
+
+    /// Selects for a goal, with no choices of the operator.
+    pub(crate) fn select_for(&self, goal: CleanupGoal) -> Selection {
+        let mut candidates = *self;
+        let mut marks = Marks::default();
+        let target = match goal {
+            CleanupGoal::Free(target) => return self.select(target, &Choices::default(), &marks),
+            CleanupGoal::PastRetention => {
+                candidates.stale = &[];
+                u64::MAX
+            }
+            CleanupGoal::Leftovers => {
+                candidates.logs = &[];
+                u64::MAX
+            }
+            CleanupGoal::Strays => {
+                let is_stray =
+                    |files: &StaleFiles| files.kind == UsageKind::StrayDirs && files.proof == StaleProof::Proved;
+                let strays = self.stale.iter().enumerate().filter(|(_, files)| is_stray(files));
+                marks.stale = strays.map(|(at, _)| at).collect();
+                0
+            }
+        };
+        let mut selection = candidates.select(target, &Choices::default(), &marks);
+        selection.plan.missing = 0;
+        selection
+    }
+
+    /// Returns the obstacle that keeps the most bytes of one topic among `logs`, with that topic and the bytes.
+    pub(crate) fn obstacle<'l>(
+        &self,
+        logs: impl Iterator<Item = &'l RetainedLog>,
+        choices: &Choices,
+        selection: &Selection,
+    ) -> Option<(SelectionObstacle, &'l str, u64)> {
+        let selected = selection.plan.segments();
+        let mut counts = HashMap::new();
+        for (at, log) in self.logs.iter().enumerate() {
+            let taken = selected.get(&at).map_or(0, |(count, _)| *count);
+            counts.insert(log.log_dir.join(&log.dir_name), (taken, log.segments.len()));
+        }
+        let mut kept: BTreeMap<(SelectionObstacle, &str), u64> = BTreeMap::new();
+        for RetainedLog { facts, limits, .. } in logs {
+            let topic = facts.topic_partition.topic.as_str();
+            let is_taken_whole = || selection.marked().any(|remedy| remedy.takes(&facts.log_dir, &facts.dir_name));
+            if choices.spares(topic) || is_taken_whole() {
+                continue;
+            }
+            let is_its_compaction = |way: &&Remedy| matches!(&way.action, RemedyAction::Compact { partition, .. } if *partition == facts.topic_partition);
+            if let Some(way) = selection.marked().find(is_its_compaction) {
+                let size: u64 = facts.segments.iter().map(|segment| segment.allocated).sum();
+                *kept.entry((SelectionObstacle::Protected, topic)).or_default() += size.saturating_sub(way.freed);
+                continue;
+            }
+            let (taken, offered) = counts.get(&facts.log_dir.join(&facts.dir_name)).copied().unwrap_or((0, 0));
+            for (index, segment) in
+                facts.segments.iter().enumerate().skip(taken).filter(|(_, segment)| segment.bytes > 0)
+            {
+                let obstacle = match () {
+                    () if limits.may_be_tiered() => SelectionObstacle::Tiered,
+                    () if is_protected(facts, limits) => SelectionObstacle::Protected,
+                    () if limits.evidence.policy == PolicyEvidence::Unknown => SelectionObstacle::UnknownSettings,
+                    () if index + 1 == facts.segments.len() && choices.topic.is_none() => SelectionObstacle::Active,
+                    () if index < offered => SelectionObstacle::Unexpired,
+                    () if facts.next_offset(index) > facts.high_watermark.offset() => SelectionObstacle::Uncommitted,
+                    () => SelectionObstacle::Unproved,
+                };
+                *kept.entry((obstacle, topic)).or_default() += segment.allocated;
+            }
+        }
+        kept.into_iter().max_by_key(|(_, bytes)| *bytes).map(|((obstacle, topic), bytes)| (obstacle, topic, bytes))
+    }
+
+    /// Returns the active segment of `log`, if it can be deleted.
+    pub(crate) fn active<'l>(&self, log: &'l FreeableLog) -> Option<&'l FreeableSegment> {
+        log.segments.last().filter(|segment| self.others.active.get(&log.topic_partition) == Some(&segment.base_offset))
+    }
+
+    /// Returns the deletable segments of `log` without the active one.
+    pub(crate) fn closed<'l>(&self, log: &'l FreeableLog) -> &'l [FreeableSegment] {
+        let count = log.segments.len() - usize::from(self.active(log).is_some());
+        log.segments.get(..count).unwrap_or_default()
+    }
+
+    /// Returns the topic whose unexpired active segments free the most, and how much.
+    pub(crate) fn most_active(&self) -> Option<(&'a str, u64)> {
+        let mut topics: BTreeMap<&str, u64> = BTreeMap::new();
+        for log in self.logs {
+            if let Some(active) = self.active(log).filter(|segment| !segment.past_retention) {
+                *topics.entry(&log.topic_partition.topic).or_default() += active.freed;
+            }
+        }
+        topics.into_iter().max_by_key(|(_, bytes)| *bytes)
+    }
+
+    /// Returns the logs that `selection` leaves without a record.
+    pub(crate) fn emptied(&self, selection: &Selection) -> Vec<&'a FreeableLog> {
+        let selected = selection.plan.segments().into_iter();
+        selected.filter_map(|(at, (count, _))| self.logs.get(at).filter(|log| count > self.closed(log).len())).collect()
+    }
+
+    /// Returns the candidates of one volume, whose moves can use `rooms`.
+    pub(crate) fn on(&self, part: &VolumePart, rooms: &[MoveDestination]) -> VolumeList<'a> {
+        let stale = self.stale.iter().enumerate().filter(|(_, files)| part.log_dirs.contains(&files.log_dir));
+        let (stale_indexes, stale) = stale.map(|(at, files)| (at, files.clone())).unzip();
+        let logs = self.logs.iter().enumerate().filter(|(_, log)| part.log_dirs.contains(&log.log_dir));
+        let (log_indexes, logs) = logs.map(|(at, log)| (at, log.clone())).unzip();
+        let others = VolumeRemedies { rooms: rooms.to_vec(), ..part.others.clone() };
+        VolumeList { all: *self, stale, stale_indexes, logs, log_indexes, others }
+    }
+
+    /// Selects for the goal of each volume. Returns the joint selection, and the gain of each volume.
+    pub(crate) fn select_on(&self, parts: &[VolumePart], choices: &Choices) -> (Selection, Vec<u64>) {
+        let mut joint = Selection::default();
+        let mut gains = Vec::new();
+        let mut rooms = self.others.rooms.clone();
+        for part in parts {
+            let volume = self.on(part, &rooms);
+            let choices = Choices { topic: part.goal.topic.clone(), ..choices.clone() };
+            let own = volume.list().select(part.goal.bytes, &choices, &Marks::default());
+            own.occupy(&mut rooms);
+            gains.push(own.gain);
+            volume.add_to(&mut joint, own);
+        }
+        (joint, gains)
+    }
+}
+
+/// Selects items until the request is met, least risky first. Among items of equal risk, the largest stale files and
+/// the oldest segments come first.
+pub(crate) fn plan_cleanup(request: CleanupGoal, leftovers: &[StaleFiles], logs: &[FreeableLog]) -> CleanupPlan {
+    let candidates = Candidates {
+        stale: leftovers,
+        logs,
+        uploaded: &BTreeSet::new(),
+        groups: &GroupCommits::default(),
+        others: &VolumeRemedies::default(),
+    };
+    candidates.select_for(request).plan
+}
+
+/// Checks whether stale files are in the list. A stray dir needs a plan of its own.
+fn is_offered(stale: &StaleFiles) -> bool {
+    stale.proof == StaleProof::Proved && stale.kind != UsageKind::StrayDirs
+}
+
+/// Returns the number of the oldest segments that Kafka has given up.
+fn given_up(log: &FreeableLog) -> usize {
+    let segments = log.segments.iter();
+    segments.take_while(|segment| segment.past_retention).count()
+}
+
+fn freed_by(log: &FreeableLog, count: usize) -> u64 {
+    let segments = log.segments.iter().take(count);
+    segments.fold(0, |sum, segment| sum.saturating_add(segment.freed))
+}
+
+/// What is selected in one directory of a log dir.
+#[derive(Debug, Clone, Copy, Default)]
+struct Taken {
+    gain: u64,
+    /// Whether a way takes the directory whole, which replaces everything else.
+    is_whole: bool,
+}
+
+/// A selection that is under way.
+struct Selector<'a> {
+    all: Candidates<'a>,
+    target: u64,
+    gain: u64,
+    dirs: HashMap<(&'a Path, String), Taken>,
+    /// The selected stale files, in the order of selection.
+    stale: Vec<usize>,
+    segments: BTreeMap<usize, usize>,
+    ways: Vec<Remedy>,
+    rooms: Vec<MoveDestination>,
+}
+
+impl<'a> Selector<'a> {
+    fn new(all: Candidates<'a>, target: u64) -> Self {
+        Self {
+            all,
+            target,
+            gain: 0,
+            dirs: HashMap::new(),
+            stale: Vec::new(),
+            segments: BTreeMap::new(),
+            ways: all.others.ways.clone(),
+            rooms: all.others.rooms.clone(),
+        }
+    }
+
+    fn is_done(&self) -> bool {
+        self.gain >= self.target
+    }
+
+    fn taken(&self, log_dir: &'a Path, name: String) -> Taken {
+        self.dirs.get(&(log_dir, name)).copied().unwrap_or_default()
+    }
+
+    /// Counts a part of a directory. Returns `false` if a way has taken the directory whole.
+    fn add_part(&mut self, log_dir: &'a Path, name: &str, freed: u64) -> bool {
+        let taken = self.dirs.entry((log_dir, name.to_owned())).or_default();
+        if !taken.is_whole {
+            taken.gain = taken.gain.saturating_add(freed);
+            self.gain = self.gain.saturating_add(freed);
+        }
+        !taken.is_whole
+    }
+
+    fn take_stale(&mut self, at: usize) {
+        if let Some(stale) = self.all.stale.get(at)
+            && self.add_part(&stale.log_dir, &stale.dir_name, stale.allocated)
+        {
+            self.stale.push(at);
+        }
+    }
+
+    /// Extends the selected prefix of a log to `count` segments.
+    fn take_segments(&mut self, at: usize, count: usize) {
+        let Some(log) = self.all.logs.get(at) else {
+            return;
+        };
+        let before = self.segments.get(&at).copied().unwrap_or(0);
+        let more = log.segments.get(before..count.min(log.segments.len()));
+        let Some(more) = more.filter(|segments| !segments.is_empty()) else {
+            return;
+        };
+        let freed = more.iter().fold(0_u64, |sum, segment| sum.saturating_add(segment.freed));
+        if self.add_part(&log.log_dir, &log.dir_name, freed) {
+            self.segments.insert(at, before + more.len());
+        }
+    }
+
+    /// Returns what a way adds to the selection, or `None` if it cannot be taken.
+    fn added_by(&self, at: usize) -> Option<u64> {
+        let way = self.all.others.ways.get(at)?;
+        let taken = way.partition();
+        let taken = taken.map(|(dir, partition)| self.taken(dir, partition.to_string()));
+        let taken = taken.unwrap_or_default();
+        let fits = !way.is_move() || self.rooms.iter().any(|room| room.bytes >= way.gain());
+        (fits && !taken.is_whole && !self.ways.get(at)?.is_marked).then(|| way.gain().saturating_sub(taken.gain))
+    }
+
+    fn take_way(&mut self, at: usize) {
+        let (Some(_), Some(way)) = (self.added_by(at), self.all.others.ways.get(at)) else {
+            return;
+        };
+        let gain = way.gain();
+        if let RemedyAction::Compact { partition, log_dir, .. } = &way.action {
+            let is_taken = self.add_part(log_dir, &partition.to_string(), gain);
+            self.ways.get_mut(at).into_iter().for_each(|way| way.is_marked = is_taken);
+            return;
+        }
+        if let Some((dir, partition)) = way.partition() {
+            let whole = Taken { gain, is_whole: true };
+            let replaced = self.dirs.insert((dir, partition.to_string()), whole);
+            self.gain = self.gain.saturating_sub(replaced.map_or(0, |taken| taken.gain));
+        }
+        self.gain = self.gain.saturating_add(gain);
+        let Some(way) = self.ways.get_mut(at) else {
+            return;
+        };
+        way.is_marked = true;
+        if let RemedyAction::Move { to, .. } = &mut way.action
+            && let Some(room) = self.rooms.iter_mut().max_by_key(|room| room.bytes)
+        {
+            room.bytes = room.bytes.saturating_sub(gain);
+            to.clone_from(&room.dir);
+        }
+    }
+
+    fn fill_with_stale_files(&mut self) {
+        let marked: BTreeSet<usize> = self.stale.iter().copied().collect();
+        let offered = self.all.stale.iter().enumerate();
+        let offered = offered.filter(|(at, files)| is_offered(files) && !marked.contains(at));
+        let mut by_size: Vec<_> = offered.map(|(at, files)| (Reverse(files.allocated), at)).collect();
+        by_size.sort_unstable();
+        for (_, at) in by_size {
+            if self.is_done() {
+                return;
+            }
+            self.take_stale(at);
+        }
+    }
+
+    /// Takes uploaded segments, then those that Kafka deletes anyway. It takes only what is needed, and begins with the
+    /// log that has the most.
+    fn fill_with_given_up_segments(&mut self) {
+        let logs = self.all.logs.iter().enumerate();
+        let key = |(at, log): (usize, &FreeableLog)| {
+            let is_local = !self.all.uploaded.contains(&log.topic_partition);
+            let count = given_up(log);
+            (is_local, Reverse(freed_by(log, count)), at, count)
+        };
+        let mut order: Vec<_> = logs.map(key).collect();
+        order.sort_unstable();
+        for (_, _, at, all) in order {
+            for count in 1..=all {
+                if self.is_done() {
+                    return;
+                }
+                self.take_segments(at, count);
+            }
+        }
+    }
+
+    /// Takes the largest compaction that has room to run, until they are enough. Each one makes room for others.
+    fn fill_with_compactions(&mut self) {
+        let ways = self.all.others.ways.iter().enumerate();
+        let mut left: Vec<_> = ways.filter(|(_, way)| way.is_compaction()).collect();
+        left.order_by_key(|(_, way)| Reverse(way.freed));
+        while !self.is_done()
+            && let Some(next) = left.iter().position(|(_, way)| way.lacks() <= self.gain)
+        {
+            self.take_way(left.remove(next).0);
+        }
+    }
+
+    /// Takes the largest ways of a kind, and ends with the smallest one that is enough.
+    fn fill_with_ways(&mut self, kind: Also) {
+        let of_kind = self.all.others.ways.iter().enumerate();
+        let of_kind = of_kind.filter(|(_, remedy)| remedy.also() == Some(kind));
+        let mut order: Vec<_> = of_kind.filter_map(|(at, _)| Some((Reverse(self.added_by(at)?), at))).collect();
+        order.sort_unstable();
+        for (Reverse(added), at) in &order {
+            if self.is_done() || *added == 0 {
+                return;
+            }
+            if self.added_by(*at).is_none() {
+                continue;
+            }
+            let missing = self.target - self.gain;
+            let is_enough = |at: &usize| self.added_by(*at).is_some_and(|added| added >= missing);
+            let smallest = (*added >= missing).then(|| order.iter().rev().map(|(_, at)| *at).find(is_enough));
+            self.take_way(smallest.flatten().unwrap_or(*at));
+        }
+    }
+
+    /// Takes segments of valid records one at a time, by rank and then by age. Only a prefix of a log can be deleted,
+    /// so a segment ranks by the newest timestamp in it or before it.
+    fn fill_with_records(&mut self, choices: &Choices) {
+        if self.is_done() {
+            return;
+        }
+        let mut order = Vec::new();
+        for (at, log) in self.all.logs.iter().enumerate() {
+            if choices.spares(&log.topic_partition.topic) {
+                continue;
+            }
+            let mut newest = Timestamp(i64::MIN);
+            for (index, segment) in self.all.closed(log).iter().enumerate() {
+                newest = newest.max(segment.largest_timestamp);
+                let rank = self.all.rank(&log.topic_partition, segment.next_offset, newest);
+                order.push((rank, newest, at, index));
+            }
+        }
+        order.sort_unstable();
+        for (_, _, at, index) in order {
+            if self.is_done() {
+                return;
+            }
+            self.take_segments(at, index + 1);
+        }
+    }
+
+    /// Empties partitions of `topic`, by risk and then the largest first, so that few are emptied.
+    fn fill_with_active_segments(&mut self, topic: &str) {
+        let logs = self.all.logs.iter().enumerate().filter(|(_, log)| log.topic_partition.topic == topic);
+        let ranked = logs.filter_map(|(at, log)| {
+            let active = self.all.active(log)?;
+            Some((self.all.risk(&log.topic_partition, active.next_offset), Reverse(active.freed), at))
+        });
+        for (_, _, at) in ranked.collect::<BTreeSet<_>>() {
+            if self.is_done() {
+                return;
+            }
+            self.take_segments(at, usize::MAX);
+        }
+    }
+
+    fn finish(mut self) -> Selection {
+        let all = self.all;
+        for way in &mut self.ways {
+            if let RemedyAction::Compact { partition, log_dir, .. } = &way.action {
+                let taken = self.dirs.get(&(log_dir.as_path(), partition.to_string()));
+                way.is_marked &= taken.is_some_and(|taken| !taken.is_whole);
+            }
+        }
+        let mut plan = CleanupPlan { missing: self.target.saturating_sub(self.gain), ..CleanupPlan::default() };
+        let logs = all.logs.iter().enumerate();
+        let uploaded = logs.filter(|(_, log)| all.uploaded.contains(&log.topic_partition));
+        plan.uploaded = uploaded.map(|(at, _)| at).collect();
+        let mut sizes: Vec<u64> = Vec::new();
+        for at in &self.stale {
+            if let Some(stale) = all.stale.get(*at)
+                && !self.taken(&stale.log_dir, stale.dir_name.clone()).is_whole
+            {
+                plan.choices.push(CleanupChoice::Leftover(*at));
+                sizes.push(stale.allocated);
+            }
+        }
+        let mut parts = Vec::new();
+        for (at, count) in &self.segments {
+            let is_open = |log: &&'a FreeableLog| !self.taken(&log.log_dir, log.dir_name.clone()).is_whole;
+            let Some(log) = all.logs.get(*at).filter(is_open) else {
+                continue;
+            };
+            let harmless = given_up(log).min(*count);
+            let first = freed_by(log, harmless);
+            let whole = freed_by(log, *count);
+            parts.extend((harmless > 0).then(|| (plan.harmless_cost(*at), *at, harmless, first)));
+            let records = (DeletionCost::Records, *at, *count, whole - first);
+            parts.extend((*count > harmless).then_some(records));
+            sizes.push(whole);
+        }
+        parts.sort_unstable();
+        let segments = |(cost, log, count, freed)| CleanupChoice::Segments { log, count, cost, freed };
+        plan.choices.extend(parts.into_iter().map(segments));
+        let marked = self.ways.iter().filter(|remedy| remedy.is_marked);
+        sizes.extend(marked.map(|remedy| remedy.freed));
+        plan.freed = sizes.into_iter().fold(0, u64::saturating_add);
+        Selection { plan, ways: self.ways, gain: self.gain }
+    }
+}
+
+/// The amount to free on one volume.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct VolumeGoal {
+    /// A log dir on the volume.
+    pub(crate) dir: PathBuf,
+    pub(crate) bytes: u64,
+    /// The topic that loses valid records there, in place of [`Choices::topic`].
+    pub(crate) topic: Option<String>,
+}
+
+impl fmt::Display for VolumeGoal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let topic = self.topic.as_ref().map_or_default(|topic| format!(",{topic}"));
+        write!(f, "{}{topic}:{}", self.bytes, self.dir.display())
+    }
+}
+
+/// One of the volumes of a cleanup.
+#[derive(Debug, Clone)]
+pub(crate) struct VolumePart {
+    pub(crate) goal: VolumeGoal,
+    pub(crate) log_dirs: Vec<PathBuf>,
+    pub(crate) others: VolumeRemedies,
+}
+
+/// The candidates of one volume, with their indexes in the list of all volumes.
+pub(crate) struct VolumeList<'a> {
+    all: Candidates<'a>,
+    stale: Vec<StaleFiles>,
+    stale_indexes: Vec<usize>,
+    logs: Vec<FreeableLog>,
+    log_indexes: Vec<usize>,
+    others: VolumeRemedies,
+}
+
+impl VolumeList<'_> {
+    pub(crate) fn list(&self) -> Candidates<'_> {
+        Candidates { stale: &self.stale, logs: &self.logs, others: &self.others, ..self.all }
+    }
+
+    /// Takes `files` out of the list, and gives the volume their space.
+    pub(crate) fn delete(&mut self, files: &Remedy) {
+        self.others.ways.retain(|way| way != files);
+        let budget = &mut self.others.budget;
+        *budget =
+            VolumeBudget { repairs: budget.repairs.saturating_sub(files.gain()), ..budget.without_files(files.gain()) };
+    }
+
+    pub(crate) fn keep_unknown_files(&mut self) {
+        self.others.ways.retain(|way| !way.is_unrecognized());
+    }
+
+    /// Adds a selection from this list to one from the list of all volumes.
+    fn add_to(&self, joint: &mut Selection, own: Selection) {
+        let log_index = |at: usize| self.log_indexes.get(at).copied();
+        joint.plan.choices.extend(own.plan.choices.into_iter().filter_map(|mut choice| {
+            match &mut choice {
+                CleanupChoice::Leftover(at) => *at = *self.stale_indexes.get(*at)?,
+                CleanupChoice::Segments { log, .. } => *log = log_index(*log)?,
+            }
+            Some(choice)
+        }));
+        joint.plan.uploaded.extend(own.plan.uploaded.into_iter().filter_map(log_index));
+        joint.plan.freed = joint.plan.freed.saturating_add(own.plan.freed);
+        joint.plan.missing = joint.plan.missing.saturating_add(own.plan.missing);
+        joint.gain = joint.gain.saturating_add(own.gain);
+        joint.ways.extend(own.ways);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::format::other_file::OtherFileKind;
+    use crate::plan::budget::Flood;
+    use crate::plan::cleanup::MirrorCopy;
+    use crate::route::free_space::{Size, choose};
+
+    fn partition(topic: &str) -> TopicPartition {
+        TopicPartition::new(topic, 0)
+    }
+
+    /// Returns a log with three segments of 10 bytes and 10 offsets, of which `expired` are past retention.
+    fn log(topic: &str, time: i64, expired: i64) -> FreeableLog {
+        let segment = |number: i64| FreeableSegment {
+            base_offset: Offset(number * 10),
+            next_offset: Offset(number * 10 + 10),
+            bytes: 10,
+            freed: 10,
+            largest_timestamp: Timestamp(time + number),
+            past_retention: number < expired,
+        };
+        FreeableLog {
+            log_dir: "/d1".into(),
+            dir_name: format!("{topic}-0"),
+            topic_partition: partition(topic),
+            log_start_offset: Offset(0),
+            log_end_offset: None,
+            segments: (0..3).map(segment).collect(),
+            mirrors: Vec::new(),
+            unknown_mirrors: Vec::new(),
+            presumed_past: 0,
+        }
+    }
+
+    fn moved(topic: &str, freed: u64, catch_up: u64) -> Remedy {
+        let action = RemedyAction::Move { partition: partition(topic), from: "/d1".into(), to: "/d2".into(), catch_up };
+        Remedy::new(action, freed)
+    }
+
+    fn room(dir: &str, bytes: u64) -> MoveDestination {
+        let dir = dir.into();
+        MoveDestination { dir, bytes }
+    }
+
+    fn file(name: &str, kind: OtherFileKind, freed: u64) -> Remedy {
+        let action = RemedyAction::Files {
+            dir: "/".into(),
+            names: vec![name.to_owned()],
+            kind,
+            modified: Timestamp(0),
+            owner: "kafka".to_owned(),
+            is_recognized: kind != OtherFileKind::Unknown,
+        };
+        Remedy::new(action, freed)
+    }
+
+    #[derive(Default)]
+    struct Volume {
+        logs: Vec<FreeableLog>,
+        uploaded: BTreeSet<TopicPartition>,
+        groups: GroupCommits,
+        others: VolumeRemedies,
+    }
+
+    impl Volume {
+        fn candidates(&self) -> Candidates<'_> {
+            Candidates {
+                stale: &[],
+                logs: &self.logs,
+                uploaded: &self.uploaded,
+                groups: &self.groups,
+                others: &self.others,
+            }
+        }
+
+        /// Returns the names of the selected rows.
+        fn select(&self, target: u64, choices: &Choices) -> String {
+            let marks = self.candidates().marks(&choices.rows).unwrap();
+            let selected = self.candidates().select(target, choices, &marks);
+            let segments = selected.plan.segments().into_iter();
+            let segments = segments.map(|(at, (count, _))| format!("{}:{count}", self.logs[at].dir_name));
+            let ways = selected.marked().map(|remedy| remedy.name().unwrap().to_string());
+            segments.chain(ways).collect::<Vec<_>>().join(" ")
+        }
+    }
+
+    #[test]
+    fn read_records_go_first_and_sole_copies_last_whatever_their_age() {
+        let mut volume =
+            Volume { logs: vec![log("audit", 0, 0), log("unread", 50, 0), log("read", 90, 0)], ..Volume::default() };
+        volume.others.sole.insert(partition("audit"));
+        let commits = [("fast".to_owned(), Offset(30)), ("slow".to_owned(), Offset(25))];
+        (volume.groups.committed).insert(partition("read"), commits.into());
+        let select = |target| volume.select(target, &Choices::default());
+        assert_eq!(select(20), "read-0:2");
+        assert_eq!(select(30), "unread-0:1 read-0:2");
+        assert_eq!(select(60), "unread-0:3 read-0:3");
+        assert_eq!(select(61), "audit-0:1 unread-0:3 read-0:3");
+    }
+
+    #[test]
+    fn each_kind_is_used_up_before_the_next_and_files_are_never_selected() {
+        let backup = RemedyAction::Backup { plan: "0123abcd99".to_owned(), dir: "/q".into(), at: Timestamp(0) };
+        let replica =
+            RemedyAction::Replica { partition: partition("follower"), log_dir: "/d1".into(), leader: 2, refetch: 25 };
+        let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
+        volume.others.ways = vec![
+            Remedy::new(backup, 5),
+            file("dump", OtherFileKind::HeapDump, 1000),
+            moved("m", 20, 0),
+            Remedy::new(replica, 30),
+        ];
+        volume.others.rooms = vec![room("/d2", 20)];
+        let select = |target| volume.select(target, &Choices::all(false));
+        assert_eq!(select(5), "backup:0123abcd");
+        assert_eq!(select(15), "a-0:1 backup:0123abcd");
+        assert_eq!(select(35), "a-0:1 backup:0123abcd move:m-0");
+        let ways = "backup:0123abcd move:m-0 replica:follower-0";
+        assert_eq!(select(40), format!("a-0:1 {ways}"));
+        // The replica counts with only the 5 bytes that do not come back.
+        assert_eq!(select(41), format!("a-0:2 {ways}"));
+        assert_eq!(volume.select(999, &Choices::all(true)), format!("a-0:1 {ways}"));
+        assert_eq!(volume.select(15, &Choices::default()), "a-0:2");
+        let by_hand = Choices { rows: vec!["file:/dump".parse().unwrap()], ..Choices::all(false) };
+        assert_eq!(volume.select(41, &by_hand), "file:/dump");
+    }
+
+    #[test]
+    fn a_replica_is_not_dropped_if_only_its_records_are_enough() {
+        let replica =
+            RemedyAction::Replica { partition: partition("a"), log_dir: "/d1".into(), leader: 2, refetch: 19 };
+        let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
+        volume.others.ways = vec![Remedy::new(replica, 30)];
+        assert_eq!(volume.select(11, &Choices::all(false)), "replica:a-0");
+        assert_eq!(volume.select(12, &Choices::all(false)), "a-0:2");
+    }
+
+    #[test]
+    fn moves_copy_little_and_fit_their_destinations() {
+        let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
+        volume.others.ways =
+            vec![moved("huge", 500, 0), moved("lagging", 10, 80), moved("a", 40, 0), moved("small", 8, 0)];
+        volume.others.rooms = vec![room("/d2", 50), room("/d3", 100)];
+        let select = |target| volume.select(target, &Choices::all(true));
+        assert_eq!(select(15), "a-0:1 move:small-0");
+        // A move takes the expired segment with it.
+        assert_eq!(select(40), "move:a-0");
+        assert_eq!(select(100), "a-0:1 move:lagging-0");
+        let all = (volume.candidates()).select(999, &Choices::all(true), &Marks::default());
+        assert_eq!((all.gain, all.plan.freed), (138, 58));
+        let to = all.marked().map(|remedy| match &remedy.action {
+            RemedyAction::Move { to, .. } => to.to_str().unwrap(),
+            _ => "",
+        });
+        assert_eq!(to.collect::<Vec<_>>(), ["/d3", "/d2", "/d3"]);
+    }
+
+    #[test]
+    fn a_flood_gives_up_its_own_records_even_if_that_is_not_enough() {
+        let mut volume = Volume { logs: vec![log("orders", 0, 0), log("bulk", 50, 0)], ..Volume::default() };
+        volume.others.budget = VolumeBudget {
+            // The writes until a limit acts take 15 bytes more than are free.
+            total: 200,
+            free: 135,
+            bytes_per_second: 1,
+            curve: crate::plan::volumes::Curve::steady(1),
+            flood: Some(Flood { topic: "bulk".to_owned(), has_ended: false }),
+            ..VolumeBudget::default()
+        };
+        for (needed, size, rows) in
+            [(5, Size::WithHeadroom, "bulk-0:2"), (50, Size::WithHeadroom, "bulk-0:3"), (5, Size::Exact, "bulk-0:1")]
+        {
+            let chosen = choose(&volume.candidates(), needed, size, &Choices::all(true));
+            assert_eq!(volume.select(chosen.target, &chosen.choices), rows);
+        }
+        volume.others.budget.flood = None;
+        for (topic, rows) in [("bulk", "bulk-0:2"), ("__consumer_offsets", "")] {
+            volume.others.budget.growers = vec![topic.to_owned()];
+            let chosen = choose(&volume.candidates(), 5, Size::WithHeadroom, &Choices::all(true));
+            assert_eq!(volume.select(chosen.target, &chosen.choices), rows);
+        }
+    }
+
+    #[test]
+    fn a_dump_goes_before_a_move_that_would_fill_its_destination() {
+        let mut volume = Volume::default();
+        volume.others.ways = vec![file("core.1", OtherFileKind::CoreDump, 186), moved("a", 20, 0)];
+        volume.others.budget = VolumeBudget::of_size(300, 300);
+        for (free, files) in [(24, 1), (500, 0)] {
+            volume.others.rooms = vec![room("/d2", free)];
+            let chosen = choose(&volume.candidates(), 2, Size::WithHeadroom, &Choices::all(true));
+            assert_eq!((chosen.files.len(), chosen.choices.also.len()), (files, 1 - files));
+        }
+    }
+
+    #[test]
+    fn the_operator_is_asked_about_files_before_a_record_is_proposed() {
+        let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
+        let unknown = file("data.tar", OtherFileKind::Unknown, 15);
+        volume.others.ways = vec![unknown.clone()];
+        volume.others.budget = VolumeBudget::of_size(2000, 2000);
+        let propose = |volume: &Volume, needed| {
+            let chosen = choose(&volume.candidates(), needed, Size::WithHeadroom, &Choices::all(false));
+            (chosen.target, chosen.choices.is_lossless, chosen.files)
+        };
+        assert_eq!(propose(&volume, 4), (10, true, vec![]));
+        assert_eq!(propose(&volume, 25), (25, true, vec![unknown]));
+        assert_eq!(propose(&volume, 26), (26, false, vec![]));
+        let dump = file("a.hprof", OtherFileKind::HeapDump, 1);
+        volume.others.ways.push(dump.clone());
+        assert_eq!(propose(&volume, 30), (30, true, vec![dump]));
+    }
+
+    fn log_with_segments(name: &str, segments: &[(i64, u64, bool)]) -> FreeableLog {
+        let segments = segments.iter().zip(0..).map(|((time, freed, past), base)| FreeableSegment {
+            base_offset: Offset(base * 10),
+            next_offset: Offset(base * 10 + 10),
+            bytes: *freed,
+            freed: *freed,
+            largest_timestamp: Timestamp(*time),
+            past_retention: *past,
+        });
+        FreeableLog {
+            log_dir: "/d1".into(),
+            dir_name: format!("{name}-0"),
+            topic_partition: TopicPartition::new(name, 0),
+            log_start_offset: Offset(0),
+            log_end_offset: None,
+            segments: segments.collect(),
+            mirrors: Vec::new(),
+            unknown_mirrors: Vec::new(),
+            presumed_past: 0,
+        }
+    }
+
+    fn leftover(kind: UsageKind, allocated: u64, proof: StaleProof) -> StaleFiles {
+        StaleFiles {
+            log_dir: "/d1".into(),
+            dir_name: "t-9.x-delete".to_owned(),
+            files: Vec::new(),
+            kind,
+            removes_dir: true,
+            allocated,
+            log_bytes: allocated,
+            proof,
+        }
+    }
+
+    #[test]
+    fn stale_files_are_chosen_first_and_unconfirmed_ones_never() {
+        let leftovers = [
+            leftover(UsageKind::DeleteDirs, 10, StaleProof::Proved),
+            leftover(UsageKind::DeleteDirs, 30, StaleProof::Proved),
+            leftover(UsageKind::FutureDirs, 99, StaleProof::Missing("?".to_owned())),
+            leftover(UsageKind::StrayDirs, 50, StaleProof::Proved),
+        ];
+        let logs = [log_with_segments("a", &[(1, 5, false)])];
+        let choices = |request| plan_cleanup(request, &leftovers, &logs).choices;
+        let both = vec![CleanupChoice::Leftover(1), CleanupChoice::Leftover(0)];
+        assert_eq!(choices(CleanupGoal::Leftovers), both);
+        assert_eq!(choices(CleanupGoal::Strays), [CleanupChoice::Leftover(3)]);
+        assert_eq!(choices(CleanupGoal::Free(25)), [CleanupChoice::Leftover(1)]);
+        let all = plan_cleanup(CleanupGoal::Free(44), &leftovers, &logs);
+        assert_eq!((all.freed, all.missing, all.choices.len()), (45, 0, 3));
+        let more = plan_cleanup(CleanupGoal::Free(50), &leftovers, &logs);
+        assert_eq!((more.freed, more.missing), (45, 5));
+    }
+
+    #[test]
+    fn expired_segments_are_chosen_before_the_oldest() {
+        let logs = [
+            log_with_segments("a", &[(50, 10, false), (60, 10, false)]),
+            log_with_segments("b", &[(10, 10, true), (20, 10, true), (55, 10, false)]),
+            // An old segment after a newer one ranks with the newer one.
+            log_with_segments("c", &[(58, 10, false), (1, 10, false)]),
+        ];
+        let plan = |bytes| {
+            let plan = plan_cleanup(CleanupGoal::Free(bytes), &[], &logs);
+            let mut of_logs: Vec<(usize, usize)> = Vec::new();
+            for (log, (count, _)) in plan.segments() {
+                of_logs.push((log, count));
+            }
+            (plan.freed, of_logs)
+        };
+        assert_eq!(plan(5), (10, vec![(1, 1)]));
+        assert_eq!(plan(20), (20, vec![(1, 2)]));
+        assert_eq!(plan(21), (30, vec![(0, 1), (1, 2)]));
+        assert_eq!(plan(50), (50, vec![(0, 1), (1, 3), (2, 1)]));
+        assert_eq!(plan(60), (60, vec![(0, 1), (1, 3), (2, 2)]));
+        assert_eq!(plan(70), (70, vec![(0, 2), (1, 3), (2, 2)]));
+        let costs = plan_cleanup(CleanupGoal::Free(70), &[], &logs).segments();
+        assert_eq!(costs[&1], (3, DeletionCost::Records));
+    }
+
+    #[test]
+    fn deleting_unmirrored_segments_is_data_loss() {
+        let past = || log_with_segments("a", &[(10, 10, true), (20, 10, true), (55, 10, false)]);
+        let west =
+            |copied: Option<i64>| MirrorCopy { mirror: "west".to_owned(), copied: copied.map(Offset), last_sync: None };
+        // Segments of ten offsets each.
+        for (copied, count, uncopied) in
+            [(Some(29), 2, 0), (Some(19), 2, 0), (Some(18), 1, 1), (Some(9), 1, 10), (Some(8), 0, 11), (None, 0, 20)]
+        {
+            let log = past().mirrored_by(vec![west(copied)], vec![]);
+            let cheap = log.segments.iter().take_while(|of| of.past_retention);
+            assert_eq!(cheap.count(), count, "{copied:?}");
+            assert_eq!(log.mirrors[0].uncopied(Offset(0), Offset(20)), uncopied);
+            let plan = plan_cleanup(CleanupGoal::Free(20), &[], &[log]);
+            let (taken, cost) = plan.segments()[&0];
+            assert_eq!(taken, 2);
+            let want = if count == 2 { DeletionCost::PastRetention } else { DeletionCost::Records };
+            assert_eq!(cost, want, "{copied:?}");
+        }
+        let unknown = past().mirrored_by(vec![west(Some(29))], vec!["?".to_owned()]);
+        assert!(!unknown.segments.iter().any(|of| of.past_retention));
+        // Offsets that were already deleted do not count as a loss.
+        let mut log = past();
+        log.log_start_offset = Offset(7);
+        let log = log.mirrored_by(vec![west(Some(6))], vec![]);
+        assert_eq!(log.mirrors[0].uncopied(Offset(7), Offset(10)), 3);
+        assert!(!log.segments[0].past_retention);
+    }
+
+    proptest! {
+        #[test]
+        fn what_is_asked_for_is_freed_and_the_last_choice_was_needed(
+            segments in prop::collection::vec(prop::collection::vec((0..50_i64, 1..20_u64, any::<bool>()), 0..6), 0..5),
+            wanted in 0..200_u64,
+        ) {
+            let logs: Vec<FreeableLog> = segments.iter().map(|of| log_with_segments("t", of)).collect();
+            let all: u64 = segments.iter().flatten().map(|(_, freed, _)| freed).sum();
+            let plan = plan_cleanup(CleanupGoal::Free(wanted), &[], &logs);
+            prop_assert!(plan.freed >= wanted.min(all));
+            prop_assert_eq!(plan.missing, wanted.saturating_sub(all));
+            // Each choice is a prefix, and without the last segment it would not be enough.
+            let counted: u64 = plan.segments().iter().map(|(number, (count, _))| {
+                logs[*number].segments[..*count].iter().map(|of| of.freed).sum::<u64>()
+            }).sum();
+            prop_assert_eq!(counted, plan.freed);
+            prop_assert!(plan.freed < wanted + 20);
+        }
+    }
+}

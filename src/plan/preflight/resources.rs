@@ -1,0 +1,335 @@
+//! Checks that the broker gets the resources that it needs from its host and the network.
+//!
+//! The limits on open files, memory maps and heap must fit the number of segments. The broker must be able to bind its
+//! ports, and to reach the controllers.
+
+use super::facts::StartupFacts;
+use super::problem::{Problem, StartupEffect, effect_text, offline};
+use crate::log::{FindingCode, Severity};
+
+/// The files and sockets that a broker opens in addition to segments and client connections.
+const OTHER_FILES: u64 = 150;
+/// The memory maps of a JVM in addition to indexes.
+const OTHER_MAPS: u64 = 500;
+
+/// The heap bytes of an empty node, of each log, and of each further segment. Measured as live objects in Kafka 4.4.0
+/// after loading no logs, 1500 logs of one segment, and 150 logs of ten.
+const NODE_HEAP: u64 = 32_000_000;
+const LOG_HEAP: u64 = 17_000;
+const SEGMENT_HEAP: u64 = 2_200;
+
+struct Counts {
+    logs: u64,
+    segments: u64,
+    /// The segments whose indexes are mapped at startup: each active segment, and those that are scanned.
+    mapped: u64,
+    unclean: bool,
+}
+
+fn counts(facts: &StartupFacts) -> Counts {
+    let mut counts = Counts { logs: 0, segments: 0, mapped: 0, unclean: false };
+    for dir in &facts.dirs {
+        for log in dir.logs() {
+            let segments = log.segments().len() as u64;
+            counts.logs += 1;
+            counts.segments += segments;
+            counts.mapped += if dir.is_clean() { segments.min(1) } else { log.scanned().len() as u64 };
+        }
+        counts.unclean |= !dir.is_clean() && dir.logs().next().is_some();
+    }
+    counts
+}
+
+/// Checks the open files limit. Kafka keeps one file open per segment.
+pub(super) fn open_files(facts: &StartupFacts) -> Vec<Problem> {
+    let Some(limit) = &facts.host.open_files else {
+        return Vec::new();
+    };
+    let counts = counts(facts);
+    let needed = counts.segments + OTHER_FILES;
+    let wanted = (needed * 2).max(100_000);
+    let next = format!(
+        "Set LimitNOFILE={wanted} in the broker's unit (systemctl edit), or run ulimit -n \
+         {wanted} in the shell that starts it."
+    );
+    let (at_boot, text) = if limit.value < needed {
+        let dir = facts.dirs.iter().find(|dir| dir.has_logs);
+        let at_boot = match dir {
+            Some(_) if facts.empties_on_io_error() && counts.unclean => StartupEffect::EmptiesSegments,
+            Some(dir) => offline(facts, &dir.path),
+            None => return Vec::new(),
+        };
+        let text = format!(
+            "Startup opens about {needed} files ({} segments), but the limit is {} ({}). {}.",
+            counts.segments,
+            limit.value,
+            limit.source,
+            effect_text(at_boot)
+        );
+        (at_boot, text)
+    } else if limit.value < needed + needed / 2 {
+        let text = format!(
+            "Startup opens about {needed} files ({} segments), and the limit is {} ({}). That \
+             leaves too few for clients and new segments.",
+            counts.segments, limit.value, limit.source
+        );
+        (StartupEffect::FailsLater, text)
+    } else {
+        return Vec::new();
+    };
+    vec![Problem::new(FindingCode::OpenFilesLimit, at_boot, text).next(next)]
+}
+
+/// Checks `vm.max_map_count`. Each segment whose indexes are in use needs two maps.
+pub(super) fn map_count(facts: &StartupFacts) -> Vec<Problem> {
+    let Some(limit) = facts.host.map_count else {
+        return Vec::new();
+    };
+    let counts = counts(facts);
+    let at_startup = counts.mapped * 2 + OTHER_MAPS;
+    let later = counts.segments * 2 + OTHER_MAPS;
+    let next = format!(
+        "Run: sysctl -w vm.max_map_count={0}; echo vm.max_map_count={0} > \
+         /etc/sysctl.d/90-kafka.conf",
+        (later * 2).max(262_144)
+    );
+    let problem = if limit < at_startup {
+        Problem::new(
+            FindingCode::MapCountLimit,
+            StartupEffect::Exits,
+            format!(
+                "Startup maps about {at_startup} files (indexes of {} segments), but vm.max_map_count \
+                 is {limit}. Loading will slow down and end in OutOfMemoryError: Map failed.",
+                counts.mapped
+            ),
+        )
+    } else if limit < later {
+        Problem::new(
+            FindingCode::MapCountLimit,
+            StartupEffect::FailsLater,
+            format!(
+                "The indexes of {} segments need {later} maps once all are read, but \
+                 vm.max_map_count is {limit}. The broker will start and later fail with \
+                 OutOfMemoryError: Map failed.",
+                counts.segments
+            ),
+        )
+        .severity(Severity::Warning)
+    } else {
+        return Vec::new();
+    };
+    vec![problem.next(next)]
+}
+
+/// Checks the heap against the logs, the segments and the buffer that the log cleaner allocates after recovery.
+pub(super) fn heap(facts: &StartupFacts) -> Vec<Problem> {
+    let Some(limit) = &facts.host.heap else {
+        return Vec::new();
+    };
+    let counts = counts(facts);
+    let buffer = facts.config.dedupe_buffer.unwrap_or(0);
+    let more = counts.segments.saturating_sub(counts.logs);
+    let logs = counts.logs * LOG_HEAP + more * SEGMENT_HEAP;
+    let needed = NODE_HEAP + logs + buffer;
+    let mib = |bytes: u64| bytes.div_ceil(1 << 20);
+    let wanted = (needed * 2).div_ceil(1 << 30).max(1);
+    let next = format!(
+        "Set KAFKA_HEAP_OPTS=\"-Xmx{wanted}g -Xms{wanted}g\" in the broker's environment. In a \
+         container, raise the memory limit too."
+    );
+    let what = format!(
+        "Startup needs about {} MiB of heap ({} partitions, {} segments, and one block of {} MiB \
+         for the log cleaner after recovery). The broker has {} MiB ({})",
+        mib(needed),
+        counts.logs,
+        counts.segments,
+        mib(buffer),
+        mib(limit.value),
+        limit.source
+    );
+    // The old generation is two thirds of the heap, and young collections need space too: a 208 MiB heap did not hold
+    // 165 MiB.
+    let problem = if limit.value < needed {
+        let text = format!("{what}. Startup will fail with OutOfMemoryError: Java heap space.");
+        Problem::new(FindingCode::HeapLimit, StartupEffect::Exits, text)
+    } else if limit.value < needed + needed / 2 {
+        let text = format!(
+            "{what}. Not all of that is available, so startup may fail with OutOfMemoryError: \
+             Java heap space."
+        );
+        Problem::new(FindingCode::HeapLimit, StartupEffect::Exits, text).severity(Severity::Warning)
+    } else {
+        return Vec::new();
+    };
+    vec![problem.next(next)]
+}
+
+/// Reports each port that cannot be bound now.
+pub(super) fn ports(facts: &StartupFacts) -> Vec<Problem> {
+    let refused = facts.config.ports.iter();
+    refused
+        .filter_map(|port| Some((port, port.refused.as_ref()?)))
+        .map(|(port, cause)| {
+            let when = if port.is_controller {
+                "Kafka will exit before it loads any partition"
+            } else {
+                "Kafka binds listeners last, so it will exit only after the whole recovery"
+            };
+            let text = format!("{} cannot be bound ({cause}). {when}.", port.listener);
+            let number = port.listener.rsplit(':').next().unwrap_or("PORT");
+            Problem::new(FindingCode::PortInUse, StartupEffect::Exits, text)
+                .next(format!("Find the process that uses the port: ss -ltnp 'sport = :{number}'"))
+        })
+        .collect()
+}
+
+/// Reports unreachable controllers. Without a controller leader, Kafka loads no log.
+pub(super) fn controllers(facts: &StartupFacts) -> Vec<Problem> {
+    let all = &facts.config.controllers;
+    let unreachable: Vec<_> = all.iter().filter_map(|of| Some((of, of.refused.as_ref()?))).collect();
+    let Some(((first, cause), rest)) = unreachable.split_first() else {
+        return Vec::new();
+    };
+    let more = match rest.len() {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    let reachable = all.len() - unreachable.len();
+    let what = format!(
+        "{} of the {} controllers in {} cannot be reached: {} ({cause}){more}",
+        unreachable.len(),
+        all.len(),
+        first.key,
+        first.address
+    );
+    let is_controller = all.iter().any(|of| of.is_self);
+    // Bootstrap servers may be a subset of the voters, so one is enough. A voter list needs a majority.
+    let is_enough = match first.key {
+        "controller.quorum.voters" => reachable * 2 > all.len(),
+        _ => reachable > 0,
+    };
+    let problem = if is_enough {
+        let text = format!("{what}. The others are enough to elect a leader.");
+        Problem::new(FindingCode::ControllerAway, StartupEffect::Nothing, text).severity(Severity::Warning)
+    } else if is_controller {
+        let text = format!(
+            "{what}. No leader is elected and no partition is loaded until a majority is up, so \
+             start them together."
+        );
+        Problem::new(FindingCode::ControllerAway, StartupEffect::TakesLonger, text)
+    } else {
+        let text = format!(
+            "{what}. Without a controller leader, Kafka loads no partition and exits after 60 s \
+             (initial.broker.registration.timeout.ms)."
+        );
+        Problem::new(FindingCode::ControllerAway, StartupEffect::Exits, text)
+    };
+    vec![problem.next(
+        "Start the controllers first, or fix DNS and the network. Kafka uses the same addresses \
+         at startup.",
+    )]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::preflight::facts::{ControllerFacts, ResourceLimit};
+    use crate::plan::preflight::testing::{facts, log, log_dir};
+
+    /// Returns ten logs of four segments. After a crash, Kafka scans two segments of each.
+    fn ten_logs(is_clean: bool) -> StartupFacts {
+        let logs = (0..10).map(|number| log(&format!("t-{number}"), 2500, &[100; 4]));
+        facts(vec![log_dir("/d", is_clean, logs.collect())])
+    }
+
+    #[test]
+    fn maps_are_counted_at_startup_and_later() {
+        let reported = |is_clean, limit| {
+            let mut facts = ten_logs(is_clean);
+            facts.host.map_count = Some(limit);
+            let found = map_count(&facts).into_iter().next();
+            found.map(|problem| (problem.at_boot, problem.finding.text))
+        };
+        // 10 logs, 2 segments each, 2 maps a segment, 500 of Java.
+        let (at_boot, text) = reported(false, 539).unwrap();
+        assert_eq!(at_boot, StartupEffect::Exits);
+        assert!(text.contains("maps about 540 files (indexes of 20 segments)"), "{text}");
+        let (at_boot, text) = reported(false, 540).unwrap();
+        assert_eq!(at_boot, StartupEffect::FailsLater);
+        assert!(text.contains("indexes of 40 segments need 580 maps"), "{text}");
+        assert_eq!(reported(false, 580), None);
+        // After a clean shutdown, only the active segments are mapped.
+        assert_eq!(reported(true, 519).unwrap().0, StartupEffect::Exits);
+        assert_eq!(reported(true, 520).unwrap().0, StartupEffect::FailsLater);
+        assert_eq!(map_count(&ten_logs(false)), [], "the limit is not known");
+    }
+
+    #[test]
+    fn open_files_are_one_a_segment() {
+        let reported = |limit| {
+            let mut facts = ten_logs(false);
+            facts.host.open_files = Some(ResourceLimit { value: limit, source: "the unit".to_owned() });
+            let found = open_files(&facts).into_iter().next();
+            found.map(|problem| problem.at_boot)
+        };
+        assert_eq!(reported(189), Some(StartupEffect::EmptiesSegments));
+        assert_eq!(reported(190), Some(StartupEffect::FailsLater));
+        assert_eq!(reported(285), None);
+    }
+
+    #[test]
+    fn the_heap_must_hold_the_logs_and_the_cleaner_buffer() {
+        let reported = |limit, buffer| {
+            let mut facts = ten_logs(false);
+            facts.host.heap = Some(ResourceLimit { value: limit, source: "the unit".to_owned() });
+            facts.config.dedupe_buffer = buffer;
+            let found = heap(&facts).into_iter().next();
+            found.map(|problem| (problem.at_boot, problem.finding.severity))
+        };
+        // 32 MB, 10 logs, 30 more segments.
+        let needed = 32_000_000 + 170_000 + 66_000;
+        assert_eq!(reported(needed - 1, None), Some((StartupEffect::Exits, Severity::Fatal)));
+        assert_eq!(reported(needed, None), Some((StartupEffect::Exits, Severity::Warning)));
+        assert_eq!(reported(needed * 3 / 2, None), None);
+        // Measured on 4.4.0 without logs: 150, 176 and 208 MiB were too little, and 256 MiB was enough.
+        let buffer = Some(128 << 20);
+        assert_eq!(reported(150 << 20, buffer).unwrap().1, Severity::Fatal);
+        assert_eq!(reported(208 << 20, buffer).unwrap().1, Severity::Warning);
+        assert_eq!(reported(256 << 20, buffer), None);
+    }
+
+    fn reported(key: &'static str, all: &[(bool, bool)]) -> Option<(StartupEffect, Severity)> {
+        let mut facts = facts(Vec::new());
+        facts.config.controllers = all
+            .iter()
+            .map(|(is_self, is_there)| ControllerFacts {
+                address: "c:9093".to_owned(),
+                key,
+                is_self: *is_self,
+                refused: (!is_there).then(|| "refused".to_owned()),
+            })
+            .collect();
+        let found = controllers(&facts).into_iter().next();
+        found.map(|problem| (problem.at_boot, problem.finding.severity))
+    }
+
+    #[test]
+    fn voters_need_a_majority_and_bootstrap_servers_need_one() {
+        const VOTERS: &str = "controller.quorum.voters";
+        const SERVERS: &str = "controller.quorum.bootstrap.servers";
+        let reachable = (false, true);
+        let unreachable = (false, false);
+        let own = (true, true);
+        let warning = Some((StartupEffect::Nothing, Severity::Warning));
+        let dies = Some((StartupEffect::Exits, Severity::Fatal));
+        let waits = Some((StartupEffect::TakesLonger, Severity::Warning));
+        assert_eq!(reported(VOTERS, &[reachable; 3]), None);
+        assert_eq!(reported(VOTERS, &[reachable, reachable, unreachable]), warning);
+        assert_eq!(reported(VOTERS, &[reachable, unreachable, unreachable]), dies);
+        assert_eq!(reported(VOTERS, &[own, unreachable, unreachable]), waits);
+        assert_eq!(reported(VOTERS, &[own, reachable, unreachable]), warning);
+        assert_eq!(reported(SERVERS, &[reachable, unreachable, unreachable]), warning);
+        assert_eq!(reported(SERVERS, &[unreachable, unreachable]), dies);
+        assert_eq!(reported(VOTERS, &[]), None, "no controller was probed");
+    }
+}

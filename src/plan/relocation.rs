@@ -1,0 +1,362 @@
+//! Plans the move of a partition to another log dir while the broker is stopped.
+//!
+//! [`plan_relocation`] decides whether the move is allowed, and orders the steps. On the same file system, the
+//! directory is just renamed. Otherwise:
+//!
+//! 1. The files are copied into a `-delete` directory, under names that Kafka does not load. Kafka removes such a
+//!    directory by itself, so an interruption here has no effect.
+//! 2. The copy is renamed to the partition's name.
+//! 3. The source is renamed to the `-delete` name, and then removed.
+//!
+//! Each rename is durable before the next step. Between the two, the partition is complete in both log dirs, and Kafka
+//! would exit with `Duplicate log directories`. The opposite order would let Kafka create an empty log. A rerun
+//! continues from any of these states. So does a new plan, which finds the copy in place.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use crate::format::file_name::{DirName, PartitionFile, delete_dir_name, leading_offset};
+use crate::format::quantity::size_text;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::replicas::UNKNOWN_ISR;
+use crate::plan::{Class, Quarantine, ReplicaEvidence, Step, StepAction, StopState, Verdict};
+use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition};
+
+/// A file of the partition's dir.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SourceFile {
+    /// The file name, without its directory.
+    pub name: String,
+    pub len: u64,
+    /// Bytes that it takes on its volume.
+    pub allocated: u64,
+    /// Whether it is a regular file with a name that a plan can store.
+    pub is_plain: bool,
+}
+
+/// What already exists under the partition's name in the destination log dir.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum TargetCopy {
+    /// The name is unused.
+    Nothing,
+    /// A directory whose `.log` files have the same names and bytes, left by an interrupted move.
+    Whole,
+    /// An entry with different contents.
+    Other,
+}
+
+/// The free space on the destination volume.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct FreeCapacity {
+    /// The writable bytes, if known.
+    pub bytes: Option<u64>,
+    /// The free inodes. `None` if the file system allocates them dynamically.
+    pub inodes: Option<u64>,
+}
+
+/// All that decides the relocation of one partition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct RelocationInputs {
+    /// The partition, which is its dir's name too.
+    pub topic_partition: TopicPartition,
+    /// The source log dir.
+    pub from: PathBuf,
+    pub to: PathBuf,
+    /// The files of its dir, sorted by name.
+    pub files: Vec<SourceFile>,
+    /// The reason why the directory cannot be moved, such as a link, a mount or a read error.
+    pub immovable: Option<String>,
+    /// Whether both log dirs are on the same file system and the same mount.
+    pub same_volume: bool,
+    /// What the target has under the partition's name.
+    pub target: TargetCopy,
+    /// The log dir that has a `-future` directory of the partition, if any.
+    pub future_in: Option<PathBuf>,
+    /// The free space on the destination volume.
+    pub room: FreeCapacity,
+    /// How the broker of the source's log dir stopped.
+    pub stop: StopState,
+    /// How the broker of the target's log dir stopped.
+    pub target_stop: StopState,
+    /// The `.log` bytes that Kafka rescans in the destination once its clean shutdown marker is removed.
+    pub target_reads: u64,
+    /// The recovery point of the source's checkpoint.
+    pub recovery_point: Option<Offset>,
+    /// The log start offset of the source's checkpoint.
+    pub log_start_offset: Option<Offset>,
+    /// What is known about the partition's other replicas, if anything.
+    pub replicas: Option<ReplicaEvidence>,
+    /// 32 hex digits that no other dir of these log dirs has in its name.
+    pub id: String,
+    pub now: Timestamp,
+}
+
+/// The summary of a planned move.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Relocation {
+    pub to: PathBuf,
+    /// The temporary `-delete` name: first of the incomplete copy, then of the source once the copy is in place.
+    pub aside: String,
+    /// The bytes to copy. 0 if the directory is renamed or the copy already exists.
+    pub copied_bytes: u64,
+    /// Bytes that become free on the volume that it leaves.
+    pub freed: u64,
+    /// Whether no other replica is known to be in sync.
+    pub last_copy: bool,
+    /// Bytes of its `.log` files.
+    pub bytes: u64,
+}
+
+impl Relocation {
+    /// Returns the risk class: B, because only files that were compared with their copy are deleted, or C for the last
+    /// in-sync replica.
+    pub fn class(&self) -> Class {
+        if self.last_copy { Class::C } else { Class::B }
+    }
+}
+
+/// The verdict, steps and findings of a move.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct RelocationPlan {
+    /// [`Verdict::Move`], or the reason why the move is refused.
+    pub verdict: Verdict,
+    /// The steps in execution order.
+    pub steps: Vec<Step>,
+    /// What the operator should know.
+    pub findings: Vec<Finding>,
+    /// Whether the destination's clean shutdown marker must be removed, so that Kafka recovers the moved log.
+    pub removes_target_marker: bool,
+    /// The log start offset, according to the checkpoint and the file names.
+    pub log_start_offset: Option<Offset>,
+    /// The log end offset (exclusive). `None` if finding it would need a scan.
+    pub log_end_offset: Option<Offset>,
+}
+
+/// Plans the move of one partition to another log dir.
+pub(crate) fn plan_relocation(inputs: &RelocationInputs) -> RelocationPlan {
+    let mut plan = RelocationPlan {
+        verdict: Verdict::Nothing,
+        steps: Vec::new(),
+        findings: Vec::new(),
+        removes_target_marker: false,
+        log_start_offset: log_start(inputs),
+        log_end_offset: if inputs.stop == StopState::Clean { inputs.recovery_point } else { None },
+    };
+    if let Some(cause) = refusal(inputs) {
+        plan.verdict = Verdict::Refused { cause };
+        return plan;
+    }
+    let aside = delete_dir_name(&inputs.topic_partition, &inputs.id);
+    let moves = Moves { inputs, name: inputs.topic_partition.to_string(), aside: aside.clone() };
+    plan.steps = moves.steps();
+    plan.removes_target_marker = inputs.stop == StopState::Unclean && inputs.target_stop == StopState::Clean;
+    let copied = plan.steps.iter().filter_map(|step| match step.action {
+        StepAction::CopyOut { len, .. } => Some(len),
+        _ => None,
+    });
+    let evidence = inputs.replicas.as_ref();
+    plan.verdict = Verdict::Move(Relocation {
+        to: inputs.to.clone(),
+        aside,
+        copied_bytes: copied.sum(),
+        freed: if inputs.same_volume && inputs.target == TargetCopy::Nothing {
+            0
+        } else {
+            inputs.files.iter().map(|file| file.allocated).sum()
+        },
+        last_copy: evidence.is_none_or(|of| of.others().next().is_none()),
+        bytes: logs(inputs).map(|file| file.len).sum(),
+    });
+    plan.findings = findings(inputs, plan.removes_target_marker);
+    plan
+}
+
+/// Returns the reason why the partition cannot be moved, if there is one.
+fn refusal(inputs: &RelocationInputs) -> Option<String> {
+    let partition = &inputs.topic_partition;
+    let from = inputs.from.display();
+    let to = inputs.to.display();
+    if DirName::parse(&partition.to_string()).is_cluster_metadata() {
+        return Some("the metadata log cannot be moved: metadata.log.dir sets its location".to_owned());
+    }
+    if let Some(cause) = &inputs.immovable {
+        return Some(cause.clone());
+    }
+    if let Some(dir) = &inputs.future_in {
+        return Some(format!(
+            "the broker is already moving it (a -future dir in {}) and will resume at startup; \
+             {} cancels that move",
+            dir.display(),
+            CommandLine::cleanup().stale_files()
+        ));
+    }
+    let mut files = inputs.files.iter();
+    if let Some(file) = files.clone().find(|file| !file.is_plain) {
+        return Some(format!("{} is not a regular file", file.name));
+    }
+    let unfinished = |file: &&SourceFile| {
+        matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. } | PartitionFile::Cleaned { .. })
+    };
+    if let Some(file) = files.find(unfinished) {
+        return Some(format!(
+            "{} is part of an interrupted compaction or split: recover the partition first",
+            file.name
+        ));
+    }
+    if inputs.target == TargetCopy::Other {
+        return Some(format!(
+            "{to} already has a {partition} that differs from the one in {from}: run {} to compare them",
+            CommandLine::preflight()
+        ));
+    }
+    if inputs.replicas.is_none() {
+        return Some(UNKNOWN_ISR.to_owned());
+    }
+    let (bytes, count) = needed(inputs);
+    if let Some(free) = inputs.room.bytes.filter(|free| *free < bytes) {
+        return Some(format!("the volume of {to} has {} free but needs {}", size_text(free), size_text(bytes)));
+    }
+    let inodes = inputs.room.inodes.filter(|free| *free < count);
+    inodes.map(|free| format!("the volume of {to} has {free} inodes free but needs {count}"))
+}
+
+/// Returns the bytes and inodes that the copy needs.
+fn needed(inputs: &RelocationInputs) -> (u64, u64) {
+    if inputs.same_volume || inputs.target == TargetCopy::Whole {
+        return (0, 0);
+    }
+    let copied = inputs.files.iter().filter(|file| is_copied(file));
+    copied.fold((0, 1), |(bytes, count), file| (bytes + file.allocated, count + 1))
+}
+
+/// `.deleted` files are not copied, because Kafka removes them at startup.
+fn is_copied(file: &SourceFile) -> bool {
+    PartitionFile::parse(&file.name) != PartitionFile::Deleted
+}
+
+fn logs(inputs: &RelocationInputs) -> impl Iterator<Item = &SourceFile> {
+    let files = inputs.files.iter();
+    files.filter(|file| PartitionFile::parse(&file.name).is_log())
+}
+
+/// Returns the log start offset: the first base offset, or the checkpointed offset if that is higher.
+fn log_start(inputs: &RelocationInputs) -> Option<Offset> {
+    let bases = logs(inputs).filter_map(|file| leading_offset(&file.name));
+    let first = bases.min()?;
+    Some(inputs.log_start_offset.unwrap_or(first).max(first))
+}
+
+struct Moves<'a> {
+    inputs: &'a RelocationInputs,
+    name: String,
+    aside: String,
+}
+
+impl Moves<'_> {
+    fn steps(&self) -> Vec<Step> {
+        let from = &self.inputs.from;
+        let to = &self.inputs.to;
+        if self.inputs.same_volume && self.inputs.target == TargetCopy::Nothing {
+            let action = StepAction::MoveDir { from: from.join(&self.name), to: to.join(&self.name) };
+            return vec![self.dir_step(action, "both log dirs are on the same volume")];
+        }
+        let mut steps = Vec::new();
+        if self.inputs.target == TargetCopy::Nothing {
+            let copied = self.inputs.files.iter().filter(|file| is_copied(file));
+            steps.extend(copied.map(|file| Step {
+                file: file.name.clone(),
+                action: StepAction::CopyOut { to: to.join(&self.aside), len: file.len, allocated: file.allocated },
+                quarantine: Quarantine::Regenerable,
+                after_sync: false,
+                reason: "compared byte by byte".to_owned(),
+            }));
+            let action = StepAction::MoveDir { from: to.join(&self.aside), to: to.join(&self.name) };
+            steps.push(self.dir_step(action, "the copy is complete"));
+        }
+        let action = StepAction::MoveDir { from: from.join(&self.name), to: from.join(&self.aside) };
+        steps.push(self.dir_step(action, "the copy is in place"));
+        for (number, file) in self.inputs.files.iter().enumerate() {
+            steps.push(Step {
+                file: file.name.clone(),
+                action: StepAction::Remove { len: file.len },
+                quarantine: Quarantine::Regenerable,
+                after_sync: number == 0,
+                reason: "moved".to_owned(),
+            });
+        }
+        steps.push(Step {
+            file: self.aside.clone(),
+            action: StepAction::RemoveDir,
+            quarantine: Quarantine::Regenerable,
+            after_sync: true,
+            reason: "moved".to_owned(),
+        });
+        steps
+    }
+
+    fn dir_step(&self, action: StepAction, reason: &str) -> Step {
+        Step {
+            file: self.name.clone(),
+            action,
+            quarantine: Quarantine::Regenerable,
+            after_sync: true,
+            reason: reason.to_owned(),
+        }
+    }
+}
+
+fn findings(inputs: &RelocationInputs, removes_target_marker: bool) -> Vec<Finding> {
+    let mut found = Vec::new();
+    let from = inputs.from.display();
+    let to = inputs.to.display();
+    let mut report = |code, severity, text: String| found.push(Finding::new(code, severity, text));
+    if let Some(evidence) = &inputs.replicas {
+        let source = evidence.source(inputs.now);
+        match evidence.others_text() {
+            Some(others) => {
+                report(FindingCode::OtherReplicas, Severity::Routine, format!("In sync {source}: {others}."));
+            }
+            None => report(
+                FindingCode::LastInSyncCopy,
+                Severity::Warning,
+                format!(
+                    "No other replica is in sync {source}. After the move, the new copy is the \
+                     only one."
+                ),
+            ),
+        }
+    }
+    if inputs.target == TargetCopy::Whole {
+        report(
+            FindingCode::DuplicatePartition,
+            Severity::Warning,
+            format!(
+                "{to} already has the same records, probably from an interrupted move. Only the \
+                 copy in {from} is deleted."
+            ),
+        );
+    }
+    if inputs.stop == StopState::Unclean {
+        report(
+            FindingCode::UncleanStop,
+            Severity::Warning,
+            format!(
+                "{from} was not shut down cleanly. The partition is moved as it is, and Kafka \
+                 recovers it in {to} at startup."
+            ),
+        );
+    }
+    if removes_target_marker {
+        report(
+            FindingCode::UncleanStop,
+            Severity::Warning,
+            format!(
+                "The clean shutdown marker of {to} is deleted so that Kafka recovers the moved \
+                 partition. Kafka then also scans the last segment of every partition there ({}).",
+                size_text(inputs.target_reads)
+            ),
+        );
+    }
+    found
+}

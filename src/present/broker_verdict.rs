@@ -1,0 +1,479 @@
+//! Words the verdict on a broker: whether it can be started or, if its log dirs are in use, how healthy it is.
+
+use jiff::tz::TimeZone;
+
+use super::controller::{self, fenced_text};
+use super::replicas;
+use super::text::{age, bytes, clock, count, duration, finding_sentence, plural, progress, sentence};
+use super::volumes::{cause_text, filling_state};
+use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::facts::{ClusterHealth, Membership};
+use crate::check::health::{Health, HealthCause, StartupProgress, WorstPartitions, Writes};
+use crate::check::judge::DiskDamage;
+use crate::check::report::{HostReport, StartRisk};
+use crate::check::verdict::{Label, StartAssessment, StartCause, StartVerdict, StartupImpact, subject};
+use crate::log::{Damage, FindingCode};
+use crate::observe::server_log::StartupPhase;
+use crate::plan::loss::{LossAccount, LossEntry, Unchecked};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, out_of_reach_text};
+use crate::present::account;
+use crate::present::text::capitalized;
+use crate::terms::CommandLine;
+
+const NOT_LOADING: &str = "Kafka has not begun to load its partitions.";
+
+/// Returns the verdict of a report and its reason.
+pub(crate) fn start_headline(report: &HostReport) -> String {
+    let assessment = &report.assessment;
+    let mut statements = start_statements(assessment, &report.loss).into_iter();
+    let mut sentences = Vec::from_iter(statements.next().map(|main| format!("{main}.")));
+    if assessment.cause == StartCause::Failure
+        && let Some(problem) = &assessment.problem
+        && named_cause(problem).is_none()
+    {
+        sentences.push(finding_sentence(problem.finding.statement()));
+    }
+    sentences.extend(statements.map(|statement| format!("{}.", capitalized(&statement))));
+    sentences.extend(report.refusing.map(state_text));
+    format!("{}: {}", assessment.verdict.label(), sentences.join(" "))
+}
+
+/// Returns the reason for a verdict as sentences without their final periods, the main one first. What they say about
+/// records is from the loss account of a start.
+pub(crate) fn start_statements(assessment: &StartAssessment, loss: &LossAccount) -> Vec<String> {
+    let problem = assessment.problem.as_ref();
+    let is_forbidden = assessment.verdict == StartVerdict::DoNotStart;
+    let kind = problem.map(|problem| problem.kind);
+    if is_forbidden && kind == Some(ProblemKind::RemovedHead) {
+        return super::leaders::spreading_statements(loss).into();
+    }
+    let mut statements = account::outlook(loss, problem.and_then(|problem| problem.partition.as_deref()));
+    if kind == Some(ProblemKind::Outranked) {
+        statements.insert(0, account::outranked_text(loss));
+    }
+    let is_about_records = problem.is_some_and(|problem| {
+        StartupImpact::of(problem) == StartupImpact::DataLoss && problem.at_boot != StartupEffect::MarksStray
+    });
+    if is_forbidden {
+        // A verdict that forbids the start has no use for what is normal after one.
+        statements.truncate(usize::from(is_about_records || loss.entries.iter().any(LossEntry::is_data_loss)));
+        statements.extend(account::lost_before(loss).filter(|statement| !statements.contains(statement)));
+    }
+    let mut first = if !is_about_records || statements.is_empty() { cause_statements(assessment) } else { Vec::new() };
+    if !is_forbidden && loss.unchecked.contains(&Unchecked::LostWrites) {
+        first.push(account::LOST_WRITES.to_owned());
+    }
+    if assessment.verdict == StartVerdict::SafeToStart {
+        statements.extend(out_of_reach_text(&assessment.out_of_reach));
+    }
+    statements.extend(unread_transactions_statement(assessment));
+    [first, statements].concat()
+}
+
+/// Says what a verdict that allows the start has not read of the transactions.
+pub(crate) fn unread_transactions_statement(assessment: &StartAssessment) -> Option<String> {
+    if assessment.verdict == StartVerdict::DoNotStart || assessment.unread_txn_segments == 0 {
+        return None;
+    }
+    let segments = plural(assessment.unread_txn_segments, "flushed segment", "flushed segments");
+    Some(format!("Not checked: the aborted transactions of {segments}, which only {} reads", CommandLine::verify()))
+}
+
+/// Returns the cause of a verdict without the loss account, as sentences without their final periods.
+pub(crate) fn cause_statements(assessment: &StartAssessment) -> Vec<String> {
+    let problem = assessment.problem.as_ref();
+    let place = problem.and_then(subject).unwrap_or_default();
+    let statement = match &assessment.cause {
+        StartCause::Failure => problem.map_or_default(failure_reason),
+        StartCause::Loss { places, has_valid_records } => loss_reason(places, *has_valid_records),
+        StartCause::Unreadable => "the outcome is unknown, because krescue could not read some files".to_owned(),
+        StartCause::Damage { more } => {
+            let damaged =
+                problem.and_then(|problem| problem.finding.damage).map(|damage| damage_text(&place, damage, *more));
+            return damaged.into_iter().chain(["startup does not repair it".to_owned()]).collect();
+        }
+        StartCause::FailingDisk => format!("the disk of {place} is failing"),
+        StartCause::Refill => format!("the volume of {place} may soon be full"),
+        StartCause::LastStop => "the broker failed the last time, and the cause may remain".to_owned(),
+        StartCause::NewDisk => "a log dir was replaced or removed, so Kafka will fetch its partitions again".to_owned(),
+        StartCause::Caution { warnings, unchecked } => caution_reason(*warnings, *unchecked),
+    };
+    vec![statement]
+}
+
+/// Describes what startup does about a fatal problem.
+pub(crate) fn failure_text(problem: &Problem) -> &'static str {
+    match problem.at_boot {
+        _ if problem.kind == ProblemKind::Unit => "the systemd unit would fail to start",
+        _ if problem.kind == ProblemKind::HalfSplit => "Kafka's recovery could go wrong",
+        _ if problem.kind == ProblemKind::UnfinishedCompaction => "an unfinished compaction blocks the start",
+        StartupEffect::EmptiesSegments => "Kafka would empty segments",
+        StartupEffect::DirOffline => "Kafka would take a log dir offline",
+        StartupEffect::MarksStray => "Kafka would discard partitions as stray",
+        StartupEffect::ServesSome => "Kafka would serve only some partitions",
+        StartupEffect::CleanerDies => "Kafka's log cleaner would die",
+        StartupEffect::FailsLater => "Kafka would fail after startup",
+        StartupEffect::Exits | StartupEffect::TakesLonger | StartupEffect::Nothing => "Kafka would fail to start",
+    }
+}
+
+fn failure_reason(problem: &Problem) -> String {
+    let failure = failure_text(problem);
+    match (named_cause(problem), place_of(problem)) {
+        (Some(cause), _) => format!("{failure}, because {cause}"),
+        (None, Some(place)) => format!("{failure} because of {place}"),
+        (None, None) => failure.to_owned(),
+    }
+}
+
+/// Returns the cause of a fatal problem as a clause, if its code and its place say all about it. Any other cause needs
+/// the statement of its finding.
+pub(crate) fn named_cause(problem: &Problem) -> Option<String> {
+    let dir = problem.dir.as_ref()?.display();
+    let place = place_of(problem)?;
+    Some(match problem.finding.code {
+        FindingCode::NoSpace => format!("the volume of {dir} is full"),
+        FindingCode::NoInodes => format!("the volume of {dir} has too few free inodes"),
+        FindingCode::ReadOnlyVolume => format!("the volume of {dir} is mounted read-only"),
+        FindingCode::NotMounted => format!("the volume of {dir} is not mounted"),
+        FindingCode::LockHeld => format!("another process has locked {dir}"),
+        FindingCode::WrongOwner => format!("the broker's user lacks permissions for {place}"),
+        FindingCode::ForeignName => format!("it does not accept the name of {place}"),
+        FindingCode::NotAFile => format!("{place} is not a regular file"),
+        _ => return None,
+    })
+}
+
+/// Returns the file that a problem is in, or else its partition or log dir.
+fn place_of(problem: &Problem) -> Option<String> {
+    let file = problem.finding.file.as_deref().filter(|file| *file != ".");
+    match (subject(problem), file) {
+        (Some(subject), Some(file)) if !file.starts_with('/') => Some(format!("{subject}/{file}")),
+        (_, Some(file)) => Some(file.to_owned()),
+        (subject, None) => subject,
+    }
+}
+
+/// Names the partitions, but no number: a finding counts only valid records, and the loss account counts all.
+fn loss_reason(places: &[Option<String>], has_valid_records: bool) -> String {
+    let names: Vec<_> = places.iter().map(|place| place.as_deref().unwrap_or("this broker")).collect();
+    let places = match names.as_slice() {
+        [worst, others @ ..] if others.len() > 1 => {
+            format!("{worst} and {} other partitions", count(others.len() as u64))
+        }
+        few => few.join(" and "),
+    };
+    if has_valid_records {
+        format!("Kafka would delete valid records from {places}")
+    } else {
+        format!("data of {places} would be lost")
+    }
+}
+
+/// Describes the damage that is known to be on disk, without a final period.
+pub(crate) fn disk_damage_text(known: &DiskDamage) -> String {
+    match known {
+        DiskDamage::Records { partition, damage, more } => damage_text(partition, *damage, *more),
+        DiskDamage::RemovedHead(partition) => format!("The oldest segments of {partition} are missing"),
+        DiskDamage::EmptiedSegment(partition) => format!("A segment of {partition} has lost its records"),
+    }
+}
+
+/// Describes the first damaged place of a host, and counts the `more` others.
+fn damage_text(partition: &str, damage: Damage, more: usize) -> String {
+    let others = match more as u64 {
+        0 => String::new(),
+        more => format!(" (and {})", plural(more, "more place", "more places")),
+    };
+    format!("{partition} is damaged at {}{others}", damage.offsets_text())
+}
+
+fn caution_reason(warnings: usize, unchecked: usize) -> String {
+    let warned = plural(warnings as u64, "warning", "warnings");
+    match (warnings, unchecked) {
+        (0, 0) => "no problems in what Kafka reads at startup".to_owned(),
+        (0, _) => "not everything was checked".to_owned(),
+        (_, 0) => format!("Kafka will start, with {warned}"),
+        _ => format!("{warned}, and not everything was checked"),
+    }
+}
+
+impl StartRisk {
+    pub(crate) fn text(self) -> String {
+        match self {
+            Self::Nothing => "Starting now risks nothing: the leaders have every record.".to_owned(),
+            Self::Unproved(count) => format!(
+                "Starting now risks records of {} with no proved copy.",
+                plural(count, "partition", "partitions")
+            ),
+        }
+    }
+}
+
+/// Returns the verdict and its reason, with the times of this host's zone.
+pub(crate) fn health_headline(health: &Health) -> String {
+    let label = health.label.text();
+    let reason = health_sentences(health, &TimeZone::system()).join(" ");
+    if health.label == Label::WritesFail {
+        // Scripts look for DEGRADED at the start of this line.
+        return format!("{}: {label}. {reason}", Label::Degraded.text());
+    }
+    format!("{label}: {reason}")
+}
+
+/// Returns the reason for a verdict.
+pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> {
+    let losses = (health.startup_losses > 0).then(|| losses_text(health.startup_losses));
+    // The sentence about the writes names the partitions that refuse them.
+    let also = health.also.as_ref().filter(|also| !matches!(also, HealthCause::Unavailable(_)));
+    let also = also.map(|cause| format!("Also: {}", statement(cause, zone)));
+    let mut sentences = Vec::from_iter(losses);
+    sentences.push(statement(&health.cause, zone));
+    sentences.extend(writes_text(health));
+    sentences.extend(match &health.cause {
+        HealthCause::Quorum(_) | HealthCause::Unavailable(_) => {
+            Vec::from_iter(health.node_kind.sample().and_then(|sample| fenced_text(sample.log.as_ref()?)))
+        }
+        HealthCause::NotChecked(_) if health.node_kind.is_controller() => vec!["All voters are in sync.".to_owned()],
+        HealthCause::Launching if health.node_kind.is_controller() => Vec::new(),
+        cause => cause_details(cause),
+    });
+    sentences.extend(also);
+    sentences.retain(|sentence| !sentence.is_empty());
+    sentences
+}
+
+/// Says what happens to the writes of producers, if partitions lack replicas and the cause does not say it.
+fn writes_text(health: &Health) -> Option<String> {
+    let is_diagnosed = health.cause.diagnosis().is_some_and(|found| found.code == Diagnosis::WRITES_REFUSED);
+    match (&health.cause, health.writes) {
+        (HealthCause::Unavailable(_), _) => None,
+        (_, Writes::RefusedInLog) if is_diagnosed => None,
+        (_, Writes::Refused(state)) => Some(state_text(state)),
+        (_, Writes::RefusedInLog) => Some("Kafka's log shows that it refuses writes.".to_owned()),
+        (HealthCause::PeerFault { effect, .. }, Writes::Accepted { is_local, .. }) => {
+            Some(format!("{} {}", state_text(*effect), writes_succeed(is_local)))
+        }
+        (HealthCause::PeerFault { effect, .. }, Writes::Unknown) => {
+            Some(format!("{} It is unknown whether writes succeed.", state_text(*effect)))
+        }
+        (_, Writes::Accepted { under_replicated: 1.., is_local }) => Some(writes_succeed(is_local).to_owned()),
+        (_, Writes::Accepted { .. } | Writes::Unknown) => None,
+    }
+}
+
+/// Says why the cluster gave no answer, whatever the verdict is.
+pub(crate) fn unreachable_text(health: &Health) -> Option<String> {
+    Some(sentence(&format!("the cluster could not be reached: {}", health.unreachable.as_ref()?)))
+}
+
+/// Returns what a cause is.
+pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
+    let fixed = match cause {
+        HealthCause::ForbiddenStartup { .. } => "This startup is not safe.",
+        HealthCause::CannotRegister { .. } => "The broker cannot register with a controller.",
+        HealthCause::Launching => "The JVM is running.",
+        HealthCause::Stopping => "The broker is shutting down.",
+        HealthCause::StoppingInRecovery(_) => "Kafka finishes its whole recovery before it shuts down.",
+        HealthCause::Absent(Membership::Fenced) => "The process is up, but the cluster sees this broker as down.",
+        HealthCause::Absent(_) => "The process is up, but this broker does not answer requests.",
+        HealthCause::Stuck(None) => "The replicas here do not catch up.",
+        HealthCause::Awaited | HealthCause::Projecting => "The broker is running.",
+        HealthCause::Unreachable => "krescue cannot reach the cluster, so the replicas' state is unknown.",
+        HealthCause::HiddenTopics => "ACLs hide some topics, so the state of their replicas is unknown.",
+        HealthCause::NotListed => "All replicas are in sync, but the cluster does not list this node as a broker.",
+        HealthCause::InSync { partitions: 0, only_here: Some(_), .. } => {
+            "The cluster answers, and this broker has no replicas."
+        }
+        HealthCause::InSync { partitions: 0, .. } => "The cluster answers and has no partitions.",
+        HealthCause::InSync { partitions, .. } => {
+            return format!("All replicas of {} are in sync.", plural(*partitions, "partition", "partitions"));
+        }
+        HealthCause::CannotWrite(problem) => {
+            return format!("Kafka may be unable to create or open files in {}.", subject(problem).unwrap_or_default());
+        }
+        HealthCause::NotChecked(skipped) => return skipped.finding.text.clone(),
+        HealthCause::KillAhead { at, by, .. } => {
+            return format!("The broker will be killed at {} by {by}.", clock(*at, zone));
+        }
+        HealthCause::SlowRecovery { kafka_seconds, offline_seconds, .. } => {
+            let kafka = duration(*kafka_seconds);
+            let offline = duration(*offline_seconds);
+            return format!("Kafka's recovery needs {kafka} more, and krescue's about {offline}.");
+        }
+        HealthCause::DoomedLoop { history, .. } | HealthCause::CrashLoop { history } => return sentence(history),
+        HealthCause::FailuresOvercome { progress, .. } | HealthCause::Starting(progress) => {
+            return startup_text(*progress);
+        }
+        HealthCause::OtherKrescue(pid) => return format!("Another krescue (process {pid}) is changing the log dirs."),
+        HealthCause::StartupLosses(losses) => return losses_text(*losses),
+        HealthCause::Diagnosed(found) | HealthCause::AwaitsQuorum(found) => return found.reason.clone(),
+        HealthCause::StalledStartup { seconds, .. } => {
+            return format!("The startup has made no progress for {}.", duration(*seconds));
+        }
+        HealthCause::UnconfirmedIsr(id) => {
+            return format!("Broker {id} does not answer, although the cluster lists it. The ISR may be old.");
+        }
+        HealthCause::Full { dir, free, .. } => return format!("{dir} has {} free.", bytes(*free)),
+        HealthCause::FailedDir { dir, state } => {
+            return format!("The log dir {dir} is {}.", state.label().to_lowercase());
+        }
+        HealthCause::Filling { worst: (dir, pressure), .. } => return filling_state(dir, pressure),
+        HealthCause::PeerFault { peer, dir: None, .. } => return format!("Broker {peer} is down."),
+        HealthCause::PeerFault { peer, dir: Some(dir), .. } => {
+            return format!("The log dir {dir} of broker {peer} is offline.");
+        }
+        HealthCause::Unavailable(state) => return state_text(*state),
+        HealthCause::Stuck(Some((id, cause))) => {
+            return format!("Broker {id} does not catch up: {}.", replicas::cause(cause));
+        }
+        HealthCause::CatchingUp { peer, replicas, seconds_left } => {
+            let behind = match peer {
+                None => plural(*replicas, "replica here is", "replicas here are"),
+                Some(id) => format!("Broker {id} is up, and {}", plural(*replicas, "replica is", "replicas are")),
+            };
+            return format!("{behind} not in sync yet{}.", progress(None, *seconds_left));
+        }
+        HealthCause::CatchingUpOnDisk(seen) => match seen.fenced {
+            None => "The broker is up, but has not registered with the controller.",
+            Some(true) => "The broker is up, but the controller still fences it.",
+            Some(false) => {
+                return format!("{} of {} not in sync yet.", count(seen.not_in_sync), partitions_are(seen.partitions));
+            }
+        },
+        HealthCause::EmergencySetting { first, more } => {
+            let others = if *more == 0 { String::new() } else { format!(" (and {more} more)") };
+            return format!(
+                "An emergency setting from {} is still in effect{others}.",
+                age(first.since, first.seen_at)
+            );
+        }
+        HealthCause::Quorum(cause) => return controller::cause_text(cause),
+        HealthCause::Damaged(known) => return format!("{}.", disk_damage_text(known)),
+    };
+    fixed.to_owned()
+}
+
+/// Returns what follows the statement of the main cause.
+fn cause_details(cause: &HealthCause) -> Vec<String> {
+    match cause {
+        HealthCause::ForbiddenStartup { hazard, .. } => vec![hazard.clone()],
+        HealthCause::KillAhead { progress, .. } => vec![startup_text(*progress)],
+        HealthCause::StalledStartup { progress, .. } => {
+            vec![startup_text(StartupProgress { seconds_left: None, ..*progress })]
+        }
+        HealthCause::SlowRecovery { .. } => {
+            vec!["Only the process has crashed, so krescue can skip most of the batches.".to_owned()]
+        }
+        HealthCause::CrashLoop { .. } => vec!["This one may succeed.".to_owned()],
+        HealthCause::FailuresOvercome { failed, .. } => {
+            vec![format!("The cause of the {failed} failed startups before it is gone.")]
+        }
+        HealthCause::Launching => vec![NOT_LOADING.to_owned()],
+        HealthCause::Full { is_offline, pressure, .. } => {
+            let effect = if *is_offline {
+                "Kafka has taken it offline, and runs no retention there."
+            } else {
+                "Kafka takes a full log dir offline."
+            };
+            [effect.to_owned()].into_iter().chain(pressure.as_ref().map(cause_text)).collect()
+        }
+        HealthCause::Filling { worst, urgent } => [cause_text(&worst.1)]
+            .into_iter()
+            .chain(urgent.as_ref().map(|volume| filling_state(&volume.0, &volume.1)))
+            .collect(),
+        HealthCause::EmergencySetting { first, .. } => vec![sentence(&first.description)],
+        HealthCause::CannotWrite(problem) => vec![finding_sentence(problem.finding.statement())],
+        HealthCause::NotChecked(_) => vec!["All replicas are in sync.".to_owned()],
+        HealthCause::InSync { out_of_reach, .. } => {
+            Vec::from_iter(out_of_reach_text(out_of_reach).map(|text| text + "."))
+        }
+        HealthCause::Projecting => vec!["Measuring how its volumes grow.".to_owned()],
+        HealthCause::Awaited => vec!["Checking its replicas and its files.".to_owned()],
+        _ => Vec::new(),
+    }
+}
+
+pub(crate) fn state_text(state: WorstPartitions) -> String {
+    match state {
+        WorstPartitions::Leaderless(count) => {
+            format!(
+                "{} no leader, so all writes to {} fail.",
+                plural(count, "partition has", "partitions have"),
+                if count == 1 { "it" } else { "them" }
+            )
+        }
+        WorstPartitions::BelowMinIsr(count) => {
+            format!("{} below min.insync.replicas, so writes with acks=all fail.", partitions_are(count))
+        }
+        WorstPartitions::UnderReplicated(count) => format!("{} under-replicated.", partitions_are(count)),
+    }
+}
+
+/// Partitions without a replica on this broker may refuse writes, so the sentence names its scope.
+fn writes_succeed(is_local: bool) -> &'static str {
+    if is_local { "Writes still succeed on this broker." } else { "Writes still succeed." }
+}
+
+fn startup_text(startup: StartupProgress) -> String {
+    match startup.phase {
+        StartupPhase::Starting => NOT_LOADING.to_owned(),
+        StartupPhase::Loading => {
+            let verb = if startup.is_recovery { "recovering" } else { "loading" };
+            let subject = match startup.partitions {
+                0 => "its partitions".to_owned(),
+                total => plural(total, "partition", "partitions"),
+            };
+            format!("Kafka is {verb} {subject}{}.", progress(startup.percent, startup.seconds_left))
+        }
+        StartupPhase::CatchingUp => "The partitions are loaded. Kafka is joining the cluster.".to_owned(),
+        StartupPhase::Opening | StartupPhase::Ended => {
+            "The partitions are loaded. Kafka is opening its listeners.".to_owned()
+        }
+    }
+}
+
+fn losses_text(losses: u64) -> String {
+    format!("Kafka reported {} in this startup.", plural(losses, "data loss", "data losses"))
+}
+
+impl ClusterHealth {
+    pub(crate) fn summary(&self) -> String {
+        let brokers = plural(self.brokers_up, "broker is", "brokers are");
+        match self.under_replicated {
+            0 => format!("{brokers} up, no partition is under-replicated"),
+            count => format!("{brokers} up, {} under-replicated", partitions_are(count)),
+        }
+    }
+}
+
+fn partitions_are(count: u64) -> String {
+    plural(count, "partition is", "partitions are")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::check::report::BrokerState;
+    use crate::check::{CheckFacts, judge};
+
+    fn headline(code: FindingCode, text: &str) -> String {
+        let problem = Problem::new(code, StartupEffect::Exits, text).dir(Path::new("/data1"));
+        let facts = CheckFacts { broker: BrokerState::Stopped, by_rules: vec![problem], ..CheckFacts::default() };
+        start_headline(&judge(&facts, None))
+    }
+
+    #[test]
+    fn a_startup_that_would_fail_names_the_cause_and_not_only_its_place() {
+        assert_eq!(
+            headline(FindingCode::NoSpace, "Kafka needs about 648 KiB."),
+            "DO NOT START: Kafka would fail to start, because the volume of /data1 is full."
+        );
+        assert_eq!(
+            headline(FindingCode::LogDir, "The log dir does not exist. Kafka will exit."),
+            "DO NOT START: Kafka would fail to start because of /data1. The log dir does not exist."
+        );
+    }
+}

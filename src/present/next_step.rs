@@ -1,0 +1,567 @@
+//! Words the next step, also that of a diagnosis. A front end adds only a command or a key.
+//!
+//! A step is about this broker's files, configuration and process, about a volume, or about other brokers and clients.
+
+use std::path::Path;
+
+use serde::Serialize;
+
+use super::text::{bytes, capitalized, duration, sentence};
+use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::check::step::{
+    CleanupObstacle, ClusterStep, Consumers, HostStep, NextStep, ReplicaTask, RestartCause, RestoreCondition,
+    SpaceStep, StartupTask, StepKind,
+};
+use crate::format::quantity::short_list;
+use crate::plan::budget::MIN_ROOT_RESERVE;
+use crate::plan::preflight::{Problem, ProblemKind};
+use crate::present::cleanup::list::{self, files_text, unrecognized_text};
+use crate::present::cleanup::{producers, size};
+use crate::present::controller;
+use crate::present::groups::members_text;
+use crate::present::leaders::{self, brokers, unanswered_text};
+use crate::present::partition_text::names_text;
+use crate::present::replicas::{self, HIDDEN_TOPICS_REMEDY};
+use crate::present::startup::last_stop::remedy_then_start;
+use crate::present::text::with_period;
+use crate::terms::broker_login::PURPOSE;
+use crate::terms::{CommandLine, GlobalOptions, Placeholder, shell};
+
+pub(crate) const KEEP_LIMIT: &str = "To keep this limit (--restore removes it):";
+
+pub(crate) const RESTORE_LATER: &str = "To restore the previous value later:";
+
+/// The fields of a next step in a JSON summary.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[expect(clippy::struct_field_names, reason = "they are flattened into a summary")]
+pub(crate) struct NextFields {
+    next_command: Option<Vec<String>>,
+    next_text: Option<String>,
+    next_code: Option<String>,
+}
+
+impl NextStep {
+    /// Returns the step in full sentences.
+    pub(crate) fn text(&self) -> Option<String> {
+        let run = |what: &str, command: CommandLine| format!("{what}: {}", command.with(&self.options));
+        let node = if self.is_for_controller { "controller" } else { "broker" };
+        Some(match &self.kind {
+            // The list of problems or of unfinished work has the step.
+            StepKind::Nothing | StepKind::Healthy { .. } | StepKind::SettleSetting | StepKind::SeeDamage => {
+                return None;
+            }
+            StepKind::Plan { action, .. } => sentence(action),
+            StepKind::Host(step) => host_step_text(step, &self.options, node),
+            StepKind::Space(step) => space_step_text(step, &self.options),
+            StepKind::Cluster(step) => cluster_step_text(step, &self.options),
+            StepKind::Start(None) => format!("Start the {node}."),
+            StepKind::Start(Some(command)) => format!("Start the {node}: {command}"),
+            StepKind::Attend(task) => capitalized(&startup_task(*task)),
+            StepKind::SeeReplicas(task) => capitalized(&replica_task(task)),
+            StepKind::EndCrashLoop(command) => {
+                format!("A restart is coming. {}", capitalized(&stop_now(command.as_deref(), None)))
+            }
+            StepKind::StopNow { command, pid } => capitalized(&stop_now(command.as_deref(), *pid)),
+            StepKind::RecoverOffline(stop) => {
+                let stop = stop
+                    .as_ref()
+                    .map_or_else(|| " and whatever restarts it".to_owned(), |command| format!(" ({command})"));
+                run(&format!("Stop the broker{stop}, then recover it offline"), CommandLine::recover().build())
+            }
+            StepKind::FollowStartup => run("Wait, and follow the startup", CommandLine::watch().build()),
+            StepKind::SeeWhyUnknown => run("See why, and what to do about it", CommandLine::replicas().build()),
+            StepKind::LogIn(command) => {
+                let command = CommandLine::from(*command).with(&self.options.clone().broker_login());
+                format!("{}: {command}", capitalized(PURPOSE))
+            }
+            StepKind::SeeLosses => run("Follow the startup", CommandLine::watch().build()),
+            StepKind::RepairDisk { .. } => {
+                run("Repair or replace the disk. See the cause", CommandLine::volumes().build())
+            }
+            StepKind::FreeSpace { .. } => run("See what fills it", CommandLine::volumes().build()),
+            StepKind::CheckAgain { .. } => run("Check again", CommandLine::preflight().build()),
+        })
+    }
+
+    /// Returns what the step does, as a command in lower case, if the dashboard opens a plan or a question for it.
+    pub(crate) fn action(&self) -> Option<String> {
+        if let StepKind::Plan { action, .. } = &self.kind {
+            return Some(action.clone());
+        }
+        // A script gets no command for this step. In the dashboard, the operator confirms its plan.
+        if let Some(SpaceStep::NameTopic { topic, .. }) = self.on_volume() {
+            return Some(format!("delete the oldest records of {topic}, if that topic is not compacted"));
+        }
+        self.asks_for_version().then(|| "enter the broker's Kafka version".to_owned())
+    }
+
+    /// Returns the step's command for a shell, if it is a plan.
+    pub(crate) fn command(&self) -> Option<String> {
+        self.arguments().map(CommandLine::text_of)
+    }
+
+    pub(crate) fn fields(&self) -> NextFields {
+        NextFields {
+            next_command: self.arguments().map(<[String]>::to_vec),
+            next_text: self.text(),
+            next_code: self.code.clone(),
+        }
+    }
+}
+
+/// Words the step that stops the broker. `command` is that of its service.
+pub(crate) fn stop_now(command: Option<&str>, pid: Option<u32>) -> String {
+    match (command, pid) {
+        (Some(command), _) => format!("stop the broker now: {command}"),
+        // After SIGTERM, Kafka can go on recovering for seconds.
+        (None, Some(pid)) => {
+            format!("stop the broker now, and whatever restarts it: kill -9 {pid}")
+        }
+        (None, None) => "stop the broker now, and whatever restarts it.".to_owned(),
+    }
+}
+
+/// Returns the action of a recovery that spares Kafka `saved` bytes, which the scan has read at `bytes_per_second`.
+pub(crate) fn faster_recovery(saved: u64, bytes_per_second: Option<u64>) -> String {
+    let saving = match bytes_per_second {
+        Some(rate @ 1..) => format!("about {} of startup", duration(saved.div_ceil(rate))),
+        _ => format!("Kafka from reading {}", bytes(saved)),
+    };
+    format!("recover the broker, which saves {saving}")
+}
+
+fn host_step_text(step: &HostStep, options: &GlobalOptions, node: &str) -> String {
+    let preflight = CommandLine::preflight().with(options);
+    match step {
+        HostStep::FixProblem(problem) => fix_text(problem),
+        HostStep::FollowAdvice(problem) => problem.finding.next.clone(),
+        HostStep::CureDiagnosis { advice } => advice.clone(),
+        HostStep::RemoveRefusal { cause, hints } | HostStep::NameVersion { cause, hints } => {
+            let mut sentences = vec![sentence(cause)];
+            // The last hint may end with a command, which a period would change.
+            if let Some((last, others)) = hints.split_last() {
+                sentences.extend(others.iter().map(|hint| sentence(hint)).chain([last.clone()]));
+            }
+            sentences.join(" ")
+        }
+        HostStep::CureThenStart { failure, start } => remedy_then_start(failure, start.as_deref()),
+        HostStep::CureThenCheck(failure) => format!("{} Then check the batches: {preflight}", failure.finding.next),
+        HostStep::FindRepair => format!("Find the repair that loses the least: {preflight}"),
+        HostStep::CheckBatches => format!("Check the batches before you start the {node}: {preflight}"),
+        HostStep::VerifyTransactionIndexes(command) => {
+            format!("Find all missing transaction indexes, and have them rebuilt: {command}")
+        }
+        HostStep::ContinueVerification(command) => format!("Continue the verification: {command}"),
+        HostStep::MoveSwapFilesOut { dir, give_up } => format!(
+            "Move the .swap files out of {}, then check again. The segments that they replace are still there. To \
+             delete the records instead, run: {give_up}",
+            shell::quote(dir)
+        ),
+        HostStep::CorrectLogStart { partition, checkpoint, give_up } => format!(
+            "Correct the line of {partition} in {}, then check again. Its offset is beyond the high watermark, so it \
+             is probably wrong. To delete the records instead, run: {give_up}",
+            shell::quote(checkpoint)
+        ),
+        HostStep::AllowSalvage { partition, refusal } => format!("For {partition}: {refusal}"),
+        HostStep::PutCopyInPlace { partition, copy, place } => format!(
+            "A move has left a copy of {partition}, which may lack the newest records. Kafka would discard that copy \
+             after the start. Put it in place, and check again: mv -T {} {}",
+            shell::quote_path(copy),
+            shell::quote_path(place)
+        ),
+        HostStep::ReplaceLogDir { change, keeps_old_disk: true } => {
+            format!("Keep the old disk, because some partitions have no copy. To go on without them: {change}")
+        }
+        HostStep::ReplaceLogDir { change, keeps_old_disk: false } => change.clone(),
+    }
+}
+
+fn fix_text(problem: &Problem) -> String {
+    let finding = &problem.finding;
+    let text = match (finding.next.as_str(), &problem.partition) {
+        ("", Some(name)) => format!("Fix this in {name}, then check again: {}", finding.text),
+        ("", None) => format!("Fix this, then check again: {}", finding.text),
+        (next, Some(name)) => format!("For {name}: {next}"),
+        (next, None) => next.to_owned(),
+    };
+    let ends_with_command = [ProblemKind::Unit, ProblemKind::CopyBack].contains(&problem.kind);
+    if ends_with_command { text } else { with_period(&text) }
+}
+
+/// Returns a task as it follows `Next:`.
+pub(crate) fn startup_task(task: StartupTask) -> String {
+    match task {
+        StartupTask::CheckDisks => "check the disks (dmesg, iostat -x 1) and the broker's GC log.".to_owned(),
+        StartupTask::CheckControllers => {
+            "read Kafka's server.log, and check the connection to the controllers.".to_owned()
+        }
+        StartupTask::AllowRegistration(remedy) => format!("{remedy}."),
+        StartupTask::AwaitExit => {
+            "wait until the process has exited. After a kill, the next startup needs a recovery.".to_owned()
+        }
+        StartupTask::Kill(pid) => format!("kill the broker, so that krescue can recover it: kill -9 {pid}"),
+        StartupTask::AwaitJob => "wait for its job.".to_owned(),
+    }
+}
+
+#[expect(clippy::too_many_lines, reason = "one arm for each step")]
+fn space_step_text(step: &SpaceStep, options: &GlobalOptions) -> String {
+    let list = |dir: &Path, amount: &u64| CommandLine::cleanup().free(size(*amount)).on(dir).with(options);
+    let wait = |why: String| format!("Wait. {why} Then check again: {}", CommandLine::status().with(options));
+    match step {
+        SpaceStep::EnlargeVolume { dir, size, amount, cleaner: Some(obstacle) } => format!(
+            "Enlarge the volume to {}. {} Or choose what to free: {}",
+            bytes(*size),
+            list::cleaner_obstacle_text(obstacle),
+            list(dir, amount)
+        ),
+        SpaceStep::EnlargeVolume { dir, size, amount, cleaner: None } => {
+            format!("Enlarge the volume to {}, or choose what to free: {}", bytes(*size), list(dir, amount))
+        }
+        SpaceStep::EnlargeForStart { dir, missing, reserved, obstacle } => {
+            enlarge_text(dir, *missing, *reserved, obstacle)
+        }
+        SpaceStep::ReleaseSpace { dir, missing, held } => {
+            format!("Release space on the volume of {}, or enlarge it by {}. {held}", dir.display(), bytes(*missing))
+        }
+        SpaceStep::ResumeCleanup { command } => format!(
+            "The last cleanup freed no space. Remove the snapshots or other links of its files, or close them. Then \
+             resume it: {command}"
+        ),
+        SpaceStep::MakeRoomForUndo { path, missing, undo } => format!(
+            "The undo needs {} more on the volume of {}. Enlarge it, or move a file that is not Kafka's. Then repeat \
+             the undo before you start the broker: {undo}",
+            bytes(*missing),
+            path.display()
+        ),
+        SpaceStep::ChooseWay { has_ways } => {
+            let choice = if *has_ways { " choose one of the listed ways," } else { "" };
+            format!("Enlarge the volume,{choice} or stop the broker and run this command again.")
+        }
+        SpaceStep::ExplainRefusal { remedy, command } => {
+            format!("{} krescue cannot plan that yet. This shows why: {command}", sentence(&list::remedy_title(remedy)))
+        }
+        SpaceStep::StopWriter { path, dir, amount } => {
+            format!("Stop what writes to {}, or choose what to free: {}", path.display(), list(dir, amount))
+        }
+        SpaceStep::StopProducers { topic, then } => {
+            let then = match &then.kind {
+                StepKind::Start(Some(command)) => format!("Then start the broker: {command}"),
+                StepKind::Start(None) => "Then start the broker.".to_owned(),
+                _ => then.clone().with_options(options.clone()).text().unwrap_or_default(),
+            };
+            format!("Stop {} first. {then}", producers(topic.as_deref()))
+        }
+        SpaceStep::PauseProducers { topic, dir } => format!(
+            "Stop {} now. They fill the volume of {} before Kafka can free space, and no quota slows them enough. \
+             They can write again once the space is free.",
+            producers(Some(topic)),
+            dir.display()
+        ),
+        SpaceStep::KeepQuota { topics, dir } => format!(
+            "Keep the quota until you have stopped or slowed the producers of {}. At their earlier rate, they \
+             would fill the volume of {} between two retention checks.",
+            names_text(&topics.iter().map(String::as_str).collect::<Vec<_>>()),
+            dir.display()
+        ),
+        SpaceStep::Restart { dir, stop, cause } => restart_text(dir, stop.as_deref(), *cause, options),
+        SpaceStep::AskOwner { files, now, list } => unrecognized_text(files, *now, &list.to_string()),
+        SpaceStep::AskAboutFileInUse { file, dir, amount } => format!(
+            "Ask the owner of {} ({}) whether it is still needed. A program may be using it, so krescue does not \
+             delete it. Stop that program and delete the file, or choose what to free: {}",
+            file.path.display(),
+            bytes(file.bytes),
+            list(dir, amount)
+        ),
+        SpaceStep::DeleteOtherFiles { files, bytes: spared, now, cleanup } => format!(
+            "Free {} without deleting a record: move or delete files that are not Kafka's, beginning with {}. Press F \
+             in the dashboard, or run: {cleanup}",
+            bytes(*spared),
+            files_text(files, *now)
+        ),
+        SpaceStep::DeleteIfUnneeded { action, dir, amount, command } => format!(
+            "If it is no longer needed, {action}. `{}` lists other ways. To delete it, run: {command}",
+            list(dir, amount)
+        ),
+        SpaceStep::NameTopic { topic, action, arguments } => format!(
+            "Choose a topic that is not compacted: no metadata has the settings of {topic}. To {action}, run: {}",
+            CommandLine::text_of(arguments)
+        ),
+        SpaceStep::AwaitFreeing { dir, bytes: 0, within_ms } => wait(format!(
+            "Nothing in {} is due for deletion yet. Kafka checks the retention again within {}.",
+            dir.display(),
+            duration(within_ms.div_ceil(1000))
+        )),
+        SpaceStep::AwaitFreeing { dir, bytes: pending, within_ms } => wait(format!(
+            "Kafka is freeing {} in {}, which takes up to {} plus the time of any move.",
+            bytes(*pending),
+            dir.display(),
+            duration(within_ms.div_ceil(1000))
+        )),
+        SpaceStep::AwaitQuota { dir, seconds } => wait(format!(
+            "In {}, the writes to {} show whether the quota has slowed the producers enough.",
+            duration(*seconds),
+            dir.display()
+        )),
+        SpaceStep::AwaitMove { dir } => wait(format!(
+            "Kafka is still copying replicas. Until that has ended, the volume of {} needs the quota.",
+            dir.display()
+        )),
+        SpaceStep::AwaitRoll { topic, dir, amount } => wait(format!(
+            "Kafka rolls the active segments of {topic} when records arrive. If none do, `{}` lists other ways.",
+            list(dir, amount)
+        )),
+        SpaceStep::AwaitCatchUp { dir } => wait(format!(
+            "The replicas in {} are catching up. krescue can size a retention for them once they are in sync.",
+            dir.display()
+        )),
+        SpaceStep::AwaitSteadyRate { dir } => wait(format!(
+            "The writes to {} have only just risen, and the volume has room if that is a burst.",
+            dir.display()
+        )),
+        SpaceStep::AwaitLeaders { partition, cleanup } => format!(
+            "Wait for Kafka's next retention check (every 5 minutes by default), then check again. Until then, the \
+             space for the catch-up includes records of {partition} that its leader has deleted. If you cannot wait, \
+             this plan can delete valid records: {cleanup}"
+        ),
+        SpaceStep::PreviewBalance => format!(
+            "The log dirs are uneven. Preview the moves that even them out: {}",
+            CommandLine::balance().with(options)
+        ),
+        SpaceStep::PreviewStaleFiles => {
+            format!("Preview which stale files can be deleted: {}", CommandLine::cleanup().stale_files().with(options))
+        }
+    }
+}
+
+fn enlarge_text(dir: &Path, missing: u64, reserved: u64, obstacle: &CleanupObstacle) -> String {
+    let release = if reserved >= missing.max(MIN_ROOT_RESERVE) {
+        format!(", or release the {} that it reserves for root (on ext4: tune2fs -m 0 DEVICE)", bytes(reserved))
+    } else {
+        String::new()
+    };
+    let why = match obstacle {
+        CleanupObstacle::NothingToDelete => "there is nothing to delete.".to_owned(),
+        CleanupObstacle::TopicFills { topic, any_topic } => format!(
+            "topic {topic} fills it, and too few of its segments can be deleted. To give up records of other topics: \
+             {any_topic}"
+        ),
+        CleanupObstacle::Refused(sentences) => sentences.clone(),
+    };
+    format!(
+        "Enlarge the volume of {} by at least {}{release}. krescue cannot free that much: {why}",
+        dir.display(),
+        bytes(missing)
+    )
+}
+
+fn restart_text(dir: &Path, stop: Option<&str>, cause: RestartCause, options: &GlobalOptions) -> String {
+    let stop = stop.map_or_default(|command| format!(" ({command})"));
+    let dir = dir.display();
+    let offline = format!("only a restart brings {dir} back online.");
+    let why = match cause {
+        RestartCause::HasRoom => offline,
+        RestartCause::FilesAreOpen => format!("{offline} The broker still has files of it open."),
+        RestartCause::NeedsMoves => {
+            format!("{offline} It is full, and krescue can move its partitions to another volume only then.")
+        }
+        RestartCause::HoldsDeletedFiles(held) => format!(
+            "it keeps {} of deleted files open on the volume of {dir}. A restart frees that space, and loses no record.",
+            bytes(held)
+        ),
+    };
+    format!("Stop the broker{stop}: {why} Then run {}", CommandLine::preflight().with(options))
+}
+
+fn cluster_step_text(step: &ClusterStep, options: &GlobalOptions) -> String {
+    let names = |all: &[String]| names_text(&all.iter().map(String::as_str).collect::<Vec<_>>());
+    let wait_in_sync = |broker: &i32, time| CommandLine::replicas().broker(*broker).wait_in_sync(time).with(options);
+    match step {
+        ClusterStep::StartOthers { brokers, partitions, give_up } => format!(
+            "Start {} first, then check again: they may have the records that {} would lose. If they wait for this \
+             broker too, compare all hosts with {}. If they are gone for good or have no more, run: {give_up}",
+            leaders::brokers(brokers.iter().copied()),
+            names(partitions),
+            CommandLine::status().merge(Placeholder::Omitted)
+        ),
+        ClusterStep::StartVoters => format!(
+            "Start the other voters first, but only those whose own check allows it. This one has lost metadata records, \
+             and could help elect a leader that lacks them. If another voter has lost records too, keep all nodes stopped, \
+             and compare all hosts, which names the copy or the rebuild that they need: {}",
+            CommandLine::status().merge(Placeholder::Omitted)
+        ),
+        ClusterStep::Quorum(task) => controller::task_text(task, options),
+        ClusterStep::AwaitLeader { brokers, partitions, give_up } => format!(
+            "Wait until broker {} leads {} without this broker in the ISR, then check again: it has records that this \
+             replica would lose. To give them up, run: {give_up}",
+            brokers.iter().map(i32::to_string).collect::<Vec<_>>().join(" or "),
+            names(partitions)
+        ),
+        ClusterStep::BringBack { brokers: away, elect } => format!(
+            "Bring {} back, and run {} there first. That may keep records that the running replicas lack. To elect \
+             the best running replica instead, run: {elect}",
+            brokers(away.iter().copied()),
+            CommandLine::preflight()
+        ),
+        ClusterStep::DelayElection { unanswered } => {
+            format!("Do not elect a leader yet: {}.", unanswered_text(unanswered, None))
+        }
+        ClusterStep::RestoreBrokerId { advice } => advice.clone(),
+        ClusterStep::RepairLeader { leader, is_here, verify, salvage } => {
+            let host = if *is_here { "this host".to_owned() } else { format!("the host of broker {leader}") };
+            format!("On {host}, verify the leader with `{verify}`, then plan its repair with `{salvage}`.")
+        }
+        ClusterStep::CureReplica { partition, broker, remedy, may_be_gone: true } => format!(
+            "{partition} on broker {broker}: {remedy} If that broker is gone for good, or has a new id, move its \
+             replicas with kafka-reassign-partitions.sh."
+        ),
+        ClusterStep::CureReplica { partition, broker, remedy, .. } => {
+            format!("{partition} on broker {broker}: {remedy}")
+        }
+        ClusterStep::CheckStoppedBroker => {
+            format!("Check this host's broker before you start it: {}", CommandLine::preflight().with(options))
+        }
+        ClusterStep::CheckSilentBroker { is_here: true, .. } => {
+            format!("Check this host's broker: {}", CommandLine::status().with(options))
+        }
+        ClusterStep::CheckSilentBroker { id, .. } => {
+            format!("Run {} on the host of broker {id}.", CommandLine::status())
+        }
+        ClusterStep::SampleLonger { broker } => {
+            format!("Sample for longer to find the cause: {}", wait_in_sync(broker, "30s"))
+        }
+        ClusterStep::AwaitSync { broker } => {
+            format!("Wait until the replicas are in sync: {}", wait_in_sync(broker, "30m"))
+        }
+        ClusterStep::AllowHiddenTopics => HIDDEN_TOPICS_REMEDY.to_owned(),
+        ClusterStep::LowerMinIsr { topic } => format!(
+            "Lower min.insync.replicas of topic {topic}, or raise its replication factor. Every replica is in sync \
+             already."
+        ),
+        ClusterStep::RestoreTopics { count, restore } => format!(
+            "A temporary change of {count} topics is in effect. With --keep it stays for good. Restore it once the \
+             volumes have room for the old limits: {restore}"
+        ),
+        ClusterStep::RestoreSetting { setting, when, restore } => {
+            let when = match when {
+                RestoreCondition::VolumesHaveSpace => "Restore it once every volume is known to have free space",
+                RestoreCondition::ProducersAreTamed => "Restore it once the producers cannot fill a volume again",
+                RestoreCondition::SegmentsAreDeleted => "Restore it once Kafka has deleted the segments",
+                RestoreCondition::PlanWasRead => {
+                    "Its restore may delete records or be refused, so read that plan first"
+                }
+            };
+            format!("A temporary change is in effect: {setting}. With --keep it stays for good. {when}: {restore}")
+        }
+        ClusterStep::SettleLater { keeps: true, command } => format!("{KEEP_LIMIT} {command}"),
+        ClusterStep::SettleLater { keeps: false, command } => format!("{RESTORE_LATER} {command}"),
+        ClusterStep::CheckClients { reasons, commands } => {
+            let commands: Vec<String> = commands.iter().map(ToString::to_string).collect();
+            format!("{} Check on this host: {}", reasons.join(" "), commands.join("; "))
+        }
+        ClusterStep::SaveTransaction { partition, advice } => format!("A transaction hangs in {partition}. {advice}"),
+        ClusterStep::ResetGroups { busy, reset } => {
+            let first = members_text(&busy.iter().map(String::as_str).collect());
+            let first = first.unwrap_or_else(|| "Some groups have committed an offset that was truncated.".to_owned());
+            format!("{first} Plan the reset: {reset}")
+        }
+        ClusterStep::ResetGroupsLater(reset) => {
+            format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {reset}")
+        }
+        ClusterStep::StartWithoutConsumers { consumers, start } => start_without(consumers, start.as_deref()),
+        ClusterStep::ResetAfterStart(consumers) => {
+            format!("Reset the commits beyond the cut. Keep {} stopped until then.", consumers_text(consumers))
+        }
+    }
+}
+
+fn start_without(consumers: &Consumers, command: Option<&str>) -> String {
+    let end = command.map_or_else(|| ".".to_owned(), |command| format!(": {command}"));
+    let consumers = consumers_text(consumers);
+    format!("Keep {consumers} stopped until their commits are reset, or they skip records. Start the broker{end}")
+}
+
+pub(crate) fn consumers_text(consumers: &Consumers) -> String {
+    const MAX_NAMED: usize = 3;
+    match consumers {
+        Consumers::OfGroups(groups) => {
+            let noun = if groups.len() == 1 { "group" } else { "groups" };
+            format!("the consumers of {noun} {}", short_list(groups, MAX_NAMED))
+        }
+        Consumers::OfPartitions(partitions) => format!("the consumers of {}", short_list(partitions, MAX_NAMED)),
+    }
+}
+
+/// Returns what to do about the replicas, as it follows `Next:`.
+pub(crate) fn replica_task(task: &ReplicaTask) -> String {
+    let what = match task {
+        ReplicaTask::CheckNetwork => "read Kafka's server.log, and check the broker's network.".to_owned(),
+        ReplicaTask::BringBack => "bring back the replicas that are down or behind.".to_owned(),
+        ReplicaTask::Unstick(Some(cause)) => replicas::remedy(cause).to_owned(),
+        ReplicaTask::Unstick(None) => "select a replica to see its cause.".to_owned(),
+        // Waiting is a step only once the lag is measured to shrink.
+        ReplicaTask::WatchLag { is_shrinking: true, .. } => "wait until the replicas are in sync.".to_owned(),
+        ReplicaTask::WatchLag { is_shrinking: false, .. } => "check that the lag shrinks.".to_owned(),
+        ReplicaTask::HelpPeer { peer, is_down: true } => {
+            format!("run {} on broker {peer}, then start it.", CommandLine::preflight())
+        }
+        ReplicaTask::HelpPeer { peer, is_down: false } => {
+            format!("run {} on the host of broker {peer}.", CommandLine::status())
+        }
+    };
+    what + replica_warning(task)
+}
+
+/// Returns why to open the pane of the replicas, as it follows the key.
+pub(crate) fn replica_purpose(task: &ReplicaTask) -> String {
+    let purpose = match task {
+        ReplicaTask::WatchLag { .. } => "to watch the lag.".to_owned(),
+        ReplicaTask::HelpPeer { peer, .. } => format!("to see broker {peer}."),
+        _ => "to see the replicas.".to_owned(),
+    };
+    purpose + replica_warning(task)
+}
+
+fn replica_warning(task: &ReplicaTask) -> &'static str {
+    match task {
+        ReplicaTask::WatchLag { is_peer: false, .. } => " Do not stop another broker yet.",
+        ReplicaTask::WatchLag { .. } | ReplicaTask::HelpPeer { .. } => " Do not stop this broker yet.",
+        _ => "",
+    }
+}
+
+/// A diagnosis in JSON.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct DiagnosisFields {
+    code: &'static str,
+    harm: Harm,
+    text: String,
+    #[serde(flatten)]
+    next: NextFields,
+}
+
+impl Diagnosis {
+    /// Returns the step, followed by its command if it is a plan.
+    pub(crate) fn step_text(&self) -> String {
+        let text = self.step.text().unwrap_or_default();
+        match self.step.command() {
+            Some(command) => format!("{text} This shows the plan: {command}"),
+            None => text,
+        }
+    }
+
+    pub(crate) fn fields(&self) -> DiagnosisFields {
+        DiagnosisFields { code: self.code, harm: self.harm, text: self.reason.clone(), next: self.step.fields() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dedicated_controller_is_not_called_a_broker() {
+        let step = NextStep { is_for_controller: true, ..StepKind::Start(None).into() };
+        assert_eq!(step.text().as_deref(), Some("Start the controller."));
+    }
+}

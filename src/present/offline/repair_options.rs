@@ -1,0 +1,329 @@
+//! The repair options of each damaged partition, compared by their trial plans, as both front ends show them.
+//!
+//! A partition needs a decision if Kafka would delete acknowledged or valid records from it.
+
+use std::path::{Path, PathBuf};
+
+use super::effect::salvage_repairs_text;
+use crate::check::verdict::{StartVerdict, is_refetched};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::loss::{Count, Holders, LossAccount, LossCause, OtherCopies, RecordState};
+use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
+use crate::present::account::{self, count_text};
+use crate::present::partition_text::{age_text, decision};
+use crate::present::text::{self, with_period};
+use crate::terms::{Order, TopicPartition};
+
+/// The options, in the order that decides between equal losses. A gap in the offsets is worse than a shorter log.
+pub(crate) const OPTIONS: [OnLoss; 5] =
+    [OnLoss::Salvage, OnLoss::SetAside, OnLoss::LikeKafka, OnLoss::CutHere, OnLoss::Leave];
+
+/// What is shown for an option that only a clean shutdown marker allows. No trial has one.
+const NEEDS_MARKER: &str =
+    "Needs --hand-over clean, and usable indexes in the damaged segment. Its plan shows the loss.";
+
+/// A damaged partition and its options.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct PartitionRepairs {
+    pub(crate) log_dir: PathBuf,
+    pub(crate) dir_name: String,
+    pub(crate) partition: TopicPartition,
+    /// The damage, in full sentences.
+    pub(crate) problem: String,
+    /// The available options come first, and among them the one that loses the least.
+    pub(crate) options: Vec<RepairOption>,
+}
+
+impl PartitionRepairs {
+    /// Returns the available option that loses the least, unless that is to change nothing.
+    pub(crate) fn best(&self) -> Option<&RepairOption> {
+        let first = self.options.first()?;
+        (first.outcome.is_ok() && first.decision != OnLoss::Ask).then_some(first)
+    }
+}
+
+/// One option, with the result of its trial plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct RepairOption {
+    /// [`OnLoss::Ask`] makes no decision.
+    pub(crate) decision: OnLoss,
+    /// What the partition has lost once the option is applied.
+    pub(crate) loss: LossAccount,
+    /// What happens, or why the option is not available.
+    pub(crate) outcome: Result<String, String>,
+    /// Whether the option failed its trial for lack of a clean shutdown marker.
+    pub(crate) needs_marker: bool,
+}
+
+impl RepairOption {
+    pub(crate) fn label(&self) -> &'static str {
+        option_label(self.decision)
+    }
+
+    /// Returns the records that the cluster has lost once the option is applied.
+    pub(crate) fn lost(&self) -> Count {
+        let entries = self.loss.entries.iter();
+        // A replica is moved away only while another one is in sync.
+        Count::total(entries.filter(|entry| entry.is_data_loss() && entry.state != RecordState::Replica))
+    }
+
+    /// Returns the loss for a table: `nothing`, `5 records`.
+    pub(crate) fn lost_text(&self) -> String {
+        match self.lost() {
+            _ if self.outcome.is_err() || self.decision == OnLoss::Ask => String::new(),
+            Count::Exact(0) => "nothing".to_owned(),
+            Count::Unknown => "unknown".to_owned(),
+            count => count_text(count),
+        }
+    }
+}
+
+pub(crate) fn option_label(option: OnLoss) -> &'static str {
+    match option {
+        OnLoss::Salvage => "Salvage the damaged batches",
+        OnLoss::SetAside => "Move it away and refetch it",
+        OnLoss::CutHere => "Truncate only the damaged segment",
+        OnLoss::LikeKafka => "Do what Kafka would do",
+        OnLoss::Leave => "Leave the damage in place",
+        OnLoss::Ask => "Decide later",
+    }
+}
+
+/// Checks whether startup cuts `log` only at damage in its last segment.
+fn is_cut_in_last_segment(log: &PartitionPlan) -> bool {
+    let last = log.segments.last().map(|segment| segment.base_offset);
+    let mut cuts = log.findings.iter().filter(|finding| finding.is_cut());
+    cuts.clone().any(|cut| cut.damage.is_some()) && cuts.all(|cut| cut.offset >= last)
+}
+
+/// Checks whether a decision might repair a partition of a scan.
+fn is_damaged(log: &PartitionPlan) -> bool {
+    matches!(log.verdict, Verdict::Ask(_) | Verdict::Refused { .. } | Verdict::Salvage(_))
+        || log.findings.iter().any(|finding| finding.damage.is_some())
+}
+
+/// A damaged partition of a scan, with its log dir.
+pub(crate) type Damaged<'a> = (&'a Path, &'a PartitionPlan, &'a TopicPartition);
+
+/// Returns the damaged partitions of `scan`. The one that Kafka would cut the most comes first.
+pub(crate) fn damaged(scan: &RecoveryPlan) -> Vec<Damaged<'_>> {
+    let dirs = scan.log_dirs.iter();
+    let logs = dirs.flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
+    let mut damaged: Vec<_> = logs
+        .filter(|(_, log)| is_damaged(log))
+        .filter_map(|(dir, log)| Some((dir.path.as_path(), log, log.topic_partition.as_ref()?)))
+        .collect();
+    damaged.order_by_key(|(_, log, _)| match &log.verdict {
+        Verdict::Ask(ask) => std::cmp::Reverse(ask.lost_records.unwrap_or(u64::MAX)),
+        _ => std::cmp::Reverse(0),
+    });
+    damaged
+}
+
+/// Returns the options of each partition that has a choice. `tried` has one plan for each option.
+pub(crate) fn compare(
+    damaged: &[Damaged<'_>],
+    tried: &[(OnLoss, RecoveryPlan)],
+    holders: &dyn Fn(&TopicPartition) -> Holders,
+) -> Vec<PartitionRepairs> {
+    let trials = Trials { tried, holders };
+    let repairs = damaged.iter().filter_map(|&(dir, log, partition)| {
+        Some(PartitionRepairs {
+            options: trials.options(dir, log)?,
+            log_dir: dir.to_owned(),
+            dir_name: log.dir_name.clone(),
+            partition: partition.clone(),
+            problem: damage_text(log),
+        })
+    });
+    repairs.collect()
+}
+
+/// Checks whether `option` is worth a trial.
+pub(crate) fn may_apply(option: OnLoss, scanned: &PartitionPlan) -> bool {
+    matches!(
+        (&scanned.verdict, option),
+        (Verdict::Ask(_), _) | (_, OnLoss::Salvage) | (Verdict::Refused { .. }, OnLoss::SetAside)
+    )
+}
+
+fn damage_text(log: &PartitionPlan) -> String {
+    if let Verdict::Refused { cause } = &log.verdict {
+        return with_period(&format!("Kafka cannot load this partition: {cause}"));
+    }
+    if let Some(damage) = log.findings.iter().find_map(|finding| finding.damage) {
+        return format!("The data at {} is corrupt.", damage.offsets_text());
+    }
+    let mut findings = log.findings.iter();
+    let worst = findings.find(|finding| finding.severity >= Severity::Loss);
+    worst
+        .map_or_else(|| "Kafka would delete valid records at startup.".to_owned(), |finding| with_period(&finding.text))
+}
+
+/// The plans that try each option.
+struct Trials<'a> {
+    tried: &'a [(OnLoss, RecoveryPlan)],
+    holders: &'a dyn Fn(&TopicPartition) -> Holders,
+}
+
+impl Trials<'_> {
+    /// Returns the options, best first; `None` if there is nothing to choose.
+    fn options(&self, dir: &Path, scanned: &PartitionPlan) -> Option<Vec<RepairOption>> {
+        let trials = self.tried.iter().filter(|(option, _)| may_apply(*option, scanned));
+        let mut options: Vec<RepairOption> = trials
+            .filter_map(|(option, plan)| {
+                let logs = &plan.log_dirs.iter().find(|log_dir| log_dir.path == dir)?.partitions;
+                let at = logs.binary_search_by(|log| log.dir_name.cmp(&scanned.dir_name));
+                Some(self.repair(*option, plan, logs.get(at.ok()?)?))
+            })
+            .collect();
+        let later = match &scanned.verdict {
+            Verdict::Ask(_) => "Changes nothing. The broker stays unsafe to start.",
+            Verdict::Refused { .. } => {
+                options.retain(|option| option.outcome.is_ok());
+                "Changes nothing. Kafka still cannot load the partition."
+            }
+            _ if scanned.findings.iter().any(Finding::survives_startup) => {
+                "Changes nothing. Consumers and followers get stuck at the damage."
+            }
+            // No checksum covers a base offset, so no recovery trims such a batch.
+            _ if scanned.findings.iter().any(|finding| finding.code == FindingCode::BaseOffsetCorrupt) => {
+                "Changes nothing. Consumers can skip or repeat records at the damage."
+            }
+            // The damage is at the end and above the high watermark, where any recovery trims it.
+            _ => {
+                options.retain(|option| option.outcome.is_ok() && option.lost() == Count::Exact(0));
+                "The recovery trims the damaged batch, as Kafka would."
+            }
+        };
+        options.first()?;
+        options.push(RepairOption {
+            decision: OnLoss::Ask,
+            loss: LossAccount::of_log(scanned, self.holders),
+            outcome: Ok(later.to_owned()),
+            needs_marker: false,
+        });
+        // Refetching the whole replica would be slower than starting Kafka, which refetches only its end.
+        let needs_only_end = is_refetched(scanned, &LossAccount::of_log(scanned, self.holders));
+        options.order_by_key(|option| (rank(option), needs_only_end && option.decision == OnLoss::SetAside));
+        Some(options)
+    }
+
+    fn repair(&self, option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> RepairOption {
+        let loss = LossAccount::of_log(log, self.holders);
+        let is_refetched = loss.of_cause(LossCause::Plan).any(|entry| entry.other_copies == OtherCopies::Proved);
+        let then = if is_refetched && option != OnLoss::SetAside { " The leader has these records." } else { "" };
+        let is_followed = decision(log) == Some(option);
+        let needs_marker = !is_followed
+            && option == OnLoss::Leave
+            && matches!(log.verdict, Verdict::Ask(_))
+            && is_cut_in_last_segment(log);
+        let outcome = if is_followed {
+            Ok(outcome(option, plan, log) + then)
+        } else if needs_marker {
+            Err(NEEDS_MARKER.to_owned())
+        } else {
+            Err(with_period(&why_not(option, log)))
+        };
+        RepairOption { decision: option, loss, outcome, needs_marker }
+    }
+}
+
+/// Orders the options: those that repair the partition first, by the valid records and then all records that they lose.
+fn rank(option: &RepairOption) -> impl Ord + use<> {
+    let entries = option.loss.entries.iter().filter(|entry| entry.is_data_loss());
+    let valid = entries.filter(|entry| entry.state == RecordState::Valid);
+    let valid = valid.fold(0_u64, |sum, entry| sum.saturating_add(entry.valid_records.unwrap_or(u64::MAX)));
+    // A lower bound must not win against the exact count of the same records.
+    let most = match option.lost() {
+        Count::Exact(records) | Count::AtMost(records) => records,
+        Count::AtLeast(_) | Count::Unknown => u64::MAX,
+    };
+    let postpones = [OnLoss::Ask, OnLoss::Leave].map(|decision| option.decision == decision);
+    let loss = option.outcome.is_ok().then_some((valid, most));
+    (option.outcome.is_err(), postpones, loss)
+}
+
+fn outcome(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
+    let ask = match &log.verdict {
+        Verdict::Salvage(salvage) => return salvage_repairs_text(salvage),
+        Verdict::Ask(ask) => ask,
+        _ => return String::new(),
+    };
+    match option {
+        OnLoss::SetAside => {
+            let source = ask.replicas.as_ref().map_or_else(String::new, |replicas| {
+                let leader = replicas.leader.filter(|id| Some(*id) != replicas.broker);
+                let leader = leader.map_or("the leader".to_owned(), |id| format!("broker {id}"));
+                format!(" from {leader} (in sync {})", age_text(replicas.as_of, plan.now))
+            });
+            format!("Kafka copies {}{source}.", text::bytes(ask.lost_bytes))
+        }
+        OnLoss::CutHere if log.findings.iter().any(|finding| finding.code == FindingCode::DecisionTaken) => {
+            "Keeps the later segments. Leaves a gap in the offsets.".to_owned()
+        }
+        OnLoss::CutHere => "Deletes the rest of the damaged segment.".to_owned(),
+        OnLoss::Leave => "Consumers and followers get stuck at the damage.".to_owned(),
+        OnLoss::LikeKafka | OnLoss::Salvage | OnLoss::Ask => {
+            let size = text::bytes(cut_of(log).1.max(ask.lost_bytes));
+            let deleted = match ask.lost_segments {
+                0 => size,
+                count => format!("{size} with {}", text::plural(count, "segment", "segments")),
+            };
+            let end = log.log_end_offset.map_or_else(String::new, |end| format!(" New end: {}.", text::offset(end)));
+            format!("Deletes {deleted}.{end}")
+        }
+    }
+}
+
+/// Returns why the planner did not follow an option.
+fn why_not(option: OnLoss, log: &PartitionPlan) -> String {
+    let mut findings = log.findings.iter();
+    let refusal = findings.find(|finding| finding.code == FindingCode::DecisionRefused);
+    match (refusal, &log.verdict) {
+        (_, Verdict::Ask(ask)) if let (OnLoss::SetAside, Some(why)) = (option, &ask.no_set_aside) => {
+            text::sentence(why)
+        }
+        (Some(finding), _) if option == OnLoss::Salvage => {
+            format!("{} {}", finding.text, finding.next)
+        }
+        (Some(finding), _) => finding.text.clone(),
+        (None, Verdict::Refused { cause } | Verdict::Unreadable { cause }) => cause.clone(),
+        (None, _) if option == OnLoss::Salvage => "No damaged range was found that a salvage can repair".to_owned(),
+        (None, _) => "The partition changed since the scan".to_owned(),
+    }
+}
+
+/// Says what startup would delete, if `plan` has open decisions.
+pub(crate) fn start_warning(plan: &RecoveryPlan, holders: &dyn Fn(&TopicPartition) -> Holders) -> Option<String> {
+    let is_open = |log: &&PartitionPlan| matches!(&log.verdict, Verdict::Ask(ask) if !ask.accepted);
+    let open = || plan.partitions().filter(is_open);
+    let mut loss = LossAccount::default();
+    loss.merge(open().flat_map(|log| LossAccount::of_log(log, holders).entries));
+    let reason = account::outlook(&loss, None).into_iter().next()?;
+    // Only a check of the whole broker can allow the start.
+    Some(if open().all(|log| is_refetched(log, &loss)) {
+        text::sentence(&reason)
+    } else {
+        format!("{}: {reason}.", StartVerdict::DoNotStart.label())
+    })
+}
+
+/// Returns the records and the bytes that Kafka or the plan cuts from `log`, as the loss account counts them.
+pub(super) fn cut_of(log: &PartitionPlan) -> (Count, u64) {
+    let loss = LossAccount::of_log(log, &|_| Holders::default());
+    let cuts = loss.of_cause(LossCause::Plan).chain(loss.of_cause(LossCause::StartupRecovery));
+    (Count::total(cuts.clone()), cuts.map(|entry| entry.bytes).sum())
+}
+
+/// Returns the value of `--decide` for an option.
+pub(crate) fn option_name(option: OnLoss) -> &'static str {
+    match option {
+        OnLoss::Ask => "ask",
+        OnLoss::LikeKafka => "like-kafka",
+        OnLoss::CutHere => "cut-here",
+        OnLoss::Leave => "leave",
+        OnLoss::SetAside => "set-aside",
+        OnLoss::Salvage => "salvage",
+    }
+}

@@ -1,0 +1,53 @@
+//! Small pieces of text about the partitions of a plan.
+
+use crate::plan::{OnLoss, PartitionPlan, Verdict};
+use crate::present::text;
+use crate::terms::Timestamp;
+
+/// Returns the age of the knowledge about the replicas.
+pub(crate) fn age_text(as_of: Timestamp, now: Timestamp) -> String {
+    match now.0.saturating_sub(as_of.0) {
+        ..1000 => "just now".to_owned(),
+        _ => text::age(as_of, now),
+    }
+}
+
+/// A summary names this many partitions and counts the rest.
+pub(crate) const MAX_NAMES: usize = 3;
+
+/// The names of a list have at most this many bytes, unless there is only one.
+const MAX_LIST_BYTES: usize = 120;
+
+/// Returns how many of `names` a short list has room for, up to `max`.
+pub(crate) fn fitting_names(names: &[impl AsRef<str>], max: usize) -> usize {
+    let mut bytes = 0;
+    let fitting = names.iter().take(max).take_while(|name| {
+        bytes += name.as_ref().len();
+        bytes <= MAX_LIST_BYTES
+    });
+    fitting.count().max(1).min(names.len())
+}
+
+/// Returns a few names as a list, or the number of partitions if there are many.
+pub(crate) fn names_text(names: &[&str]) -> String {
+    match names {
+        [one] => (*one).to_owned(),
+        [first @ .., last] if names.len() == fitting_names(names, MAX_NAMES) => {
+            format!("{} and {last}", first.join(", "))
+        }
+        _ => partition_count(names.len()),
+    }
+}
+
+pub(crate) fn partition_count(count: usize) -> String {
+    text::plural(count as u64, "partition", "partitions")
+}
+
+/// Returns the repair that was chosen for a partition.
+pub(crate) fn decision(log: &PartitionPlan) -> Option<OnLoss> {
+    match &log.verdict {
+        Verdict::Ask(ask) if ask.accepted => Some(ask.decided),
+        Verdict::Salvage(_) => Some(OnLoss::Salvage),
+        _ => None,
+    }
+}

@@ -1,0 +1,610 @@
+//! Stage 3: frees space on the volumes that Kafka does not serve, and chooses how much and by which remedies.
+//!
+//! As far as it loses nothing, a cleanup makes room for an hour of new records. Moves keep the broker down, so they
+//! make room only for its first hours. While topics flood the volume, only they lose records. If they are compacted or
+//! internal, no topic does. If the active segments of one topic are most of the volume, or nothing else is enough, only
+//! that topic loses records. Records are deleted only for the time until a new limit acts.
+//! The route adds what its 12 hours require.
+
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+
+use super::relief::ahead;
+use super::repairs::find_repair;
+use super::step::{End, Stage, end_with, need};
+use super::{AttemptOutcome, Cleanups, RouteAttempt, RouteStep, ShortVolume, SpaceOptions, Unread};
+use crate::check::step::{RestartCause, SpaceStep};
+use crate::log::FindingCode;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{
+    Also, Candidates, Choices, CleanerNeed, CleanupChoice, DeletionCost, Marks, Remedy, Selection, VolumeGoal,
+    VolumeList,
+};
+use crate::plan::volumes::MIN_KEPT_DIVISOR;
+use crate::terms::{Order, Timestamp};
+
+/// No record is deleted while more than one part in this many of the need may be records that leaders have deleted.
+const DOUBTFUL_DIVISOR: u64 = 8;
+
+/// What a cleanup frees on one volume.
+#[derive(Debug, Clone)]
+pub(crate) struct VolumeCleanup {
+    pub(crate) dir: PathBuf,
+    pub(crate) target: u64,
+    pub(crate) choices: Choices,
+    pub(crate) selection: Selection,
+    pub(crate) budget: VolumeBudget,
+    /// The number of partitions that lose all their records.
+    pub(crate) emptied: usize,
+    pub(crate) deleted: Vec<DeletedSegments>,
+    pub(super) stale_bytes: u64,
+    /// The compaction that lacks the least room for its first survivors, if any lacks some.
+    pub(crate) blocked_compaction: Option<Remedy>,
+}
+
+impl VolumeCleanup {
+    pub(crate) fn new(dir: &Path, list: &Candidates<'_>, target: u64, choices: Choices) -> Self {
+        let selection = list.select(target, &choices, &list.marks(&choices.rows).unwrap_or_default());
+        let emptied = list.emptied(&selection).into_iter();
+        let emptied = emptied.filter(|log| log.segments.iter().any(|segment| !segment.past_retention)).count();
+        let deleted = deleted_segments(list, &selection);
+        let stale_bytes = stale_bytes(list, &selection);
+        let budget = list.others.budget.clone();
+        let blocked = list.others.ways.iter().filter(|way| way.lacks() > 0);
+        let blocked_compaction = blocked.min_by_key(|way| way.lacks()).cloned();
+        Self {
+            dir: dir.to_owned(),
+            target,
+            choices,
+            selection,
+            budget,
+            emptied,
+            deleted,
+            stale_bytes,
+            blocked_compaction,
+        }
+    }
+
+    pub(super) fn loses_records(&self) -> bool {
+        !self.choices.is_lossless
+    }
+
+    fn is_short(&self) -> bool {
+        self.selection.plan.missing > 0
+    }
+
+    pub(super) fn moves_growth(&self) -> bool {
+        let mut moved = self.selection.marked().filter(|way| way.is_move()).filter_map(Remedy::topic);
+        moved
+            .any(|topic| self.budget.topic() == Some(topic) || self.budget.growers.iter().any(|grower| grower == topic))
+    }
+}
+
+/// The oldest segments that a cleanup deletes from one partition.
+#[derive(Debug, Clone)]
+pub(crate) struct DeletedSegments {
+    pub(super) dir: PathBuf,
+    pub(super) count: usize,
+    pub(super) bytes: u64,
+    /// The time of the newest valid record among them.
+    pub(crate) newest: Option<Timestamp>,
+}
+
+pub(super) fn deleted_segments(list: &Candidates<'_>, selection: &Selection) -> Vec<DeletedSegments> {
+    let deleted = selection.plan.segments().into_iter().filter_map(|(log, (count, cost))| {
+        let log = list.logs.get(log)?;
+        let segments = log.segments.get(..count)?;
+        let times = segments.iter().map(|segment| segment.largest_timestamp);
+        Some(DeletedSegments {
+            dir: log.log_dir.join(&log.dir_name),
+            count,
+            bytes: segments.iter().map(|segment| segment.freed).sum(),
+            newest: if cost == DeletionCost::Records { times.max() } else { None },
+        })
+    });
+    deleted.collect()
+}
+
+pub(super) fn stale_bytes(list: &Candidates<'_>, selection: &Selection) -> u64 {
+    let stale = selection.plan.choices.iter().filter_map(|choice| match choice {
+        CleanupChoice::Leftover(at) => list.stale.get(*at),
+        CleanupChoice::Segments { .. } => None,
+    });
+    stale.map(|files| files.allocated).sum()
+}
+
+/// Adds the steps that free the bytes of each goal. The broker cannot start, or a plan cannot run, without them.
+pub(super) fn add_steps(
+    space: SpaceOptions<'_>,
+    goals: &[VolumeGoal],
+    size: Size,
+    steps: &mut Vec<RouteStep>,
+) -> Stage {
+    if let Some(step) = space.failed_listing() {
+        return end_with(steps, step.clone());
+    }
+    let cleanups = need(space.cleanups, || Unread::Cleanups(goals.to_vec()))?;
+    let mut rooms = cleanups.candidates.others.rooms.clone();
+    let mut planners = Vec::new();
+    let mut volumes = Vec::new();
+    for volume in cleanups.volumes {
+        let Some(goal) = goals.iter().find(|goal| volume.part.log_dirs.contains(&goal.dir)) else { continue };
+        let mut list = cleanups.candidates.on(&volume.part, &rooms);
+        if space.choices.keeps_unknown_files {
+            list.keep_unknown_files();
+        }
+        let mut planner = VolumePlanner { space, cleanups, volume, list, needed: goal.bytes, size };
+        if planner.delete_files(steps)? {
+            continue;
+        }
+        let cleanup = planner.cleanup(steps)?;
+        cleanup.selection.occupy(&mut rooms);
+        planners.push(planner);
+        volumes.push(cleanup);
+    }
+    // A limit deletes records on all volumes, so it waits until none has a question or a wait that may spare them.
+    if size == Size::WithHeadroom && volumes.iter().any(VolumeCleanup::loses_records) {
+        let with_cleanup = [steps.as_slice(), &[RouteStep::Cleanup(volumes.clone())]].concat();
+        steps.extend(ahead::steps_before_start(space, &with_cleanup)?);
+    }
+    for (planner, cleanup) in planners.iter().zip(&volumes) {
+        planner.ask_before(cleanup, steps)?;
+    }
+    let volumes = one_plan(volumes, space);
+    let Some(first) = volumes.first() else {
+        return ControlFlow::Continue(());
+    };
+    if let Some(AttemptOutcome::Blocked(step)) = space.attempts.get(&RouteAttempt::Cleanup) {
+        return end_with(steps, step.clone());
+    }
+    if let Some(AttemptOutcome::FreesTooLittle(obstacle)) = space.attempts.get(&RouteAttempt::Cleanup) {
+        let step = SpaceStep::EnlargeForStart {
+            dir: first.dir.clone(),
+            missing: first.target.max(first.budget.wanted()),
+            reserved: first.budget.reserved,
+            obstacle: obstacle.clone(),
+        };
+        return end_with(steps, step);
+    }
+    steps.push(RouteStep::Cleanup(volumes));
+    ControlFlow::Continue(())
+}
+
+/// Works like [`add_steps`] for a broker that could start, but would run out of space before a new limit acts.
+pub(super) fn add_steps_to_run(space: SpaceOptions<'_>, goals: &[VolumeGoal], steps: &mut Vec<RouteStep>) -> Stage {
+    // The producers can be stopped in place of the cleanup. Nothing stops the writes of an idle broker.
+    let holds_idle_broker = space.budgets.iter().all(VolumeBudget::holds_idle_broker);
+    if has_cleanup_failed(space) && holds_idle_broker {
+        return ControlFlow::Continue(());
+    }
+    add_steps(space, goals, Size::WithHeadroom, steps)
+}
+
+/// Adds the cleanup for a volume that lacks only the room for the log cleaner's copies, if that loses no valid record.
+pub(super) fn add_step_for_cleaner(
+    space: SpaceOptions<'_>,
+    cleaner: &CleanerNeed,
+    steps: &mut Vec<RouteStep>,
+) -> Stage {
+    if has_cleanup_failed(space) {
+        return ControlFlow::Continue(());
+    }
+    let CleanerNeed { dir, least, wanted } = cleaner;
+    let goal = VolumeGoal { dir: dir.clone(), bytes: *wanted, topic: None };
+    let cleanups = need(space.cleanups, || Unread::Cleanups(vec![goal]))?;
+    if let Some(volume) = cleanups.volumes.iter().find(|volume| volume.part.log_dirs.contains(dir)) {
+        let list = cleanups.candidates.on(&volume.part, &[]);
+        let amount = choose_in_place(&list.list(), *wanted);
+        if amount.target >= *least {
+            steps.push(RouteStep::Cleanup(vec![VolumeCleanup::new(dir, &list.list(), amount.target, amount.choices)]));
+        }
+    }
+    ControlFlow::Continue(())
+}
+
+/// Returns the bytes that `steps` free on the volume of `budget`.
+pub(super) fn gain_of(budget: &VolumeBudget, steps: &[RouteStep]) -> u64 {
+    let gain = |step: &RouteStep| match step {
+        RouteStep::Cleanup(volumes) => {
+            volumes.iter().filter(|volume| budget.holds(&volume.dir)).map(|volume| volume.selection.gain).sum()
+        }
+        RouteStep::AskAboutFiles { dir, files, .. } if budget.holds(dir) => files.gain(),
+        _ => 0,
+    };
+    steps.iter().map(gain).sum()
+}
+
+fn has_cleanup_failed(space: SpaceOptions<'_>) -> bool {
+    space.attempts.contains_key(&RouteAttempt::Cleanup) || space.attempts.contains_key(&RouteAttempt::Listing)
+}
+
+/// Returns the volumes that one plan can free. The others get a plan of their own after it.
+fn one_plan(mut volumes: Vec<VolumeCleanup>, space: SpaceOptions<'_>) -> Vec<VolumeCleanup> {
+    // The topic of the first volume applies to every other one that names none.
+    volumes.order_by_key(|volume| (!volume.is_short(), !volume.loses_records(), volume.choices.topic.is_some()));
+    // Moves that are not enough stay without a loss, so that the later deletion can have a backup.
+    let is_split =
+        volumes.first().is_some_and(VolumeCleanup::is_short) && volumes.iter().any(VolumeCleanup::loses_records);
+    if is_split || space.attempts.contains_key(&RouteAttempt::JointCleanup) {
+        volumes.truncate(1);
+    }
+    volumes
+}
+
+/// How much more than the needed bytes a cleanup frees.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Size {
+    Exact,
+    /// Only what the repairs lack, if records must be deleted. More ways may be open after them.
+    ForRepair,
+    /// Also room for new records.
+    WithHeadroom,
+}
+
+/// What to free on a volume that lacks space.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ChosenCleanup {
+    pub(crate) target: u64,
+    pub(crate) choices: Choices,
+    /// The files to ask the operator about before any valid record is deleted, the recognized ones first.
+    pub(crate) files: Vec<Remedy>,
+}
+
+/// Decides what to free on one volume.
+struct VolumePlanner<'a> {
+    space: SpaceOptions<'a>,
+    cleanups: &'a Cleanups<'a>,
+    volume: &'a ShortVolume,
+    list: VolumeList<'a>,
+    needed: u64,
+    size: Size,
+}
+
+impl VolumePlanner<'_> {
+    /// Adds the deletion of the broker's own dumps and logs, as far as that spares records. Returns whether it is
+    /// enough.
+    fn delete_files(&mut self, steps: &mut Vec<RouteStep>) -> Stage<bool> {
+        loop {
+            let ChosenCleanup { files, choices, .. } = self.amount(steps)?;
+            let Some(files) = files.into_iter().next() else {
+                return ControlFlow::Continue(false);
+            };
+            let dir = self.volume.part.goal.dir.clone();
+            steps.push(RouteStep::AskAboutFiles { dir, needed: self.needed, files: files.clone(), choices });
+            if files.is_unrecognized() {
+                return ControlFlow::Break(End::Open);
+            }
+            self.list.delete(&files);
+            self.needed = self.needed.saturating_sub(files.gain());
+            if self.needed == 0 {
+                return ControlFlow::Continue(true);
+            }
+        }
+    }
+
+    /// Returns the ways that the cleanup may take by itself.
+    fn allowed(&self) -> Choices {
+        Choices { topics: self.space.choices.topics(), ..Choices::all(true) }
+    }
+
+    /// Returns the cleanup of the volume, or ends the route with a question or a wait that may spare records.
+    fn cleanup(&self, steps: &mut Vec<RouteStep>) -> Stage<VolumeCleanup> {
+        let dir = self.volume.part.goal.dir.clone();
+        let needed = self.needed;
+        let amount = self.amount(steps)?;
+        let cleanup = VolumeCleanup::new(&dir, &self.list.list(), amount.target, amount.choices);
+        let cleanup = self.for_rescue(cleanup, steps)?;
+        let is_enough = cleanup.selection.gain >= needed;
+        // A file that is still written would take the little that a lossless cleanup frees.
+        if let Some(file) = &self.volume.part.others.file_in_use
+            && file.bytes >= needed.max(cleanup.budget.headroom())
+            && (cleanup.loses_records() || cleanup.selection.gain < cleanup.budget.headroom())
+        {
+            return end_with(steps, SpaceStep::AskAboutFileInUse { file: file.clone(), dir, amount: needed });
+        }
+        if (cleanup.loses_records() || !is_enough)
+            && let Some(doubtful) = &cleanup.budget.doubtful
+            && doubtful.bytes > needed / DOUBTFUL_DIVISOR
+        {
+            return end_with(steps, RouteStep::AwaitLeaders { dir, needed, partition: doubtful.partition.clone() });
+        }
+        if self.needs_active_segments(&cleanup) || self.needs_keys(&cleanup) {
+            return end_with(steps, find_repair(FindingCode::NoSpace));
+        }
+        ControlFlow::Continue(cleanup)
+    }
+
+    /// Ends the route with the decision that must come before `cleanup`, if there is one.
+    fn ask_before(&self, cleanup: &VolumeCleanup, steps: &mut Vec<RouteStep>) -> Stage {
+        let dir = cleanup.dir.clone();
+        let needed = self.needed;
+        if !cleanup.loses_records() {
+            return ControlFlow::Continue(());
+        }
+        if let Some(topic) = self.unknown_topic() {
+            return end_with(steps, RouteStep::NameTopic { dir, needed, topic });
+        }
+        if cleanup.selection.gain < needed
+            && let Some(held) = &self.cleanups.held
+        {
+            return end_with(steps, SpaceStep::ReleaseSpace { dir, missing: needed, held: held.clone() });
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Returns `cleanup`, or a larger one if the 12 hours require more records than the start does.
+    fn for_rescue(&self, cleanup: VolumeCleanup, steps: &[RouteStep]) -> Stage<VolumeCleanup> {
+        // The check after a move or a compaction decides on the rest.
+        if self.size != Size::WithHeadroom || cleanup.selection.marked().any(Remedy::has_no_undo) {
+            return ControlFlow::Continue(cleanup);
+        }
+        let list = self.list.list();
+        let choices = with_records(&list, &cleanup.choices);
+        let least = ahead::least_deletion(self.space, steps, &cleanup.dir, &list, choices.clone())?;
+        ControlFlow::Continue(match least {
+            Some((bytes, sparing)) if bytes > cleanup.selection.gain => {
+                // A plan for several volumes cannot spare a topic on only one of them.
+                let choices = if self.cleanups.volumes.len() == 1 { sparing } else { choices };
+                let larger = VolumeCleanup::new(&cleanup.dir, &list, bytes, choices);
+                if larger.is_short() { cleanup } else { larger }
+            }
+            _ => cleanup,
+        })
+    }
+
+    /// Returns how much to free, and by which ways. A running broker must be stopped if only moves spare its records.
+    fn amount(&self, steps: &mut Vec<RouteStep>) -> Stage<ChosenCleanup> {
+        let amount = choose(&self.list.list(), self.needed, self.size, &self.allowed());
+        if !self.space.broker.is_running || !amount.choices.also.contains(&Also::Moves) {
+            return ControlFlow::Continue(amount);
+        }
+        let in_place = self.allowed().without(Also::Moves);
+        if self.list.list().select(self.needed, &in_place, &Marks::default()).plan.missing > 0 {
+            let dir = self.volume.part.goal.dir.clone();
+            let stop = self.space.broker.hold.clone();
+            return end_with(steps, SpaceStep::Restart { dir, stop, cause: RestartCause::NeedsMoves });
+        }
+        ControlFlow::Continue(choose(&self.list.list(), self.needed, self.size, &in_place))
+    }
+
+    /// Checks whether the choice depends on active segments. Only their batches show where they end.
+    fn needs_active_segments(&self, cleanup: &VolumeCleanup) -> bool {
+        if !cleanup.loses_records() {
+            return false;
+        }
+        let active = self.volume.unread_active_bytes;
+        let missing = self.needed.saturating_sub(cleanup.selection.gain);
+        active > cleanup.budget.used() / 2 || (1..=active).contains(&missing)
+    }
+
+    /// Checks whether a compaction may spare records or a larger volume. Only the keys show what it frees.
+    fn needs_keys(&self, cleanup: &VolumeCleanup) -> bool {
+        let unread = self.volume.part.others.unread_compacted_bytes;
+        let may_matter = unread > 0 && unread >= self.needed.min(cleanup.budget.least_step());
+        may_matter && (cleanup.loses_records() || cleanup.selection.gain < self.needed)
+    }
+
+    /// Returns the flooding topic if its settings are unknown, or the largest such topic if the others are not enough.
+    fn unknown_topic(&self) -> Option<String> {
+        let unknown = &self.volume.unknown_topics;
+        if unknown.keys().any(|topic| self.space.choices.spared.contains(topic)) {
+            return None;
+        }
+        let (largest, _) = unknown.iter().max_by_key(|(_, bytes)| **bytes)?;
+        let of_known = self.list.list().select(self.needed, &Choices::all(false), &Marks::default()).gain;
+        let is_enough = of_known + unknown.values().sum::<u64>() >= self.needed;
+        if !is_enough || self.space.attempts.contains_key(&RouteAttempt::NameTopic) {
+            return None;
+        }
+        match self.volume.part.others.budget.topic() {
+            Some(flood) => unknown.contains_key(flood).then(|| flood.to_owned()),
+            None => (of_known < self.needed).then(|| largest.clone()),
+        }
+    }
+}
+
+/// Returns the way to gain `needed` bytes that loses the least, with the `allowed` kinds.
+pub(crate) fn choose(list: &Candidates<'_>, needed: u64, size: Size, allowed: &Choices) -> ChosenCleanup {
+    if is_compaction_small(list) {
+        let without = choose_among(list, needed, size, &allowed.clone().without(Also::Compaction));
+        if without.choices.is_lossless {
+            return without;
+        }
+    }
+    choose_among(list, needed, size, allowed)
+}
+
+/// Returns as many of `bytes` as stale files, expired segments and compactions can free.
+fn choose_in_place(list: &Candidates<'_>, bytes: u64) -> ChosenCleanup {
+    let allowed = &Choices { also: [Also::Compaction].into(), ..Choices::default() };
+    let (selection, choices) = Chooser { list, needed: bytes, allowed, culprit: None }.lossless(bytes);
+    ChosenCleanup { target: selection.gain.min(bytes), choices, files: Vec::new() }
+}
+
+/// Returns `choices` with the permission to delete the records of the topics that pay for the space.
+pub(super) fn with_records(list: &Candidates<'_>, choices: &Choices) -> Choices {
+    let topic = choices.topic.as_deref().or_else(|| paying_topic(list, 0, choices));
+    Choices { is_lossless: false, topic: topic.map(str::to_owned), ..choices.clone() }
+}
+
+/// A compaction cannot be undone, so one that frees less than the headroom is taken only to spare records.
+fn is_compaction_small(list: &Candidates<'_>) -> bool {
+    let freed: u64 = list.others.ways.iter().filter(|way| way.is_compaction()).map(|way| way.freed).sum();
+    freed > 0 && freed < list.others.budget.headroom()
+}
+
+fn choose_among(list: &Candidates<'_>, needed: u64, size: Size, allowed: &Choices) -> ChosenCleanup {
+    let chooser = Chooser { list, needed, allowed, culprit: paying_topic(list, needed, allowed) };
+    if size == Size::Exact {
+        return chooser.exact();
+    }
+    let amount = chooser.with_headroom();
+    let repairs = list.others.budget.repairs;
+    if size == Size::ForRepair && !amount.choices.is_lossless && repairs > 0 {
+        return Chooser { needed: repairs, ..chooser }.exact();
+    }
+    amount
+}
+
+/// Chooses the amount and the remedies for one volume.
+#[derive(Clone, Copy)]
+struct Chooser<'a> {
+    list: &'a Candidates<'a>,
+    needed: u64,
+    allowed: &'a Choices,
+    /// The only topic that may lose records.
+    culprit: Option<&'a str>,
+}
+
+impl Chooser<'_> {
+    fn select(&self, target: u64, choices: &Choices) -> Selection {
+        self.list.select(target, choices, &Marks::default())
+    }
+
+    /// Returns the lossless selection for `target`, and its choices. They allow only the kinds of ways that it takes.
+    fn lossless(&self, target: u64) -> (Selection, Choices) {
+        let choices = Choices { is_lossless: true, ..self.allowed.clone() };
+        let selection = self.select(target, &choices);
+        let also = selection.also();
+        (selection, Choices { also, ..choices })
+    }
+
+    fn exact(&self) -> ChosenCleanup {
+        let (selection, choices) = self.lossless(self.needed);
+        if self.is_a_step(&selection) {
+            return ChosenCleanup { target: self.needed, choices, files: Vec::new() };
+        }
+        self.files_or_records(selection.plan.missing, choices, self.needed, self.needed)
+    }
+
+    fn with_headroom(&self) -> ChosenCleanup {
+        let budget = &self.list.others.budget;
+        let roomy = self.needed.saturating_add(budget.headroom());
+        let hour = budget.wanted().max(self.needed);
+        // No backup or replica is given up only for the space that is not needed.
+        let (mut selection, mut choices) = self.lossless(self.needed);
+        let mut wanted = hour.max(roomy).max(budget.cleaner);
+        if self.compaction_adds_headroom(wanted, &choices) {
+            choices.also.insert(Also::Compaction);
+        }
+        if has_move(&selection) {
+            // A move takes the growth with it, so it should leave half of the room at its destination.
+            let spare: u64 = self.list.others.rooms.iter().map(|room| room.bytes / 2).sum();
+            wanted = budget.wanted_by_moves().min(spare).max(self.needed);
+            let is_tight = self.select(wanted, &choices).gain > spare;
+            let files = files_for(self.list, if is_tight { self.needed } else { u64::MAX });
+            if (is_tight || hour > wanted) && files.iter().map(Remedy::gain).sum::<u64>() >= self.needed {
+                choices.also.clear();
+                return ChosenCleanup { target: self.needed, choices, files };
+            }
+        }
+        let gain = self.select(wanted, &choices).gain.min(wanted);
+        if self.needed > 0 && gain < self.until_limit() && budget.is_short(gain) {
+            (selection, choices) = self.lossless(self.until_limit());
+        }
+        let target = gain.max(self.needed).max(selection.gain.min(roomy));
+        if selection.plan.missing > 0
+            && has_move(&selection)
+            && let Some(amount) = self.without_moves()
+        {
+            return amount;
+        }
+        if self.is_a_step(&selection) {
+            return ChosenCleanup { target, choices, files: Vec::new() };
+        }
+        self.files_or_records(selection.plan.missing, choices, target, self.until_limit())
+    }
+
+    /// Returns the bytes that must last until a limit of the culprit acts. It deletes no more than that limit may.
+    fn until_limit(&self) -> u64 {
+        let logs = self.list.logs.iter().filter(|log| Some(log.topic_partition.topic.as_str()) == self.culprit);
+        let bytes: u64 = logs.flat_map(|log| &log.segments).map(|segment| segment.freed).sum();
+        self.list.others.budget.missing_until_limit().min(bytes - bytes / MIN_KEPT_DIVISOR).max(self.needed)
+    }
+
+    /// Kafka's cleaner needs room for its own copy, so a volume that lacks space is compacted for the `wanted` bytes
+    /// too.
+    fn compaction_adds_headroom(&self, wanted: u64, choices: &Choices) -> bool {
+        if self.needed == 0 || !self.allowed.also.contains(&Also::Compaction) {
+            return false;
+        }
+        let mut with_compaction = choices.clone();
+        with_compaction.also.insert(Also::Compaction);
+        let added = self.select(wanted, &with_compaction).gain.saturating_sub(self.select(wanted, choices).gain);
+        added > self.list.others.budget.least_step()
+    }
+
+    /// Moves that do not spare the flooding topic's records would only delay the start by a plan.
+    fn without_moves(&self) -> Option<ChosenCleanup> {
+        self.culprit?;
+        let allowed = &self.allowed.clone().without(Also::Moves);
+        let amount =
+            Chooser { allowed, culprit: paying_topic(self.list, self.needed, allowed), ..*self }.with_headroom();
+        (self.select(amount.target, &amount.choices).gain >= self.needed).then_some(amount)
+    }
+
+    /// Returns the question about files that could spare the `missing` bytes, or else the deletion of records.
+    ///
+    /// `target` is the amount of the question, and `wanted` that of the deletion.
+    fn files_or_records(&self, missing: u64, choices: Choices, target: u64, wanted: u64) -> ChosenCleanup {
+        let files = files_for(self.list, missing);
+        if !files.is_empty() {
+            return ChosenCleanup { target, choices, files };
+        }
+        let mut choices = Choices { is_lossless: false, topic: self.culprit.map(str::to_owned), ..choices };
+        // A compaction that is not worth a step is not worth the backup of the records either.
+        let without_compaction = choices.clone().without(Also::Compaction);
+        if self.select(self.needed, &without_compaction).plan.missing == 0 {
+            choices = without_compaction;
+        }
+        ChosenCleanup { target: self.select(wanted, &choices).gain.min(wanted).max(self.needed), choices, files }
+    }
+
+    /// Moves and compactions that are not enough come first in a plan of their own, so that the deletion of the rest
+    /// can have a backup.
+    fn is_a_step(&self, lossless: &Selection) -> bool {
+        let has_no_undo = lossless.marked().any(Remedy::has_no_undo);
+        lossless.plan.missing == 0 || has_no_undo && lossless.gain >= self.list.others.budget.least_step()
+    }
+}
+
+fn has_move(selection: &Selection) -> bool {
+    selection.marked().any(Remedy::is_move)
+}
+
+/// Returns the one topic that pays for the space. If the operator spares the culprit, the others share the cost.
+fn paying_topic<'a>(list: &Candidates<'a>, needed: u64, allowed: &Choices) -> Option<&'a str> {
+    culprit(list, needed, allowed).filter(|topic| allowed.topics.get(*topic) != Some(&false))
+}
+
+/// Returns the topic that has caused the shortage, if any has.
+fn culprit<'a>(list: &Candidates<'a>, needed: u64, allowed: &Choices) -> Option<&'a str> {
+    let budget = &list.others.budget;
+    if let Some(flood) = budget.topic() {
+        return Some(flood);
+    }
+    // A topic without a deletable segment is still the cause, so that no bystander pays for it.
+    let deletable =
+        budget.growers.iter().find(|topic| list.logs.iter().any(|log| log.topic_partition.topic == **topic));
+    if let Some(grower) = deletable.or(budget.growers.first()) {
+        return Some(grower);
+    }
+    let (topic, active_bytes) = list.most_active()?;
+    let is_enough = |topic: Option<&str>| {
+        let choices = Choices { is_lossless: false, topic: topic.map(str::to_owned), ..allowed.clone() };
+        list.select(needed, &choices, &Marks::default()).plan.missing == 0
+    };
+    let is_most_of_volume = budget.total > 0 && active_bytes > budget.used() / 2;
+    (is_most_of_volume || !is_enough(None) && is_enough(Some(topic))).then_some(topic)
+}
+
+fn other_files<'a>(list: &Candidates<'a>) -> impl Iterator<Item = &'a Remedy> + use<'a> {
+    list.others.ways.iter().filter(|way| way.also().is_none())
+}
+
+/// Returns the files that are not Kafka's. An unrecognized one may be needed, so it is worth a question only if it
+/// spares all records.
+fn files_for(list: &Candidates<'_>, missing: u64) -> Vec<Remedy> {
+    let is_enough = other_files(list).map(Remedy::gain).sum::<u64>() >= missing;
+    other_files(list).filter(|files| is_enough || !files.is_unrecognized()).cloned().collect()
+}
