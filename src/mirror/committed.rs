@@ -148,6 +148,13 @@ struct WaitingRecord {
     value: Option<Vec<u8>>,
 }
 
+impl WaitingRecord {
+    /// Returns about how much memory it takes.
+    fn bytes(&self) -> usize {
+        self.key.len() + self.value.as_ref().map_or(0, Vec::len) + 64
+    }
+}
+
 /// The transaction state of a partition that is read in offset order.
 struct TransactionFilter {
     /// The aborted transactions in the transaction indexes.
@@ -188,20 +195,24 @@ impl TransactionFilter {
         if record.offset < self.first_dirty {
             return true;
         }
-        let key = record.key.unwrap_or_default().to_vec();
-        let value = record.value.map(<[u8]>::to_vec);
-        self.waiting_bytes += key.len() + value.as_ref().map_or(0, Vec::len) + 64;
-        if self.waiting_bytes > MAX_WAITING_BYTES {
-            self.dropped += 1;
-            return false;
-        }
-        self.waiting.entry(producer).or_default().push(WaitingRecord {
+        let waiting = WaitingRecord {
             offset: record.offset,
             timestamp: record.timestamp,
-            key,
-            value,
-        });
+            key: record.key.unwrap_or_default().to_vec(),
+            value: record.value.map(<[u8]>::to_vec),
+        };
+        self.buffer(producer, waiting);
         false
+    }
+
+    /// Keeps a record until its transaction ends, or drops it if the buffer is full.
+    fn buffer(&mut self, producer: ProducerId, record: WaitingRecord) {
+        if self.waiting_bytes + record.bytes() > MAX_WAITING_BYTES {
+            self.dropped += 1;
+            return;
+        }
+        self.waiting_bytes += record.bytes();
+        self.waiting.entry(producer).or_default().push(record);
     }
 
     /// Ends a transaction. Its buffered records are emitted after a commit, and also after an indexed abort: they are
@@ -221,8 +232,7 @@ impl TransactionFilter {
             || self.aborted.binary_search_by_key(&(producer, marker), |txn| (txn.producer_id, txn.last_offset)).is_ok();
         let counts = commit || described();
         for record in waiting {
-            let bytes = record.key.len() + record.value.as_ref().map_or(0, Vec::len) + 64;
-            self.waiting_bytes = self.waiting_bytes.saturating_sub(bytes);
+            self.waiting_bytes -= record.bytes();
             if counts {
                 on_record(&InternalRecord {
                     offset: record.offset,
@@ -241,5 +251,30 @@ impl TransactionFilter {
         }
         let from = self.aborted.partition_point(|txn| (txn.producer_id, txn.last_offset) < (producer, offset));
         self.aborted.get(from).is_some_and(|txn| txn.producer_id == producer && txn.first_offset <= offset)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dropped_record_takes_no_space_from_later_transactions() {
+        let record = |offset, bytes| WaitingRecord {
+            offset: Offset(offset),
+            timestamp: Timestamp(0),
+            key: vec![0; bytes],
+            value: None,
+        };
+        let mut filter = TransactionFilter::new(Vec::new(), Offset(0));
+        let mut committed = Vec::new();
+
+        filter.buffer(ProducerId(1), record(0, MAX_WAITING_BYTES));
+        filter.on_marker(ProducerId(1), Offset(1), true, &mut |record| committed.push(record.offset));
+        filter.buffer(ProducerId(1), record(2, 10));
+        filter.on_marker(ProducerId(1), Offset(3), true, &mut |record| committed.push(record.offset));
+
+        assert_eq!(committed, [Offset(2)]);
+        assert_eq!(filter.dropped, 1);
     }
 }
