@@ -1,6 +1,9 @@
 //! The HTTP client, for token endpoints and metrics agents. Each request has its own connection.
 //!
 //! Redirects are not followed, so credentials go to no other host. The caller limits the time.
+//!
+//! `httparse` does the parsing. A whole client such as `hyper` or `ureq` would need about as much code as it replaces,
+//! to use our [`Stream`], limit the bytes received and report the same errors.
 
 use std::fmt::{self, Write as _};
 use std::io::{self, ErrorKind};

@@ -4,6 +4,8 @@
 //! 36 35 98:0 /root /mount/point rw,noatime master:1 - ext3 /dev/root rw,errors=continue
 //! id parent major:minor root mount-point options optional... - type source super-options
 //! ```
+//!
+//! `procfs-core` cannot read this table: it rejects a path that is not UTF-8, and leaves `\040` undecoded.
 
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;

@@ -1,4 +1,7 @@
 //! A YAML or JSON document as a tree that keeps the line of each value.
+//!
+//! The tree is built from the parser's events. A connector can be at any depth, so serde would have no type to read it
+//! into, and would turn the text `3.10` into the number 3.1.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;

@@ -1,4 +1,7 @@
 //! Splits a shell script into commands and words, and expands a word.
+//!
+//! The text may also come from the file of a service manager, which is not valid shell. `brush-parser` rejects a whole
+//! text for one open quote, and expands nothing.
 
 use std::path::Path;
 
