@@ -135,11 +135,7 @@ pub fn decode_response<A: Api>(frame: &[u8], version: i16, correlation: i32) -> 
         return Err(MessageError::Correlation { got, asked: correlation });
     }
     if header >= 1 {
-        for _ in 0..cursor.unsigned_varint()? {
-            cursor.unsigned_varint()?;
-            let size = cursor.unsigned_varint()?;
-            cursor.bytes(usize::try_from(size).unwrap_or(usize::MAX))?;
-        }
+        cursor.skip_tagged_fields()?;
     }
     A::SHAPE.check(cursor.rest(), version)?;
     let value = |error: &dyn std::fmt::Display| MessageError::Value(error.to_string());

@@ -73,10 +73,7 @@ impl Shape {
         if walk.compact {
             walk.tags(self.tagged)?;
         }
-        match walk.cursor.remaining() {
-            0 => Ok(()),
-            count => Err(FormatError::TrailingBytes { count, position: walk.cursor.position() }),
-        }
+        walk.cursor.expect_end()
     }
 }
 

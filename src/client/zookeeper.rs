@@ -88,11 +88,9 @@ impl Ensemble {
 
     /// Returns the servers that accept connections. All are tried at once.
     fn reachable(&self) -> Result<Vec<std::net::SocketAddr>, ZooKeeperError> {
-        let try_one = |server: &Address| match network::connect_blocking(&server.host, server.port, CONNECT_TIMEOUT)
-            .and_then(|stream| stream.peer_addr())
-        {
-            Ok(address) => Ok(address),
-            Err(error) => Err(format!("{server}: {error}")),
+        let try_one = |server: &Address| {
+            let stream = network::connect_blocking(&server.host, server.port, CONNECT_TIMEOUT);
+            stream.and_then(|stream| stream.peer_addr()).map_err(|error| format!("{server}: {error}"))
         };
         let mut up = Vec::new();
         let mut down = Vec::new();

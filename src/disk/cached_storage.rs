@@ -51,10 +51,6 @@ impl CachedStorage {
             memory.file_bytes.store(0, Ordering::Relaxed);
         }
     }
-
-    fn memory(&self) -> Option<Arc<Memory>> {
-        self.0.clone()
-    }
 }
 
 impl std::fmt::Debug for CachedStorage {
@@ -78,7 +74,7 @@ impl DiskView for CachedStorage {
     }
 
     fn entries(&self, dir: &Path) -> Result<Vec<ListedEntry>, DiskError> {
-        let Some(memory) = self.memory() else {
+        let Some(memory) = &self.0 else {
             return RealStorage.list(dir);
         };
         let slot = Arc::clone(lock(&memory.listings).entry(dir.into()).or_default());
@@ -99,7 +95,7 @@ impl DiskView for CachedStorage {
         dir: &Path,
         spares: fn(&str) -> bool,
     ) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
-        match self.memory().map(|_| self.list(dir)) {
+        match self.0.as_ref().map(|_| self.list(dir)) {
             Some(Ok(listed)) => Ok((listed, Vec::new())),
             Some(Err(error)) if error.action == DiskAction::List => Err(error),
             // The entry that cannot be inspected may be one that is spared.
@@ -108,7 +104,7 @@ impl DiskView for CachedStorage {
     }
 
     fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
-        let Some(memory) = self.memory() else {
+        let Some(memory) = &self.0 else {
             return RealStorage.open(path);
         };
         let known = lock(&memory.files).get(path.as_os_str()).cloned();
@@ -121,7 +117,7 @@ impl DiskView for CachedStorage {
             if len > PAGE_BYTES || care_of(path) > Some(Care::UncachedReads) {
                 return Ok(file);
             }
-            (Some((file, memory)), len, OnceLock::new())
+            (Some((file, Arc::clone(memory))), len, OnceLock::new())
         };
         let path = path.to_owned();
         Ok(Box::new(SmallFile { path, len, file, bytes }))

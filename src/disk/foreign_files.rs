@@ -2,12 +2,13 @@
 
 use std::fs::File;
 use std::io;
-use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::os::fd::{AsFd as _, OwnedFd};
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 use rustix::fs::{FileType, Mode, OFlags, fstat, open, openat};
 
+use super::links::path_of;
 use super::user::User;
 
 /// The view that one user has of this host's files.
@@ -70,7 +71,7 @@ fn open_below(start: OwnedFd, path: &Path) -> io::Result<File> {
     if FileType::from_raw_mode(fstat(&place)?.st_mode) != FileType::RegularFile {
         return Err(io::Error::other("not a regular file"));
     }
-    File::open(format!("/proc/self/fd/{}", place.as_raw_fd()))
+    File::open(path_of(place.as_fd()))
 }
 
 #[cfg(test)]

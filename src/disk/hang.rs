@@ -189,7 +189,8 @@ pub(super) fn expect_slow_answers() {
 /// Runs `call`, on a helper thread if `path` is in a log dir that gets at least this `care`.
 pub(super) fn guarded<T: Send + 'static>(
     care: Care,
-    (action, path): (DiskAction, &Path),
+    action: DiskAction,
+    path: &Path,
     call: impl FnOnce(&Path) -> T + Send + 'static,
 ) -> io::Result<T> {
     if care_of(path) >= Some(care) { on_helper(action, path, call) } else { Ok(call(path)) }
@@ -197,7 +198,7 @@ pub(super) fn guarded<T: Send + 'static>(
 
 /// Runs `call`, which inspects `path`. The result is `None` if its disk hangs.
 pub(crate) fn unless_hung<T: Send + 'static>(path: &Path, call: impl FnOnce(&Path) -> T + Send + 'static) -> Option<T> {
-    guarded(Care::Remote, (DiskAction::Stat, path), call).ok()
+    guarded(Care::Remote, DiskAction::Stat, path, call).ok()
 }
 
 /// Like [`unless_hung`], for an absolute path whose disk is not watched yet.
@@ -430,7 +431,7 @@ mod tests {
         watch_failing_dir(dir);
         let list = |name: &str| {
             let path = dir.join(name);
-            guarded(Care::Failing, (DiskAction::List, &path), |_| ()).map_err(DiskError::of(DiskAction::List, &path))
+            guarded(Care::Failing, DiskAction::List, &path, |_| ()).map_err(DiskError::of(DiskAction::List, &path))
         };
         let (release, released) = mpsc::channel::<()>();
         let path = dir.join("t-0");

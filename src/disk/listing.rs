@@ -24,6 +24,7 @@ use rustix::io::{Errno, retry_on_intr};
 use super::error::{DiskAction, DiskError};
 use super::storage::{DiskEntryKind, FileStat, ListedEntry};
 use super::workers::map_while_waiting;
+use crate::format::cursor::put_unsigned_varlong;
 use crate::terms::Order;
 
 /// The size of the `getdents` buffer, in bytes.
@@ -196,12 +197,7 @@ impl PackedListing {
                 stat.mode.into(),
             ];
             for (number, before) in numbers.iter().zip(numbers_before) {
-                let mut rest: u64 = number ^ before;
-                while rest > 0x7f {
-                    bytes.push((rest & 0x7f) as u8 | 0x80);
-                    rest >>= 7;
-                }
-                bytes.push((rest & 0x7f) as u8);
+                put_unsigned_varlong(&mut bytes, number ^ before);
             }
             bytes.extend(name.bytes().skip(shared));
             (numbers_before, name_before) = (numbers, name.as_str());

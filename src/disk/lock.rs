@@ -105,7 +105,7 @@ impl LogDirLock {
 /// Returns the state of a log dir's lock without acquiring it or changing the file.
 pub fn lock_state(dir: &Path) -> Result<LockState, DiskError> {
     let path = dir.join(LOCK_FILE);
-    let state = guarded(Care::Remote, (DiskAction::Open, &path), state_of_path);
+    let state = guarded(Care::Remote, DiskAction::Open, &path, state_of_path);
     state.map_err(DiskError::of(DiskAction::Open, &path))?
 }
 

@@ -50,7 +50,7 @@ impl Ownership {
 
     /// Reads what a copy of the directory `dir` must receive, with its ACLs.
     pub(crate) fn of_dir(dir: &Path) -> Result<Self, DiskError> {
-        let read = guarded(Care::Remote, (DiskAction::Stat, dir), |path| Self::read(path, false));
+        let read = guarded(Care::Remote, DiskAction::Stat, dir, |path| Self::read(path, false));
         Ok(read.flatten().map_err(DiskError::of(DiskAction::Stat, dir))?.0)
     }
 

@@ -5,7 +5,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::os::fd::{AsFd, AsRawFd as _};
+use std::os::fd::AsFd;
 use std::os::unix::fs::{FileExt, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -14,6 +14,7 @@ use rustix::io::{Errno, ReadWriteFlags, retry_on_intr};
 
 use super::error::DiskAction;
 use super::hang::{Care, care_of, guarded, on_helper};
+use super::links::{open_without_links, path_of};
 use super::listing::file_stat;
 use super::read_progress::{BYTES_READ, FILES_OPENED, ReadTally};
 use super::storage::{DiskEntryKind, ReadAt};
@@ -41,12 +42,12 @@ pub(super) struct PlainFile {
 impl PlainFile {
     /// Opens a regular file for reading. It does not block if the path is a FIFO.
     pub(super) fn open(path: &Path) -> io::Result<Self> {
-        let file = guarded(Care::Remote, (DiskAction::Open, path), Self::open_here)??;
+        let file = guarded(Care::Remote, DiskAction::Open, path, Self::open_here)??;
         Ok(Self { watched: care_of(path).map(|care| (path.to_owned(), care)), ..file })
     }
 
     fn open_here(path: &Path) -> io::Result<Self> {
-        let file = super::links::open_without_links(path).unwrap_or_else(|| super::files::open(path))?;
+        let file = open_without_links(path).unwrap_or_else(|| super::files::open(path))?;
         FILES_OPENED.add(1);
         let stat = file_stat(&retry_on_intr(|| rustix::fs::fstat(&file))?);
         if stat.kind == DiskEntryKind::Dir {
@@ -209,8 +210,7 @@ fn read_full(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize>
             // Return the readable prefix first. The next read then fails at the exact position.
             Err(_) if done > 0 => break,
             Err(error) if error.raw_os_error() == Some(nix::libc::EIO) => {
-                let path = format!("/proc/self/fd/{}", file.as_raw_fd());
-                let read = open_direct(Path::new(&path)).and_then(|file| read_pages(&file, rest, position));
+                let read = open_direct(&path_of(file.as_fd())).and_then(|file| read_pages(&file, rest, position));
                 return read.map_err(|_| error);
             }
             Err(error) => return Err(error),

@@ -175,11 +175,11 @@ pub struct RealStorage;
 impl Storage for RealStorage {
     fn list_sparing(&self, dir: &Path, spares: fn(&str) -> bool) -> Result<(Vec<ListedEntry>, Vec<String>), DiskError> {
         let list = move |dir: &Path| listing::list(dir, spares);
-        guarded(Care::Failing, (DiskAction::List, dir), list).map_err(DiskError::of(DiskAction::List, dir))?
+        guarded(Care::Failing, DiskAction::List, dir, list).map_err(DiskError::of(DiskAction::List, dir))?
     }
 
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
-        let stat = guarded(Care::Remote, (DiskAction::Stat, path), listing::stat);
+        let stat = guarded(Care::Remote, DiskAction::Stat, path, listing::stat);
         stat.flatten().map_err(DiskError::of(DiskAction::Stat, path))
     }
 

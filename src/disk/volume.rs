@@ -59,7 +59,7 @@ pub struct Volume {
 
 impl Volume {
     pub fn of(dir: &Path) -> Result<Self, DiskError> {
-        let call = guarded(Care::Remote, (DiskAction::Stat, dir), Self::of_here);
+        let call = guarded(Care::Remote, DiskAction::Stat, dir, Self::of_here);
         call.map_err(DiskError::of(DiskAction::Stat, dir))?
     }
 
@@ -175,7 +175,7 @@ pub(crate) struct VolumeSpace {
 impl VolumeSpace {
     /// Reads the capacity and free space of the volume that holds `path`.
     pub(crate) fn of(path: &Path) -> Result<Self, DiskError> {
-        let call = guarded(Care::Remote, (DiskAction::Stat, path), Self::of_here);
+        let call = guarded(Care::Remote, DiskAction::Stat, path, Self::of_here);
         call.map_err(DiskError::of(DiskAction::Stat, path))?
     }
 

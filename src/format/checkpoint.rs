@@ -114,16 +114,12 @@ impl CheckpointError {
 
 /// A line with its number, from 1, and its fields.
 pub(super) struct CheckpointLine<'a> {
-    number: usize,
+    pub(super) number: usize,
     text: &'a str,
     pub(super) fields: Vec<&'a str>,
 }
 
 impl CheckpointLine<'_> {
-    pub(super) fn number(&self) -> usize {
-        self.number
-    }
-
     pub(super) fn malformed(&self) -> CheckpointError {
         CheckpointError::MalformedLine { number: self.number, line: self.text.to_owned() }
     }

@@ -213,6 +213,23 @@ impl<'a> Cursor<'a> {
         FormatError::Torn { needed, available: self.bytes.len(), position: self.position }
     }
 
+    /// Reads a string of `length` bytes.
+    #[inline]
+    fn utf8(&mut self, length: usize) -> Result<&'a str, FormatError> {
+        let position = self.position();
+        std::str::from_utf8(self.bytes(length)?).map_err(|_| FormatError::InvalidUtf8 { position })
+    }
+
+    /// Reads a version of two bytes, and fails unless it is between 0 and `newest`.
+    pub(crate) fn version(&mut self, newest: i16) -> Result<i16, FormatError> {
+        let position = self.position();
+        let version = self.i16()?;
+        if !(0..=newest).contains(&version) {
+            return Err(FormatError::UnknownVersion { version: i32::from(version), position });
+        }
+        Ok(version)
+    }
+
     /// Reads a string that may not be null.
     pub(crate) fn string(&mut self) -> Result<&'a str, FormatError> {
         let position = self.position();
@@ -228,8 +245,7 @@ impl<'a> Cursor<'a> {
         }
         let length =
             usize::try_from(length).map_err(|_| FormatError::InvalidLength { length: i64::from(length), position })?;
-        let position = self.position();
-        std::str::from_utf8(self.bytes(length)?).map(Some).map_err(|_| FormatError::InvalidUtf8 { position })
+        self.utf8(length).map(Some)
     }
 
     /// Reads a length-prefixed byte array. Null yields an empty slice.
@@ -263,8 +279,7 @@ impl<'a> Cursor<'a> {
         let Some(length) = self.compact_length()? else {
             return Ok(None);
         };
-        let position = self.position();
-        std::str::from_utf8(self.bytes(length)?).map(Some).map_err(|_| FormatError::InvalidUtf8 { position })
+        self.utf8(length).map(Some)
     }
 
     /// Reads a compact array that may not be null, of items of `N` bytes each.
@@ -313,10 +328,7 @@ impl<'a> Cursor<'a> {
     ) -> Result<(), FormatError> {
         for _ in 0..self.unsigned_varint()? {
             let tag = self.unsigned_varint()?;
-            let position = self.position();
-            let size = self.unsigned_varint()?;
-            let size =
-                usize::try_from(size).map_err(|_| FormatError::InvalidLength { length: i64::from(size), position })?;
+            let size = self.unsigned_varint()? as usize;
             field(tag, &mut Cursor::new(self.bytes(size)?))?;
         }
         Ok(())
@@ -337,14 +349,7 @@ impl<'a> Cursor<'a> {
 
     #[inline]
     fn compact_length(&mut self) -> Result<Option<usize>, FormatError> {
-        let position = self.position();
-        let length = self.unsigned_varint()?;
-        length
-            .checked_sub(1)
-            .map(|length| {
-                usize::try_from(length).map_err(|_| FormatError::InvalidLength { length: i64::from(length), position })
-            })
-            .transpose()
+        Ok((self.unsigned_varint()? as usize).checked_sub(1))
     }
 }
 

@@ -64,9 +64,7 @@ impl<'a> GroupRecordKey<'a> {
             version => Self::Other { version },
         })
     }
-}
 
-impl<'a> GroupRecordKey<'a> {
     /// Returns the group id, or `None` for [`Self::Other`].
     pub(crate) fn group(&self) -> Option<&'a str> {
         match self {
@@ -99,7 +97,7 @@ impl<'a> OffsetCommitValue<'a> {
     /// Decodes a value.
     pub fn decode(value: &'a [u8]) -> Result<Self, FormatError> {
         let mut cursor = Cursor::new(value);
-        let version = known_version(&mut cursor)?;
+        let version = cursor.version(NEWEST)?;
         let flexible = version >= FLEXIBLE;
         let offset = Offset(cursor.i64()?);
         let leader_epoch = if version >= 3 { Some(cursor.i32()?).filter(|epoch| *epoch >= 0) } else { None };
@@ -142,7 +140,7 @@ pub struct ClassicGroupValue<'a> {
 impl<'a> ClassicGroupValue<'a> {
     pub fn decode(value: &'a [u8]) -> Result<Self, FormatError> {
         let mut reader = FlexibleReader { cursor: Cursor::new(value), flexible: false };
-        let version = known_version(&mut reader.cursor)?;
+        let version = reader.cursor.version(NEWEST)?;
         reader.flexible = version >= FLEXIBLE;
         let protocol_type = reader.string()?.unwrap_or_default();
         let generation = reader.cursor.i32()?;
@@ -212,14 +210,6 @@ impl<'a> FlexibleReader<'a> {
             self.cursor.sized_bytes()?;
         }
         Ok(())
-    }
-}
-
-fn known_version(cursor: &mut Cursor<'_>) -> Result<i16, FormatError> {
-    let position = cursor.position();
-    match cursor.i16()? {
-        version @ 0..=NEWEST => Ok(version),
-        version => Err(FormatError::UnknownVersion { version: i32::from(version), position }),
     }
 }
 

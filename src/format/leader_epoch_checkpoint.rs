@@ -22,7 +22,7 @@ pub struct EpochEntry {
 ///
 /// The entries are in file order. Kafka's cache assigns them one by one and may drop some.
 pub fn parse(bytes: &[u8]) -> Result<Vec<EpochEntry>, CheckpointError> {
-    let entries = checkpoint::parse(bytes, |line| parse_entry(line).map(|entry| (line.number(), entry)))?;
+    let entries = checkpoint::parse(bytes, |line| parse_entry(line).map(|entry| (line.number, entry)))?;
     // Kafka parses the whole file before it validates the numbers.
     for (number, entry) in &entries {
         if entry.epoch.0 < 0 || entry.start_offset.0 < 0 {

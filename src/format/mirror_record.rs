@@ -93,7 +93,7 @@ impl<'a> MirrorCheckpoint<'a> {
             return Ok(((group, topic, partition), None));
         };
         let mut cursor = Cursor::new(value);
-        version(&mut cursor)?;
+        cursor.version(VERSION)?;
         let checkpoint = Self {
             group,
             topic,
@@ -140,7 +140,7 @@ impl<'a> MirrorHeartbeat<'a> {
             return Ok(None);
         };
         let mut cursor = Cursor::new(value);
-        version(&mut cursor)?;
+        cursor.version(VERSION)?;
         Ok(Some(Self { source, target, timestamp: Timestamp(cursor.i64()?) }))
     }
 
@@ -153,14 +153,6 @@ impl<'a> MirrorHeartbeat<'a> {
         let mut value = VERSION.to_be_bytes().to_vec();
         value.extend(self.timestamp.0.to_be_bytes());
         (key, value)
-    }
-}
-
-fn version(cursor: &mut Cursor<'_>) -> Result<(), FormatError> {
-    let position = cursor.position();
-    match cursor.i16()? {
-        VERSION => Ok(()),
-        other => Err(FormatError::UnknownVersion { version: i32::from(other), position }),
     }
 }
 

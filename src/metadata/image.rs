@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use foldhash::HashMap;
 
 use crate::format::metadata_record::{
-    BrokerIds, BrokerRegistrationChange, ClientQuotaRecord, ConfigRecord, DirectoryIds, EndPoint, FencingChange,
-    MetadataRecord, PartitionChangeRecord, PartitionRecord, QuotaEntity, RegisterBroker, ResourceType,
+    BrokerIds, BrokerRegistrationChange, ConfigRecord, DirectoryIds, EndPoint, FencingChange, MetadataRecord,
+    PartitionChangeRecord, PartitionRecord, QuotaEntity, RegisterBroker, ResourceType,
 };
 use crate::format::znode::{ConfigZnode, RegistrationZnode, Znodes};
 use crate::terms::{IsrExits, LeaderEpoch, Offset, Timestamp, TopicPartition, Uuid};
@@ -306,7 +306,8 @@ impl MetadataImage {
             MetadataRecord::Partition(record) => self.apply_partition(record),
             MetadataRecord::PartitionChange(record) => self.apply_change(record).is_some(),
             MetadataRecord::Config(record) => {
-                self.apply_config(record);
+                let resource = (record.resource_type, record.resource_name);
+                set_or_remove(&mut self.configs, resource, record.key, record.value);
                 true
             }
             MetadataRecord::FeatureLevel { name, level: 0 } => {
@@ -328,7 +329,7 @@ impl MetadataImage {
             }
             MetadataRecord::BrokerRegistrationChange(record) => self.apply_registration_change(record).is_some(),
             MetadataRecord::ClientQuota(record) => {
-                self.apply_quota(record);
+                set_or_remove(&mut self.quotas, record.entity, record.key, record.value);
                 true
             }
             MetadataRecord::ClearElr { topic } => self.clear_elr(&topic),
@@ -347,23 +348,6 @@ impl MetadataImage {
         self.deleted_names.0.entry(name.clone()).or_default();
         self.configs.remove(&(ResourceType::Topic, name));
         true
-    }
-
-    fn apply_quota(&mut self, record: ClientQuotaRecord) {
-        match record.value {
-            Some(value) => {
-                let quotas = self.quotas.entry(record.entity).or_default();
-                quotas.insert(record.key, value);
-            }
-            None => {
-                if let Some(quotas) = self.quotas.get_mut(&record.entity) {
-                    quotas.remove(&record.key);
-                    if quotas.is_empty() {
-                        self.quotas.remove(&record.entity);
-                    }
-                }
-            }
-        }
     }
 
     fn clear_elr(&mut self, topic: &str) -> bool {
@@ -435,24 +419,6 @@ impl MetadataImage {
         Some(())
     }
 
-    fn apply_config(&mut self, record: ConfigRecord) {
-        let resource = (record.resource_type, record.resource_name);
-        match record.value {
-            Some(value) => {
-                let configs = self.configs.entry(resource).or_default();
-                configs.insert(record.key, value);
-            }
-            None => {
-                if let Some(configs) = self.configs.get_mut(&resource) {
-                    configs.remove(&record.key);
-                    if configs.is_empty() {
-                        self.configs.remove(&resource);
-                    }
-                }
-            }
-        }
-    }
-
     fn register(&mut self, record: RegisterBroker) {
         let broker = BrokerImage {
             broker_epoch: record.broker_epoch,
@@ -511,8 +477,7 @@ impl MetadataImage {
             }
         }
         for (id, config) in &znodes.broker_configs {
-            let name = id.map_or_default(|id| id.to_string());
-            image.apply_znode(ResourceType::Broker, &name, config);
+            image.apply_znode(ResourceType::Broker, &broker_resource(*id), config);
         }
         for (id, broker) in &znodes.brokers {
             let endpoints = broker.endpoints.iter();
@@ -539,6 +504,18 @@ impl MetadataImage {
                 key: key.clone(),
                 value: Some(value.clone()),
             }));
+        }
+    }
+}
+
+/// Sets `key` for `owner`, or removes it if `value` is `None`. An owner without keys is removed too.
+fn set_or_remove<O: Ord, V>(owners: &mut BTreeMap<O, BTreeMap<String, V>>, owner: O, key: String, value: Option<V>) {
+    if let Some(value) = value {
+        owners.entry(owner).or_default().insert(key, value);
+    } else if let Some(values) = owners.get_mut(&owner) {
+        values.remove(&key);
+        if values.is_empty() {
+            owners.remove(&owner);
         }
     }
 }

@@ -179,12 +179,12 @@ impl LogConfig {
     pub fn resolve(topic: &str, levels: &ConfigLevels<'_>) -> Result<Self, InvalidConfig> {
         let at = Lookup { topic, levels };
         let segment_bytes = match at.topic_override(ConfigKey::INTERNAL_SEGMENT_BYTES) {
-            Some(found) => found.parse(int(1, i32::MAX))?,
-            None => at.get(ConfigKey::SEGMENT_BYTES, int(14, i32::MAX))?,
+            Some(found) => found.parse(int(1))?,
+            None => at.get(ConfigKey::SEGMENT_BYTES, int(14))?,
         };
         Ok(Self {
-            index_interval_bytes: at.get(ConfigKey::INDEX_INTERVAL_BYTES, int(0, i32::MAX))?,
-            segment_index_bytes: at.get(ConfigKey::SEGMENT_INDEX_BYTES, int(4, i32::MAX))?,
+            index_interval_bytes: at.get(ConfigKey::INDEX_INTERVAL_BYTES, int(0))?,
+            segment_index_bytes: at.get(ConfigKey::SEGMENT_INDEX_BYTES, int(4))?,
             segment_bytes,
             min_segment_bytes: min_segment_bytes(
                 at.find(ConfigKey::MAX_MESSAGE_BYTES).text.trim().parse().ok(),
@@ -199,7 +199,7 @@ impl LogConfig {
             local_retention_bytes: at.get(ConfigKey::LOCAL_RETENTION_BYTES, long(-2))?,
             file_delete_delay_ms: at.get(ConfigKey::FILE_DELETE_DELAY_MS, long(0))?,
             cleanup_policy: at.get(ConfigKey::CLEANUP_POLICY, policy)?,
-            min_insync_replicas: at.get(ConfigKey::MIN_INSYNC_REPLICAS, int(1, i32::MAX))?,
+            min_insync_replicas: at.get(ConfigKey::MIN_INSYNC_REPLICAS, int(1))?,
             delete_retention_ms: at.get(ConfigKey::DELETE_RETENTION_MS, long(0))?,
             min_compaction_lag_ms: at.get(ConfigKey::MIN_COMPACTION_LAG_MS, long(0))?,
             max_compaction_lag_ms: at.get(ConfigKey::MAX_COMPACTION_LAG_MS, long(1))?,
@@ -267,7 +267,7 @@ impl<'a> Lookup<'a> {
     fn find(&self, key: ConfigKey) -> Found<'a> {
         self.reported(key)
             .or_else(|| self.topic_override(key))
-            .or_else(|| self.dynamic(key, self.levels.broker_id?, ConfigSource::Broker))
+            .or_else(|| self.dynamic(key, Some(self.levels.broker_id?), ConfigSource::Broker))
             .or_else(|| self.dynamic(key, None, ConfigSource::AllBrokers))
             .or_else(|| self.in_file(key))
             .unwrap_or(Found {
@@ -294,12 +294,12 @@ impl<'a> Lookup<'a> {
         })
     }
 
-    fn dynamic(&self, key: ConfigKey, broker_id: impl Into<Option<i32>>, source: ConfigSource) -> Option<Found<'a>> {
+    fn dynamic(&self, key: ConfigKey, broker_id: Option<i32>, source: ConfigSource) -> Option<Found<'a>> {
         if self.levels.moment == ConfigPhase::Boot {
             return None;
         }
         let (key, unit) = *key.broker.first()?;
-        Some(Found { text: self.levels.image?.broker_config(broker_id.into(), key)?, unit, source, key })
+        Some(Found { text: self.levels.image?.broker_config(broker_id, key)?, unit, source, key })
     }
 
     fn in_file(&self, key: ConfigKey) -> Option<Found<'a>> {
@@ -326,10 +326,10 @@ impl Found<'_> {
     }
 }
 
-fn int(at_least: i32, at_most: i32) -> impl Fn(&str, ConfigUnit, ConfigSource) -> Option<i32> {
+fn int(at_least: i32) -> impl Fn(&str, ConfigUnit, ConfigSource) -> Option<i32> {
     move |text, _, _| {
-        let value = text.parse().ok()?;
-        (at_least..=at_most).contains(&value).then_some(value)
+        let value: i32 = text.parse().ok()?;
+        (value >= at_least).then_some(value)
     }
 }
 

@@ -83,19 +83,15 @@ fn fold_files<E>(
     mut read: impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
 ) -> Result<Option<FoldedFiles>, E> {
     let mut snapshots = vec![];
-    let mut segments = vec![];
     for name in names {
-        match PartitionFile::parse(name) {
-            PartitionFile::MetadataSnapshot { end_offset, epoch } => {
-                snapshots.push((end_offset, epoch, name));
-            }
-            PartitionFile::Segment { offset, kind: FileKind::Log } => segments.push((offset, name)),
-            _ => {}
+        if let PartitionFile::MetadataSnapshot { end_offset, epoch } = PartitionFile::parse(name)
+            && high_watermark.is_none_or(|limit| end_offset <= limit)
+        {
+            snapshots.push((end_offset, epoch, name));
         }
     }
-    snapshots.retain(|(end, ..)| high_watermark.is_none_or(|limit| *end <= limit));
     snapshots.sort_unstable_by(|a, b| b.cmp(a));
-    segments.sort_unstable();
+    let segments = sorted_segments(names);
 
     let new_fold = || high_watermark.map_or_else(ImageFold::new, ImageFold::up_to);
     let mut fold = new_fold();
@@ -117,11 +113,10 @@ fn fold_files<E>(
     if snapshot.is_none() && segments.is_empty() {
         return Ok(None);
     }
-    let next_bases: Vec<_> = segments.iter().skip(1).map(|(base, _)| *base).collect();
-    let next_bases = next_bases.into_iter().map(Some).chain([None]);
     let mut end = None;
-    for ((_, name), next_base) in segments.into_iter().zip(next_bases) {
-        if next_base.is_some_and(|next_base| next_base <= fold.image().next_offset) {
+    for (index, &(_, name)) in segments.iter().enumerate() {
+        let next = segments.get(index + 1);
+        if next.is_some_and(|(next_base, _)| *next_base <= fold.image().next_offset) {
             continue;
         }
         let read = |position, count| read(name, position, count);
@@ -239,19 +234,11 @@ impl FollowedDir {
         let (Some(fold), Some((segment, position))) = (&mut self.fold, &mut self.end) else {
             return Ok(false);
         };
-        if !names.contains(segment) {
-            return Ok(false);
-        }
-        let Some(first) = base_offset(segment) else {
+        let segments = sorted_segments(names);
+        let Some(&(first, _)) = segments.iter().find(|(_, name)| **name == *segment) else {
             return Ok(false);
         };
-        let mut segments: Vec<_> = names
-            .iter()
-            .filter_map(|name| Some((base_offset(name)?, name)))
-            .filter(|(base, _)| *base >= first)
-            .collect();
-        segments.sort_unstable();
-        for (_, name) in segments {
+        for (_, name) in segments.into_iter().filter(|(base, _)| *base >= first) {
             if name != segment {
                 name.clone_into(segment);
                 *position = 0;
@@ -266,9 +253,14 @@ impl FollowedDir {
     }
 }
 
-fn base_offset(name: &str) -> Option<Offset> {
-    match PartitionFile::parse(name) {
-        PartitionFile::Segment { offset, kind: FileKind::Log } => Some(offset),
-        _ => None,
+/// Returns the base offset and the name of each segment, in offset order.
+fn sorted_segments(names: &[String]) -> Vec<(Offset, &String)> {
+    let mut segments = Vec::new();
+    for name in names {
+        if let PartitionFile::Segment { offset, kind: FileKind::Log } = PartitionFile::parse(name) {
+            segments.push((offset, name));
+        }
     }
+    segments.sort_unstable();
+    segments
 }

@@ -132,6 +132,11 @@ pub(crate) fn parse_level(feature: &str, text: &str) -> Option<i16> {
     (level <= highest).then_some(level)
 }
 
+/// Returns whether the newest known release reads this version of the record type `key`.
+pub(super) fn is_known_record(key: u32, version: u32) -> bool {
+    newest_record_version(KafkaVersion::NEWEST_KNOWN, key).is_some_and(|newest| version <= u32::from(newest))
+}
+
 /// Returns the newest version of the record type `key` that `version` knows, or `None` if that
 /// release does not know the type.
 pub(crate) fn newest_record_version(version: KafkaVersion, key: u32) -> Option<u8> {

@@ -26,21 +26,19 @@ impl CommittedRecords {
     /// Creates a reader for files on disk. `aborted` comes from the transaction indexes, and the offsets before
     /// `first_dirty` are compacted.
     pub(crate) fn on_disk(aborted: Vec<AbortedTxn>, first_dirty: Offset) -> Self {
-        Self::of(TransactionFilter::new(aborted, first_dirty))
-    }
-
-    /// Creates a reader for fetch responses, which end at the last stable offset.
-    pub(crate) fn of_broker() -> Self {
-        Self::of(TransactionFilter::for_fetch())
-    }
-
-    fn of(transactions: TransactionFilter) -> Self {
+        let transactions = TransactionFilter::new(aborted, first_dirty);
         Self { transactions, log_end_offset: None, newest_timestamp: None }
+    }
+
+    /// Creates a reader for fetch responses. They end at the last stable offset, so every record not reported as
+    /// aborted is committed.
+    pub(crate) fn of_broker() -> Self {
+        Self::on_disk(Vec::new(), Offset(i64::MAX))
     }
 
     /// Registers a transaction that the broker reports as aborted. Call it before pushing the transaction's records.
     pub(crate) fn is_to_abort(&mut self, producer: ProducerId, first_offset: Offset) {
-        self.transactions.mark_aborted(producer, first_offset);
+        self.transactions.aborting.entry(producer).or_default().insert(first_offset);
     }
 
     /// Raises the log end offset to at least `offset`.
@@ -170,21 +168,10 @@ struct TransactionFilter {
 }
 
 impl TransactionFilter {
-    /// Creates the state for files on disk. The offsets before `first_dirty` are compacted.
+    /// Creates the state before the first batch. The offsets before `first_dirty` are compacted.
     fn new(mut aborted: Vec<AbortedTxn>, first_dirty: Offset) -> Self {
         aborted.sort_unstable_by_key(|txn| (txn.producer_id, txn.last_offset));
         Self { aborted, aborting: BTreeMap::new(), first_dirty, waiting: BTreeMap::new(), waiting_bytes: 0, dropped: 0 }
-    }
-
-    /// Creates the state for fetch responses. They end at the last stable offset, so every record not reported as
-    /// aborted is committed.
-    fn for_fetch() -> Self {
-        Self::new(vec![], Offset(i64::MAX))
-    }
-
-    /// Registers a transaction that the broker reports as aborted, before its records arrive.
-    fn mark_aborted(&mut self, producer: ProducerId, first_offset: Offset) {
-        self.aborting.entry(producer).or_default().insert(first_offset);
     }
 
     /// Handles a transactional record. Returns whether it is already known to be committed.

@@ -6,12 +6,12 @@
 
 use std::collections::BTreeSet;
 
-use super::content::{ByPartition, Folded, InternalTopic};
+use super::content::{ByPartition, InternalTopic};
 use super::facts::{MirrorClusterFacts, MissingPartition};
 use super::filter::FilterResult;
 use super::flow::{Flow, FlowState, SyncsLocation};
 use super::known_flows::{OwnTopic, flows_of_connectors, own_topic, version_of};
-use super::policy::{PolicyClass, ReplicationPolicy};
+use super::policy::ReplicationPolicy;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The progress of one mirror.
@@ -45,7 +45,7 @@ pub(crate) fn copied_to(facts: &MirrorClusterFacts) -> Vec<CopiedTo> {
     let mut all = vec![];
     for name in facts.topics() {
         let mirror = alias(name);
-        let Some(Folded::OffsetSyncs(syncs)) = facts.content(name, 0).map(|content| &content.folded) else {
+        let Some(syncs) = facts.offset_syncs(name) else {
             continue;
         };
         if is_a_source(facts, mirror) {
@@ -145,7 +145,7 @@ impl HiddenMirror {
             return may_copy(&default_policy(), topic, &self.mirror);
         };
         // Under the identity policy, an incoming topic cannot also go out: it would be copied in an endless loop.
-        let comes_from_there = matches!(back.policy.class, PolicyClass::Identity { .. })
+        let comes_from_there = back.policy.keeps_names()
             && back.state == FlowState::Active
             && back.filter_topic(topic) == FilterResult::Yes;
         !comes_from_there && may_copy(&back.policy, topic, &self.mirror)
@@ -154,8 +154,7 @@ impl HiddenMirror {
 
 fn may_copy(policy: &ReplicationPolicy, topic: &str, target: &str) -> bool {
     // Under the identity policy, every topic appears to come from the source.
-    let is_identity = matches!(policy.class, PolicyClass::Identity { .. });
-    is_data(policy, topic) && (is_identity || !policy.is_cycle(topic, target))
+    is_data(policy, topic) && (policy.keeps_names() || !policy.is_cycle(topic, target))
 }
 
 fn is_data(policy: &ReplicationPolicy, topic: &str) -> bool {
@@ -225,6 +224,7 @@ mod tests {
 
     use super::*;
     use crate::format::mirror_record::OffsetSync;
+    use crate::mirror::content::Folded;
     use crate::mirror::facts::{MirrorClusterMetadata, TopicMetadata};
     use crate::mirror::{InternalRecord, InternalTopicContent, MirrorLogFacts, SyncsFacts, Thinning};
 

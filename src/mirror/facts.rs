@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::content::{
-    ByPartition, CheckpointFact, Folded, GroupFacts, HeartbeatFact, InternalTopicContent, Positions, StatusFact,
+    ByPartition, CheckpointFact, Folded, GroupFacts, HeartbeatFact, InternalTopic, InternalTopicContent, Positions,
+    StatusFact,
 };
 use super::copy_inspection::{CopyFact, TransactionalIds};
 use super::properties::MirrorProperties;
@@ -216,9 +217,7 @@ impl MirrorFacts {
             self.clusters.entry(alias).or_default().merge(facts);
         }
     }
-}
 
-impl MirrorFacts {
     pub(crate) fn merge_cluster(&mut self, alias: &str, facts: MirrorClusterFacts) {
         self.clusters.entry(alias.to_owned()).or_default().merge(facts);
     }
@@ -270,6 +269,15 @@ impl MirrorClusterFacts {
         let mut topics: Vec<&str> = named.chain(self.logs.keys()).map(String::as_str).collect();
         topics.sort_unstable();
         topics.dedup();
+        topics
+    }
+
+    /// Returns the topics without the internal ones of Kafka, Connect and MirrorMaker 2. Heartbeat topics are included.
+    pub(super) fn user_topics(&self) -> Vec<&str> {
+        let mut topics = self.topics();
+        topics.retain(|topic| {
+            !topic.starts_with("__") && matches!(InternalTopic::of(topic), None | Some(InternalTopic::Heartbeats))
+        });
         topics
     }
 
@@ -414,7 +422,7 @@ impl MirrorClusterFacts {
         let mut missing = vec![];
         for (topic, metadata) in self.metadata.iter().flat_map(|metadata| &metadata.topics) {
             let groups = topic == GROUPS_TOPIC && self.live_groups.is_some();
-            if groups || super::content::InternalTopic::of(topic).is_none() {
+            if groups || InternalTopic::of(topic).is_none() {
                 continue;
             }
             for (partition, brokers) in &metadata.replicas {

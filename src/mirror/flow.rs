@@ -205,6 +205,15 @@ impl Flow {
         }
     }
 
+    /// Returns the state that the setting `enabled` gives a flow whose connectors run.
+    pub(super) fn running_state(&self, is_enabled_by_default: bool) -> FlowState {
+        match self.bool("enabled", is_enabled_by_default) {
+            Some(true) => FlowState::Active,
+            Some(false) => FlowState::HeartbeatOnly,
+            None => FlowState::Invalid,
+        }
+    }
+
     pub(super) fn emits_checkpoints(&self) -> bool {
         self.bool("emit.checkpoints.enabled", true) != Some(false)
     }
@@ -263,6 +272,16 @@ impl Flow {
         } else {
             TopicVerdict::Heartbeats
         }
+    }
+
+    /// Returns whether the flow is known to copy `topic`.
+    pub(super) fn copies(&self, topic: &str) -> bool {
+        self.topic(topic).is_copied() == Some(true)
+    }
+
+    /// Returns the name of `topic` on the target, if the flow is known to copy it.
+    pub(super) fn copy_of(&self, topic: &str) -> Option<String> {
+        if self.copies(topic) { self.remote_topic(topic) } else { None }
     }
 
     /// Returns the name of a topic of the source on the target; `None` where the policy is not known.
@@ -351,11 +370,7 @@ fn state(file: &MirrorProperties, flow: &Flow) -> FlowState {
     if !pair_on && !heartbeats {
         return FlowState::Off;
     }
-    match flow.bool("enabled", false) {
-        Some(true) => FlowState::Active,
-        Some(false) => FlowState::HeartbeatOnly,
-        None => FlowState::Invalid,
-    }
+    flow.running_state(false)
 }
 
 #[cfg(test)]

@@ -113,11 +113,7 @@ pub(crate) fn flows_of_connectors(target: &MirrorClusterFacts, version: KafkaVer
         let merged = effective_config(target, &name, config);
         let origin = FlowConfigOrigin::Connectors { topic: (*topic).to_owned() };
         let mut flow = Flow::new(name, FlowState::Active, origin, merged, version);
-        flow.state = match flow.bool("enabled", true) {
-            Some(true) => FlowState::Active,
-            Some(false) => FlowState::HeartbeatOnly,
-            None => FlowState::Invalid,
-        };
+        flow.state = flow.running_state(true);
         flows.push(flow);
     }
     flows
@@ -126,6 +122,7 @@ pub(crate) fn flows_of_connectors(target: &MirrorClusterFacts, version: KafkaVer
 /// Returns the flows that the names of a cluster's topics imply.
 fn seen_flows(alias: &str, cluster: &MirrorClusterFacts) -> BTreeSet<FlowName> {
     let mut flows = BTreeSet::new();
+    let mut syncs_topics = BTreeMap::new();
     for topic in cluster.topics() {
         let Some((other, kind)) = own_topic(topic) else {
             continue;
@@ -133,30 +130,20 @@ fn seen_flows(alias: &str, cluster: &MirrorClusterFacts) -> BTreeSet<FlowName> {
         // Assume that offset syncs are on the source. The loop below handles syncs stored on the target.
         let flow = match kind {
             OwnTopic::Checkpoints | OwnTopic::Configs => FlowName::new(other, alias),
-            OwnTopic::OffsetSyncs => FlowName::new(alias, other),
+            OwnTopic::OffsetSyncs => {
+                syncs_topics.entry(other).or_insert(topic);
+                FlowName::new(alias, other)
+            }
         };
         flows.insert(flow);
     }
-    let back = |flow: &FlowName| FlowName::new(flow.target.clone(), flow.source.clone());
-    let configured: Vec<FlowName> = cluster
-        .topics()
-        .into_iter()
-        .filter(|topic| matches!(own_topic(topic), Some((_, OwnTopic::OffsetSyncs))))
-        .filter_map(|topic| Some(FlowName::new(alias, own_topic(topic)?.0)))
-        .filter(|flow| flows.contains(&back(flow)))
-        .collect();
-    for flow in configured {
-        // Both directions seem to exist. If the syncs name topics that this cluster lacks, they belong to the incoming
-        // flow.
-        let syncs = cluster
-            .topics()
-            .into_iter()
-            .find(|topic| own_topic(topic) == Some((flow.target.as_str(), OwnTopic::OffsetSyncs)));
-        let source_topics = syncs
-            .and_then(|topic| cluster.offset_syncs(topic))
-            .map(|syncs| syncs.partitions.keys().all(|topic| cluster.logs.contains_key(topic)));
-        if source_topics == Some(false) {
-            flows.remove(&flow);
+    for (other, topic) in syncs_topics {
+        // If both directions seem to exist and the syncs name topics that this cluster lacks, the syncs belong to the
+        // incoming flow.
+        let Some(syncs) = cluster.offset_syncs(topic) else { continue };
+        let has_incoming = flows.contains(&FlowName::new(other, alias));
+        if has_incoming && !syncs.partitions.keys().all(|synced| cluster.logs.contains_key(synced)) {
+            flows.remove(&FlowName::new(alias, other));
         }
     }
     flows

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::content::{InternalTopic, Positions, StatusFact};
+use super::content::{Positions, StatusFact};
 use super::deployment::FAILURE_KEY;
 use super::facts::{MirrorClusterFacts, MirrorFacts, MirrorLogFacts, UncopiedFact};
 use super::flow::{Flow, FlowState, TopicVerdict};
@@ -39,14 +39,6 @@ pub struct FlowStatus {
 }
 
 impl FlowStatus {
-    /// Keeps only the copied topics if the source's topics are unknown.
-    fn with_known(mut self, source_known: bool) -> Self {
-        if !source_known {
-            self.topics.retain(|(_, verdict)| verdict.is_copied() == Some(true));
-        }
-        self
-    }
-
     /// Returns the total lag in records, and the number of partitions whose lag is unknown.
     pub(crate) fn behind(&self) -> (u64, usize) {
         let known = self.partitions.iter().filter_map(|lag| lag.behind);
@@ -154,7 +146,6 @@ impl RetainedBy {
 
 /// Returns the state of a flow; a flow that is not active has no partitions.
 pub fn flow_status(facts: &MirrorFacts, flow: &Flow) -> FlowStatus {
-    let source = facts.clusters.get(&flow.name.source);
     let target = facts.clusters.get(&flow.name.target);
     let (syncs_alias, syncs_topic) = flow.offset_syncs_topic();
     let syncs = facts.clusters.get(syncs_alias);
@@ -184,7 +175,6 @@ pub fn flow_status(facts: &MirrorFacts, flow: &Flow) -> FlowStatus {
             .and_then(MirrorClusterFacts::groups)
             .map(|groups| groups.get(workers.as_str()).map_or(0, |group| group.members.len())),
     }
-    .with_known(source.is_some())
 }
 
 /// Adds the failures that the configuration file reports. They replace the stored states of the same tasks.
@@ -242,16 +232,7 @@ fn hops(flow: &Flow, target: &MirrorClusterFacts) -> BTreeMap<String, u32> {
 /// topics.
 fn topics(facts: &MirrorFacts, flow: &Flow) -> Vec<(String, TopicVerdict)> {
     if let Some(source) = facts.clusters.get(&flow.name.source) {
-        return source
-            .topics()
-            .into_iter()
-            .filter(|topic| !topic.starts_with("__"))
-            .filter(|topic| {
-                let own = InternalTopic::of(topic);
-                matches!(own, None | Some(InternalTopic::Heartbeats))
-            })
-            .map(|topic| (topic.to_owned(), flow.topic(topic)))
-            .collect();
+        return source.user_topics().into_iter().map(|topic| (topic.to_owned(), flow.topic(topic))).collect();
     }
     let Some(target) = facts.clusters.get(&flow.name.target) else {
         return vec![];
@@ -262,7 +243,9 @@ fn topics(facts: &MirrorFacts, flow: &Flow) -> Vec<(String, TopicVerdict)> {
         .filter(|topic| !flow.policy.is_internal(topic))
         .filter(|topic| flow.policy.source(topic) == Some(flow.name.source.as_str()))
         .filter_map(|topic| flow.policy.upstream(topic));
-    remote.map(|topic| (topic.to_owned(), flow.topic(topic))).collect()
+    // Without the source's topics, only the copied ones are listed.
+    let verdicts = remote.map(|topic| (topic.to_owned(), flow.topic(topic)));
+    verdicts.filter(|(_, verdict)| verdict.is_copied() == Some(true)).collect()
 }
 
 fn partitions(facts: &MirrorFacts, flow: &Flow, topics: &[(String, TopicVerdict)]) -> Vec<PartitionLag> {

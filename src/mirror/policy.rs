@@ -39,6 +39,11 @@ impl ReplicationPolicy {
         Self { class: PolicyClass::Default, separator: ".".to_owned(), internal_separator: ".".to_owned(), version }
     }
 
+    /// Returns whether a copy has the name of its source topic.
+    pub(super) fn keeps_names(&self) -> bool {
+        matches!(self.class, PolicyClass::Identity { .. })
+    }
+
     /// Returns the name that `topic` of cluster `alias` has on a target; `None` where the class is not known.
     pub fn remote_topic(&self, alias: &str, topic: &str) -> Option<String> {
         match &self.class {

@@ -13,7 +13,6 @@ use super::filter::FilterResult;
 use super::flow::{Flow, FlowConfigOrigin, FlowName, FlowState};
 use super::known_flows::known_flows;
 use super::lag::{FlowStatus, flow_status};
-use super::policy::PolicyClass;
 use crate::format::quantity::{counted, duration_text, short_list};
 use crate::terms::{Timestamp, shell};
 
@@ -59,7 +58,7 @@ pub fn checklist(facts: &MirrorFacts, flow: &Flow, now: Timestamp, set_offsets: 
 fn stop_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
     let status = flow_status(facts, flow);
     let workers = match status.workers {
-        None => "unknown whether a worker is running: the target's groups".to_owned() + " were not read",
+        None => "unknown whether a worker is running: the target's groups were not read".to_owned(),
         Some(0) => format!("no worker of {} is a member of {}-mm2", flow.name, flow.name.source),
         Some(count) => {
             format!("{} had {} in {}-mm2 when last seen", flow.name, counted(count, "worker"), flow.name.source)
@@ -150,7 +149,7 @@ fn subscribe_step(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
         }
         read.entry((&position.topic, &position.remote_topic)).or_default().insert(&position.group);
     }
-    let renamed = !keeps_names(flow);
+    let renamed = !flow.policy.keeps_names();
     PromoteStep {
         title: "start the consumers",
         why: if renamed {
@@ -294,7 +293,7 @@ fn expiry_step(facts: &MirrorFacts, flow: &Flow, positions: &[FailoverPosition],
 }
 
 fn start_producers_step(flow: &Flow) -> PromoteStep {
-    let renamed = !keeps_names(flow);
+    let renamed = !flow.policy.keeps_names();
     PromoteStep {
         title: "start the producers",
         why: if renamed {
@@ -354,7 +353,7 @@ fn write_rights(facts: &MirrorFacts, flow: &Flow) -> WriteAccess {
     let topics = facts.clusters.get(source).map_or_default(MirrorClusterFacts::topics);
     let mut missing: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for topic in topics {
-        if flow.topic(topic).is_copied() != Some(true) || flow.policy.is_heartbeats(topic) {
+        if !flow.copies(topic) || flow.policy.is_heartbeats(topic) {
             continue;
         }
         let may = writers(there, topic);
@@ -425,7 +424,7 @@ fn target_only_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
     } else {
         own.join(", ")
     }];
-    if keeps_names(flow) && !own.is_empty() && !facts.clusters.contains_key(source) {
+    if flow.policy.keeps_names() && !own.is_empty() && !facts.clusters.contains_key(source) {
         notes.push(format!(
             "remote topics keep their names, so some of these may be copies: pass the log dirs of \
              {source}"
@@ -439,10 +438,6 @@ fn target_only_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
     }
 }
 
-fn keeps_names(flow: &Flow) -> bool {
-    matches!(flow.policy.class, PolicyClass::Identity { .. })
-}
-
 /// Returns the target's topics that are neither internal nor copies of this flow.
 fn own_topics<'a>(facts: &'a MirrorFacts, flow: &Flow) -> Vec<&'a str> {
     let Some(target) = facts.clusters.get(&flow.name.target) else {
@@ -451,7 +446,7 @@ fn own_topics<'a>(facts: &'a MirrorFacts, flow: &Flow) -> Vec<&'a str> {
     let alias = flow.name.source.as_str();
     let positions = target.positions_of(alias);
     let is_copy = |topic: &str| {
-        if !keeps_names(flow) {
+        if !flow.policy.keeps_names() {
             return flow.policy.source(topic) == Some(alias);
         }
         let source = facts.clusters.get(alias);
@@ -488,7 +483,7 @@ fn failback_step(facts: &MirrorFacts, flow: &Flow, positions: &[FailoverPosition
     let mut written: BTreeSet<&str> = copied.chain(own_topics(facts, flow)).collect();
     let is_alias = |alias: &str| alias == source || flows.iter().any(|flow| flow.name.source == alias);
     written.retain(|topic| {
-        let is_remote = !keeps_names(flow) && flow.policy.source(topic).is_some_and(is_alias);
+        let is_remote = !flow.policy.keeps_names() && flow.policy.source(topic).is_some_and(is_alias);
         !is_remote && !flow.policy.is_heartbeats(topic)
     });
     let mut excluded = written.clone();
@@ -567,7 +562,7 @@ fn failback_notes(flow: &Flow, status: &FlowStatus, positions: &[FailoverPositio
         notes
             .push(format!("unknown for {} what is only on {source}: pass its log dirs", counted(unknown, "partition")));
     }
-    if keeps_names(flow) {
+    if flow.policy.keeps_names() {
         notes.push(format!(
             "topic names are kept, so the copies return too, after their originals on {source}; \
              group sync moves groups there past the records that were never copied"

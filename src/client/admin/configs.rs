@@ -57,14 +57,6 @@ impl ConfigResource {
             _ => None,
         }
     }
-
-    /// Returns the broker to ask. Only a broker knows its own settings; any broker knows the others.
-    fn recipient(&self) -> Recipient {
-        match self {
-            Self::Broker(id) => Recipient::Broker(*id),
-            _ => Recipient::Any,
-        }
-    }
 }
 
 impl std::fmt::Display for ConfigResource {
@@ -218,9 +210,10 @@ impl Client {
                 .with_resources(vec![resource])
                 .with_validate_only(alter == Alter::Validate)
         };
-        let whom = match resource.recipient() {
-            Recipient::Any => Recipient::Controller,
-            other => other,
+        // Only a broker knows its own settings.
+        let whom = match resource {
+            ConfigResource::Broker(id) => Recipient::Broker(*id),
+            ConfigResource::Topic(_) | ConfigResource::ClusterDefault => Recipient::Controller,
         };
         let check = |response: &kafka_protocol::messages::IncrementalAlterConfigsResponse| {
             response.responses.iter().try_for_each(|answer| {

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use kafka_protocol::messages::DeleteRecordsRequest;
 use kafka_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
-use kafka_protocol::messages::{DeleteRecordsRequest, TopicName};
-use kafka_protocol::protocol::StrBytes;
 use tokio::sync::Mutex;
 
-use super::{OffsetSpec, by_topic, topic_names};
+use super::{OffsetSpec, by_topic, topic_name, topic_names};
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::terms::{Offset, TopicPartition};
@@ -113,9 +112,7 @@ impl Client {
                     let before = cuts.get(&TopicPartition::new(name, number))?;
                     Some(DeleteRecordsPartition::default().with_partition_index(number).with_offset(before.0))
                 });
-                DeleteRecordsTopic::default()
-                    .with_name(TopicName(StrBytes::from_string(name.to_owned())))
-                    .with_partitions(partitions.collect())
+                DeleteRecordsTopic::default().with_name(topic_name(name)).with_partitions(partitions.collect())
             });
             DeleteRecordsRequest::default().with_topics(topics.collect()).with_timeout_ms(followers_ms)
         };

@@ -5,17 +5,16 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;
-use kafka_protocol::messages::{BrokerId, FetchRequest, TopicName};
-use kafka_protocol::protocol::StrBytes;
+use kafka_protocol::messages::{BrokerId, FetchRequest};
 
-use super::{EpochEnd, EpochRequest};
+use super::{EpochEnd, EpochRequest, topic_name};
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
-use crate::terms::{LeaderEpoch, Offset, ProducerId, TopicPartition};
+use crate::terms::{Offset, ProducerId, TopicPartition};
 
 /// The isolation level that stops at the last stable offset and lists aborted transactions.
-const READ_COMMITTED: i8 = 1;
-const READ_UNCOMMITTED: i8 = 0;
+pub(super) const READ_COMMITTED: i8 = 1;
+pub(super) const READ_UNCOMMITTED: i8 = 0;
 /// The session epoch of a full fetch that creates no session.
 const NO_SESSION: i32 = -1;
 /// An offset after the end of every log.
@@ -75,9 +74,7 @@ impl Client {
         }
         let build = |_| {
             let topics = topics.iter().map(|(name, partitions)| {
-                FetchTopic::default()
-                    .with_topic(TopicName(StrBytes::from_string((*name).to_owned())))
-                    .with_partitions(partitions.clone())
+                FetchTopic::default().with_topic(topic_name(name)).with_partitions(partitions.clone())
             });
             FetchRequest::default()
                 .with_replica_id(BrokerId(-1))
@@ -89,10 +86,7 @@ impl Client {
         let ends = response.responses.iter().flat_map(|topic| {
             topic.partitions.iter().map(|partition| {
                 let diverging = &partition.diverging_epoch;
-                let end = EpochEnd {
-                    epoch: Some(LeaderEpoch(diverging.epoch)).filter(|epoch| epoch.0 >= 0),
-                    end: Some(Offset(diverging.end_offset)).filter(|offset| offset.0 >= 0),
-                };
+                let end = EpochEnd::of_response(diverging.epoch, diverging.end_offset);
                 let answer = match KafkaError::of(partition.error_code) {
                     // The epoch is after the replica's latest one.
                     None | Some(KafkaError::OFFSET_OUT_OF_RANGE) => Ok(end),
@@ -119,9 +113,7 @@ impl Client {
                 .with_fetch_offset(from.0)
                 .with_log_start_offset(-1)
                 .with_partition_max_bytes(max_bytes);
-            let topic = FetchTopic::default()
-                .with_topic(TopicName(StrBytes::from_string(partition.topic.clone())))
-                .with_partitions(vec![wanted]);
+            let topic = FetchTopic::default().with_topic(topic_name(&partition.topic)).with_partitions(vec![wanted]);
             FetchRequest::default()
                 .with_replica_id(BrokerId(-1))
                 .with_max_bytes(max_bytes)

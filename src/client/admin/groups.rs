@@ -12,11 +12,11 @@ use kafka_protocol::messages::offset_fetch_request::{
 };
 use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, DescribeGroupsRequest, FindCoordinatorRequest, FindCoordinatorResponse, GroupId,
-    ListGroupsRequest, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, TopicName,
+    ListGroupsRequest, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::by_topic;
+use super::{by_topic, topic_name};
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::format::Cursor;
@@ -233,9 +233,7 @@ impl Client {
             if version < BATCHED_FETCH_VERSION {
                 let topics = topics.map(|topics| {
                     let topic = |(name, numbers)| {
-                        OffsetFetchRequestTopic::default()
-                            .with_name(TopicName(text(name)))
-                            .with_partition_indexes(numbers)
+                        OffsetFetchRequestTopic::default().with_name(topic_name(name)).with_partition_indexes(numbers)
                     };
                     topics.into_iter().map(topic).collect()
                 });
@@ -243,7 +241,7 @@ impl Client {
             }
             let topics = topics.map(|topics| {
                 let topic = |(name, numbers)| {
-                    OffsetFetchRequestTopics::default().with_name(TopicName(text(name))).with_partition_indexes(numbers)
+                    OffsetFetchRequestTopics::default().with_name(topic_name(name)).with_partition_indexes(numbers)
                 };
                 topics.into_iter().map(topic).collect()
             });
@@ -316,9 +314,7 @@ impl Client {
                     // The leader epoch field exists from version 6.
                     if version < 6 { commit.with_committed_leader_epoch(-1) } else { commit }
                 });
-                OffsetCommitRequestTopic::default()
-                    .with_name(TopicName(text(name)))
-                    .with_partitions(partitions.collect())
+                OffsetCommitRequestTopic::default().with_name(topic_name(name)).with_partitions(partitions.collect())
             });
             OffsetCommitRequest::default().with_group_id(GroupId(text(group))).with_topics(topics.collect())
         };

@@ -7,12 +7,11 @@ use kafka_protocol::messages::alter_partition_reassignments_request::{Reassignab
 use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 use kafka_protocol::messages::{
     AlterPartitionReassignmentsRequest, BrokerId, DescribeQuorumRequest, ElectLeadersRequest,
-    ListPartitionReassignmentsRequest, TopicName,
+    ListPartitionReassignmentsRequest,
 };
-use kafka_protocol::protocol::StrBytes;
 
-use super::by_topic;
 use super::metadata::ids;
+use super::{by_topic, topic_name};
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::terms::TopicPartition;
@@ -110,10 +109,6 @@ impl Client {
         });
         Ok(refusals.collect())
     }
-}
-
-fn topic_name(name: &str) -> TopicName {
-    TopicName(StrBytes::from_string(name.to_owned()))
 }
 
 fn refusal(topic: &str, partition: i32, code: i16) -> Option<(TopicPartition, KafkaError)> {

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use kafka_protocol::messages::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use kafka_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
-use kafka_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest, TopicName};
+use kafka_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest};
 use kafka_protocol::protocol::StrBytes;
 
-use super::by_topic;
+use super::{by_topic, topic_name};
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::terms::TopicPartition;
@@ -56,8 +56,7 @@ impl Client {
         partitions: Option<&[TopicPartition]>,
     ) -> Result<Vec<LogDirReport>, ClientError> {
         let topic = |(name, numbers): (&str, Vec<i32>)| {
-            let name = TopicName(StrBytes::from_string(name.to_owned()));
-            DescribableLogDirTopic::default().with_topic(name).with_partitions(numbers)
+            DescribableLogDirTopic::default().with_topic(topic_name(name)).with_partitions(numbers)
         };
         let build = |_| {
             let topics = partitions.map(|partitions| by_topic(partitions).into_iter().map(topic).collect());
@@ -97,7 +96,7 @@ impl Client {
         let path = to.display().to_string();
         let build = |_| {
             let topic = AlterReplicaLogDirTopic::default()
-                .with_name(TopicName(StrBytes::from_string(partition.topic.clone())))
+                .with_name(topic_name(&partition.topic))
                 .with_partitions(vec![partition.partition]);
             let dir =
                 AlterReplicaLogDir::default().with_path(StrBytes::from_string(path.clone())).with_topics(vec![topic]);

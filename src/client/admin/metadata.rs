@@ -4,11 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kafka_protocol::messages::describe_topic_partitions_request::{Cursor, TopicRequest};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::{
-    BrokerId, DescribeTopicPartitionsRequest, MetadataRequest, MetadataResponse, TopicName,
-};
-use kafka_protocol::protocol::StrBytes;
+use kafka_protocol::messages::{BrokerId, DescribeTopicPartitionsRequest, MetadataRequest, MetadataResponse};
 
+use super::topic_name;
 use crate::client::address::Address;
 use crate::client::cluster::{BrokerNode, Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
@@ -77,10 +75,7 @@ impl Client {
     pub async fn metadata(&self, topics: Option<&[String]>) -> Result<ClusterMetadata, ClientError> {
         let build = |version: i16| {
             let topics = topics.map(|topics| {
-                let topic = |name: &String| {
-                    let name = StrBytes::from_string(name.clone());
-                    MetadataRequestTopic::default().with_name(Some(TopicName(name)))
-                };
+                let topic = |name: &String| MetadataRequestTopic::default().with_name(Some(topic_name(name)));
                 topics.iter().map(topic).collect()
             });
             // In version 0 an empty list means all topics. Every supported broker has a later version.
@@ -144,7 +139,8 @@ impl Client {
     ) -> Result<BTreeMap<TopicPartition, (Vec<i32>, Vec<i32>)>, ClientError> {
         let mut found = BTreeMap::new();
         let mut cursor: Option<Cursor> = None;
-        let topics: Vec<_> = topics.into_iter().flatten().map(|name| topic_request(name)).collect();
+        let topic = |name: &String| TopicRequest::default().with_name(topic_name(name));
+        let topics: Vec<_> = topics.into_iter().flatten().map(topic).collect();
         loop {
             let build = |_| {
                 DescribeTopicPartitionsRequest::default()
@@ -172,10 +168,6 @@ impl Client {
             }
         }
     }
-}
-
-fn topic_request(name: &str) -> TopicRequest {
-    TopicRequest::default().with_name(TopicName(StrBytes::from_string(name.to_owned())))
 }
 
 pub(super) fn ids(list: &[BrokerId]) -> Vec<i32> {

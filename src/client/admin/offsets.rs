@@ -11,12 +11,10 @@ use std::collections::BTreeMap;
 
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
-use kafka_protocol::messages::{
-    BrokerId, ListOffsetsRequest, ListOffsetsResponse, OffsetForLeaderEpochRequest, TopicName,
-};
-use kafka_protocol::protocol::StrBytes;
+use kafka_protocol::messages::{BrokerId, ListOffsetsRequest, ListOffsetsResponse, OffsetForLeaderEpochRequest};
 
-use super::by_topic;
+use super::fetch::{READ_COMMITTED, READ_UNCOMMITTED};
+use super::{by_topic, topic_name};
 use crate::client::cluster::{Client, Recipient};
 use crate::client::error::{ClientError, KafkaError};
 use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
@@ -26,10 +24,6 @@ const DEBUGGING_REPLICA: i32 = -2;
 const CONSUMER: i32 = -1;
 /// The first version with [`OffsetSpec::Newest`]. An older broker takes its timestamp for a time and returns the first record.
 const NEWEST_SINCE: i16 = 7;
-
-/// The isolation levels of a request.
-const READ_UNCOMMITTED: i8 = 0;
-const READ_COMMITTED: i8 = 1;
 
 /// The most requests that narrow down a search. They find a time in a week to within 40 ms.
 const MAX_BISECTIONS: usize = 24;
@@ -132,6 +126,13 @@ pub(crate) struct EpochEnd {
     pub epoch: Option<LeaderEpoch>,
     /// The exclusive end offset of that epoch, or `None` if the leader does not know it.
     pub end: Option<Offset>,
+}
+
+impl EpochEnd {
+    /// Reads the two fields of a response, in which a negative number means none.
+    pub(super) fn of_response(epoch: i32, end_offset: i64) -> Self {
+        Self { epoch: (epoch >= 0).then_some(LeaderEpoch(epoch)), end: (end_offset >= 0).then_some(Offset(end_offset)) }
+    }
 }
 
 impl Client {
@@ -314,7 +315,7 @@ impl Client {
                         .with_timestamp(special(&TopicPartition::new(name, *number)).timestamp(version))
                 };
                 ListOffsetsTopic::default()
-                    .with_name(TopicName(StrBytes::from_string(name.to_owned())))
+                    .with_name(topic_name(name))
                     .with_partitions(partitions.iter().map(partition).collect())
             });
             ListOffsetsRequest::default()
@@ -338,7 +339,7 @@ impl Client {
             let mut request = ListOffsetsRequest::default().with_replica_id(BrokerId(CONSUMER));
             for (name, numbers) in by_topic(supported) {
                 let mut topic = ListOffsetsTopic::default();
-                topic.name = TopicName(StrBytes::from_string(name.to_owned()));
+                topic.name = topic_name(name);
                 topic.partitions.extend(numbers.into_iter().map(|number| {
                     let partition = ListOffsetsPartition::default().with_partition_index(number);
                     partition.with_timestamp(LATEST_TIERED)
@@ -382,9 +383,7 @@ impl Client {
         }
         let build = |version| {
             let topics = topics.iter().map(|(name, partitions)| {
-                OffsetForLeaderTopic::default()
-                    .with_topic(TopicName(StrBytes::from_string((*name).to_owned())))
-                    .with_partitions(partitions.clone())
+                OffsetForLeaderTopic::default().with_topic(topic_name(name)).with_partitions(partitions.clone())
             });
             let request = OffsetForLeaderEpochRequest::default().with_topics(topics.collect());
             // The replica id field exists from version 3.
@@ -400,10 +399,7 @@ impl Client {
                 let key = TopicPartition::new(topic.topic.to_string(), partition.partition);
                 let answer = match KafkaError::of(partition.error_code) {
                     Some(error) => Err(error),
-                    None => Ok(EpochEnd {
-                        epoch: Some(LeaderEpoch(partition.leader_epoch)).filter(|epoch| epoch.0 >= 0),
-                        end: Some(Offset(partition.end_offset)).filter(|end| end.0 >= 0),
-                    }),
+                    None => Ok(EpochEnd::of_response(partition.leader_epoch, partition.end_offset)),
                 };
                 ends.insert(key, answer);
             }

@@ -8,11 +8,11 @@ use kafka_protocol::messages::describe_producers_response::ProducerState;
 use kafka_protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use kafka_protocol::messages::{
     self, DescribeAclsRequest, DescribeProducersRequest, DescribeProducersResponse, DescribeTransactionsRequest,
-    ListTransactionsRequest, TopicName, TransactionalId, WriteTxnMarkersRequest,
+    ListTransactionsRequest, TransactionalId, WriteTxnMarkersRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::by_topic;
+use super::{by_topic, topic_name};
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::terms::{Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
@@ -198,9 +198,7 @@ impl Client {
     ) -> Result<DescribeProducersResponse, ClientError> {
         let build = |_| {
             let topics = by_topic(partitions).into_iter().map(|(name, numbers)| {
-                TopicRequest::default()
-                    .with_name(TopicName(StrBytes::from_string(name.to_owned())))
-                    .with_partition_indexes(numbers)
+                TopicRequest::default().with_name(topic_name(name)).with_partition_indexes(numbers)
             });
             DescribeProducersRequest::default().with_topics(topics.collect())
         };
@@ -306,7 +304,7 @@ impl Client {
     ) -> Result<(), ClientError> {
         let build = |_| {
             let topic = WritableTxnMarkerTopic::default()
-                .with_name(TopicName(StrBytes::from_string(partition.topic.clone())))
+                .with_name(topic_name(&partition.topic))
                 .with_partition_indexes(vec![partition.partition]);
             let marker = WritableTxnMarker::default()
                 .with_producer_id(messages::ProducerId(transaction.producer_id.0))

@@ -8,10 +8,11 @@ use kafka_protocol::messages::describe_quorum_response::ReplicaState;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::fetch_snapshot_request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
-use kafka_protocol::messages::{BrokerId, DescribeQuorumRequest, FetchRequest, FetchSnapshotRequest, TopicName};
+use kafka_protocol::messages::{BrokerId, DescribeQuorumRequest, FetchRequest, FetchSnapshotRequest};
 use kafka_protocol::protocol::StrBytes;
 use serde::{Deserialize, Serialize};
 
+use super::topic_name;
 use crate::client::address::Address;
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::connection::Connection;
@@ -95,7 +96,7 @@ impl Client {
     pub(crate) async fn quorum(&self) -> Result<Quorum, ClientError> {
         let build = |_| {
             let topic = TopicData::default()
-                .with_topic_name(TopicName(StrBytes::from_static_str(METADATA_TOPIC)))
+                .with_topic_name(topic_name(METADATA_TOPIC))
                 .with_partitions(vec![describe_quorum_request::PartitionData::default()]);
             DescribeQuorumRequest::default().with_topics(vec![topic])
         };
@@ -233,9 +234,7 @@ impl Leader<'_> {
                 .with_current_leader_epoch(self.epoch)
                 .with_snapshot_id(SnapshotId::default().with_end_offset(end_offset).with_epoch(epoch))
                 .with_position(position(&bytes));
-            let topic = TopicSnapshot::default()
-                .with_name(TopicName(StrBytes::from_static_str(METADATA_TOPIC)))
-                .with_partitions(vec![partition]);
+            let topic = TopicSnapshot::default().with_name(topic_name(METADATA_TOPIC)).with_partitions(vec![partition]);
             let request = FetchSnapshotRequest::default()
                 .with_cluster_id(Some(self.cluster_id.clone()))
                 .with_replica_id(BrokerId(-1))

@@ -1,8 +1,16 @@
-//! Groups partitions by topic, as requests list them.
+//! Puts topics and partitions into the form that requests list them in.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kafka_protocol::messages::TopicName;
+use kafka_protocol::protocol::StrBytes;
+
 use crate::terms::TopicPartition;
+
+/// Returns `name` as the type that requests take.
+pub(super) fn topic_name(name: &str) -> TopicName {
+    TopicName(StrBytes::from_string(name.to_owned()))
+}
 
 /// Returns the partition numbers of each topic.
 pub(super) fn by_topic(partitions: &[TopicPartition]) -> BTreeMap<&str, Vec<i32>> {

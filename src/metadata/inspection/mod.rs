@@ -18,7 +18,7 @@ mod walk;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::walk::{WalkItem, walk};
-use super::release_support::newest_record_version;
+use super::release_support::is_known_record;
 use super::replay::{NewLimit, ReplayEvent, ReplayFault};
 use super::{FoldedDir, ImageFold, MetadataImage, features};
 use crate::format::control_record::ControlType;
@@ -26,7 +26,7 @@ use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::metadata_record::Voter;
 use crate::format::record::Records;
 use crate::format::record_batch::{Batch, MAGIC};
-use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Order, Timestamp, Uuid};
+use crate::terms::{LeaderEpoch, Offset, Order, Timestamp, Uuid};
 
 pub(crate) use bootstrap::{BOOTSTRAP_FILE, BootstrapContents, inspect_bootstrap};
 pub(crate) use readable::{LogEnd, ReadableRecords, read_from};
@@ -38,9 +38,6 @@ const MAX_FALLBACKS: usize = 3;
 
 /// The most feature records and record types that are remembered. Kafka has a few dozen of each.
 const MAX_REMEMBERED: usize = 256;
-
-/// The size of the batch that holds a snapshot's footer.
-const FOOTER_BATCH_BYTES: u64 = 75;
 
 /// The location of a batch or a record.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -136,10 +133,7 @@ pub(crate) struct ReplayedMetadata {
 impl ReplayedMetadata {
     /// Returns whether a record has a type or a version that krescue does not know.
     pub(crate) fn has_unknown_records(&self) -> bool {
-        self.record_types.keys().any(|&(key, version)| {
-            let newest = newest_record_version(KafkaVersion::NEWEST_KNOWN, key);
-            newest.is_none_or(|newest| version > u32::from(newest))
-        })
+        self.record_types.keys().any(|&(key, version)| !is_known_record(key, version))
     }
 }
 
@@ -459,7 +453,7 @@ fn load_snapshot<E>(
             WalkItem::Bad(bad) if !bad.looks_like_end => SnapshotFault::Corrupt(bad.kind),
             WalkItem::Bad(_) if position == 0 => SnapshotFault::NoHeader,
             WalkItem::Bad(bad) => {
-                let is_footer = bad.batch_bytes == Some(FOOTER_BATCH_BYTES) && position + bad.len == snapshot.bytes;
+                let is_footer = bad.is_footer(position, snapshot.bytes);
                 if has_footer || is_footer { SnapshotFault::RaggedEnd } else { SnapshotFault::Incomplete }
             }
         };

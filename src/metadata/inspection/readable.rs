@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::segments::NO_OP_RECORD;
 use super::state::SnapshotState;
 use super::walk::{WalkItem, walk};
-use super::{BadKind, FOOTER_BATCH_BYTES, MetadataLogFiles, MetadataSegmentFile, MetadataSnapshotFile};
+use super::{BadKind, MetadataLogFiles, MetadataSegmentFile, MetadataSnapshotFile};
 use crate::format::control_record::ControlType;
 use crate::format::file_name::DELETED_SUFFIX;
 use crate::format::metadata_record::{
@@ -19,8 +19,8 @@ use crate::format::metadata_record::{
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::Batch;
 use crate::metadata::MetadataImage;
-use crate::metadata::release_support::{is_metadata_version, is_vendor_feature, newest_record_version};
-use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Order, Timestamp, Uuid, limits};
+use crate::metadata::release_support::{is_known_record, is_metadata_version, is_vendor_feature};
+use crate::terms::{LeaderEpoch, Offset, Order, Timestamp, Uuid, limits};
 
 /// A position in a log. As in a Raft election, the higher epoch is newer, and then the higher offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
@@ -414,8 +414,7 @@ fn remove_configs(image: &mut MetadataImage, name: &str) {
 fn decode(value: &[u8]) -> Result<MetadataRecord, String> {
     let malformed = |_| "cannot be parsed".to_owned();
     let kind = MetadataRecord::decode_type(value).map_err(malformed)?;
-    let newest = newest_record_version(KafkaVersion::NEWEST_KNOWN, kind.key);
-    if newest.is_none_or(|newest| kind.version > u32::from(newest)) {
+    if !is_known_record(kind.key, kind.version) {
         return Err(format!("has type {} and version {}, which krescue does not know", kind.key, kind.version));
     }
     MetadataRecord::decode(value).map_err(malformed)
@@ -485,9 +484,7 @@ fn read_snapshot<E>(
     walk(file.bytes, read, |position, item| match item {
         WalkItem::Batch(batch) => contents.add(batch),
         WalkItem::Bad(_) if contents.has_footer => {}
-        WalkItem::Bad(bad) if bad.batch_bytes == Some(FOOTER_BATCH_BYTES) && position + bad.len == file.bytes => {
-            contents.has_footer = true;
-        }
+        WalkItem::Bad(bad) if bad.is_footer(position, file.bytes) => contents.has_footer = true,
         WalkItem::Bad(_) => has_loss = true,
     })?;
     let is_whole = contents.has_footer && !has_loss;

@@ -9,6 +9,9 @@ use crate::terms::limits;
 /// The size of a batch that holds one no-op record. No record that changes metadata is this small.
 const NO_OP_BATCH_BYTES: u64 = 72;
 
+/// The size of the batch that holds a snapshot's footer.
+const FOOTER_BATCH_BYTES: u64 = 75;
+
 /// Why bytes are not a valid batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BadKind {
@@ -43,6 +46,11 @@ impl BadBytes {
     /// Returns whether the range is too small to have held a change of metadata.
     pub(crate) fn is_no_op(&self) -> bool {
         self.batch_bytes == Some(NO_OP_BATCH_BYTES)
+    }
+
+    /// Returns whether the range at `position` has the size of a footer and ends a snapshot of `file_bytes`.
+    pub(super) fn is_footer(&self, position: u64, file_bytes: u64) -> bool {
+        self.batch_bytes == Some(FOOTER_BATCH_BYTES) && position + self.len == file_bytes
     }
 }
 

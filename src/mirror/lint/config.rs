@@ -92,16 +92,20 @@ fn patterns(rules: &mut Rules<'_>, flow: &Flow) {
         };
         let topics = source.topics();
         for item in pattern.items() {
-            let plain = item.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
             let after = topics.partition_point(|topic| *topic <= item.as_str());
             let longer = topics.get(after).filter(|topic| topic.starts_with(item.as_str()));
-            let is_topic = source.has_topic(item);
-            if let (true, false, Some(longer)) = (plain && !item.is_empty(), is_topic, longer) {
+            let is_missing_topic = is_plain(item) && !item.is_empty() && !source.has_topic(item);
+            if is_missing_topic && let Some(longer) = longer {
                 let text = format!("\"{item}\" matches only the topic with exactly that name, not {longer}.");
                 rules.add_for_flow("W-RE-PARTIAL", flow, at.clone(), text, format!("Use {item}.*"));
             }
         }
     }
+}
+
+/// Returns whether an item of a pattern list matches only its own text.
+fn is_plain(item: &str) -> bool {
+    item.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
 }
 
 fn separators(rules: &mut Rules<'_>, flow: &Flow) {
@@ -301,8 +305,7 @@ fn pairs(rules: &mut Rules<'_>) {
         let Some(back) = flows.get(&back) else {
             continue;
         };
-        let identity = |flow: &Flow| matches!(flow.policy.class, PolicyClass::Identity { .. });
-        if identity(flow) && identity(back) && may_take_the_same(rules, flow, back) {
+        if flow.policy.keeps_names() && back.policy.keeps_names() && may_take_the_same(rules, flow, back) {
             let text = format!(
                 "{} and {} both keep topic names, so they copy each other's records in an endless \
                  loop.",
@@ -338,10 +341,6 @@ fn may_take_the_same(rules: &Rules<'_>, flow: &Flow, back: &Flow) -> bool {
     let includes = [&flow.topics.include, &back.topics.include];
     let patterns = || includes.iter().filter_map(|of| of.as_ref().ok());
     let items = || patterns().flat_map(NamePattern::items).map(String::as_str);
-    let is_plain = |item: &str| {
-        let mut bytes = item.bytes();
-        bytes.all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
-    };
     let passes = |topic: &str| {
         let taken = |flow: &Flow| flow.filter_topic(topic).known() != Some(false);
         taken(flow) && taken(back)
@@ -351,14 +350,12 @@ fn may_take_the_same(rules: &Rules<'_>, flow: &Flow, back: &Flow) -> bool {
 
 /// Reports flows that write to the same topic of a target.
 fn shared_copies(rules: &mut Rules<'_>) {
-    let flows: Vec<&Flow> = rules.active().collect();
     let mut by_copy: BTreeMap<(&str, String), BTreeSet<&FlowName>> = BTreeMap::new();
-    for flow in &flows {
+    for flow in rules.active() {
         let Some(source) = rules.cluster(&flow.name.source) else {
             continue;
         };
-        let copied = source.topics().into_iter().filter(|topic| flow.topic(topic).is_copied() == Some(true));
-        for remote in copied.filter_map(|topic| flow.remote_topic(topic)) {
+        for remote in source.topics().into_iter().filter_map(|topic| flow.copy_of(topic)) {
             let key = (flow.name.target.as_str(), remote);
             by_copy.entry(key).or_default().insert(&flow.name);
         }
@@ -387,11 +384,10 @@ fn shared_copies(rules: &mut Rules<'_>) {
             "Mirror different topics, or use a policy that adds the source alias to topic names.",
         );
     }
-    let keeps_names = |flow: &&&Flow| matches!(flow.policy.class, PolicyClass::Identity { .. });
-    for flow in flows.iter().filter(keeps_names) {
-        let beside = flows
+    let keeping_names: Vec<&Flow> = rules.active().filter(|flow| flow.policy.keeps_names()).collect();
+    for flow in &keeping_names {
+        let beside = keeping_names
             .iter()
-            .filter(keeps_names)
             .any(|other| other.name.target == flow.name.target && other.name.source != flow.name.source);
         if beside && rules.cluster(&flow.name.source).is_none() {
             let missing = format!("the topics of {} (pass its log dirs)", flow.name.source);

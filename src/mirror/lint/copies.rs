@@ -19,6 +19,12 @@ const OVERRIDE_SIZE_KEY: &str = "producer.override.max.request.size";
 /// The key of the clients that a connector creates itself. They do not write the copies.
 const TARGET_SIZE_KEY: &str = "target.producer.max.request.size";
 
+/// The next steps that two rules share.
+const NEXT_AFTER_RECREATION: &str =
+    "Make sure that consumers on the target can handle old and new records in one topic.";
+const NEXT_AFTER_EXPIRY: &str = "Keep records on the source for longer than the mirror can be down.";
+const NEXT_AFTER_REBUILD: &str = "Delete this partition's offset from Connect's offsets, or copy the records manually.";
+
 pub(super) fn apply(rules: &mut Rules<'_>) {
     for flow in rules.active() {
         let status = flow_status(rules.facts, flow);
@@ -63,13 +69,7 @@ fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
                 "The source topic was recreated and is copied again from its start: offset {copied} \
                  was copied, but the source ends at {end}."
             );
-            rules.add_for_flow(
-                "W-RECREATED",
-                flow,
-                Some(at(lag)),
-                text,
-                "Make sure that consumers on the target can handle old and new records in one topic.",
-            );
+            rules.add_for_flow("W-RECREATED", flow, Some(at(lag)), text, NEXT_AFTER_RECREATION);
         } else if copied.0 + 1 < start.0 {
             let lost = start.0 - copied.0 - 1;
             let text = format!(
@@ -78,13 +78,7 @@ fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
                 copied.0 + 1,
                 start.0 - 1
             );
-            rules.add_for_flow(
-                "E-PURGED",
-                flow,
-                Some(at(lag)),
-                text,
-                "Keep records on the source for longer than the mirror can be down.",
-            );
+            rules.add_for_flow("E-PURGED", flow, Some(at(lag)), text, NEXT_AFTER_EXPIRY);
         }
     }
     if let (Some(position), Some((_, end)), Some(pair)) = (lag.position, lag.target, lag.last_sync)
@@ -95,13 +89,7 @@ fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
             "The target topic was recreated, and its lost records are not copied again: offset \
              {position} counts as copied, but the target ends at {end}."
         );
-        rules.add_for_flow(
-            "W-REBUILT",
-            flow,
-            Some(at(lag)),
-            text,
-            "Delete this partition's offset from Connect's offsets, or copy the records manually.",
-        );
+        rules.add_for_flow("W-REBUILT", flow, Some(at(lag)), text, NEXT_AFTER_REBUILD);
     }
 }
 
@@ -129,13 +117,7 @@ fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partit
             }
             SyncEventKind::UpstreamRewind if after.upstream.0 == 0 && before.upstream.0 > 0 => {
                 let text = format!("The source was recreated and copied from its start: {pairs}.");
-                rules.add_for_flow(
-                    "W-RECREATED",
-                    flow,
-                    Some(at(lag)),
-                    text,
-                    "Make sure that consumers on the target can handle old and new records in one topic.",
-                );
+                rules.add_for_flow("W-RECREATED", flow, Some(at(lag)), text, NEXT_AFTER_RECREATION);
             }
             SyncEventKind::UpstreamRewind => {
                 let text = format!("A task restarted and copied records again: {pairs}.");
@@ -159,13 +141,7 @@ fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partit
                          unless they are transaction markers.",
                         up - 1
                     );
-                    rules.add_for_flow(
-                        "W-GAP",
-                        flow,
-                        Some(at(lag)),
-                        text,
-                        "Keep records on the source for longer than the mirror can be down.",
-                    );
+                    rules.add_for_flow("W-GAP", flow, Some(at(lag)), text, NEXT_AFTER_EXPIRY);
                 }
             }
             // The rules in `other_writers` report an excess together with its writer.
@@ -185,13 +161,7 @@ fn rebuilt(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, pairs: &str, 
         "The target was recreated and lacks {missing} offsets that the source still has and that \
          count as copied: {pairs}."
     );
-    rules.add_for_flow(
-        "W-REBUILT",
-        flow,
-        Some(at(lag)),
-        text,
-        "Delete this partition's offset from Connect's offsets, or copy the records manually.",
-    );
+    rules.add_for_flow("W-REBUILT", flow, Some(at(lag)), text, NEXT_AFTER_REBUILD);
 }
 
 /// Reports more records after the last sync on the target than on the source. A restart cannot explain them: it would
@@ -224,10 +194,7 @@ fn partitions(rules: &mut Rules<'_>, flow: &Flow) {
         return;
     };
     for topic in source.topics() {
-        if flow.topic(topic).is_copied() != Some(true) {
-            continue;
-        }
-        let Some(remote) = flow.remote_topic(topic) else {
+        let Some(remote) = flow.copy_of(topic) else {
             continue;
         };
         let counts = [source.partitions(topic).len(), target.partitions(&remote).len()];
@@ -363,7 +330,7 @@ fn large_topics<'a>(rules: &Rules<'a>, flow: &Flow) -> Vec<(&'a str, i64)> {
     };
     let topics = source.topics().into_iter().filter_map(|topic| {
         let size = source.topic_config(topic, "max.message.bytes")?;
-        let is_copied = InternalTopic::of(topic).is_none() && flow.topic(topic).is_copied() == Some(true);
+        let is_copied = InternalTopic::of(topic).is_none() && flow.copies(topic);
         if is_copied { Some((topic, size.parse().ok()?)) } else { None }
     });
     topics.collect()

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Rules;
-use crate::format::quantity::short_list;
+use crate::format::quantity::{counted, short_list};
 use crate::mirror::deployment::Deployment;
 use crate::mirror::facts::{GROUPS_TOPIC, MirrorClusterFacts};
 use crate::mirror::failover::{PositionNote, failover_positions};
@@ -171,13 +171,8 @@ fn place(group: &str, topic: &str, partition: i32, count: usize) -> String {
 fn others(count: usize) -> String {
     match count.saturating_sub(1) {
         0 => String::new(),
-        more => format!(" (plus {} like it)", counted(more)),
+        more => format!(" (plus {} like it)", counted(more, "partition")),
     }
-}
-
-fn counted(partitions: usize) -> String {
-    let word = if partitions == 1 { "partition" } else { "partitions" };
-    format!("{partitions} {word}")
 }
 
 /// The affected partitions with their messages, by rule, group and topic.
@@ -221,7 +216,7 @@ fn on_target(rules: &mut Rules<'_>, flow: &Flow) {
     for (group, partitions) in busy {
         let text = format!(
             "Group sync is rejected because the group has active members on the target ({}).",
-            counted(partitions)
+            counted(partitions, "partition")
         );
         rules.add_for_flow(
             "W-GRP-BUSY",

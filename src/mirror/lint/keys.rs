@@ -228,7 +228,7 @@ fn spelling(rules: &mut Rules<'_>, property: &MirrorProperty, key: &str, place: 
         return old_key(rules, property, key, place);
     }
     let slip = MISSPELLINGS.iter().find(|(slip, _)| *slip == key).map(|(_, right)| *right);
-    let meant = slip.or_else(|| flow_keys().find(|known| distance(known, key) <= 2));
+    let meant = slip.or_else(|| similar_key(key));
     if let Some(meant) = meant {
         let text = format!("{} is not a known setting and is ignored.", property.key);
         rules.add("W-TYPO", place, text, format!("Correct the key, probably to {meant}."));
@@ -262,24 +262,9 @@ fn backslash_is_lost(property: &MirrorProperty) -> bool {
     pattern && property.lost_backslash
 }
 
-/// Returns the Levenshtein distance between two words.
-fn distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, left) in a.chars().enumerate() {
-        let mut diagonal = i;
-        let mut before = i + 1;
-        let mut next = vec![before];
-        for (j, right) in b.iter().enumerate() {
-            let above = row.get(j + 1).copied().unwrap_or(usize::MAX);
-            let replaced = diagonal + usize::from(left != *right);
-            before = replaced.min(above.saturating_add(1)).min(before + 1);
-            diagonal = above;
-            next.push(before);
-        }
-        row = next;
-    }
-    row.last().copied().unwrap_or(0)
+/// Returns the first key of a flow that is at most two edits away from `key`.
+fn similar_key(key: &str) -> Option<&'static str> {
+    flow_keys().find(|known| strsim::levenshtein(known, key) <= 2)
 }
 
 #[cfg(test)]
@@ -287,10 +272,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn edit_distance_counts_changed_letters() {
-        for (a, b, want) in [("topics", "topics", 0), ("topics", "topic", 1), ("tasks.max", "task.mx", 2), ("a", "", 1)]
-        {
-            assert_eq!(distance(a, b), want, "{a} {b}");
-        }
+    fn a_similar_key_is_at_most_two_edits_away() {
+        assert_eq!(similar_key("topics"), Some("topics"));
+        assert_eq!(similar_key("topic"), Some("topics"));
+        assert_eq!(similar_key("task.mx"), Some("tasks.max"));
+        assert_eq!(similar_key("tsk.mx"), None);
     }
 }

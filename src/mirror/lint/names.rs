@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::Rules;
-use crate::mirror::content::InternalTopic;
 use crate::mirror::deployment::Deployment;
 use crate::mirror::flow::{Flow, TopicVerdict};
 use crate::mirror::policy::{HEARTBEATS, PolicyClass};
@@ -33,12 +32,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
             );
             continue;
         };
-        let topics: Vec<&str> = source
-            .topics()
-            .into_iter()
-            .filter(|topic| !matches!(InternalTopic::of(topic), Some(kind) if kind != InternalTopic::Heartbeats))
-            .filter(|topic| !topic.starts_with("__"))
-            .collect();
+        let topics = source.user_topics();
         for topic in topics.iter().take(100_000) {
             check_topic(rules, flow, topic);
         }
@@ -135,10 +129,7 @@ fn collisions(rules: &mut Rules<'_>, flow: &Flow, topics: &[&str]) {
     }
     let mut reported = 0;
     for topic in topics {
-        if flow.topic(topic).is_copied() != Some(true) {
-            continue;
-        }
-        let Some(remote) = flow.remote_topic(topic) else {
+        let Some(remote) = flow.copy_of(topic) else {
             continue;
         };
         let same = taken.get(&remote.replace('.', "_")).filter(|other| **other != remote);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Rules;
+use crate::format::quantity::short_list;
 use crate::mirror::copy_inspection::CopyFact;
 use crate::mirror::facts::MirrorClusterFacts;
 use crate::mirror::flow::Flow;
@@ -152,15 +153,12 @@ fn producers(
     }
     let mut evidence = vec![];
     if !foreign.is_empty() {
-        let more = foreign.len().saturating_sub(MAX_LISTED);
-        foreign.truncate(MAX_LISTED);
-        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
         let whose = if own.exactly_once == Some(true) {
             "other than MirrorMaker 2"
         } else {
             "with an id (MirrorMaker 2 has none)"
         };
-        evidence.push(format!("a producer {whose} wrote to the topic ({}{more})", foreign.join(", ")));
+        evidence.push(format!("a producer {whose} wrote to the topic ({})", short_list(&foreign, MAX_LISTED)));
     }
     match copy.map(|copy| copy.unlike) {
         Some(Some(unlike)) if unlike.unlike > 0 => evidence.push(format!(

@@ -1,5 +1,7 @@
 //! Rules that need a running cluster: write access to remote topics, automatic topic creation and new groups.
 
+use std::collections::BTreeSet;
+
 use super::Rules;
 use crate::mirror::deployment::setting;
 use crate::mirror::facts::Acls;
@@ -65,14 +67,12 @@ fn acls(rules: &mut Rules<'_>, flow: &Flow) {
         }
         Some(Acls::Rules(all)) => all,
     };
-    let mut remote: Vec<String> = flow_status(rules.facts, flow)
+    let remote: BTreeSet<String> = flow_status(rules.facts, flow)
         .partitions
         .into_iter()
         .filter(|lag| lag.target.is_some())
         .filter_map(|lag| lag.remote_topic)
         .collect();
-    remote.sort_unstable();
-    remote.dedup();
     for topic in remote {
         let mut who: Vec<&str> = all
             .iter()
