@@ -28,7 +28,7 @@ pub(crate) struct BrokerCandidate {
 impl BrokerCandidate {
     /// Returns the node id from the configuration, or else from the `identity` of the log dirs.
     pub(crate) fn node_id(&self, identity: &super::BrokerIdentity) -> Option<i32> {
-        self.broker.node_id.as_ref().map(|id| id.value).or(identity.node_id)
+        self.broker.id().or(identity.node_id)
     }
 
     /// Returns a candidate with only a configuration.
@@ -64,7 +64,7 @@ impl BrokerCandidate {
         if !is_dedicated_controller(&self.broker) || !self.has_configured_log_dirs() {
             return None;
         }
-        let dir = &self.broker.metadata_log_dir.as_ref()?.value;
+        let dir = self.broker.metadata_dir()?;
         let is_separate = !self.real_log_dirs().contains(&real_path(dir));
         (is_separate && crate::disk::is_answering_dir(dir)).then(|| dir.clone())
     }
@@ -76,11 +76,7 @@ impl BrokerCandidate {
 
     /// Returns a label for a list of brokers: the node id and the configuration, or else the log dirs.
     pub(crate) fn label(&self) -> String {
-        let node = self
-            .broker
-            .node_id
-            .as_ref()
-            .map_or_else(|| "unknown broker".to_owned(), |id| format!("broker {}", id.value));
+        let node = self.broker.id().map_or_else(|| "unknown broker".to_owned(), |id| format!("broker {id}"));
         match &self.broker.path {
             Some(path) => format!("{node}, {}", path.display()),
             None => self.log_dirs_text(),
@@ -101,9 +97,7 @@ impl BrokerCandidate {
 
     /// Checks whether one of the log dirs has a `meta.properties`, or cannot be inspected.
     pub(crate) fn was_used(&self) -> bool {
-        let dirs = &self.broker.log_dirs.value;
-        let metadata_dir = self.broker.metadata_log_dir.iter().map(|dir| &dir.value);
-        (dirs.iter().chain(metadata_dir)).any(|dir| dir.join("meta.properties").try_exists().unwrap_or(true))
+        self.broker.all_dirs().any(|dir| dir.join("meta.properties").try_exists().unwrap_or(true))
     }
 }
 

@@ -6,7 +6,6 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -15,10 +14,9 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::connection::{BlockingClient, LoginChoice, client_properties_beside, login_offer, runtime};
 use super::metadata::image_if_lost;
-use super::{BrokerCandidate, BrokerIdentity, ClusterAnswer, Host, Network};
+use super::{BrokerCandidate, ClusterAnswer, Host, Network, TopicSettings};
 use crate::client::{Address, Client, ClientError, ClientFactory, ClusterMetadata, EpochRequest, OffsetSpec, network};
 use crate::context::{Context, OpError, clock};
-use crate::disk::Storage;
 use crate::engine::{ReplicaLookup, read_histories};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::MetadataImage;
@@ -68,12 +66,15 @@ impl ClusterEvidence {
     ///
     /// Returns `None` if there is no broker to query. A failure is a finding, because the command continues without the
     /// answer.
-    pub(crate) fn query(context: &Context, by: &LocalBroker<'_>) -> Result<Option<Self>, Box<Finding>> {
+    fn query(host: &Host, topics: &TopicSettings) -> Result<Option<Self>, Box<Finding>> {
+        let context = host.context();
         let is_named = context.bootstrap.is_some();
-        let (peers, source) = match by.node_id {
+        let (peers, source) = match host.node_id() {
             _ if is_named => (Vec::new(), ""),
             // An address in the metadata may belong to another cluster by now. Only an id can show that.
-            Some(id) if by.is_down && by.identity.cluster_id.is_some() => by.peer_addresses(context, id),
+            Some(id) if host.has_unserved_logs() && host.identity.cluster_id.is_some() => {
+                host.peer_addresses(topics, id)
+            }
             _ => return Ok(None),
         };
         if !is_named && (peers.is_empty() || network::refusal(&peers).is_some()) {
@@ -90,10 +91,10 @@ impl ClusterEvidence {
             if is_named {
                 let live = BlockingClient::new(context)?;
                 let metadata = live.run(live.client.metadata(None))?;
-                return Ok(live.run(query_log_ends(&live.client, metadata, by)));
+                return Ok(live.run(query_log_ends(&live.client, metadata, host)));
             }
-            let connector = LoginChoice::of(context, Some(by.candidate), Peers::Brokers)?.connector(context)?;
-            let ours = Vec::from_iter(by.identity.cluster_id.clone());
+            let connector = LoginChoice::of(context, Some(&host.candidate), Peers::Brokers)?.connector(context)?;
+            let ours = Vec::from_iter(host.identity.cluster_id.clone());
             let client = |peer: &Address| connector.client(vec![peer.clone()]).restricted(ours.clone(), None);
             let clients = peers.iter().map(client).collect();
             let timed_out = |limit: Duration| OpError::failed(format!("no answer in {} s", limit.as_secs()));
@@ -102,7 +103,7 @@ impl ClusterEvidence {
                 let client = first.map_err(|_| timed_out(PEER_TIMEOUT))??;
                 let metadata = timeout(METADATA_TIMEOUT, client.metadata(None)).await;
                 let metadata = metadata.map_err(|_| timed_out(METADATA_TIMEOUT))??;
-                Ok(query_log_ends(&Arc::new(client), metadata, by).await)
+                Ok(query_log_ends(&Arc::new(client), metadata, host).await)
             })
         };
         let severity = if is_named {
@@ -122,7 +123,7 @@ impl ClusterEvidence {
             let text = format!("cannot query {brokers} about the other replicas: {error}");
             finding(severity, text)
         })?;
-        match (&by.identity.cluster_id, &cluster.metadata.cluster_id) {
+        match (&host.identity.cluster_id, &cluster.metadata.cluster_id) {
             (Some(ours), Some(theirs)) if ours != theirs => {
                 let text = format!("--bootstrap points to cluster {theirs}, but these log dirs belong to {ours}");
                 Err(finding(Severity::Warning, text))
@@ -198,39 +199,6 @@ impl ClusterEvidence {
     }
 }
 
-/// The local broker on whose behalf the cluster is queried.
-pub(crate) struct LocalBroker<'a> {
-    pub(crate) candidate: &'a BrokerCandidate,
-    /// The ids in its log dirs.
-    pub(crate) identity: &'a BrokerIdentity,
-    pub(crate) node_id: Option<i32>,
-    pub(crate) disk: &'a dyn Storage,
-    pub(crate) log_dirs: &'a [PathBuf],
-    /// Whether the broker is stopped, or has taken a log dir offline.
-    pub(crate) is_down: bool,
-    /// The cluster metadata that it has, and a name for its source.
-    pub(crate) image: Option<&'a MetadataImage>,
-    pub(crate) image_source: &'static str,
-    /// Fetches the cluster metadata from the controllers, if the broker's own is lost.
-    pub(crate) from_controllers: &'a (dyn Fn() -> Option<MetadataImage> + Sync),
-}
-
-impl LocalBroker<'_> {
-    /// Returns the addresses of the other brokers, and where they are from.
-    fn peer_addresses(&self, context: &Context, id: i32) -> (Vec<Address>, &'static str) {
-        let of = |image: Option<&MetadataImage>| {
-            image.map_or_else(Vec::new, |image| peers(context, self.candidate, image, id))
-        };
-        let login = LoginChoice::of(context, Some(self.candidate), Peers::Brokers).ok();
-        let listed = login.and_then(|login| Address::parse_list(login.bootstrap_servers()?).ok());
-        match (listed, of(self.image)) {
-            (Some(listed), known) => ([listed, known].concat(), "bootstrap.servers and the metadata"),
-            (None, known) if known.is_empty() => (of((self.from_controllers)().as_ref()), "the controllers"),
-            (None, known) => (known, self.image_source),
-        }
-    }
-}
-
 impl Host {
     /// Returns what the running cluster says about the other replicas. Without it, no copy of a record is proved.
     ///
@@ -259,26 +227,35 @@ impl Host {
 
     fn query_cluster(&self) -> ClusterAnswer {
         let topics = self.topics();
-        // The controllers are found through the startup facts, which must not wait for this answer.
-        let from_controllers =
-            || image_if_lost(&self.context, &self.with_access(self.access.limited_to(Network::ZooKeeper)));
-        let asked = LocalBroker {
-            candidate: &self.candidate,
-            disk: self.disk(),
-            identity: &self.identity,
-            node_id: self.node_id(),
-            log_dirs: &self.log_dirs,
-            is_down: self.presence.is_down() || self.offline_dirs().next().is_some(),
-            image: topics.image.as_deref(),
-            from_controllers: &from_controllers,
-            image_source: if topics.is_zookeeper { "ZooKeeper" } else { "this host's metadata log" },
-        };
         // The caller may be a task of another runtime, whose thread must not block on this one.
-        let answer = std::thread::scope(|scope| scope.spawn(|| ClusterEvidence::query(&self.context, &asked)).join());
+        let answer = std::thread::scope(|scope| scope.spawn(|| ClusterEvidence::query(self, topics)).join());
         match answer.unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
             Ok(cluster) => Ok(cluster.map(Arc::new)),
             Err(finding) => Err(Box::new(self.with_client_settings(*finding))),
         }
+    }
+
+    /// Checks whether the broker is stopped, or has taken a log dir offline.
+    fn has_unserved_logs(&self) -> bool {
+        self.presence.is_down() || self.offline_dirs().next().is_some()
+    }
+
+    /// Returns the addresses of the brokers other than `id`, and where they are from.
+    fn peer_addresses(&self, topics: &TopicSettings, id: i32) -> (Vec<Address>, &'static str) {
+        let context = self.context();
+        let peers_in = |image: &MetadataImage| peers(context, &self.candidate, image, id);
+        let login = LoginChoice::of(context, Some(&self.candidate), Peers::Brokers).ok();
+        let listed = login.and_then(|login| Address::parse_list(login.bootstrap_servers()?).ok());
+        let known = topics.image.as_deref().map_or_default(peers_in);
+        if let Some(listed) = listed {
+            return ([listed, known].concat(), "bootstrap.servers and the metadata");
+        }
+        if !known.is_empty() {
+            return (known, if topics.is_zookeeper { "ZooKeeper" } else { "this host's metadata log" });
+        }
+        // The controllers are found through the startup facts, which must not wait for this answer.
+        let without_peers = self.with_access(self.access.limited_to(Network::ZooKeeper));
+        (image_if_lost(context, &without_peers).as_ref().map_or_default(peers_in), "the controllers")
     }
 
     /// Returns what the broker's own login would add to this run.
@@ -392,9 +369,9 @@ async fn first_to_answer(clients: Vec<Client>) -> Result<Client, ClientError> {
 }
 
 /// Queries all other brokers at once for their log end offsets of the partitions that this host's broker has.
-async fn query_log_ends(client: &Arc<Client>, metadata: ClusterMetadata, by: &LocalBroker<'_>) -> ClusterEvidence {
+async fn query_log_ends(client: &Arc<Client>, metadata: ClusterMetadata, host: &Host) -> ClusterEvidence {
     let at = clock::now();
-    let node_id = by.node_id;
+    let node_id = host.node_id();
     let mut by_broker: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
     for (partition, known) in &metadata.partitions {
         if node_id.is_none_or(|id| !known.replicas.contains(&id)) {
@@ -424,7 +401,7 @@ async fn query_log_ends(client: &Arc<Client>, metadata: ClusterMetadata, by: &Lo
     }
     ClusterEvidence {
         leaders: leader_copies(client, &metadata, &ends).await,
-        comparisons: compare_with_leaders(client, &metadata, &ends, by).await,
+        comparisons: compare_with_leaders(client, &metadata, &ends, host).await,
         metadata,
         bootstrap: client.config().bootstrap.clone(),
         connector: client.connector(),
@@ -452,15 +429,15 @@ async fn compare_with_leaders(
     client: &Arc<Client>,
     metadata: &ClusterMetadata,
     ends: &BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,
-    by: &LocalBroker<'_>,
+    host: &Host,
 ) -> Comparisons {
-    if !by.is_down {
+    if !host.has_unserved_logs() {
         return Comparisons::new();
     }
-    let Some(broker) = by.node_id else {
+    let Some(broker) = host.node_id() else {
         return Comparisons::new();
     };
-    let history_of = read_histories(by.disk, by.log_dirs);
+    let history_of = read_histories(host.disk(), &host.log_dirs);
     let mut by_leader: BTreeMap<i32, BTreeMap<_, _>> = BTreeMap::new();
     for (partition, ends) in ends {
         if let Some(known) = metadata.partitions.get(partition)
@@ -522,9 +499,7 @@ async fn compare_with_leader(
             let Some(Ok(answer)) = answers.get(partition) else {
                 return comparison.question().is_none();
             };
-            let epoch = answer.epoch;
-            let end = answer.end;
-            comparison.answer(LeaderAnswer { epoch, end });
+            comparison.answer(LeaderAnswer { epoch: answer.epoch, end: answer.end });
             true
         });
     }

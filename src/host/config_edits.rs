@@ -47,15 +47,14 @@ pub(crate) fn dropped_log_dirs(candidate: &BrokerCandidate, presence: &HostBroke
     let Some(pid) = presence.pid().filter(|pid| candidate.has_configured_log_dirs() && is_broker(proc, *pid)) else {
         return Vec::new();
     };
-    let configured = || broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|dir| &dir.value));
     let identity = |dir: &Path| dir.metadata().ok().map(|stat| (stat.dev(), stat.ino()));
     let mut used = log_dirs_in_use(proc, pid);
     used.retain(|dir| {
         // In a container, the log dir has another path.
         let theirs = proc.join(format!("{pid}/root")).join(dir.strip_prefix("/").unwrap_or(dir));
-        configured().all(|configured_dir| configured_dir != dir)
+        broker.all_dirs().all(|configured_dir| configured_dir != dir)
             && theirs.join(META_PROPERTIES).exists()
-            && configured().all(|configured_dir| identity(configured_dir) != identity(&theirs))
+            && broker.all_dirs().all(|configured_dir| identity(configured_dir) != identity(&theirs))
     });
     used
 }

@@ -76,7 +76,7 @@ impl Host {
         if self.context().whose == DataOrigin::Demo {
             return Vec::new();
         }
-        let metadata_dir = self.candidate.broker.metadata_log_dir.iter().map(|dir| &dir.value);
+        let metadata_dir = self.candidate.broker.metadata_dir();
         let dirs = self.log_dirs.iter().chain(metadata_dir.filter(|dir| is_answering_dir(dir)));
         dirs.filter(|dir| self.disk_errors().of(dir).is_some()).cloned().collect()
     }
@@ -120,7 +120,7 @@ impl Host {
         );
         if !denials.is_broker_user && problems.iter().any(|problem| problem.finding.code == FindingCode::StrayPartition)
         {
-            let own = self.candidate.broker.metadata_log_dir.iter().map(|dir| &dir.value);
+            let own = self.candidate.broker.metadata_dir().into_iter();
             denials.metadata_log =
                 own.chain(&self.log_dirs).find_map(|dir| listing_denied(&dir.join(METADATA_LOG_DIR)));
         }
@@ -160,10 +160,7 @@ pub(crate) fn broken_dir(error: &SettingsError) -> (Option<PathBuf>, FileError) 
         _ => None,
     };
     let source = std::error::Error::source(error);
-    let text = match source {
-        Some(cause) => format!("{error}: {cause}"),
-        None => error.to_string(),
-    };
+    let text = error.message();
     let message = match subfolder_advice(error) {
         Some(advice) => format!("{text}. {advice}"),
         None => text,

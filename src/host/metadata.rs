@@ -134,8 +134,7 @@ fn own_addresses(node: &LocalNode) -> Vec<String> {
     addresses
 }
 
-fn address_text((_, host, port): &(String, String, u16)) -> String {
-    let host = host.clone();
-    let port = *port;
-    Address { host, port }.to_string()
+/// Returns the `HOST:PORT` of a named endpoint.
+pub(super) fn address_text((_, host, port): &(String, String, u16)) -> String {
+    Address { host: host.clone(), port: *port }.to_string()
 }

@@ -46,7 +46,6 @@ use crate::log::Finding;
 use crate::mirror::{GROUPS_TOPIC, Thinning};
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::preflight::{ControllerFacts, PortFacts, StartupFacts, StartupUser};
-use crate::plan::version_source::guessed;
 use crate::plan::volumes::Pressure;
 use crate::settings::{SettingsError, check_state_dir};
 use crate::terms::Offset;
@@ -150,13 +149,13 @@ impl Host {
         let identity = BrokerIdentity::read(&checked.usable);
         let level =
             topics.image.as_ref().zip(candidate.node_id(&identity)).and_then(|(image, id)| image.highest_level_of(id));
-        let last_release =
-            (version.basis == VersionBasis::Assumed).then(|| LastRelease::find(&candidate, &launch, level)).flatten();
+        let last_release = if version.is_guess() { LastRelease::find(&candidate, &launch, level) } else { None };
         if let Some(last) = &last_release {
-            (version.version, version.source) = (last.version, guessed(&last.evidence));
-        } else if let (VersionBasis::Assumed, Some(last)) = (version.basis, &launch.last_jar) {
-            version.version = last.version;
-            version.source = guessed(&format!("the broker last ran with {}", last.jar));
+            version = VersionChoice::guess(last.version, &last.evidence);
+        } else if version.is_guess()
+            && let Some(last) = &launch.last_jar
+        {
+            version = VersionChoice::guess(last.version, &format!("the broker last ran with {}", last.jar));
         }
         derive_listeners(&mut candidate.broker.properties, version.version);
         Ok(Self {

@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Mutex, OnceLock};
 
 use super::candidate::real_path;
 use super::log_dirs::check_answering;
-use super::{find_candidates, only_candidate};
+use super::{find_candidates, lock, only_candidate};
 use crate::context::{Context, ErrorCode, OpError};
 use crate::disk::{RealStorage, Storage as _, Volume, files};
 use crate::format::argument::parse_partition;
@@ -121,9 +121,7 @@ pub(crate) fn check_partition_paths(context: &Context, paths: &[PathBuf]) -> Res
         return Ok(());
     };
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
-    let mut log_dirs: Vec<PathBuf> = candidate.broker.log_dirs.value;
-    log_dirs.extend(candidate.broker.metadata_log_dir.map(|dir| dir.value));
-    let log_dirs: Vec<PathBuf> = log_dirs.iter().map(|dir| real(dir)).collect();
+    let log_dirs: Vec<PathBuf> = candidate.broker.all_dirs().map(|dir| real(dir)).collect();
     for path in paths {
         let Some(parent) = path.parent().filter(|parent| !parent.as_os_str().is_empty()) else {
             continue;
@@ -155,8 +153,7 @@ pub(crate) fn parse_name(word: &str) -> Option<u64> {
 /// Returns the name of `list` if it is saved.
 pub(crate) fn name_of(list: &PartitionList) -> Option<String> {
     let hash = hash_of(list);
-    let saved = SAVED_LISTS.lock().unwrap_or_else(PoisonError::into_inner);
-    saved.contains(&hash).then(|| format!("@{hash:016x}"))
+    lock(&SAVED_LISTS).contains(&hash).then(|| format!("@{hash:016x}"))
 }
 
 /// Saves `list` if it is long. If that fails, commands name each partition.
@@ -188,7 +185,7 @@ pub(crate) fn load(context: &Context, hash: u64) -> Result<PartitionList, OpErro
             .code(ErrorCode::PartitionNotFound)
             .hint(format!("Run {} again as this user, and use the command that it prints.", CommandLine::preflight()))
     })?;
-    SAVED_LISTS.lock().unwrap_or_else(PoisonError::into_inner).insert(hash);
+    lock(&SAVED_LISTS).insert(hash);
     Ok(list)
 }
 

@@ -54,9 +54,7 @@ impl Host {
         spec.producer_id_expiration_ms = self.producer_expiry_ms();
         spec.uses_zookeeper = self.topics().is_zookeeper || self.candidate.broker.uses_zookeeper();
         spec.topic_configs = self.topics().lookup();
-        let properties = &self.candidate.broker.properties;
-        let tiering = properties.get("remote.log.storage.system.enable");
-        if tiering.is_some_and(|setting| setting.trim().eq_ignore_ascii_case("true")) {
+        if self.candidate.broker.is_enabled("remote.log.storage.system.enable") {
             spec.tiered_topics = self.topics().tiered_lookup();
         }
         spec.replicas = self.replicas();
@@ -118,14 +116,13 @@ impl Host {
         let mut store = ScanStore::new(&dir.value, spec.reading, |log_dir| !has_disk_errors(log_dir));
         let has_saved_scans =
             || self.log_dirs.iter().any(|log_dir| !SavedFolders::find(&dir.value, log_dir).is_empty());
-        let had_disk_error = || *self.reads.had_disk_error.get_or_init(|| stopped_with_disk_error(self));
         if spec.reading == Reading::AsBoot && has_saved_scans() {
             let read = || logged_truncations(&server_logs(self), self.candidate.unit.as_deref());
             store.logged_truncations.clone_from(self.reads.logged_truncations.get_or_init(read));
         }
         if self.reads.ignores_saved_scans.load(Ordering::Relaxed) {
             store.ignore_saved(UnusedReason::Requested);
-        } else if spec.reading == Reading::AsBoot && has_saved_scans() && had_disk_error() {
+        } else if spec.reading == Reading::AsBoot && has_saved_scans() && self.had_disk_error() {
             store.ignore_saved(UnusedReason::DiskError);
         }
         Some(store)
@@ -192,6 +189,11 @@ impl Host {
         }
         Some(Arc::new(HostWitness { host: self.clone(), without_producers: OnceLock::new() }))
     }
+
+    /// Checks whether the broker's last run ended with a disk error.
+    fn had_disk_error(&self) -> bool {
+        *self.reads.had_disk_error.get_or_init(|| stopped_with_disk_error(self))
+    }
 }
 
 /// Returns the state dir if it is writable. The engine spills file contents there that do not fit in memory.
@@ -209,9 +211,7 @@ struct HostWitness {
 
 impl CrashWitness for HostWitness {
     fn has_disk_errors(&self, log_dir: &Path) -> bool {
-        let host = &self.host;
-        host.disk_errors().of(log_dir).is_some()
-            || *host.reads.had_disk_error.get_or_init(|| stopped_with_disk_error(host))
+        self.host.disk_errors().of(log_dir).is_some() || self.host.had_disk_error()
     }
 
     fn leader_knows_no_producer(&self, partition: &TopicPartition) -> bool {

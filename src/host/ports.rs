@@ -10,6 +10,7 @@ use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::{Duration, Instant};
 
 use super::Host;
+use super::metadata::address_text;
 use crate::client::{Address, network};
 use crate::format::metadata_record::Voter;
 use crate::metadata::VotersSource;
@@ -82,9 +83,8 @@ fn listeners_of(broker: &BrokerConfig) -> Vec<Listener<'_>> {
     if broker.path.is_none() {
         return Vec::new();
     }
-    let named = broker.properties.get("listeners");
-    let named = named.map_or("PLAINTEXT://:9092", String::as_str);
-    let of_controller = broker.properties.get("controller.listener.names").map_or("", String::as_str);
+    let named = broker.setting("listeners").unwrap_or("PLAINTEXT://:9092");
+    let of_controller = broker.setting("controller.listener.names").unwrap_or_default();
     let all = named.split(',').map(str::trim);
     let all = all.filter_map(|text| {
         let (name, address) = text.split_once("://")?;
@@ -170,12 +170,11 @@ fn conflict(address: &str, taken: &[(IpAddr, u16)]) -> Option<String> {
 
 /// Returns the controllers that the setting `key` lists, each with its id if the entry has one.
 fn listed_controllers(broker: &BrokerConfig, key: &str) -> Vec<(Option<i32>, String)> {
-    let entries = broker.properties.get(key).into_iter().flat_map(|list| list.split(',')).map(str::trim);
     let parse = |entry: &str| match entry.split_once('@') {
         Some((id, address)) => (id.trim().parse().ok(), address.trim().to_owned()),
         None => (None, entry.to_owned()),
     };
-    entries.filter(|entry| !entry.is_empty()).map(parse).collect()
+    broker.list(key).into_iter().map(parse).collect()
 }
 
 /// Connects to each controller that the configuration names.
@@ -190,10 +189,10 @@ pub(crate) fn controllers(broker: &BrokerConfig, ports: Ports) -> Vec<Controller
 /// Returns this node's address among the static voters, and the error, if it is not the node's listener and refuses a
 /// connection.
 pub(crate) fn unreachable_own_voter(node: &BrokerConfig) -> Option<(String, String)> {
-    if Ports::Try.unless_demo() != Ports::Try || !has_role(node, "controller") {
+    if network::disabled().is_some() || !has_role(node, "controller") {
         return None;
     }
-    let id = node.node_id.as_ref()?.value;
+    let id = node.id()?;
     let (_, address) = listed_controllers(node, STATIC_VOTERS).into_iter().rfind(|(voter, _)| *voter == Some(id))?;
     // Without its id, the address is compared with the listeners.
     let own = reach(node, STATIC_VOTERS, &[(None, address)]).pop()?;
@@ -215,16 +214,12 @@ pub(crate) fn voter_addresses(broker: &BrokerConfig, recorded: &[Voter]) -> Vec<
         let listed = listed_controllers(broker, STATIC_VOTERS).into_iter();
         return listed.filter_map(|(id, address)| Some((id?, address))).collect();
     }
-    let address = |voter: &Voter| {
-        let (_, host, port) = voter.endpoints.first()?;
-        Some(Address { host: host.clone(), port: *port }.to_string())
-    };
-    recorded.iter().map(|voter| (voter.id, address(voter).unwrap_or_default())).collect()
+    recorded.iter().map(|voter| (voter.id, voter.endpoints.first().map_or_default(address_text))).collect()
 }
 
 /// Connects to each of the [`voter_addresses`], and returns it with its id.
 pub(crate) fn reach_voters(broker: &BrokerConfig, recorded: &[Voter]) -> Vec<(i32, ControllerFacts)> {
-    if Ports::Try.unless_demo() != Ports::Try {
+    if network::disabled().is_some() {
         return Vec::new();
     }
     let source = if recorded.is_empty() { STATIC_VOTERS } else { VotersSource::Records.label() };
@@ -236,7 +231,7 @@ pub(crate) fn reach_voters(broker: &BrokerConfig, recorded: &[Voter]) -> Vec<(i3
 /// Connects to each of the controllers in `all` except this node, in parallel. A name that is not resolved in time
 /// counts as unreachable.
 fn reach(broker: &BrokerConfig, key: &'static str, all: &[(Option<i32>, String)]) -> Vec<ControllerFacts> {
-    let node = broker.node_id.as_ref().map(|id| id.value);
+    let node = broker.id();
     let own = OwnController::of(broker);
     let asked: Vec<_> = all
         .iter()
@@ -302,9 +297,8 @@ impl OwnController {
     fn of(broker: &BrokerConfig) -> Self {
         let mut listeners = listeners_of(broker);
         listeners.retain(|listener| listener.is_controller);
-        let advertised = broker.properties.get("advertised.listeners");
-        let advertised = advertised.iter().flat_map(|list| list.split(',')).filter_map(|entry| {
-            let (name, address) = entry.trim().split_once("://")?;
+        let advertised = broker.list("advertised.listeners").into_iter().filter_map(|entry| {
+            let (name, address) = entry.split_once("://")?;
             let is_named = |listener: &Listener<'_>| listener.name.eq_ignore_ascii_case(name);
             listeners.iter().any(is_named).then(|| address.to_owned())
         });

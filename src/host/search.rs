@@ -26,7 +26,7 @@ use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::format::quorum_state::QuorumState;
 use crate::observe::{is_protected, open_under, read_text};
 use crate::plan::preflight::METADATA_LOG_DIR;
-use crate::settings::{BrokerConfig, SettingSource, SettingsError, Sourced};
+use crate::settings::{BrokerConfig, SettingSource, Sourced};
 use crate::terms::shell;
 
 /// The most configurations with unused log dirs that an error names.
@@ -148,12 +148,10 @@ fn find_all(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError
 ///
 /// A usage error that explains how to name a broker, if there is none or more than one.
 pub(crate) fn only_candidate(found: SearchResult) -> Result<BrokerCandidate, OpError> {
-    let mut candidates = found.candidates;
-    let noted = |error: OpError| found.notes.iter().cloned().fold(error, OpError::hint);
+    let SearchResult { mut candidates, notes } = found;
+    let noted = |error: OpError| notes.into_iter().fold(error, OpError::hint);
     match candidates.len() {
-        1 => candidates
-            .pop()
-            .ok_or_else(|| OpError::failed("the broker is no longer there").code(ErrorCode::BrokerNotFound)),
+        1 => Ok(candidates.remove(0)),
         0 => Err(noted(OpError::usage("no broker found on this host").code(ErrorCode::BrokerNotFound))
             .hint("Pass its configuration (--config FILE) or its log dirs (--log-dirs A,B).")),
         several => {
@@ -185,7 +183,7 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
             }
             Ok(candidate) if launch.standing == Standing::Packaged => packaged.push(candidate),
             Ok(_) => {}
-            Err(error) => found.note(error_message(&error)),
+            Err(error) => found.note(error.message()),
         }
     }
     if let several @ [_, _, ..] = found.candidates.as_mut_slice() {
@@ -273,14 +271,6 @@ fn offer(candidate: &BrokerCandidate) -> Option<String> {
 
 fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
-}
-
-/// Returns an error and its cause in one sentence.
-fn error_message(error: &SettingsError) -> String {
-    match std::error::Error::source(error) {
-        Some(cause) => format!("{error}: {cause}"),
-        None => error.to_string(),
-    }
 }
 
 /// Narrows every search of this process to the node with this container name or id.
@@ -399,7 +389,7 @@ fn add_configured(found: &mut SearchResult, launches: &Launches, read: ReadConfi
         let candidate = match launch.candidate(read) {
             Ok(candidate) => candidate,
             Err(error) => {
-                found.note(error_message(&error));
+                found.note(error.message());
                 continue;
             }
         };
@@ -457,7 +447,7 @@ fn add_working_dir(found: &mut SearchResult, launches: &Launches, read: ReadConf
         Ok(candidate) if !has_broker_key(&candidate.broker) => {}
         Ok(candidate) if candidate.was_used() && found.notes.is_empty() => found.add(candidate),
         Ok(candidate) => offer(&candidate).into_iter().for_each(|text| found.note(text)),
-        Err(error) => found.note(error_message(&error)),
+        Err(error) => found.note(error.message()),
     }
 }
 
@@ -467,14 +457,13 @@ fn has_broker_key(broker: &BrokerConfig) -> bool {
 
 /// Checks whether the log dirs belong to another node id, another metadata mode or another kind of quorum.
 fn contradicts_log_dirs(broker: &BrokerConfig) -> bool {
-    let configured = broker.node_id.as_ref().map(|id| id.value).filter(|id| *id >= 0);
+    let configured = broker.id().filter(|id| *id >= 0);
     let mut metas = broker.log_dirs.value.iter().filter_map(|dir| read_meta(dir));
     let has_other_identity = metas.any(|meta| {
         configured.zip(meta.node_id).is_some_and(|(ours, stored)| ours != stored)
             || broker.uses_zookeeper() == (meta.version == MetaPropertiesVersion::V1)
     });
-    let is_dynamic =
-        broker.metadata_log_dir.as_ref().and_then(|dir| is_dynamic_quorum(&dir.value.join(METADATA_LOG_DIR)));
+    let is_dynamic = broker.metadata_dir().and_then(|dir| is_dynamic_quorum(&dir.join(METADATA_LOG_DIR)));
     let is_static = broker.properties.contains_key("controller.quorum.voters");
     has_other_identity || is_dynamic == Some(is_static)
 }

@@ -11,7 +11,7 @@ use nix::unistd::{Gid, Group, Uid, User, getgrouplist};
 
 use super::launch::{BrokerService, Launch, Standing};
 use super::ports::{Ports, controllers, has_role, listeners};
-use super::{BrokerCandidate, Host, HostBrokerState, VersionBasis, WhileRunning, lock};
+use super::{BrokerCandidate, Host, HostBrokerState, WhileRunning, lock};
 use crate::client::Address;
 use crate::context::DataOrigin;
 use crate::disk::{LogDirListing, Storage as _, is_answering_dir, read_mounts, unless_hung};
@@ -160,9 +160,7 @@ fn without_ports(host: &Host, dirs: Vec<LogDirFacts>) -> StartupFacts {
     });
     // Without a configuration, `meta.properties` shows the mode: it has version 0 in ZooKeeper mode.
     let has_kraft_dir = || dirs.iter().any(LogDirFacts::is_kraft);
-    let has_roles = !broker.process_roles.as_deref().unwrap_or_default().is_empty();
-    let uses_zookeeper = !has_roles && broker.properties.contains_key("zookeeper.connect");
-    let is_kraft = !uses_zookeeper
+    let is_kraft = !broker.uses_zookeeper()
         && (host.version.version >= KafkaVersion::new(4, 0, 0)
             || metadata_dir.is_some() && broker.path.is_none()
             || has_kraft_dir());
@@ -179,11 +177,7 @@ fn without_ports(host: &Host, dirs: Vec<LogDirFacts>) -> StartupFacts {
     StartupFacts {
         version: host.version.version,
         now: context.now,
-        config: ConfigFacts {
-            // The rules name this file in their advice.
-            file: broker.path.as_ref().map(|path| host.launch.as_seen_by_broker(path)),
-            ..config_facts(broker, metadata_dir, host.identity.node_id, is_kraft)
-        },
+        config: config_facts(host, metadata_dir, is_kraft),
         user: host.broker_user().cloned(),
         host: HostFacts {
             open_files: open_files(root, unit, host.candidate.pid),
@@ -201,30 +195,24 @@ fn without_ports(host: &Host, dirs: Vec<LogDirFacts>) -> StartupFacts {
 /// Returns the bytes of heap that the log cleaner allocates at startup. Returns `None` if it is disabled or the size is
 /// invalid.
 fn dedupe_buffer(broker: &BrokerConfig) -> Option<u64> {
-    let of = |key: &str| broker.properties.get(key).map(|value| value.trim());
-    let is_off = of("log.cleaner.enable").is_some_and(|on| on.eq_ignore_ascii_case("false"));
-    let buffer = || match of("log.cleaner.dedupe.buffer.size") {
-        Some(bytes) => bytes.parse().ok(),
-        None => Some(DEDUPE_BUFFER),
-    };
-    if is_off { None } else { buffer() }
+    let setting = |key: &str| broker.setting(key).map(str::trim);
+    if setting("log.cleaner.enable").is_some_and(|value| value.eq_ignore_ascii_case("false")) {
+        return None;
+    }
+    setting("log.cleaner.dedupe.buffer.size").map_or(Some(DEDUPE_BUFFER), |bytes| bytes.parse().ok())
 }
 
-fn config_facts(
-    broker: &BrokerConfig,
-    metadata_dir: Option<PathBuf>,
-    stored_node_id: Option<i32>,
-    is_kraft: bool,
-) -> ConfigFacts {
+fn config_facts(host: &Host, metadata_dir: Option<PathBuf>, is_kraft: bool) -> ConfigFacts {
+    let broker = &host.candidate.broker;
     let roles = broker.process_roles.as_deref().unwrap_or_default();
     let voters = broker
-        .properties
-        .get("controller.quorum.voters")
-        .or_else(|| broker.properties.get("controller.quorum.bootstrap.servers"))
+        .setting("controller.quorum.voters")
+        .or(broker.setting("controller.quorum.bootstrap.servers"))
         .map_or(0, |voters| voters.split(',').count());
     ConfigFacts {
-        file: broker.path.clone(),
-        node_id: broker.node_id.as_ref().map(|id| id.value).or(stored_node_id),
+        // The rules name this file in their advice.
+        file: broker.path.as_ref().map(|path| host.launch.as_seen_by_broker(path)),
+        node_id: host.node_id(),
         metadata: if has_role(broker, "controller") && voters <= 1 {
             MetadataStore::HereAlone
         } else if !roles.is_empty() || is_kraft {
@@ -247,7 +235,7 @@ fn config_facts(
 /// Checks whether the node is a controller whose quorum is not fixed by its configuration.
 pub(crate) fn is_dynamic_controller(broker: &BrokerConfig) -> bool {
     has_role(broker, "controller")
-        && (broker.properties.get("controller.quorum.voters")).is_none_or(|voters| voters.trim().is_empty())
+        && broker.setting("controller.quorum.voters").is_none_or(|voters| voters.trim().is_empty())
 }
 
 /// Finds the broker's limit on open files: from the process, the unit, or else krescue's own limit.
@@ -372,7 +360,7 @@ fn user_with_id(uid: u32, source: String) -> StartupUser {
 /// Returns the metadata log dir of the configuration, unless `--log-dirs` names a copy of it.
 fn configured_metadata_dir(host: &Host) -> Option<PathBuf> {
     let broker = &host.candidate.broker;
-    let configured = &broker.metadata_log_dir.as_ref()?.value;
+    let configured = broker.metadata_dir()?;
     let named = &broker.log_dirs.value;
     let is_replaced = !host.candidate.has_configured_log_dirs() && !named.contains(configured);
     let copy = named.iter().find(|dir| is_replaced && is_answering_dir(&dir.join(METADATA_LOG_DIR)));
@@ -449,12 +437,10 @@ fn installed_distribution(host: &Host) -> Distribution {
 
 /// Returns whether krescue's tables for Apache Kafka describe the installed release.
 fn is_release_certain(host: &Host) -> bool {
-    let properties = &host.candidate.broker.properties;
-    let is_on = |key: &&str| properties.get(*key).is_some_and(|on| on.trim().eq_ignore_ascii_case("true"));
-    host.version.basis != VersionBasis::Assumed
+    !host.version.is_guess()
         && !is_newer_than_known(host.version.version)
         && installed_distribution(host) != Distribution::ConfluentServer
-        && !UNSTABLE_FEATURE_KEYS.iter().any(is_on)
+        && !UNSTABLE_FEATURE_KEYS.iter().any(|key| host.candidate.broker.is_enabled(key))
 }
 
 fn quorum_config(broker: &BrokerConfig) -> Option<QuorumConfig> {
@@ -463,13 +449,9 @@ fn quorum_config(broker: &BrokerConfig) -> Option<QuorumConfig> {
     if !is_broker && !is_controller {
         return None;
     }
-    let list = |key: &str| -> Vec<&str> {
-        let value = broker.properties.get(key).map_or("", String::as_str);
-        value.split(',').map(str::trim).filter(|item| !item.is_empty()).collect()
-    };
-    let voters = list("controller.quorum.voters");
-    let servers = list("controller.quorum.bootstrap.servers");
-    let own_listeners = [list("listeners"), list("advertised.listeners")].concat();
+    let voters = broker.list("controller.quorum.voters");
+    let servers = broker.list("controller.quorum.bootstrap.servers");
+    let own_listeners = [broker.list("listeners"), broker.list("advertised.listeners")].concat();
     Some(QuorumConfig {
         is_broker,
         is_controller,

@@ -14,7 +14,7 @@ use super::{BrokerCandidate, BrokerIdentity, find_candidates, only_candidate};
 use crate::context::{Context, OpError};
 use crate::disk::{CachedStorage, LogDirListing, RealStorage};
 use crate::engine::{InspectedDir, TieredTopics, TopicConfigs, inspect_metadata_dir, read_node_files};
-use crate::format::file_name::{DirName, PartitionFile};
+use crate::format::file_name::PartitionFile;
 use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::format::metadata_record::Voter;
 use crate::format::quantity::counted;
@@ -34,6 +34,7 @@ use crate::terms::CommandLine;
 const MAX_FINDINGS: usize = 5;
 const OTHER_SOURCES: &str = "Name a running broker with --bootstrap HOST:PORT. Or save the output of kafka-configs.sh --describe \
      or kafka-topics.sh --describe, and pass it with --topic-config FILE.";
+const PASS_FILE: &str = "Pass the topic settings with --topic-config FILE.";
 
 /// The kind of damage in a metadata log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -155,8 +156,7 @@ impl TopicSettings {
                 let text = format!(
                     "krescue cannot use {count} of ZooKeeper, such as {path}: {cause}. Some settings are unknown."
                 );
-                let finding = Finding::new(FindingCode::TopicConfigUnknown, Severity::Routine, text);
-                self.findings.push(finding.next(OTHER_SOURCES));
+                self.findings.push(unknown_finding(text).next(OTHER_SOURCES));
             }
         }
         self.zookeeper = Some(reading);
@@ -168,14 +168,10 @@ impl TopicSettings {
             Ok(config) => {
                 self.by_topic.insert(topic.to_owned(), config);
             }
-            Err((key, cause)) => self.findings.push(
-                Finding::new(
-                    FindingCode::TopicConfigUnknown,
-                    Severity::Routine,
-                    format!("topic {topic}: {key}: {cause}. The broker's default was used instead."),
-                )
-                .next("Pass the topic's settings with --topic-config FILE."),
-            ),
+            Err((key, cause)) => {
+                let text = format!("topic {topic}: {key}: {cause}. The broker's default was used instead.");
+                self.findings.push(unknown_finding(text).next("Pass the topic's settings with --topic-config FILE."));
+            }
         }
     }
 }
@@ -262,13 +258,9 @@ fn collect(
         let finding = if topics.is_zookeeper {
             zookeeper_mode(topics.zookeeper.as_ref())
         } else {
-            Finding::new(
-                FindingCode::TopicConfigUnknown,
-                Severity::Routine,
-                "No metadata log was found, so krescue assumes no topic overrides. If there are \
-                 any, rebuilt indexes may differ in size from Kafka's, which is harmless.",
-            )
-            .next("Pass the topic settings with --topic-config FILE.")
+            let text = "No metadata log was found, so krescue assumes no topic overrides. If there are \
+                        any, rebuilt indexes may differ in size from Kafka's, which is harmless.";
+            unknown_finding(text.to_owned()).next(PASS_FILE)
         };
         topics.findings.push(finding);
     }
@@ -282,7 +274,7 @@ fn zookeeper_mode(reading: Option<&ZooKeeperReading>) -> Finding {
         "This broker is in ZooKeeper mode, so its topic settings are not on disk. {}. The broker's defaults are used instead.",
         why.as_deref().unwrap_or("ZooKeeper was not read")
     );
-    Finding::new(FindingCode::TopicConfigUnknown, Severity::Routine, text).next(OTHER_SOURCES)
+    unknown_finding(text).next(OTHER_SOURCES)
 }
 
 /// Checks whether log dirs without a metadata log belong to a broker in ZooKeeper mode.
@@ -334,10 +326,7 @@ impl BrokerCandidate {
 
 /// Returns the metadata log in the metadata log dir, else in any log dir.
 fn metadata_dir(candidate: &BrokerCandidate, log_dirs: &[PathBuf]) -> Option<PathBuf> {
-    let own = match &candidate.broker.metadata_log_dir {
-        Some(dir) if candidate.has_configured_log_dirs() => Some(&dir.value),
-        _ => None,
-    };
+    let own = if candidate.has_configured_log_dirs() { candidate.broker.metadata_dir() } else { None };
     own.into_iter().chain(log_dirs).map(|dir| dir.join(METADATA_LOG_DIR)).find(|dir| crate::disk::is_answering_dir(dir))
 }
 
@@ -346,10 +335,7 @@ fn read_image(disk: &CachedStorage, dir: &Path, topics: &mut TopicSettings) -> O
     let (inspected, folded) = inspect_metadata_dir(disk, dir);
     topics.inspected = Some(inspected);
     let findings = &mut topics.findings;
-    let finding = |text: String| {
-        Finding::new(FindingCode::TopicConfigUnknown, Severity::Routine, text)
-            .next("Pass the topic settings with --topic-config FILE.")
-    };
+    let finding = |text: String| unknown_finding(text).next(PASS_FILE);
     match folded {
         Ok(Some(folded)) => {
             for (file, error) in &folded.given_up {
@@ -469,13 +455,7 @@ pub(crate) fn topics_on_disk(log_dirs: &[PathBuf]) -> BTreeSet<String> {
         let Ok(listing) = LogDirListing::read(&RealStorage, dir) else {
             continue;
         };
-        topics.extend(listing.sub_dirs().filter_map(|dir| match dir.parsed {
-            DirName::Normal(partition)
-            | DirName::Future(partition)
-            | DirName::Delete(partition)
-            | DirName::Stray(partition) => Some(partition.topic),
-            _ => None,
-        }));
+        topics.extend(listing.sub_dirs().filter_map(|dir| Some(dir.parsed.partition()?.topic.clone())));
     }
     topics
 }
@@ -550,4 +530,9 @@ fn line_place(file: &TopicConfigFile, line: usize) -> String {
 
 fn unused_finding(severity: Severity, text: String) -> Finding {
     Finding::new(FindingCode::TopicConfigUnused, severity, text)
+}
+
+/// Returns a note that some topic settings are unknown.
+fn unknown_finding(text: String) -> Finding {
+    Finding::new(FindingCode::TopicConfigUnknown, Severity::Routine, text)
 }

@@ -49,6 +49,11 @@ pub(crate) struct VersionChoice {
 }
 
 impl VersionChoice {
+    /// Returns a guess that rests on `evidence`.
+    pub(super) fn guess(version: KafkaVersion, evidence: &str) -> Self {
+        Self { version, source: guessed(evidence), basis: VersionBasis::Assumed }
+    }
+
     pub(crate) fn is_guess(&self) -> bool {
         self.basis == VersionBasis::Assumed
     }
@@ -74,16 +79,8 @@ pub(crate) fn choose_version(
     }
     match metadata_version {
         Some(level) => by_level(level),
-        None if uses_zookeeper(candidate) => VersionChoice {
-            version: NEWEST_OF_3,
-            source: guessed("newest known with ZooKeeper mode"),
-            basis: VersionBasis::Assumed,
-        },
-        None => VersionChoice {
-            version: KafkaVersion::NEWEST_KNOWN,
-            source: guessed("newest known"),
-            basis: VersionBasis::Assumed,
-        },
+        None if uses_zookeeper(candidate) => VersionChoice::guess(NEWEST_OF_3, "newest known with ZooKeeper mode"),
+        None => VersionChoice::guess(KafkaVersion::NEWEST_KNOWN, "newest known"),
     }
 }
 
@@ -105,11 +102,7 @@ fn uses_zookeeper(candidate: &BrokerCandidate) -> bool {
 /// Returns the newest version that reads `level`. It is a guess, because several versions do.
 fn by_level(level: i16) -> VersionChoice {
     let version = if level < OLDEST_OF_4 { NEWEST_OF_3 } else { KafkaVersion::NEWEST_KNOWN };
-    VersionChoice {
-        version,
-        source: guessed(&format!("newest known that reads metadata.version level {level}")),
-        basis: VersionBasis::Assumed,
-    }
+    VersionChoice::guess(version, &format!("newest known that reads metadata.version level {level}"))
 }
 
 /// The release with which a broker last ran.
@@ -181,7 +174,7 @@ impl Host {
         };
         let is_enough = |last: &LastRelease| last.is_exact || !needs_patch();
         self.version.version == plan.kafka_version
-            && (self.version.basis != VersionBasis::Assumed || self.last_release.as_ref().is_some_and(is_enough))
+            && (!self.version.is_guess() || self.last_release.as_ref().is_some_and(is_enough))
     }
 }
 

@@ -96,8 +96,7 @@ fn ensemble(broker: &BrokerConfig, connect: &str) -> Result<Ensemble, String> {
     if network::disabled().is_some() {
         return Err("this session uses no network".to_owned());
     }
-    let tls = broker.properties.get("zookeeper.ssl.client.enable");
-    if tls.is_some_and(|on| on.trim().eq_ignore_ascii_case("true")) {
+    if broker.is_enabled("zookeeper.ssl.client.enable") {
         return Err("krescue does not connect to ZooKeeper with TLS".to_owned());
     }
     if connect.contains("${") {

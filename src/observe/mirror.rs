@@ -26,7 +26,7 @@ use crate::mirror::{
     GroupFacts, InternalTopic, InternalTopicContent, LiveFacts, MirrorClusterFacts, MirrorClusterMetadata,
     MirrorLogFacts, ProducerFact, Thinning, TopicMetadata, UncopiedFact, records_copy_progress,
 };
-use crate::terms::{Offset, Timestamp, TopicPartition};
+use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 
 /// The number of topics in one `DescribeConfigs` request.
 const TOPICS_PER_REQUEST: usize = 200;
@@ -193,13 +193,8 @@ async fn read_ends(
             };
             let known = described.partitions.get(partition);
             let log = MirrorLogFacts {
-                host: format!("broker {leader}"),
-                dir: String::new(),
-                leader_epoch: known.and_then(|known| known.leader_epoch),
-                log_start_offset: start,
-                log_end_offset: end.max(start),
                 newest_timestamp: newest.get(partition).copied(),
-                content: None,
+                ..leader_log(leader, known.and_then(|known| known.leader_epoch), start, end)
             };
             facts.put(&partition.topic, partition.partition, log);
         }
@@ -218,6 +213,19 @@ async fn read_ends(
 fn leaderless(known: &PartitionMetadata) -> String {
     let cause = known.error.map_or_else(String::new, |error| format!(": {error}"));
     format!("its state is unknown because it has no leader{cause}")
+}
+
+/// Returns the facts of a leader's log of which only the offsets are known.
+fn leader_log(leader: i32, leader_epoch: Option<LeaderEpoch>, start: Offset, end: Offset) -> MirrorLogFacts {
+    MirrorLogFacts {
+        host: format!("broker {leader}"),
+        dir: String::new(),
+        leader_epoch,
+        log_start_offset: start,
+        log_end_offset: end.max(start),
+        newest_timestamp: None,
+        content: None,
+    }
 }
 
 /// Returns whether any broker creates topics automatically; `None` if a broker does not report the setting.
@@ -480,16 +488,7 @@ pub(crate) async fn read_copied(client: &Client, now: Timestamp) -> Result<Mirro
         if let Some(leader) = known.leader
             && let Some((start, end)) = start_and_end(client, leader, partition).await
         {
-            let log = MirrorLogFacts {
-                host: format!("broker {leader}"),
-                dir: String::new(),
-                leader_epoch: known.leader_epoch,
-                log_start_offset: start,
-                log_end_offset: end.max(start),
-                newest_timestamp: None,
-                content: None,
-            };
-            facts.put(&partition.topic, partition.partition, log);
+            facts.put(&partition.topic, partition.partition, leader_log(leader, known.leader_epoch, start, end));
         }
     }
     read_contents(client, &described, Thinning::default(), &mut facts).await?;

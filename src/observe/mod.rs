@@ -26,7 +26,7 @@ mod unit;
 
 pub(crate) use heap::{Heap, heap_of};
 pub(crate) use host::{NamedMount, max_map_count, mount_error, named_mounts, open_files_of};
-pub(crate) use jar::{JarVersion, version_of_class_path, version_of_jar_dir};
+pub(crate) use jar::{JarVersion, version_of_jar_dir};
 pub(crate) use kernel_log::DeviceErrors;
 pub(crate) use metrics::{MetricsPoll, agents_of_process};
 pub(crate) use process::{BrokerProcess, ProcessConfig, find_brokers, is_broker, log_dirs_in_use, open_under};
@@ -46,7 +46,7 @@ pub(crate) use supervisor::systemd::{
 pub(crate) use supervisor::{KernelKill, spare_memory};
 pub(crate) use unit::files::unit_setting;
 pub(crate) use unit::hold::UnitCommands;
-pub(crate) use unit::{ContainerName, ContainerUnit, USUAL_CONFIGS, find_units, read_text, unit_starts};
+pub(crate) use unit::{ContainerName, ContainerUnit, USUAL_CONFIGS, read_text, unit_starts};
 
 pub use jar::version_of_jar_name;
 pub use kernel_log::read_kernel_io_errors;

@@ -27,8 +27,6 @@ pub(crate) struct StartCommand {
     pub(crate) config: Option<PathBuf>,
     pub(crate) overrides: Vec<(String, String)>,
     pub(crate) cwd: Option<PathBuf>,
-    /// The value of `-cp`, if the command runs Java itself.
-    pub(super) class_path: Option<String>,
     /// The directories that may hold the broker's jars, Kafka's own first.
     pub(crate) jar_dirs: Vec<PathBuf>,
     /// The file that Kafka's own logging configuration writes to.
@@ -89,7 +87,6 @@ impl StartCommand {
             config: config.filter(|config| !is_edited && is_known(&config.to_string_lossy())),
             overrides,
             cwd: cwd.map(Path::to_owned),
-            class_path: class_path.cloned(),
             jar_dirs,
             server_log: logs.map(|dir| dir.join("server.log")),
             variables,

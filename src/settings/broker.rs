@@ -42,8 +42,6 @@ pub(crate) struct BrokerConfig {
     pub process_roles: Option<String>,
     /// The broker's defaults for its logs.
     pub log_config: RecoveryConfig,
-    /// Which of the log defaults the file sets, by Kafka's key.
-    pub log_config_keys: Vec<&'static str>,
     /// The broker's `producer.id.expiration.ms`.
     pub producer_id_expiration_ms: Sourced<i64>,
     /// `num.recovery.threads.per.data.dir`, if it is set.
@@ -98,6 +96,37 @@ impl BrokerConfig {
         })
     }
 
+    /// Returns the value of `key`, if it is set.
+    pub(crate) fn setting(&self, key: &str) -> Option<&str> {
+        self.properties.get(key).map(String::as_str)
+    }
+
+    /// Returns the entries of a comma-separated setting, trimmed and without the empty ones.
+    pub(crate) fn list(&self, key: &str) -> Vec<&str> {
+        let entries = self.setting(key).unwrap_or_default().split(',');
+        entries.map(str::trim).filter(|entry| !entry.is_empty()).collect()
+    }
+
+    /// Checks whether `key` is set to `true`.
+    pub(crate) fn is_enabled(&self, key: &str) -> bool {
+        self.setting(key).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+    }
+
+    /// Returns the configured node id.
+    pub(crate) fn id(&self) -> Option<i32> {
+        self.node_id.as_ref().map(|id| id.value)
+    }
+
+    /// Returns the log dir that holds the metadata log.
+    pub(crate) fn metadata_dir(&self) -> Option<&PathBuf> {
+        self.metadata_log_dir.as_ref().map(|dir| &dir.value)
+    }
+
+    /// Returns the log dirs and then the metadata dir, which may be one of them.
+    pub(crate) fn all_dirs(&self) -> impl Iterator<Item = &PathBuf> {
+        self.log_dirs.value.iter().chain(self.metadata_dir())
+    }
+
     /// Returns whether the configuration is that of a broker in ZooKeeper mode.
     pub(crate) fn uses_zookeeper(&self) -> bool {
         let roles = self.process_roles.as_deref().unwrap_or_default();
@@ -105,47 +134,33 @@ impl BrokerConfig {
     }
 
     fn of_values(values: &Values<'_>) -> Result<Self, SettingsError> {
-        let cwd = values.cwd;
-        let log_dirs = values.log_dirs(cwd)?;
+        let log_dirs = values.log_dirs()?;
         let metadata_log_dir = match values.text("metadata.log.dir") {
-            Some(dir) => Some(dir.map(|dir| cwd.join(dir))),
+            Some(dir) => Some(dir.map(|dir| values.cwd.join(dir))),
             None => log_dirs.value.first().map(|dir| Sourced::new(dir.clone(), log_dirs.source.clone())),
         };
         let defaults = RecoveryConfig::default();
-        let mut log_config_keys = Vec::new();
-        let mut number = |key: &'static str, at_least: i32, default: i32| {
-            let found = values.number(key, i64::from(at_least), i64::from(i32::MAX))?;
-            Ok(found.map_or(default, |found| {
-                log_config_keys.push(key);
-                i32::try_from(found.value).unwrap_or(default)
-            }))
+        let number = |key, at_least, default| -> Result<i32, SettingsError> {
+            Ok(values.number(key, at_least)?.map_or(default, |found| found.value))
         };
-        let mut log_config = RecoveryConfig {
+        let policy = values.text("log.cleanup.policy");
+        let log_config = RecoveryConfig {
             index_interval_bytes: number("log.index.interval.bytes", 0, defaults.index_interval_bytes)?,
             segment_index_bytes: number("log.index.size.max.bytes", 4, defaults.segment_index_bytes)?,
             segment_bytes: number("log.segment.bytes", 14, defaults.segment_bytes)?,
-            preallocate: defaults.preallocate,
-            compact: defaults.compact,
+            preallocate: values.boolean("log.preallocate")?.unwrap_or(defaults.preallocate),
+            compact: policy.map_or(defaults.compact, |policy| RecoveryConfig::is_compact(&policy.value)),
         };
-        if let Some(preallocate) = values.boolean("log.preallocate")? {
-            log_config.preallocate = preallocate;
-            log_config_keys.push("log.preallocate");
-        }
-        if let Some(policy) = values.text("log.cleanup.policy") {
-            log_config.compact = RecoveryConfig::is_compact(&policy.value);
-            log_config_keys.push("log.cleanup.policy");
-        }
-        let small = |key| -> Result<Option<Sourced<i32>>, SettingsError> {
+        let if_resolved = |key| {
             // Only the broker's config provider has the value. No plan depends on it.
             if values.text(key).is_some_and(|text| text.value.contains("${")) {
                 return Ok(None);
             }
-            let found = values.number(key, i64::from(i32::MIN), i64::from(i32::MAX))?;
-            Ok(found.map(|found| found.map(|value| i32::try_from(value).unwrap_or_default())))
+            values.number(key, i32::MIN)
         };
-        let node_id = match small("node.id")? {
+        let node_id = match if_resolved("node.id")? {
             Some(id) => Some(id),
-            None => small("broker.id")?,
+            None => if_resolved("broker.id")?,
         };
         let mut config = Self {
             path: Some(values.path.to_owned()),
@@ -154,11 +169,10 @@ impl BrokerConfig {
             node_id,
             process_roles: values.text("process.roles").map(|roles| roles.value),
             log_config,
-            log_config_keys,
             producer_id_expiration_ms: values
-                .number("producer.id.expiration.ms", 1, i64::from(i32::MAX))?
-                .unwrap_or_else(default_expiration),
-            recovery_threads: small("num.recovery.threads.per.data.dir")?,
+                .number("producer.id.expiration.ms", 1)?
+                .map_or_else(default_expiration, |ms| ms.map(i64::from)),
+            recovery_threads: if_resolved("num.recovery.threads.per.data.dir")?,
             cordoned_log_dirs: values.text("cordoned.log.dirs").map(|dirs| dirs.value),
             properties: values.all(),
         };
@@ -177,7 +191,6 @@ impl BrokerConfig {
             node_id: None,
             process_roles: None,
             log_config: RecoveryConfig::default(),
-            log_config_keys: Vec::new(),
             producer_id_expiration_ms: default_expiration(),
             recovery_threads: None,
             cordoned_log_dirs: None,
@@ -265,10 +278,10 @@ impl Values<'_> {
     }
 
     /// Returns the log dirs: `log.dirs` if the key is there at all, else `log.dir`, else Kafka's default.
-    fn log_dirs(&self, cwd: &Path) -> Result<Sourced<Vec<PathBuf>>, SettingsError> {
+    fn log_dirs(&self) -> Result<Sourced<Vec<PathBuf>>, SettingsError> {
         let found = self.text("log.dirs").or_else(|| self.text("log.dir"));
         let list = found.unwrap_or_else(|| Sourced::new(DEFAULT_LOG_DIR.to_owned(), SettingSource::Default));
-        let mut dirs = list.map(|list| split_list(&list).iter().map(|dir| cwd.join(dir)).collect::<Vec<_>>());
+        let mut dirs = list.map(|list| split_list(&list).iter().map(|dir| self.cwd.join(dir)).collect::<Vec<_>>());
         if self.is_lenient {
             let mut seen = std::collections::BTreeSet::new();
             dirs.value.retain(|dir| seen.insert(dir.clone()));
@@ -281,14 +294,14 @@ impl Values<'_> {
         Ok(dirs)
     }
 
-    fn number(&self, key: &str, at_least: i64, at_most: i64) -> Result<Option<Sourced<i64>>, SettingsError> {
+    fn number(&self, key: &str, at_least: i32) -> Result<Option<Sourced<i32>>, SettingsError> {
         let Some(text) = self.text(key) else {
             return Ok(None);
         };
         match text.value.parse() {
-            Ok(value) if (at_least..=at_most).contains(&value) => Ok(Some(Sourced::new(value, text.source))),
+            Ok(value) if value >= at_least => Ok(Some(Sourced::new(value, text.source))),
             _ if self.is_lenient => Ok(None),
-            _ => Err(self.invalid(key, text, format!("expected a whole number from {at_least} to {at_most}"))),
+            _ => Err(self.invalid(key, text, format!("expected a whole number from {at_least} to {}", i32::MAX))),
         }
     }
 
@@ -296,9 +309,8 @@ impl Values<'_> {
         let Some(text) = self.text(key) else {
             return Ok(None);
         };
-        match text.value.to_ascii_lowercase().as_str() {
-            "true" => Ok(Some(true)),
-            "false" => Ok(Some(false)),
+        match text.value.to_ascii_lowercase().parse() {
+            Ok(value) => Ok(Some(value)),
             _ if self.is_lenient => Ok(None),
             _ => Err(self.invalid(key, text, "expected true or false".to_owned())),
         }

@@ -4,20 +4,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::io::{self, Read as _};
+use std::io;
 use std::path::Path;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::broker::trim;
 use super::client::mapped_protocol;
+use super::input::read_settings_file;
 use super::provider::{PlaceholderError, Providers, replace};
 use super::{BrokerConfig, SettingSource, SettingsError, decode_properties};
 use crate::format::properties::{Properties, Property};
-use crate::terms::limits;
 
 const PLAINTEXT: &str = "PLAINTEXT";
-const PROTOCOLS: [&str; 4] = [PLAINTEXT, "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+pub(super) const PROTOCOLS: [&str; 4] = [PLAINTEXT, "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
 /// The TLS settings of a client. A listener's prefix overrides each by itself.
 const TLS_KEYS: [&str; 10] = [
@@ -96,7 +96,7 @@ pub(crate) struct PeerListener {
 
 impl PeerListener {
     pub(crate) fn of(broker: &BrokerConfig, peers: Peers) -> Self {
-        let setting = |key: &str| broker.properties.get(key).map(String::as_str).filter(|text| !text.is_empty());
+        let setting = |key: &str| broker.setting(key).filter(|text| !text.is_empty());
         let (name, mechanism) = match peers {
             Peers::Brokers => (
                 setting("inter.broker.listener.name").or_else(|| setting("security.inter.broker.protocol")),
@@ -126,7 +126,7 @@ fn prefix_of(listener: &str) -> String {
 }
 
 fn protocol_of(broker: &BrokerConfig, listener: &str) -> String {
-    let mapped = broker.properties.get("listener.security.protocol.map").and_then(|map| mapped_protocol(map, listener));
+    let mapped = broker.setting("listener.security.protocol.map").and_then(|map| mapped_protocol(map, listener));
     // Kafka's default map gives each protocol's name to itself, and plaintext to a controller listener.
     let default = if PROTOCOLS.contains(&listener) { listener } else { PLAINTEXT };
     mapped.unwrap_or_else(|| default.to_owned())
@@ -152,13 +152,12 @@ pub(crate) struct SecuredListener {
 
 impl SecuredListener {
     pub(crate) fn all(broker: &BrokerConfig) -> Vec<Self> {
-        let setting = |key: &str| broker.properties.get(key).map(String::as_str);
-        let entries = setting("listeners").unwrap_or_default().split(',');
+        let entries = broker.setting("listeners").unwrap_or_default().split(',');
         let own: Vec<_> =
             entries.filter_map(|entry| Some(entry.split_once("://")?.0.trim().to_ascii_uppercase())).collect();
         let to_brokers = PeerListener::of(broker, Peers::Brokers);
         let to_controllers = PeerListener::of(broker, Peers::Controllers);
-        let has_controllers = !broker.uses_zookeeper() && setting("controller.listener.names").is_some();
+        let has_controllers = !broker.uses_zookeeper() && broker.setting("controller.listener.names").is_some();
         let remote = (has_controllers && !own.contains(&to_controllers.name)).then_some(&to_controllers.name);
 
         let listener = |name: &String| {
@@ -172,8 +171,9 @@ impl SecuredListener {
             let mut mechanisms = BTreeSet::new();
             let protocol = protocol_of(broker, name);
             if protocol.starts_with("SASL") && role != ListenerRole::OfControllers {
-                let enabled = setting(&format!("{}sasl.enabled.mechanisms", prefix_of(name)));
-                let enabled = enabled.or(setting("sasl.enabled.mechanisms")).unwrap_or("GSSAPI").split(',').map(trim);
+                let enabled = broker.setting(&format!("{}sasl.enabled.mechanisms", prefix_of(name)));
+                let enabled =
+                    enabled.or(broker.setting("sasl.enabled.mechanisms")).unwrap_or("GSSAPI").split(',').map(trim);
                 mechanisms.extend(enabled.filter(|mechanism| !mechanism.is_empty()).map(str::to_owned));
             }
             if protocol.starts_with("SASL") && has_controllers && *name == to_controllers.name {
@@ -333,14 +333,4 @@ fn ignores_certificates(config: &Properties, listener: &PeerListener) -> bool {
     let auth = config.get(&format!("{}ssl.client.auth", listener.prefix())).or_else(|| config.get("ssl.client.auth"));
     own.any(|(name, _)| name.trim().eq_ignore_ascii_case(&listener.name))
         && auth.is_none_or(|auth| trim(auth).eq_ignore_ascii_case("none"))
-}
-
-/// Reads an open properties file, up to the limit of such files.
-pub(crate) fn read_settings_file(file: File) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    file.take(limits::PROPERTIES_FILE.bytes() + 1).read_to_end(&mut bytes)?;
-    if bytes.len() > limits::PROPERTIES_FILE.len() {
-        return Err(io::Error::other(format!("the file is larger than the limit of {}", limits::PROPERTIES_FILE)));
-    }
-    Ok(bytes)
 }

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use super::input::{decode_properties, read_existing};
 use super::provider::{self, Providers, own_variable};
-use super::{BrokerConfig, SettingSource, SettingsError, read_properties};
+use super::{BrokerConfig, SettingSource, SettingsError};
 use crate::format::properties::Properties;
 
 /// The beginnings of the client keys that krescue uses. A provider in any other key does not matter.
@@ -34,7 +35,7 @@ pub(crate) struct BrokerListener {
 ///
 /// Fails if the file is missing, unreadable or not a valid properties file, or if a provider has no value.
 pub(crate) fn read_client_properties(path: &Path) -> Result<Properties, SettingsError> {
-    let file = read_required(path)?;
+    let file = decode_properties(path, &read_existing(path)?)?;
     resolve_client_properties(&file, &file, path)
 }
 
@@ -62,50 +63,38 @@ pub(crate) fn resolve_client_properties(
     Ok(resolved)
 }
 
-fn read_required(path: &Path) -> Result<Properties, SettingsError> {
-    read_properties(path)?
-        .ok_or_else(|| SettingsError::Read { path: path.to_owned(), source: rustix::io::Errno::NOENT.into() })
-}
-
 impl BrokerListener {
     /// Returns the client listeners that are in effect: `--override` on the broker's command line wins over its file.
     pub(crate) fn all_of(broker: &BrokerConfig) -> Vec<Self> {
-        listeners(|key| broker.properties.get(key).map(String::as_str))
+        let named = |entry: &str| {
+            let (name, address) = entry.split_once("://")?;
+            Some((name.to_ascii_uppercase(), address.to_owned()))
+        };
+        let controllers: Vec<_> =
+            broker.list("controller.listener.names").iter().map(|name| name.to_ascii_uppercase()).collect();
+        let protocols = broker.setting("listener.security.protocol.map").unwrap_or_default();
+        let protocol = |name: &str| mapped_protocol(protocols, name).unwrap_or_else(|| name.to_owned());
+        let advertised: Vec<_> = broker.list("advertised.listeners").into_iter().filter_map(named).collect();
+        let mut bound = broker.list("listeners");
+        if bound.is_empty() {
+            // Kafka's default.
+            bound.push("PLAINTEXT://:9092");
+        }
+        bound
+            .into_iter()
+            .filter_map(named)
+            .filter(|(name, _)| !controllers.contains(name))
+            .map(|(name, address)| {
+                let announced = advertised.iter().filter(|(other, _)| *other == name);
+                let mut addresses: Vec<_> = announced.map(|(_, address)| address.clone()).collect();
+                let local = reachable(&address);
+                if !addresses.contains(&local) {
+                    addresses.push(local);
+                }
+                Self { protocol: protocol(&name), name, addresses }
+            })
+            .collect()
     }
-}
-
-fn listeners<'a>(value_of: impl Fn(&str) -> Option<&'a str>) -> Vec<BrokerListener> {
-    let list = |key: &str| {
-        let text = value_of(key).unwrap_or_default();
-        let entries = text.split(',').map(str::trim);
-        entries.filter(|entry| !entry.is_empty()).map(str::to_owned).collect::<Vec<_>>()
-    };
-    let named = |entry: &str| {
-        let (name, address) = entry.split_once("://")?;
-        Some((name.to_ascii_uppercase(), address.to_owned()))
-    };
-    let controllers: Vec<_> = list("controller.listener.names").iter().map(|name| name.to_ascii_uppercase()).collect();
-    let protocols = value_of("listener.security.protocol.map").unwrap_or_default();
-    let protocol = |name: &str| mapped_protocol(protocols, name).unwrap_or_else(|| name.to_owned());
-    let advertised: Vec<_> = list("advertised.listeners").iter().filter_map(|entry| named(entry)).collect();
-    let mut bound = list("listeners");
-    if bound.is_empty() {
-        // Kafka's default.
-        bound.push("PLAINTEXT://:9092".to_owned());
-    }
-    let bound = bound.iter().filter_map(|entry| named(entry));
-    bound
-        .filter(|(name, _)| !controllers.contains(name))
-        .map(|(name, address)| {
-            let announced = advertised.iter().filter(|(other, _)| *other == name);
-            let mut addresses: Vec<_> = announced.map(|(_, address)| address.clone()).collect();
-            let local = reachable(&address);
-            if !addresses.contains(&local) {
-                addresses.push(local);
-            }
-            BrokerListener { protocol: protocol(&name), name, addresses }
-        })
-        .collect()
 }
 
 /// Returns the protocol, in upper case, that the value of `listener.security.protocol.map` gives to a listener.
@@ -127,10 +116,13 @@ fn reachable(address: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::settings::Sourced;
 
     fn of(text: &str) -> Vec<(String, String, Vec<String>)> {
         let properties = Properties::parse(text.as_bytes()).unwrap();
-        let all = listeners(|key| properties.get(key)).into_iter();
+        let mut broker = BrokerConfig::of_log_dirs(Sourced::new(Vec::new(), SettingSource::Default));
+        broker.properties.extend(properties.entries.into_iter().map(|property| (property.key, property.value)));
+        let all = BrokerListener::all_of(&broker).into_iter();
         all.map(|listener| (listener.name, listener.protocol, listener.addresses)).collect()
     }
 

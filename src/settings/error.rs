@@ -150,3 +150,13 @@ pub enum SettingsError {
         cause: String,
     },
 }
+
+impl SettingsError {
+    /// Returns the text of the error, followed by its cause if it has one.
+    pub(crate) fn message(&self) -> String {
+        match std::error::Error::source(self) {
+            Some(cause) => format!("{self}: {cause}"),
+            None => self.to_string(),
+        }
+    }
+}

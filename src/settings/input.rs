@@ -10,7 +10,7 @@ use std::sync::{Mutex, PoisonError};
 use super::SettingsError;
 use crate::format::properties::Properties;
 use crate::format::text::{TextError, decode};
-use crate::terms::limits;
+use crate::terms::limits::{self, Limit};
 
 /// The content of each pipe that was read. A pipe can be read only once, but a command may need it again.
 static PIPES: Mutex<BTreeMap<PathBuf, Vec<u8>>> = Mutex::new(BTreeMap::new());
@@ -110,12 +110,21 @@ pub(super) fn decode_properties(path: &Path, bytes: &[u8]) -> Result<Properties,
 
 /// Returns the text of a short file that a person wrote, such as a policy or a theme, or an error that names the limit.
 pub(crate) fn read_short_text(path: &Path) -> io::Result<String> {
-    let mut bytes = Vec::new();
-    File::open(path)?.take(limits::POLICY_OR_THEME.bytes() + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > limits::POLICY_OR_THEME.bytes() {
-        return Err(io::Error::other(format!("the file is larger than the limit of {}", limits::POLICY_OR_THEME)));
-    }
+    let bytes = read_within(File::open(path)?, limits::POLICY_OR_THEME)?;
     String::from_utf8(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+}
+
+/// Reads an open properties file, up to the limit of such files.
+pub(crate) fn read_settings_file(file: File) -> io::Result<Vec<u8>> {
+    read_within(file, limits::PROPERTIES_FILE)
+}
+
+fn read_within(file: File, limit: Limit) -> io::Result<Vec<u8>> {
+    let bytes = read_one_more(file, limit.len())?;
+    if bytes.len() > limit.len() {
+        return Err(io::Error::other(format!("the file is larger than the limit of {limit}")));
+    }
+    Ok(bytes)
 }
 
 #[cfg(test)]

@@ -6,8 +6,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::{SettingSource, SettingsError, Sourced};
+use crate::format::file_name::META_PROPERTIES;
 
-const META_PROPERTIES: &str = "meta.properties";
 /// The search depth for a log dir below a given directory: `MOUNT/kafka-log1`, `MOUNT/data/kafka-log1`.
 const MAX_DEPTH: usize = 2;
 /// The maximum number of subdirectories searched per directory.

@@ -262,15 +262,9 @@ fn ascii_locale(env: &BTreeMap<OsString, OsString>) -> Sourced<bool> {
     }
 }
 
-/// One layer's values by key.
+/// The layers of unparsed values by key, lowest precedence first.
 #[derive(Debug)]
-struct Layer {
-    values: BTreeMap<String, Sourced<String>>,
-}
-
-/// The layers of unparsed values, lowest precedence first.
-#[derive(Debug)]
-struct Layers(Vec<Layer>);
+struct Layers(Vec<BTreeMap<String, Sourced<String>>>);
 
 impl Layers {
     /// Returns the built-in defaults alone.
@@ -281,12 +275,12 @@ impl Layers {
             .into_iter()
             .map(|entry| (entry.key, Sourced::new(entry.value, SettingSource::Default)))
             .collect();
-        Ok(Self(vec![Layer { values }]))
+        Ok(Self(vec![values]))
     }
 
     /// Returns all valid keys.
     fn keys(&self) -> impl Iterator<Item = &String> {
-        self.0.first().into_iter().flat_map(|layer| layer.values.keys())
+        self.0.first().into_iter().flat_map(BTreeMap::keys)
     }
 
     /// Adds a file, if it exists.
@@ -307,7 +301,7 @@ impl Layers {
             let source = SettingSource::File { path: path.to_owned(), key: key.clone(), line };
             values.insert(key, Sourced::new(value, source));
         }
-        self.0.push(Layer { values });
+        self.0.push(values);
         Ok(())
     }
 
@@ -321,7 +315,7 @@ impl Layers {
                 Some((key.clone(), Sourced::new(value, SettingSource::Env { name })))
             })
             .collect();
-        self.0.push(Layer { values });
+        self.0.push(values);
     }
 
     /// Returns the non-empty value of `key` with the highest precedence.
@@ -329,7 +323,7 @@ impl Layers {
         self.0
             .iter()
             .rev()
-            .filter_map(|layer| layer.values.get(key))
+            .filter_map(|layer| layer.get(key))
             .find(|found| !found.value.trim().is_empty())
             .cloned()
             .map(|found| found.map(|text| text.trim().to_owned()))
@@ -356,7 +350,7 @@ impl Layers {
     /// Returns the source of the lowest layer in which `key` is true.
     fn any_true(&self, key: &str) -> Result<Option<SettingSource>, SettingsError> {
         for layer in &self.0 {
-            let Some(text) = layer.values.get(key) else {
+            let Some(text) = layer.get(key) else {
                 continue;
             };
             if !text.value.trim().is_empty() && parse_value(key, text, parse_bool)?.value {
@@ -386,11 +380,7 @@ fn parse_value<T>(
 
 /// Parses `true` or `false`.
 fn parse_bool(text: &str) -> Result<bool, String> {
-    match text.to_ascii_lowercase().as_str() {
-        "true" => Ok(true),
-        "false" => Ok(false),
-        _ => Err("expected true or false".to_owned()),
-    }
+    text.to_ascii_lowercase().parse().map_err(|_| "expected true or false".to_owned())
 }
 
 #[cfg(test)]

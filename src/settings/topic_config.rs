@@ -66,14 +66,8 @@ pub(crate) fn apply_overrides<'a>(
             "internal.segment.bytes" => internal_segment_bytes = Some(number(1)?),
             "cleanup.policy" => config.compact = RecoveryConfig::is_compact(value),
             "preallocate" => {
-                config.preallocate = match value.to_ascii_lowercase().as_str() {
-                    "true" => true,
-                    "false" => false,
-                    _ => {
-                        let cause = format!("\"{value}\" is neither true nor false");
-                        return Err((key.to_owned(), cause));
-                    }
-                };
+                let invalid = |_| (key.to_owned(), format!("\"{value}\" is neither true nor false"));
+                config.preallocate = value.to_ascii_lowercase().parse().map_err(invalid)?;
             }
             _ => {}
         }

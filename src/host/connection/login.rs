@@ -20,10 +20,8 @@ use crate::host::ports::is_dedicated_controller;
 use crate::metadata::MetadataImage;
 use crate::observe::cluster::SAMPLE_TIMEOUT;
 use crate::observe::{BrokerProcess, find_brokers, is_protected};
-use crate::settings::broker_login::{
-    LoginSources, PeerListener, Peers, is_remembered, is_requested, read_settings_file,
-};
-use crate::settings::input::input_in_memory;
+use crate::settings::broker_login::{LoginSources, PeerListener, Peers, is_remembered, is_requested};
+use crate::settings::input::{input_in_memory, read_settings_file};
 use crate::settings::{
     BrokerListener, broker_jvm_properties, broker_login_ban, jvm_properties, read_client_properties,
 };

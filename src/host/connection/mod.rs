@@ -284,7 +284,7 @@ fn listener_addresses(
         };
         let configured = |key: &str| {
             let mut entries =
-                node.broker.properties.get(key)?.split(',').filter_map(|listener| listener.trim().split_once("://"));
+                node.broker.setting(key)?.split(',').filter_map(|listener| listener.trim().split_once("://"));
             Some(entries.find(|(name, _)| name.eq_ignore_ascii_case(&listener.name))?.1)
         };
         let advertised = configured("advertised.listeners").or_else(|| configured("listeners"));
@@ -324,10 +324,9 @@ pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, OpError> {
 }
 
 fn host_broker(candidate: &BrokerCandidate) -> Option<HostBroker> {
-    let configured = candidate.broker.node_id.as_ref().map(|id| id.value);
     let log_dirs = candidate.broker.log_dirs.value.clone();
     let identity = BrokerIdentity::read(&log_dirs);
-    Some(HostBroker { node_id: configured.or(identity.node_id)?, cluster_id: identity.cluster_id, log_dirs })
+    Some(HostBroker { node_id: candidate.node_id(&identity)?, cluster_id: identity.cluster_id, log_dirs })
 }
 
 /// Returns whether `address` accepts connections. A broker that is down or loading its logs does not.
@@ -387,7 +386,7 @@ fn local_listener<'a>(
     };
     let matching = listeners.iter().filter(|listener| login.fits(&listener.name, &listener.protocol));
     // The other listeners of a container are often for clients outside, whose addresses need not work here.
-    let between_brokers = candidate.broker.properties.get("inter.broker.listener.name").map_or(wanted, String::as_str);
+    let between_brokers = candidate.broker.setting("inter.broker.listener.name").unwrap_or(wanted);
     let matching =
         matching.min_by_key(|listener| is_in_container && !listener.name.eq_ignore_ascii_case(between_brokers));
     let Some(listener) = matching else {
@@ -541,8 +540,7 @@ impl ExpectedCluster {
     fn of_broker(candidate: &BrokerCandidate) -> Self {
         let mut dirs = candidate.broker.log_dirs.value.clone();
         if candidate.has_configured_log_dirs() {
-            let metadata_dir = candidate.broker.metadata_log_dir.iter();
-            dirs.extend(metadata_dir.map(|dir| dir.value.clone()));
+            dirs.extend(candidate.broker.metadata_dir().cloned());
         }
         Self::of_log_dirs(&dirs)
     }

@@ -210,8 +210,7 @@ impl Launch {
         let is_volume = |dir: &Path| {
             dir.ends_with("_data") && dir.ancestors().nth(2).is_some_and(|ancestor| ancestor.ends_with("volumes"))
         };
-        let dirs = broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|dir| &dir.value));
-        for dir in dirs.flat_map(|dir| dir.ancestors()) {
+        for dir in broker.all_dirs().flat_map(|dir| dir.ancestors()) {
             // A volume outlasts its container.
             if places.iter().any(|place| place.1 == dir) || is_volume(dir) {
                 refuse_links_below(dir);

@@ -272,7 +272,7 @@ impl Launch {
         let broker = &candidate.broker;
         let configured =
             if candidate.has_configured_log_dirs() { &broker.log_dirs.value } else { &candidate.replaced_log_dirs };
-        let metadata_dir = broker.metadata_log_dir.iter().map(|dir| &dir.value).filter(|dir| !configured.contains(dir));
+        let metadata_dir = broker.metadata_dir().filter(|dir| !configured.contains(dir));
         let project = unit.filter(|unit| unit.runs_project).into_iter().flat_map(|_| others.iter());
         Some(Removal {
             engine: container.engine,

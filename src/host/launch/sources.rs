@@ -72,8 +72,7 @@ pub(in crate::host) struct Launches {
 impl Launches {
     /// Inspects this host.
     pub(in crate::host) fn of_host(context: &Context) -> Self {
-        let state_dir = context.settings.state_dir.as_ref();
-        Self { last: state_dir.and_then(|dir| LastBroker::read(&dir.value)), ..Self::under(Path::new("/")) }
+        Self { last: LastBroker::read(context), ..Self::under(Path::new("/")) }
     }
 
     pub(in crate::host) fn under(root: &Path) -> Self {
@@ -119,8 +118,7 @@ impl Launches {
     }
 
     fn of_log_dirs(context: &Context, candidate: &BrokerCandidate) -> Launch {
-        let last = (context.settings.state_dir.as_ref()).and_then(|dir| LastBroker::read(&dir.value));
-        let last = last.filter(|last| last.log_dirs == candidate.broker.log_dirs.value);
+        let last = LastBroker::read(context).filter(|last| last.log_dirs == candidate.broker.log_dirs.value);
         let mut launch = Self::container_of(candidate).or_else(|| Some(last?.launch())).unwrap_or_default();
         launch.add_container_service(Path::new("/"));
         launch
@@ -342,7 +340,8 @@ pub(in crate::host) struct LastBroker {
 }
 
 impl LastBroker {
-    fn read(state_dir: &Path) -> Option<Self> {
+    fn read(context: &Context) -> Option<Self> {
+        let state_dir = &context.settings.state_dir.as_ref()?.value;
         serde_json::from_str(&read_text(&state_dir.join(LAST_BROKER_FILE)).ok()?).ok()
     }
 

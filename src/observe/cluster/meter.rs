@@ -8,7 +8,6 @@ use super::changes::ClusterChanges;
 use super::estimator::{BacklogMeter, BurstEstimator};
 use super::row::{InSyncIn, LagCause, ReplicaRow};
 use super::sample::{ClusterSample, ReplicaSample, lists_replica};
-use crate::client::PartitionMetadata;
 use crate::log::catch_up::{FollowerEnd, FollowerPart, LeaderOnDisk, bytes_to_fetch};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
@@ -132,7 +131,7 @@ impl ReplicaMeter {
             isr: known.isr.clone(),
             eligible: known.eligible.clone(),
             min_isr: min_isr.map(|least| least.min(known.replicas.len())),
-            offline: is_offline(known, *broker),
+            offline: known.offline.contains(broker),
             log_end: replica.log_end.map(|(end, _)| end),
             log_end_at: replica.log_end.map(|(_, at)| at),
             log_start: replica.log_start,
@@ -227,10 +226,6 @@ fn rate<T: Copy>(values: &VecDeque<(Timestamp, T)>, number: impl Fn(T) -> i64) -
     let ms = end.0.saturating_sub(begin.0);
     let change = number(*last).saturating_sub(number(*first));
     (ms > 0).then(|| change as f64 * 1000.0 / ms as f64)
-}
-
-fn is_offline(known: &PartitionMetadata, broker: i32) -> bool {
-    known.offline.contains(&broker)
 }
 
 /// Returns the bytes that a replica has to fetch, and whether that figure is exact.
@@ -464,7 +459,7 @@ fn lag_ms(
 mod tests {
     use super::*;
     use crate::client::cluster::BrokerNode;
-    use crate::client::{Address, ClusterMetadata, KafkaError};
+    use crate::client::{Address, ClusterMetadata, KafkaError, PartitionMetadata};
     use crate::observe::cluster::Configs;
     use crate::observe::cluster::sample::{BrokerSample, Throttle};
     use crate::terms::LeaderEpoch;

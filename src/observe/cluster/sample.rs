@@ -167,28 +167,12 @@ pub(super) async fn measure(
     let led = by_broker(&metadata, ReplicaRole::Leader);
     let followed = by_broker(&metadata, ReplicaRole::Follower);
     let held = by_broker(&metadata, ReplicaRole::Any);
-    for (broker, (answered, answers)) in sampling.ask(&led, OffsetSpec::LogEnd).await {
-        sampling.note(broker, answers, |replica, end| {
-            replica.log_end = Some((end, answered));
-        });
-    }
-    for (broker, (answered, answers)) in sampling.ask(&followed, OffsetSpec::LogEnd).await {
-        sampling.note(broker, answers, |replica, end| {
-            replica.log_end = Some((end, answered));
-        });
-    }
-    for (broker, (answered, answers)) in sampling.ask(&led, OffsetSpec::LogEnd).await {
-        sampling.note(broker, answers, |replica, end| {
-            replica.log_end_after = Some((end, answered));
-        });
-    }
-    for (broker, (_, answers)) in sampling.ask(&held, OffsetSpec::LocalLogStart).await {
-        sampling.note(broker, answers, |replica, start| {
-            replica.log_start = Some(start);
-        });
-    }
+    sampling.record(&led, OffsetSpec::LogEnd, |replica, end, at| replica.log_end = Some((end, at))).await;
+    sampling.record(&followed, OffsetSpec::LogEnd, |replica, end, at| replica.log_end = Some((end, at))).await;
+    sampling.record(&led, OffsetSpec::LogEnd, |replica, end, at| replica.log_end_after = Some((end, at))).await;
+    sampling.record(&held, OffsetSpec::LocalLogStart, |replica, start, _| replica.log_start = Some(start)).await;
     let mut high_watermarks = BTreeMap::new();
-    for (_, (_, answers)) in sampling.ask(&led, OffsetSpec::HighWatermark).await {
+    for (_, _, answers) in sampling.ask(&led, OffsetSpec::HighWatermark).await {
         let known = answers.into_iter().filter_map(|(key, answer)| Some((key, answer.ok()??)));
         high_watermarks.extend(known);
     }
@@ -263,8 +247,8 @@ impl Sampling<'_> {
     async fn ask(
         &mut self,
         partitions: &BTreeMap<i32, Vec<TopicPartition>>,
-        special: OffsetSpec,
-    ) -> Vec<(i32, (Timestamp, OffsetAnswers))> {
+        spec: OffsetSpec,
+    ) -> Vec<(i32, Timestamp, OffsetAnswers)> {
         let mut asked = JoinSet::new();
         for (broker, list) in partitions {
             if list.is_empty() || self.has_failed(*broker) {
@@ -273,12 +257,12 @@ impl Sampling<'_> {
             let client = Arc::clone(self.client);
             let broker = *broker;
             let list = list.clone();
-            asked.spawn(async move { (broker, client.offsets(broker, special, &list).await) });
+            asked.spawn(async move { (broker, client.offsets(broker, spec, &list).await) });
         }
         let mut answers = Vec::new();
         while let Some(Ok((broker, answer))) = asked.join_next().await {
             match answer {
-                Ok(answer) => answers.push((broker, ((self.clock)(), answer))),
+                Ok(answer) => answers.push((broker, (self.clock)(), answer)),
                 Err(error) => self.fail(broker, &error),
             }
         }
@@ -294,13 +278,21 @@ impl Sampling<'_> {
         broker.failure.get_or_insert_with(|| error.in_one_line());
     }
 
-    fn note(&mut self, broker: i32, answers: OffsetAnswers, take: impl Fn(&mut ReplicaSample, Offset)) {
-        for (partition, answer) in answers {
-            let replica = self.replicas.entry((partition, broker)).or_default();
-            match answer {
-                Ok(Some(offset)) => take(replica, offset),
-                Ok(None) => {}
-                Err(error) => replica.error = Some(error),
+    /// Asks for an offset of each replica, and has `store` keep it with the time of the answer.
+    async fn record(
+        &mut self,
+        partitions: &BTreeMap<i32, Vec<TopicPartition>>,
+        spec: OffsetSpec,
+        store: fn(&mut ReplicaSample, Offset, Timestamp),
+    ) {
+        for (broker, at, answers) in self.ask(partitions, spec).await {
+            for (partition, answer) in answers {
+                let replica = self.replicas.entry((partition, broker)).or_default();
+                match answer {
+                    Ok(Some(offset)) => store(replica, offset, at),
+                    Ok(None) => {}
+                    Err(error) => replica.error = Some(error),
+                }
             }
         }
     }

@@ -234,11 +234,7 @@ pub(crate) fn announces_exit(message: &str) -> bool {
 
 /// Limits a text to `TEXT_CAP` bytes. An error message may contain a whole request.
 pub(super) fn capped(text: &str) -> &str {
-    let end = (0..=TEXT_CAP).rfind(|end| text.is_char_boundary(*end));
-    match end {
-        Some(end) if text.len() > TEXT_CAP => text.get(..end).unwrap_or(text),
-        _ => text,
-    }
+    text.get(..text.floor_char_boundary(TEXT_CAP)).unwrap_or(text)
 }
 
 /// Returns whether an error never ends a startup.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::observe::server_log::{LineTime, LogSource, LoggedStartup, LoggedStartups, StartupEnd};
 use crate::observe::supervisor::{Supervision, supervision_by};
-use crate::observe::{find_units, open_under};
+use crate::observe::{open_under, unit_starts};
 use crate::terms::{CommandLine, shell};
 
 /// An earlier startup that has ended.
@@ -63,8 +63,9 @@ impl StartupHistory {
 }
 
 fn startups_of_unit(root: &Path, unit: &str) -> Option<LoggedStartups> {
-    let unit = find_units(root).into_iter().find(|of| of.name == unit)?;
-    let mut log = LogSource::file(&open_under(root, &unit.server_log?)).ok()?;
+    let start = unit_starts(root).into_iter().find(|start| start.name == unit)?;
+    let server_log = start.commands.first()?.server_log.as_ref()?;
+    let mut log = LogSource::file(&open_under(root, server_log)).ok()?;
     let mut startups = LoggedStartups::default();
     log.take(&mut startups, Duration::ZERO).ok()?;
     log.finish(&mut startups);

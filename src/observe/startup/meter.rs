@@ -276,7 +276,6 @@ struct DirMeter {
     ratio: f64,
     /// The bytes read of each partition in progress, by index into `logs`. They never decrease.
     in_progress: BTreeMap<usize, u64>,
-    bytes_done: u64,
     estimator: Estimator,
     progress: RecoveryProgress,
 }
@@ -294,7 +293,6 @@ impl DirMeter {
             lanes: Vec::new(),
             ratio: 1.0,
             in_progress: BTreeMap::new(),
-            bytes_done: 0,
             estimator: Estimator::default(),
             progress: RecoveryProgress::default(),
         }
@@ -417,7 +415,7 @@ impl DirMeter {
         }
         let total = self.progress.bytes_total;
         let done = if startup.phase > StartupPhase::Loading { total } else { (self.done_bytes + in_work).min(total) };
-        self.bytes_done = self.bytes_done.max(done);
+        self.progress.bytes_done = self.progress.bytes_done.max(done);
     }
 
     /// Returns the bytes read according to the server log, and the bytes of the segments in progress.
@@ -502,12 +500,11 @@ impl DirMeter {
     }
 
     fn update_estimate(&mut self, now_ms: Option<i64>, all_cost: f64, all_left: f64, threads: Option<&[ThreadReads]>) {
-        self.progress.bytes_done = self.bytes_done;
         let Some(at_ms) = now_ms else { return };
         let work_cost = self.cost_done();
         self.estimator.add_sample(ProgressSample {
             at_ms,
-            bytes: self.bytes_done,
+            bytes: self.progress.bytes_done,
             cost: work_cost,
             all_cost,
             logs: self.done_logs,
@@ -517,7 +514,7 @@ impl DirMeter {
         let costs = self.unfinished().map(|(log, bytes)| as_float(bytes) * cost_factor(log));
         let largest = costs.fold(0.0, f64::max);
         let left = RemainingWork {
-            bytes: self.progress.bytes_total.saturating_sub(self.bytes_done),
+            bytes: self.progress.bytes_total.saturating_sub(self.progress.bytes_done),
             cost: self.cost_left(),
             all_cost: all_left,
             logs: (self.logs.len() as u64).saturating_sub(self.done_logs),

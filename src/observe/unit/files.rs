@@ -22,13 +22,20 @@ const MAX_FILE_LEN: u64 = crate::terms::limits::UNIT_FILE.bytes();
 
 /// One `KEY=VALUE` of a unit file or a drop-in.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::observe) struct UnitAssignment {
+pub(crate) struct UnitAssignment {
     pub(in crate::observe) key: String,
     /// The value, with continuation lines joined and specifiers such as `%i` replaced.
-    pub(in crate::observe) value: String,
+    pub(crate) value: String,
     pub(in crate::observe) file: PathBuf,
     /// The line on which the assignment starts, from 1.
     pub(in crate::observe) line: usize,
+}
+
+impl UnitAssignment {
+    /// Describes the location, as in `KEY= in FILE line N`.
+    pub(crate) fn source(&self, key: &str) -> String {
+        format!("{key}= in {} line {}", self.file.display(), self.line)
+    }
 }
 
 /// Returns the names of all services under `root`. A template is represented by its instances.
@@ -248,28 +255,10 @@ pub(in crate::observe) fn list(dir: &Path, suffix: &str) -> Vec<(String, PathBuf
     files
 }
 
-/// The value of a unit setting and its location.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct UnitSetting {
-    /// Its value, as written.
-    pub value: String,
-    /// The unit file or the drop-in.
-    pub file: PathBuf,
-    /// The line, from 1.
-    pub line: usize,
-}
-
-impl UnitSetting {
-    /// Describes the location, as in `KEY= in FILE line N`.
-    pub(crate) fn source(&self, key: &str) -> String {
-        format!("{key}= in {} line {}", self.file.display(), self.line)
-    }
-}
-
 /// Returns the last value that a unit under `root` and its drop-ins give to `key`; an empty one resets it.
-pub(crate) fn unit_setting(root: &Path, unit: &str, key: &str) -> Option<UnitSetting> {
+pub(crate) fn unit_setting(root: &Path, unit: &str, key: &str) -> Option<UnitAssignment> {
     let last = assignments(root, unit).into_iter().rfind(|assignment| assignment.key == key)?;
-    (!last.value.is_empty()).then_some(UnitSetting { value: last.value, file: last.file, line: last.line })
+    (!last.value.is_empty()).then_some(last)
 }
 
 #[cfg(test)]

@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::jar::{JarVersion, version_of_jar_dir};
 use super::script::UnitEnvironment;
 use super::{Script, StartCommand};
 
@@ -34,25 +33,6 @@ pub(crate) const USUAL_CONFIGS: [&str; 11] = [
     "/tmp/strimzi.properties",
 ];
 
-/// A unit that starts a broker.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct BrokerUnit {
-    /// Its name (`kafka.service`).
-    pub name: String,
-    /// The file that names the command.
-    pub file: PathBuf,
-    /// The `server.properties` that it starts, as an absolute path.
-    pub config: Option<PathBuf>,
-    /// `--override KEY=VALUE` of its command.
-    pub overrides: Vec<(String, String)>,
-    /// Its `WorkingDirectory=`.
-    pub cwd: Option<PathBuf>,
-    /// The Kafka release, from the jars of its start script or class path.
-    pub version: Option<JarVersion>,
-    /// The server log that Kafka's scripts use: in `LOG_DIR`, or else in `logs` of the installation.
-    pub server_log: Option<PathBuf>,
-}
-
 /// A unit that starts a broker, or that may do so in a file which cannot be read.
 pub(crate) struct UnitStart {
     pub(crate) name: String,
@@ -68,29 +48,7 @@ pub(crate) struct UnitStart {
     pub(crate) is_untouched: bool,
 }
 
-/// Finds the broker units under `root`, sorted by name. `root` is `/`, except in tests.
-pub(crate) fn find_units(root: &Path) -> Vec<BrokerUnit> {
-    let under = |path: &Path| super::open_under(root, path);
-    let units = unit_starts(root).into_iter().filter_map(|unit| {
-        let command = unit.commands.into_iter().next()?;
-        let version = match &command.class_path {
-            Some(class_path) => super::version_of_class_path(class_path, &under),
-            None => (command.jar_dirs.iter()).find_map(|dir| version_of_jar_dir(&under(dir))),
-        };
-        Some(BrokerUnit {
-            name: unit.name,
-            file: command.file,
-            config: command.config,
-            overrides: command.overrides,
-            cwd: command.cwd,
-            version,
-            server_log: command.server_log,
-        })
-    });
-    units.collect()
-}
-
-/// Finds the units under `root` that start a broker or may do so, sorted by name.
+/// Finds the units under `root` that start a broker or may do so, sorted by name. `root` is `/`, except in tests.
 pub(crate) fn unit_starts(root: &Path) -> Vec<UnitStart> {
     let names = files::service_names(root).into_iter();
     let dirs = files::UnitDirs::listed(root);
@@ -166,7 +124,16 @@ mod tests {
     use std::fs;
 
     use super::*;
+    use crate::observe::{open_under, version_of_jar_dir};
     use crate::terms::KafkaVersion;
+
+    fn version(root: &Path, command: &StartCommand) -> KafkaVersion {
+        command.jar_dirs.iter().find_map(|dir| version_of_jar_dir(&open_under(root, dir))).unwrap().version
+    }
+
+    fn first_command(root: &Path) -> StartCommand {
+        unit_starts(root).remove(0).commands.remove(0)
+    }
 
     fn write(root: &Path, path: &str, text: &str) {
         let path = root.join(path);
@@ -190,13 +157,14 @@ mod tests {
             "etc/systemd/system/second.service",
             "[Service]\nWorkingDirectory=/srv/k\nExecStart=/bin/sh -c 'bin/kafka-server-start.sh config/server.properties > log 2>&1'\n",
         );
-        let units = find_units(root);
+        let units = unit_starts(root);
         assert_eq!(units.len(), 2);
         assert_eq!(units[0].name, "kafka.service");
-        assert_eq!(units[0].config.as_deref(), Some(Path::new("/opt/kafka/config/server.properties")));
-        assert_eq!(units[0].version.as_ref().unwrap().version, KafkaVersion::new(3, 9, 1));
-        assert_eq!(units[0].overrides, [("node.id".to_owned(), "4".to_owned())]);
-        assert_eq!(units[1].config.as_deref(), Some(Path::new("/srv/k/config/server.properties")));
+        let command = &units[0].commands[0];
+        assert_eq!(command.config.as_deref(), Some(Path::new("/opt/kafka/config/server.properties")));
+        assert_eq!(version(root, command), KafkaVersion::new(3, 9, 1));
+        assert_eq!(command.overrides, [("node.id".to_owned(), "4".to_owned())]);
+        assert_eq!(units[1].commands[0].config.as_deref(), Some(Path::new("/srv/k/config/server.properties")));
     }
 
     #[test]
@@ -214,16 +182,16 @@ mod tests {
             "[Service]\nExecStart=\nExecStart=/usr/bin/kafka-server-start /srv/kafka/server.properties\n",
         );
         write(root, "usr/share/java/kafka/kafka_2.13-7.9.0-ccs.jar", "");
-        let units = find_units(root);
-        assert_eq!(units[0].config.as_deref(), Some(Path::new("/srv/kafka/server.properties")));
-        assert!(units[0].file.ends_with("override.conf"));
-        assert_eq!(units[0].version.as_ref().unwrap().version, KafkaVersion::new(3, 9, 0));
+        let command = first_command(root);
+        assert_eq!(command.config.as_deref(), Some(Path::new("/srv/kafka/server.properties")));
+        assert!(command.file.ends_with("override.conf"));
+        assert_eq!(version(root, &command), KafkaVersion::new(3, 9, 0));
     }
 
     fn configs(root: &Path) -> Vec<String> {
-        let config = |unit: &BrokerUnit| unit.config.clone().unwrap_or_default();
-        let line = |unit: &BrokerUnit| format!("{} {}", unit.name, config(unit).display());
-        find_units(root).iter().map(line).collect()
+        let config = |unit: &UnitStart| unit.commands[0].config.clone().unwrap_or_default();
+        let line = |unit: &UnitStart| format!("{} {}", unit.name, config(unit).display());
+        unit_starts(root).iter().map(line).collect()
     }
 
     #[test]
@@ -245,10 +213,10 @@ mod tests {
             "KAFKA_CONFIG=\"/srv/a b.properties\"\nKAFKA_ARGS='--override log.dirs=/d1'\n",
         );
         assert_eq!(configs(root), ["kafka.service /srv/a b.properties"]);
-        let unit = find_units(root).remove(0);
-        assert_eq!(unit.overrides, [("log.dirs".to_owned(), "/d1".to_owned())]);
-        assert_eq!(unit.server_log.unwrap(), Path::new("/var/log/k/server.log"));
-        assert_eq!(unit.version.unwrap().version, KafkaVersion::new(3, 9, 1));
+        let command = first_command(root);
+        assert_eq!(command.overrides, [("log.dirs".to_owned(), "/d1".to_owned())]);
+        assert_eq!(command.server_log.as_deref().unwrap(), Path::new("/var/log/k/server.log"));
+        assert_eq!(version(root, &command), KafkaVersion::new(3, 9, 1));
     }
 
     #[test]
@@ -302,8 +270,7 @@ mod tests {
              ExecStart=/k/bin/kafka-server-start.sh $CONFIG\n",
         );
         fs::create_dir(root.join("etc/kafka.env")).unwrap();
-        let unit = find_units(root).remove(0);
-        assert_eq!(unit.config, None);
+        assert_eq!(first_command(root).config, None);
         let (file, _) = unit_starts(root).remove(0).unreadable.remove(0);
         assert_eq!(file, Path::new("/etc/kafka.env"));
     }

@@ -7,6 +7,7 @@ use std::path::Path;
 use super::roles::{MIGRATION, NodeRole, VOTERS, id_key};
 use super::value::{parse_voter, split_address};
 use super::{CheckedConfig, ConfigIssueKind};
+use crate::settings::broker_login::PROTOCOLS;
 
 const LISTENERS: &str = "listeners";
 const ADVERTISED: &str = "advertised.listeners";
@@ -15,7 +16,6 @@ const CONTROLLER_NAMES: &str = "controller.listener.names";
 const INTER_BROKER_NAME: &str = "inter.broker.listener.name";
 const INTER_BROKER_PROTOCOL: &str = "security.inter.broker.protocol";
 const CONTROL_PLANE: &str = "control.plane.listener.name";
-const PROTOCOLS: [&str; 4] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
 /// One entry of `listeners` or `advertised.listeners`.
 #[derive(Debug, Clone)]

@@ -17,6 +17,7 @@ use std::sync::Arc;
 
 use self::value::{is_plain, likely_mistake};
 use super::SettingsError;
+use super::broker::trim;
 use crate::format::config_table::{Key, Release, Type};
 use crate::format::harmless::may_hold_secret;
 use crate::format::java;
@@ -145,7 +146,7 @@ impl ConfigCheck {
         }
         let release = Release::nearest(version);
         let mut config = CheckedConfig::parse(release, &self.file, &self.overrides, self.files.clone());
-        let mistyped = config.mistyped().clone();
+        let mistyped = config.mistyped.clone();
         if !self.is_partial {
             roles::check(&mut config, version);
             listeners::check(&mut config);
@@ -255,13 +256,11 @@ impl CheckedConfig {
     }
 
     fn add(&mut self, key: &str, written: &str, origin: SettingLocation, resolved: Result<String, UnresolvedValue>) {
-        // Java's `trim` removes control characters too, but no Unicode spaces.
-        let trim = |text: &str| text.trim_matches(|character| character <= ' ').to_owned();
         // A unit's command line may name variables that systemd replaces.
         let has_variable = origin == SettingLocation::Override && written.contains(['$', '%']);
-        let value = if has_variable { None } else { resolved.as_deref().ok().map(trim) };
+        let value = if has_variable { None } else { resolved.as_deref().ok().map(|text| trim(text).to_owned()) };
         let is_unknown = value.is_none();
-        let setting = Setting { written: trim(written), value, origin };
+        let setting = Setting { written: trim(written).to_owned(), value, origin };
         self.settings.insert(key.to_owned(), setting);
         let kind = self.release.keys().get(key).map(|key| key.kind);
         if let Err(UnresolvedValue::MissingFile(path)) = resolved {
@@ -401,10 +400,6 @@ impl CheckedConfig {
             text,
             next: next.to_owned(),
         });
-    }
-
-    fn mistyped(&self) -> &BTreeSet<String> {
-        &self.mistyped
     }
 
     /// Returns the issues, the worst first and then in the order of the file.
