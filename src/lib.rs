@@ -93,7 +93,7 @@
 //! | `context` | The settings and the clock of one run, and the error that it can end with | terms, format, engine, client, settings |
 //! | `check` | Gives the problems, the verdict and the health from plain values. No I/O, and no clock | terms, format, log, cluster, plan, observe |
 //! | `route` | Chooses the steps back to a broker that serves. No I/O, and no clock | terms, format, log, plan, observe, check |
-//! | `present` | View models and text for both front ends. It decides nothing. No I/O | terms, format, log, cluster, plan, mirror, engine (events), observe, check |
+//! | `present` | View models and text for both front ends. It decides nothing. No I/O | terms, format, log, cluster, plan, mirror, engine (events), observe, check, route |
 //! | `host` | Finds and opens a broker, connects to its cluster, and reads each fact on first use | all that `engine` uses, engine, demo, client, observe, settings, context, check, present |
 //! | `ops` | The use cases and their safety rules. No printing, no prompts | all that `host` uses, route, host |
 //! | `dashboard` | The state, the keys and the view of each pane and form. No I/O | terms, log, cluster, plan, mirror, engine (events), observe, check, route, present |

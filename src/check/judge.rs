@@ -38,8 +38,6 @@ pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> Ho
         last_stop: facts.last_stop.clone(),
         recovered_dirs: facts.recovered_dirs.clone(),
         saved_scan: facts.saved_scan.clone(),
-        next: None,
-        outline: None,
     }
 }
 

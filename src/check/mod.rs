@@ -8,9 +8,7 @@ pub(crate) mod facts;
 pub(crate) mod gaps;
 pub(crate) mod health;
 pub(crate) mod judge;
-pub(crate) mod outline;
 pub(crate) mod report;
-pub(crate) mod step;
 pub(crate) mod verdict;
 pub(crate) mod voters;
 

@@ -1,14 +1,11 @@
 //! The result of checking a broker. The commands, the metrics and the dashboard show it, and judge nothing themselves.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use crate::check::facts::LastStop;
 use crate::check::health::controller::ControllerSample;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::{Health, WorstPartitions, Writes};
-use crate::check::outline::Outline;
-use crate::check::step::NextStep;
 use crate::check::verdict::{Label, StartAssessment, StartVerdict, StartupImpact};
 use crate::log::{FindingCode, Severity};
 use crate::observe::container_engine::PendingStart;
@@ -75,25 +72,12 @@ pub(crate) struct HostReport {
     /// The log dirs whose clean shutdown marker is krescue's.
     pub(crate) recovered_dirs: Vec<PathBuf>,
     pub(crate) saved_scan: SavedScanUse,
-    /// Before [`Stage::Complete`], this is set only to a step that is needed whatever the scan finds.
-    pub(crate) next: Option<NextStep>,
-    /// The route that begins with the next step, if the caller has asked for it.
-    pub(crate) outline: Option<Arc<Outline>>,
 }
 
 impl HostReport {
     /// Returns the sample of a dedicated controller that is running.
     pub(crate) fn controller(&self) -> Option<&ControllerSample> {
         self.health.as_ref()?.node_kind.sample()
-    }
-
-    /// Returns the report with the step that was chosen from it.
-    pub(crate) fn with_next(self, next: Option<NextStep>) -> Self {
-        Self { next, ..self }
-    }
-
-    pub(crate) fn with_outline(self, outline: Option<Arc<Outline>>) -> Self {
-        Self { outline, ..self }
     }
 
     /// Returns the problems, followed by the checks that were skipped.
@@ -130,25 +114,9 @@ impl HostReport {
         self.health.as_ref().filter(|health| health.cause.is_problem())
     }
 
-    /// Returns the diagnoses that the verdict and the next step do not show.
-    pub(crate) fn other_diagnoses(&self) -> impl Iterator<Item = &Diagnosis> {
-        let shown = self
-            .health
-            .as_ref()
-            .and_then(|health| health.cause.diagnosis())
-            .filter(|diagnosis| diagnosis.step.kind == self.next_step().kind);
-        self.diagnoses.iter().filter(move |diagnosis| Some(*diagnosis) != shown)
-    }
-
     /// Returns a nearly full volume of a stopped broker. The health names that of a running one.
     pub(crate) fn filled_volume(&self) -> Option<&Pressure> {
         self.pressure.iter().find(|volume| self.health.is_none() && volume.is_nearly_full())
-    }
-
-    /// Returns the next step, which is to do nothing if none was chosen.
-    pub(crate) fn next_step(&self) -> &NextStep {
-        static NOTHING: NextStep = NextStep::NOTHING;
-        self.next.as_ref().unwrap_or(&NOTHING)
     }
 
     /// Checks whether the running broker has taken the log dir `dir` offline.

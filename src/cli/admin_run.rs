@@ -11,7 +11,6 @@ use super::output::{self, Align, Style, Table, verdict};
 use super::report::{
     AdminPlanLine, FreedLine, JsonLine, JsonReport, LiveSummaryLine, MovingLine, Summary, SummaryAdvice, write_lines,
 };
-use crate::check::step::{ClusterStep, NextStep};
 use crate::context::clock;
 use crate::engine::{Confirmed, LiveStore};
 use crate::host::{Host, HostAccess};
@@ -39,6 +38,7 @@ use crate::present::next_step::{KEEP_LIMIT, RESTORE_LATER};
 use crate::present::review::PlanReview;
 use crate::present::text::{bytes, count, sentence};
 use crate::present::{account, replicas};
+use crate::route::next_step::{NextStep, StepKind};
 use crate::terms::{Timestamp, shell};
 
 /// The time between two polls of the freed space.
@@ -268,7 +268,7 @@ impl<'a> AdminRun<'a> {
         if let Some((keeps, command)) = later {
             output::next_command(out, if keeps { KEEP_LIMIT } else { RESTORE_LATER }, &command)?;
             // A restore is no command to run now: it would undo the change before that has had its effect.
-            return Ok(ClusterStep::SettleLater { keeps, command }.into());
+            return Ok(StepKind::SettleLater { keeps, command }.into());
         }
         let next = after_apply(self.context, &applied.reports);
         if let Some(text) = next.text() {

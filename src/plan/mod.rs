@@ -9,6 +9,7 @@ pub(crate) mod balance;
 pub(crate) mod budget;
 pub(crate) mod cleanup;
 pub(crate) mod cold_start;
+mod command;
 pub(crate) mod copy_proof;
 pub(crate) mod evacuation;
 pub(crate) mod follower;
@@ -51,6 +52,7 @@ pub(crate) use cold_start::{
     ColdStartPlan, DownHost, HostVote, MetadataGap, NewestLog, QuorumOutlook, QuorumRepair, ReplicaEnd, StartupSlot,
     plan_cold_start,
 };
+pub(crate) use command::PlanCommand;
 pub(crate) use follower::{
     FollowerLog, LeaderAnswer, LeaderOffsets, TruncationCause, TruncationForecast, TruncationSearch,
 };

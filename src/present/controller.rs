@@ -6,9 +6,9 @@ use super::text::{bytes, duration, offset, plural, recent_age, sentence, with_pe
 use crate::check::health::controller::{
     ControllerSample, FileTotal, MemberRole, MemberState, MetadataLogSample, NoLeaderView, QuorumCause, QuorumMember,
 };
-use crate::check::step::QuorumTask;
 use crate::format::quantity::short_list;
 use crate::observe::cluster::Quorum;
+use crate::route::next_step::QuorumTask;
 use crate::terms::{CommandLine, GlobalOptions, Offset, Placeholder, Timestamp};
 
 /// The headings of [`member_cells`].

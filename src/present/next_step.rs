@@ -8,10 +8,6 @@ use serde::Serialize;
 
 use super::text::{bytes, capitalized, duration, sentence};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
-use crate::check::step::{
-    CleanupObstacle, ClusterStep, Consumers, HostStep, NextStep, ReplicaTask, RestartCause, RestoreCondition,
-    SpaceStep, StartupTask, StepKind,
-};
 use crate::format::quantity::short_list;
 use crate::plan::budget::MIN_ROOT_RESERVE;
 use crate::plan::preflight::{Problem, ProblemKind};
@@ -24,6 +20,9 @@ use crate::present::partition_text::names_text;
 use crate::present::replicas::{self, HIDDEN_TOPICS_REMEDY};
 use crate::present::startup::last_stop::remedy_then_start;
 use crate::present::text::with_period;
+use crate::route::next_step::{
+    CleanupObstacle, Consumers, NextStep, ReplicaTask, RestartCause, RestoreCondition, StartupTask, StepKind,
+};
 use crate::terms::broker_login::PURPOSE;
 use crate::terms::{CommandLine, GlobalOptions, Placeholder, shell};
 
@@ -42,18 +41,23 @@ pub(crate) struct NextFields {
 
 impl NextStep {
     /// Returns the step in full sentences.
+    #[expect(clippy::too_many_lines, reason = "one arm for each step")]
     pub(crate) fn text(&self) -> Option<String> {
-        let run = |what: &str, command: CommandLine| format!("{what}: {}", command.with(&self.options));
+        let options = &self.options;
         let node = if self.is_for_controller { "controller" } else { "broker" };
+        let preflight = CommandLine::preflight().with(options);
+        let run = |what: &str, command: CommandLine| format!("{what}: {}", command.with(options));
+        let list = |dir: &Path, amount: &u64| CommandLine::cleanup().free(size(*amount)).on(dir).with(options);
+        let wait = |why: String| format!("Wait. {why} Then check again: {}", CommandLine::status().with(options));
+        let wait_in_sync =
+            |broker: &i32, time| CommandLine::replicas().broker(*broker).wait_in_sync(time).with(options);
+        let names = |all: &[String]| names_text(&all.iter().map(String::as_str).collect::<Vec<_>>());
         Some(match &self.kind {
             // The list of problems or of unfinished work has the step.
             StepKind::Nothing | StepKind::Healthy { .. } | StepKind::SettleSetting | StepKind::SeeDamage => {
                 return None;
             }
-            StepKind::Plan { action, .. } => sentence(action),
-            StepKind::Host(step) => host_step_text(step, &self.options, node),
-            StepKind::Space(step) => space_step_text(step, &self.options),
-            StepKind::Cluster(step) => cluster_step_text(step, &self.options),
+            StepKind::Plan(command) => sentence(&command.action),
             StepKind::Start(None) => format!("Start the {node}."),
             StepKind::Start(Some(command)) => format!("Start the {node}: {command}"),
             StepKind::Attend(task) => capitalized(&startup_task(*task)),
@@ -71,7 +75,7 @@ impl NextStep {
             StepKind::FollowStartup => run("Wait, and follow the startup", CommandLine::watch().build()),
             StepKind::SeeWhyUnknown => run("See why, and what to do about it", CommandLine::replicas().build()),
             StepKind::LogIn(command) => {
-                let command = CommandLine::from(*command).with(&self.options.clone().broker_login());
+                let command = CommandLine::from(*command).with(&options.clone().broker_login());
                 format!("{}: {command}", capitalized(PURPOSE))
             }
             StepKind::SeeLosses => run("Follow the startup", CommandLine::watch().build()),
@@ -80,19 +84,293 @@ impl NextStep {
             }
             StepKind::FreeSpace { .. } => run("See what fills it", CommandLine::volumes().build()),
             StepKind::CheckAgain { .. } => run("Check again", CommandLine::preflight().build()),
+
+            // This broker's files or configuration.
+            StepKind::FixProblem(problem) => fix_text(problem),
+            StepKind::FollowAdvice(problem) => problem.finding.next.clone(),
+            StepKind::CureDiagnosis { advice } => advice.clone(),
+            StepKind::RemoveRefusal { cause, hints } | StepKind::NameVersion { cause, hints } => {
+                let mut sentences = vec![sentence(cause)];
+                // The last hint may end with a command, which a period would change.
+                if let Some((last, others)) = hints.split_last() {
+                    sentences.extend(others.iter().map(|hint| sentence(hint)).chain([last.clone()]));
+                }
+                sentences.join(" ")
+            }
+            StepKind::CureThenStart { failure, start } => remedy_then_start(failure, start.as_deref()),
+            StepKind::CureThenCheck(failure) => format!("{} Then check the batches: {preflight}", failure.finding.next),
+            StepKind::FindRepair => format!("Find the repair that loses the least: {preflight}"),
+            StepKind::CheckBatches => format!("Check the batches before you start the {node}: {preflight}"),
+            StepKind::VerifyTransactionIndexes(command) => {
+                format!("Find all missing transaction indexes, and have them rebuilt: {command}")
+            }
+            StepKind::ContinueVerification(command) => format!("Continue the verification: {command}"),
+            StepKind::MoveSwapFilesOut { dir, give_up } => format!(
+                "Move the .swap files out of {}, then check again. The segments that they replace are still there. To \
+                 delete the records instead, run: {give_up}",
+                shell::quote(dir)
+            ),
+            StepKind::CorrectLogStart { partition, checkpoint, give_up } => format!(
+                "Correct the line of {partition} in {}, then check again. Its offset is beyond the high watermark, so it \
+                 is probably wrong. To delete the records instead, run: {give_up}",
+                shell::quote(checkpoint)
+            ),
+            StepKind::AllowSalvage { partition, refusal } => format!("For {partition}: {refusal}"),
+            StepKind::PutCopyInPlace { partition, copy, place } => format!(
+                "A move has left a copy of {partition}, which may lack the newest records. Kafka would discard that copy \
+                 after the start. Put it in place, and check again: mv -T {} {}",
+                shell::quote_path(copy),
+                shell::quote_path(place)
+            ),
+            StepKind::ReplaceLogDir { change, keeps_old_disk: true } => {
+                format!("Keep the old disk, because some partitions have no copy. To go on without them: {change}")
+            }
+            StepKind::ReplaceLogDir { change, keeps_old_disk: false } => change.clone(),
+
+            // A volume.
+            StepKind::EnlargeVolume { dir, size, amount, cleaner: Some(obstacle) } => format!(
+                "Enlarge the volume to {}. {} Or choose what to free: {}",
+                bytes(*size),
+                list::cleaner_obstacle_text(obstacle),
+                list(dir, amount)
+            ),
+            StepKind::EnlargeVolume { dir, size, amount, cleaner: None } => {
+                format!("Enlarge the volume to {}, or choose what to free: {}", bytes(*size), list(dir, amount))
+            }
+            StepKind::EnlargeForStart { dir, missing, reserved, obstacle } => {
+                enlarge_text(dir, *missing, *reserved, obstacle)
+            }
+            StepKind::ReleaseSpace { dir, missing, held } => {
+                format!(
+                    "Release space on the volume of {}, or enlarge it by {}. {held}",
+                    dir.display(),
+                    bytes(*missing)
+                )
+            }
+            StepKind::ResumeCleanup { command } => format!(
+                "The last cleanup freed no space. Remove the snapshots or other links of its files, or close them. Then \
+                 resume it: {command}"
+            ),
+            StepKind::MakeRoomForUndo { path, missing, undo } => format!(
+                "The undo needs {} more on the volume of {}. Enlarge it, or move a file that is not Kafka's. Then repeat \
+                 the undo before you start the broker: {undo}",
+                bytes(*missing),
+                path.display()
+            ),
+            StepKind::ChooseWay { has_ways } => {
+                let choice = if *has_ways { " choose one of the listed ways," } else { "" };
+                format!("Enlarge the volume,{choice} or stop the broker and run this command again.")
+            }
+            StepKind::ExplainRefusal { remedy, command } => {
+                format!(
+                    "{} krescue cannot plan that yet. This shows why: {command}",
+                    sentence(&list::remedy_title(remedy))
+                )
+            }
+            StepKind::StopWriter { path, dir, amount } => {
+                format!("Stop what writes to {}, or choose what to free: {}", path.display(), list(dir, amount))
+            }
+            StepKind::StopProducers { topic, then } => {
+                let then = match &then.kind {
+                    StepKind::Start(Some(command)) => format!("Then start the broker: {command}"),
+                    StepKind::Start(None) => "Then start the broker.".to_owned(),
+                    _ => then.clone().with_options(options.clone()).text().unwrap_or_default(),
+                };
+                format!("Stop {} first. {then}", producers(topic.as_deref()))
+            }
+            StepKind::PauseProducers { topic, dir } => format!(
+                "Stop {} now. They fill the volume of {} before Kafka can free space, and no quota slows them enough. \
+                 They can write again once the space is free.",
+                producers(Some(topic)),
+                dir.display()
+            ),
+            StepKind::KeepQuota { topics, dir } => format!(
+                "Keep the quota until you have stopped or slowed the producers of {}. At their earlier rate, they \
+                 would fill the volume of {} between two retention checks.",
+                names_text(&topics.iter().map(String::as_str).collect::<Vec<_>>()),
+                dir.display()
+            ),
+            StepKind::Restart { dir, stop, cause } => restart_text(dir, stop.as_deref(), *cause, options),
+            StepKind::AskOwner { files, now, list } => unrecognized_text(files, *now, &list.to_string()),
+            StepKind::AskAboutFileInUse { file, dir, amount } => format!(
+                "Ask the owner of {} ({}) whether it is still needed. A program may be using it, so krescue does not \
+                 delete it. Stop that program and delete the file, or choose what to free: {}",
+                file.path.display(),
+                bytes(file.bytes),
+                list(dir, amount)
+            ),
+            StepKind::DeleteOtherFiles { files, bytes: spared, now, cleanup } => format!(
+                "Free {} without deleting a record: move or delete files that are not Kafka's, beginning with {}. Press F \
+                 in the dashboard, or run: {cleanup}",
+                bytes(*spared),
+                files_text(files, *now)
+            ),
+            StepKind::DeleteIfUnneeded { action, dir, amount, command } => format!(
+                "If it is no longer needed, {action}. `{}` lists other ways. To delete it, run: {command}",
+                list(dir, amount)
+            ),
+            StepKind::NameTopic { topic, action, arguments } => format!(
+                "Choose a topic that is not compacted: no metadata has the settings of {topic}. To {action}, run: {}",
+                CommandLine::text_of(arguments)
+            ),
+            StepKind::AwaitFreeing { dir, bytes: 0, within_ms } => wait(format!(
+                "Nothing in {} is due for deletion yet. Kafka checks the retention again within {}.",
+                dir.display(),
+                duration(within_ms.div_ceil(1000))
+            )),
+            StepKind::AwaitFreeing { dir, bytes: pending, within_ms } => wait(format!(
+                "Kafka is freeing {} in {}, which takes up to {} plus the time of any move.",
+                bytes(*pending),
+                dir.display(),
+                duration(within_ms.div_ceil(1000))
+            )),
+            StepKind::AwaitQuota { dir, seconds } => wait(format!(
+                "In {}, the writes to {} show whether the quota has slowed the producers enough.",
+                duration(*seconds),
+                dir.display()
+            )),
+            StepKind::AwaitMove { dir } => wait(format!(
+                "Kafka is still copying replicas. Until that has ended, the volume of {} needs the quota.",
+                dir.display()
+            )),
+            StepKind::AwaitRoll { topic, dir, amount } => wait(format!(
+                "Kafka rolls the active segments of {topic} when records arrive. If none do, `{}` lists other ways.",
+                list(dir, amount)
+            )),
+            StepKind::AwaitCatchUp { dir } => wait(format!(
+                "The replicas in {} are catching up. krescue can size a retention for them once they are in sync.",
+                dir.display()
+            )),
+            StepKind::AwaitSteadyRate { dir } => wait(format!(
+                "The writes to {} have only just risen, and the volume has room if that is a burst.",
+                dir.display()
+            )),
+            StepKind::AwaitLeaders { partition, cleanup } => format!(
+                "Wait for Kafka's next retention check (every 5 minutes by default), then check again. Until then, the \
+                 space for the catch-up includes records of {partition} that its leader has deleted. If you cannot wait, \
+                 this plan can delete valid records: {cleanup}"
+            ),
+            StepKind::PreviewBalance => format!(
+                "The log dirs are uneven. Preview the moves that even them out: {}",
+                CommandLine::balance().with(options)
+            ),
+            StepKind::PreviewStaleFiles => {
+                format!(
+                    "Preview which stale files can be deleted: {}",
+                    CommandLine::cleanup().stale_files().with(options)
+                )
+            }
+
+            // Other brokers or clients.
+            StepKind::StartOthers { brokers, partitions, give_up } => format!(
+                "Start {} first, then check again: they may have the records that {} would lose. If they wait for this \
+                 broker too, compare all hosts with {}. If they are gone for good or have no more, run: {give_up}",
+                leaders::brokers(brokers.iter().copied()),
+                names(partitions),
+                CommandLine::status().merge(Placeholder::Omitted)
+            ),
+            StepKind::StartVoters => format!(
+                "Start the other voters first, but only those whose own check allows it. This one has lost metadata records, \
+                 and could help elect a leader that lacks them. If another voter has lost records too, keep all nodes stopped, \
+                 and compare all hosts, which names the copy or the rebuild that they need: {}",
+                CommandLine::status().merge(Placeholder::Omitted)
+            ),
+            StepKind::Quorum(task) => controller::task_text(task, options),
+            StepKind::AwaitLeader { brokers, partitions, give_up } => format!(
+                "Wait until broker {} leads {} without this broker in the ISR, then check again: it has records that this \
+                 replica would lose. To give them up, run: {give_up}",
+                brokers.iter().map(i32::to_string).collect::<Vec<_>>().join(" or "),
+                names(partitions)
+            ),
+            StepKind::BringBack { brokers: away, elect } => format!(
+                "Bring {} back, and run {} there first. That may keep records that the running replicas lack. To elect \
+                 the best running replica instead, run: {elect}",
+                brokers(away.iter().copied()),
+                CommandLine::preflight()
+            ),
+            StepKind::DelayElection { unanswered } => {
+                format!("Do not elect a leader yet: {}.", unanswered_text(unanswered, None))
+            }
+            StepKind::RepairLeader { leader, is_here, verify, salvage } => {
+                let host = if *is_here { "this host".to_owned() } else { format!("the host of broker {leader}") };
+                format!("On {host}, verify the leader with `{verify}`, then plan its repair with `{salvage}`.")
+            }
+            StepKind::CureReplica { partition, broker, remedy, may_be_gone: true } => format!(
+                "{partition} on broker {broker}: {remedy} If that broker is gone for good, or has a new id, move its \
+                 replicas with kafka-reassign-partitions.sh."
+            ),
+            StepKind::CureReplica { partition, broker, remedy, .. } => {
+                format!("{partition} on broker {broker}: {remedy}")
+            }
+            StepKind::CheckStoppedBroker => {
+                format!("Check this host's broker before you start it: {preflight}")
+            }
+            StepKind::CheckSilentBroker { is_here: true, .. } => {
+                format!("Check this host's broker: {}", CommandLine::status().with(options))
+            }
+            StepKind::CheckSilentBroker { id, .. } => {
+                format!("Run {} on the host of broker {id}.", CommandLine::status())
+            }
+            StepKind::SampleLonger { broker } => {
+                format!("Sample for longer to find the cause: {}", wait_in_sync(broker, "30s"))
+            }
+            StepKind::AwaitSync { broker } => {
+                format!("Wait until the replicas are in sync: {}", wait_in_sync(broker, "30m"))
+            }
+            StepKind::AllowHiddenTopics => HIDDEN_TOPICS_REMEDY.to_owned(),
+            StepKind::LowerMinIsr { topic } => format!(
+                "Lower min.insync.replicas of topic {topic}, or raise its replication factor. Every replica is in sync \
+                 already."
+            ),
+            StepKind::RestoreTopics { count, restore } => format!(
+                "A temporary change of {count} topics is in effect. With --keep it stays for good. Restore it once the \
+                 volumes have room for the old limits: {restore}"
+            ),
+            StepKind::RestoreSetting { setting, when, restore } => {
+                let when = match when {
+                    RestoreCondition::VolumesHaveSpace => "Restore it once every volume is known to have free space",
+                    RestoreCondition::ProducersAreTamed => "Restore it once the producers cannot fill a volume again",
+                    RestoreCondition::SegmentsAreDeleted => "Restore it once Kafka has deleted the segments",
+                    RestoreCondition::PlanWasRead => {
+                        "Its restore may delete records or be refused, so read that plan first"
+                    }
+                };
+                format!("A temporary change is in effect: {setting}. With --keep it stays for good. {when}: {restore}")
+            }
+            StepKind::SettleLater { keeps: true, command } => format!("{KEEP_LIMIT} {command}"),
+            StepKind::SettleLater { keeps: false, command } => format!("{RESTORE_LATER} {command}"),
+            StepKind::CheckClients { reasons, commands } => {
+                let commands: Vec<String> = commands.iter().map(ToString::to_string).collect();
+                format!("{} Check on this host: {}", reasons.join(" "), commands.join("; "))
+            }
+            StepKind::SaveTransaction { partition, advice } => format!("A transaction hangs in {partition}. {advice}"),
+            StepKind::ResetGroups { busy, reset } => {
+                let first = members_text(&busy.iter().map(String::as_str).collect());
+                let first =
+                    first.unwrap_or_else(|| "Some groups have committed an offset that was truncated.".to_owned());
+                format!("{first} Plan the reset: {reset}")
+            }
+            StepKind::ResetGroupsLater(reset) => {
+                format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {reset}")
+            }
+            StepKind::StartWithoutConsumers { consumers, start } => start_without(consumers, start.as_deref()),
+            StepKind::ResetAfterStart(consumers) => {
+                format!("Reset the commits beyond the cut. Keep {} stopped until then.", consumers_text(consumers))
+            }
         })
     }
 
     /// Returns what the step does, as a command in lower case, if the dashboard opens a plan or a question for it.
     pub(crate) fn action(&self) -> Option<String> {
-        if let StepKind::Plan { action, .. } = &self.kind {
-            return Some(action.clone());
+        match &self.kind {
+            StepKind::Plan(command) => Some(command.action.clone()),
+            // A script gets no command for this step. In the dashboard, the operator confirms its plan.
+            StepKind::NameTopic { topic, .. } => {
+                Some(format!("delete the oldest records of {topic}, if that topic is not compacted"))
+            }
+            StepKind::NameVersion { .. } => Some("enter the broker's Kafka version".to_owned()),
+            _ => None,
         }
-        // A script gets no command for this step. In the dashboard, the operator confirms its plan.
-        if let Some(SpaceStep::NameTopic { topic, .. }) = self.on_volume() {
-            return Some(format!("delete the oldest records of {topic}, if that topic is not compacted"));
-        }
-        self.asks_for_version().then(|| "enter the broker's Kafka version".to_owned())
     }
 
     /// Returns the step's command for a shell, if it is a plan.
@@ -130,52 +408,6 @@ pub(crate) fn faster_recovery(saved: u64, bytes_per_second: Option<u64>) -> Stri
     format!("recover the broker, which saves {saving}")
 }
 
-fn host_step_text(step: &HostStep, options: &GlobalOptions, node: &str) -> String {
-    let preflight = CommandLine::preflight().with(options);
-    match step {
-        HostStep::FixProblem(problem) => fix_text(problem),
-        HostStep::FollowAdvice(problem) => problem.finding.next.clone(),
-        HostStep::CureDiagnosis { advice } => advice.clone(),
-        HostStep::RemoveRefusal { cause, hints } | HostStep::NameVersion { cause, hints } => {
-            let mut sentences = vec![sentence(cause)];
-            // The last hint may end with a command, which a period would change.
-            if let Some((last, others)) = hints.split_last() {
-                sentences.extend(others.iter().map(|hint| sentence(hint)).chain([last.clone()]));
-            }
-            sentences.join(" ")
-        }
-        HostStep::CureThenStart { failure, start } => remedy_then_start(failure, start.as_deref()),
-        HostStep::CureThenCheck(failure) => format!("{} Then check the batches: {preflight}", failure.finding.next),
-        HostStep::FindRepair => format!("Find the repair that loses the least: {preflight}"),
-        HostStep::CheckBatches => format!("Check the batches before you start the {node}: {preflight}"),
-        HostStep::VerifyTransactionIndexes(command) => {
-            format!("Find all missing transaction indexes, and have them rebuilt: {command}")
-        }
-        HostStep::ContinueVerification(command) => format!("Continue the verification: {command}"),
-        HostStep::MoveSwapFilesOut { dir, give_up } => format!(
-            "Move the .swap files out of {}, then check again. The segments that they replace are still there. To \
-             delete the records instead, run: {give_up}",
-            shell::quote(dir)
-        ),
-        HostStep::CorrectLogStart { partition, checkpoint, give_up } => format!(
-            "Correct the line of {partition} in {}, then check again. Its offset is beyond the high watermark, so it \
-             is probably wrong. To delete the records instead, run: {give_up}",
-            shell::quote(checkpoint)
-        ),
-        HostStep::AllowSalvage { partition, refusal } => format!("For {partition}: {refusal}"),
-        HostStep::PutCopyInPlace { partition, copy, place } => format!(
-            "A move has left a copy of {partition}, which may lack the newest records. Kafka would discard that copy \
-             after the start. Put it in place, and check again: mv -T {} {}",
-            shell::quote_path(copy),
-            shell::quote_path(place)
-        ),
-        HostStep::ReplaceLogDir { change, keeps_old_disk: true } => {
-            format!("Keep the old disk, because some partitions have no copy. To go on without them: {change}")
-        }
-        HostStep::ReplaceLogDir { change, keeps_old_disk: false } => change.clone(),
-    }
-}
-
 fn fix_text(problem: &Problem) -> String {
     let finding = &problem.finding;
     let text = match (finding.next.as_str(), &problem.partition) {
@@ -201,136 +433,6 @@ pub(crate) fn startup_task(task: StartupTask) -> String {
         }
         StartupTask::Kill(pid) => format!("kill the broker, so that krescue can recover it: kill -9 {pid}"),
         StartupTask::AwaitJob => "wait for its job.".to_owned(),
-    }
-}
-
-#[expect(clippy::too_many_lines, reason = "one arm for each step")]
-fn space_step_text(step: &SpaceStep, options: &GlobalOptions) -> String {
-    let list = |dir: &Path, amount: &u64| CommandLine::cleanup().free(size(*amount)).on(dir).with(options);
-    let wait = |why: String| format!("Wait. {why} Then check again: {}", CommandLine::status().with(options));
-    match step {
-        SpaceStep::EnlargeVolume { dir, size, amount, cleaner: Some(obstacle) } => format!(
-            "Enlarge the volume to {}. {} Or choose what to free: {}",
-            bytes(*size),
-            list::cleaner_obstacle_text(obstacle),
-            list(dir, amount)
-        ),
-        SpaceStep::EnlargeVolume { dir, size, amount, cleaner: None } => {
-            format!("Enlarge the volume to {}, or choose what to free: {}", bytes(*size), list(dir, amount))
-        }
-        SpaceStep::EnlargeForStart { dir, missing, reserved, obstacle } => {
-            enlarge_text(dir, *missing, *reserved, obstacle)
-        }
-        SpaceStep::ReleaseSpace { dir, missing, held } => {
-            format!("Release space on the volume of {}, or enlarge it by {}. {held}", dir.display(), bytes(*missing))
-        }
-        SpaceStep::ResumeCleanup { command } => format!(
-            "The last cleanup freed no space. Remove the snapshots or other links of its files, or close them. Then \
-             resume it: {command}"
-        ),
-        SpaceStep::MakeRoomForUndo { path, missing, undo } => format!(
-            "The undo needs {} more on the volume of {}. Enlarge it, or move a file that is not Kafka's. Then repeat \
-             the undo before you start the broker: {undo}",
-            bytes(*missing),
-            path.display()
-        ),
-        SpaceStep::ChooseWay { has_ways } => {
-            let choice = if *has_ways { " choose one of the listed ways," } else { "" };
-            format!("Enlarge the volume,{choice} or stop the broker and run this command again.")
-        }
-        SpaceStep::ExplainRefusal { remedy, command } => {
-            format!("{} krescue cannot plan that yet. This shows why: {command}", sentence(&list::remedy_title(remedy)))
-        }
-        SpaceStep::StopWriter { path, dir, amount } => {
-            format!("Stop what writes to {}, or choose what to free: {}", path.display(), list(dir, amount))
-        }
-        SpaceStep::StopProducers { topic, then } => {
-            let then = match &then.kind {
-                StepKind::Start(Some(command)) => format!("Then start the broker: {command}"),
-                StepKind::Start(None) => "Then start the broker.".to_owned(),
-                _ => then.clone().with_options(options.clone()).text().unwrap_or_default(),
-            };
-            format!("Stop {} first. {then}", producers(topic.as_deref()))
-        }
-        SpaceStep::PauseProducers { topic, dir } => format!(
-            "Stop {} now. They fill the volume of {} before Kafka can free space, and no quota slows them enough. \
-             They can write again once the space is free.",
-            producers(Some(topic)),
-            dir.display()
-        ),
-        SpaceStep::KeepQuota { topics, dir } => format!(
-            "Keep the quota until you have stopped or slowed the producers of {}. At their earlier rate, they \
-             would fill the volume of {} between two retention checks.",
-            names_text(&topics.iter().map(String::as_str).collect::<Vec<_>>()),
-            dir.display()
-        ),
-        SpaceStep::Restart { dir, stop, cause } => restart_text(dir, stop.as_deref(), *cause, options),
-        SpaceStep::AskOwner { files, now, list } => unrecognized_text(files, *now, &list.to_string()),
-        SpaceStep::AskAboutFileInUse { file, dir, amount } => format!(
-            "Ask the owner of {} ({}) whether it is still needed. A program may be using it, so krescue does not \
-             delete it. Stop that program and delete the file, or choose what to free: {}",
-            file.path.display(),
-            bytes(file.bytes),
-            list(dir, amount)
-        ),
-        SpaceStep::DeleteOtherFiles { files, bytes: spared, now, cleanup } => format!(
-            "Free {} without deleting a record: move or delete files that are not Kafka's, beginning with {}. Press F \
-             in the dashboard, or run: {cleanup}",
-            bytes(*spared),
-            files_text(files, *now)
-        ),
-        SpaceStep::DeleteIfUnneeded { action, dir, amount, command } => format!(
-            "If it is no longer needed, {action}. `{}` lists other ways. To delete it, run: {command}",
-            list(dir, amount)
-        ),
-        SpaceStep::NameTopic { topic, action, arguments } => format!(
-            "Choose a topic that is not compacted: no metadata has the settings of {topic}. To {action}, run: {}",
-            CommandLine::text_of(arguments)
-        ),
-        SpaceStep::AwaitFreeing { dir, bytes: 0, within_ms } => wait(format!(
-            "Nothing in {} is due for deletion yet. Kafka checks the retention again within {}.",
-            dir.display(),
-            duration(within_ms.div_ceil(1000))
-        )),
-        SpaceStep::AwaitFreeing { dir, bytes: pending, within_ms } => wait(format!(
-            "Kafka is freeing {} in {}, which takes up to {} plus the time of any move.",
-            bytes(*pending),
-            dir.display(),
-            duration(within_ms.div_ceil(1000))
-        )),
-        SpaceStep::AwaitQuota { dir, seconds } => wait(format!(
-            "In {}, the writes to {} show whether the quota has slowed the producers enough.",
-            duration(*seconds),
-            dir.display()
-        )),
-        SpaceStep::AwaitMove { dir } => wait(format!(
-            "Kafka is still copying replicas. Until that has ended, the volume of {} needs the quota.",
-            dir.display()
-        )),
-        SpaceStep::AwaitRoll { topic, dir, amount } => wait(format!(
-            "Kafka rolls the active segments of {topic} when records arrive. If none do, `{}` lists other ways.",
-            list(dir, amount)
-        )),
-        SpaceStep::AwaitCatchUp { dir } => wait(format!(
-            "The replicas in {} are catching up. krescue can size a retention for them once they are in sync.",
-            dir.display()
-        )),
-        SpaceStep::AwaitSteadyRate { dir } => wait(format!(
-            "The writes to {} have only just risen, and the volume has room if that is a burst.",
-            dir.display()
-        )),
-        SpaceStep::AwaitLeaders { partition, cleanup } => format!(
-            "Wait for Kafka's next retention check (every 5 minutes by default), then check again. Until then, the \
-             space for the catch-up includes records of {partition} that its leader has deleted. If you cannot wait, \
-             this plan can delete valid records: {cleanup}"
-        ),
-        SpaceStep::PreviewBalance => format!(
-            "The log dirs are uneven. Preview the moves that even them out: {}",
-            CommandLine::balance().with(options)
-        ),
-        SpaceStep::PreviewStaleFiles => {
-            format!("Preview which stale files can be deleted: {}", CommandLine::cleanup().stale_files().with(options))
-        }
     }
 }
 
@@ -371,108 +473,6 @@ fn restart_text(dir: &Path, stop: Option<&str>, cause: RestartCause, options: &G
         ),
     };
     format!("Stop the broker{stop}: {why} Then run {}", CommandLine::preflight().with(options))
-}
-
-fn cluster_step_text(step: &ClusterStep, options: &GlobalOptions) -> String {
-    let names = |all: &[String]| names_text(&all.iter().map(String::as_str).collect::<Vec<_>>());
-    let wait_in_sync = |broker: &i32, time| CommandLine::replicas().broker(*broker).wait_in_sync(time).with(options);
-    match step {
-        ClusterStep::StartOthers { brokers, partitions, give_up } => format!(
-            "Start {} first, then check again: they may have the records that {} would lose. If they wait for this \
-             broker too, compare all hosts with {}. If they are gone for good or have no more, run: {give_up}",
-            leaders::brokers(brokers.iter().copied()),
-            names(partitions),
-            CommandLine::status().merge(Placeholder::Omitted)
-        ),
-        ClusterStep::StartVoters => format!(
-            "Start the other voters first, but only those whose own check allows it. This one has lost metadata records, \
-             and could help elect a leader that lacks them. If another voter has lost records too, keep all nodes stopped, \
-             and compare all hosts, which names the copy or the rebuild that they need: {}",
-            CommandLine::status().merge(Placeholder::Omitted)
-        ),
-        ClusterStep::Quorum(task) => controller::task_text(task, options),
-        ClusterStep::AwaitLeader { brokers, partitions, give_up } => format!(
-            "Wait until broker {} leads {} without this broker in the ISR, then check again: it has records that this \
-             replica would lose. To give them up, run: {give_up}",
-            brokers.iter().map(i32::to_string).collect::<Vec<_>>().join(" or "),
-            names(partitions)
-        ),
-        ClusterStep::BringBack { brokers: away, elect } => format!(
-            "Bring {} back, and run {} there first. That may keep records that the running replicas lack. To elect \
-             the best running replica instead, run: {elect}",
-            brokers(away.iter().copied()),
-            CommandLine::preflight()
-        ),
-        ClusterStep::DelayElection { unanswered } => {
-            format!("Do not elect a leader yet: {}.", unanswered_text(unanswered, None))
-        }
-        ClusterStep::RestoreBrokerId { advice } => advice.clone(),
-        ClusterStep::RepairLeader { leader, is_here, verify, salvage } => {
-            let host = if *is_here { "this host".to_owned() } else { format!("the host of broker {leader}") };
-            format!("On {host}, verify the leader with `{verify}`, then plan its repair with `{salvage}`.")
-        }
-        ClusterStep::CureReplica { partition, broker, remedy, may_be_gone: true } => format!(
-            "{partition} on broker {broker}: {remedy} If that broker is gone for good, or has a new id, move its \
-             replicas with kafka-reassign-partitions.sh."
-        ),
-        ClusterStep::CureReplica { partition, broker, remedy, .. } => {
-            format!("{partition} on broker {broker}: {remedy}")
-        }
-        ClusterStep::CheckStoppedBroker => {
-            format!("Check this host's broker before you start it: {}", CommandLine::preflight().with(options))
-        }
-        ClusterStep::CheckSilentBroker { is_here: true, .. } => {
-            format!("Check this host's broker: {}", CommandLine::status().with(options))
-        }
-        ClusterStep::CheckSilentBroker { id, .. } => {
-            format!("Run {} on the host of broker {id}.", CommandLine::status())
-        }
-        ClusterStep::SampleLonger { broker } => {
-            format!("Sample for longer to find the cause: {}", wait_in_sync(broker, "30s"))
-        }
-        ClusterStep::AwaitSync { broker } => {
-            format!("Wait until the replicas are in sync: {}", wait_in_sync(broker, "30m"))
-        }
-        ClusterStep::AllowHiddenTopics => HIDDEN_TOPICS_REMEDY.to_owned(),
-        ClusterStep::LowerMinIsr { topic } => format!(
-            "Lower min.insync.replicas of topic {topic}, or raise its replication factor. Every replica is in sync \
-             already."
-        ),
-        ClusterStep::RestoreTopics { count, restore } => format!(
-            "A temporary change of {count} topics is in effect. With --keep it stays for good. Restore it once the \
-             volumes have room for the old limits: {restore}"
-        ),
-        ClusterStep::RestoreSetting { setting, when, restore } => {
-            let when = match when {
-                RestoreCondition::VolumesHaveSpace => "Restore it once every volume is known to have free space",
-                RestoreCondition::ProducersAreTamed => "Restore it once the producers cannot fill a volume again",
-                RestoreCondition::SegmentsAreDeleted => "Restore it once Kafka has deleted the segments",
-                RestoreCondition::PlanWasRead => {
-                    "Its restore may delete records or be refused, so read that plan first"
-                }
-            };
-            format!("A temporary change is in effect: {setting}. With --keep it stays for good. {when}: {restore}")
-        }
-        ClusterStep::SettleLater { keeps: true, command } => format!("{KEEP_LIMIT} {command}"),
-        ClusterStep::SettleLater { keeps: false, command } => format!("{RESTORE_LATER} {command}"),
-        ClusterStep::CheckClients { reasons, commands } => {
-            let commands: Vec<String> = commands.iter().map(ToString::to_string).collect();
-            format!("{} Check on this host: {}", reasons.join(" "), commands.join("; "))
-        }
-        ClusterStep::SaveTransaction { partition, advice } => format!("A transaction hangs in {partition}. {advice}"),
-        ClusterStep::ResetGroups { busy, reset } => {
-            let first = members_text(&busy.iter().map(String::as_str).collect());
-            let first = first.unwrap_or_else(|| "Some groups have committed an offset that was truncated.".to_owned());
-            format!("{first} Plan the reset: {reset}")
-        }
-        ClusterStep::ResetGroupsLater(reset) => {
-            format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {reset}")
-        }
-        ClusterStep::StartWithoutConsumers { consumers, start } => start_without(consumers, start.as_deref()),
-        ClusterStep::ResetAfterStart(consumers) => {
-            format!("Reset the commits beyond the cut. Keep {} stopped until then.", consumers_text(consumers))
-        }
-    }
 }
 
 fn start_without(consumers: &Consumers, command: Option<&str>) -> String {
@@ -543,15 +543,16 @@ pub(crate) struct DiagnosisFields {
 impl Diagnosis {
     /// Returns the step, followed by its command if it is a plan.
     pub(crate) fn step_text(&self) -> String {
-        let text = self.step.text().unwrap_or_default();
-        match self.step.command() {
+        let step = self.step();
+        let text = step.text().unwrap_or_default();
+        match step.command() {
             Some(command) => format!("{text} This shows the plan: {command}"),
             None => text,
         }
     }
 
     pub(crate) fn fields(&self) -> DiagnosisFields {
-        DiagnosisFields { code: self.code, harm: self.harm, text: self.reason.clone(), next: self.step.fields() }
+        DiagnosisFields { code: self.code, harm: self.harm, text: self.reason.clone(), next: self.step().fields() }
     }
 }
 

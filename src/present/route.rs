@@ -13,13 +13,13 @@ use super::plan_line::{PlanLine, Tone, line};
 use super::retention::settings::time_limit_text;
 use super::text::{bytes, capitalized, duration, plural, rate};
 use super::volumes::rough_duration;
-use crate::check::outline::{Hint, Outline, OutlineStep, OutlineTask, topic_of};
-use crate::check::step::{ClusterStep, NextStep, SpaceStep, StepKind};
 use crate::format::quantity::short_list;
 use crate::plan::loss::{Count, GroupEffect, LossAccount, LossCause, LossEntry, RecordState, Unchecked};
 use crate::plan::volumes::Heading;
 use crate::plan::{Class, PendingLimit};
 use crate::present::next_step::consumers_text;
+use crate::route::next_step::{NextStep, StepKind};
+use crate::route::outline::{Hint, Outline, OutlineStep, OutlineTask, topic_of};
 use crate::terms::{CommandLine, GlobalOptions, Order};
 
 const MAX_NAMES: usize = 3;
@@ -30,20 +30,20 @@ const MAX_TYPED_NAME: usize = 40;
 
 /// Returns a step that needs no plan in a few words.
 pub(crate) fn manual_title(step: &NextStep) -> String {
-    if let Some(ClusterStep::StartWithoutConsumers { consumers, .. }) = step.on_cluster() {
-        return format!("Start the broker, without {}", consumers_text(consumers));
-    }
-    match (OutlineTask::of_manual(step), &step.kind, step.on_volume()) {
-        (_, StepKind::EndCrashLoop(_), _) => "Stop the restart loop".to_owned(),
-        (OutlineTask::Stop, ..) => "Stop the broker".to_owned(),
-        (OutlineTask::Start, ..) => "Start the broker".to_owned(),
-        (OutlineTask::Check, ..) => "Check the batches, and recover if needed".to_owned(),
-        (_, StepKind::FollowStartup, _) => "Wait for the startup".to_owned(),
-        (OutlineTask::Wait, StepKind::SeeReplicas(_), _) => "Wait until the replicas are in sync".to_owned(),
-        (_, _, Some(SpaceStep::AwaitFreeing { bytes: pending @ 1.., .. })) => {
+    match (OutlineTask::of_manual(step), &step.kind) {
+        (_, StepKind::StartWithoutConsumers { consumers, .. }) => {
+            format!("Start the broker, without {}", consumers_text(consumers))
+        }
+        (_, StepKind::EndCrashLoop(_)) => "Stop the restart loop".to_owned(),
+        (OutlineTask::Stop, _) => "Stop the broker".to_owned(),
+        (OutlineTask::Start, _) => "Start the broker".to_owned(),
+        (OutlineTask::Check, _) => "Check the batches, and recover if needed".to_owned(),
+        (_, StepKind::FollowStartup) => "Wait for the startup".to_owned(),
+        (OutlineTask::Wait, StepKind::SeeReplicas(_)) => "Wait until the replicas are in sync".to_owned(),
+        (_, StepKind::AwaitFreeing { bytes: pending @ 1.., .. }) => {
             format!("Wait until Kafka has freed {}", bytes(*pending))
         }
-        (OutlineTask::Wait, ..) => "Wait for Kafka".to_owned(),
+        (OutlineTask::Wait, _) => "Wait for Kafka".to_owned(),
         _ => {
             // The details have the rest of the text, and any command.
             let text = step.text().unwrap_or_default();

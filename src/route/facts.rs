@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::RouteRepair;
+use super::next_step::{CleanupObstacle, NextStep};
 use crate::check::report::HostReport;
-use crate::check::step::{CleanupObstacle, NextStep};
 use crate::plan::PendingLimit;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Candidates, GroupCommits, RemedyList, VolumeGoal, VolumePart};

@@ -9,11 +9,11 @@
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
+use super::next_step::{RestartCause, StepKind};
 use super::relief::ahead;
 use super::repairs::find_repair;
 use super::step::{End, Stage, end_with, need};
 use super::{AttemptOutcome, Cleanups, RouteAttempt, RouteStep, ShortVolume, SpaceOptions, Unread};
-use crate::check::step::{RestartCause, SpaceStep};
 use crate::log::FindingCode;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{
@@ -158,7 +158,7 @@ pub(super) fn add_steps(
         return end_with(steps, step.clone());
     }
     if let Some(AttemptOutcome::FreesTooLittle(obstacle)) = space.attempts.get(&RouteAttempt::Cleanup) {
-        let step = SpaceStep::EnlargeForStart {
+        let step = StepKind::EnlargeForStart {
             dir: first.dir.clone(),
             missing: first.target.max(first.budget.wanted()),
             reserved: first.budget.reserved,
@@ -300,7 +300,7 @@ impl VolumePlanner<'_> {
             && file.bytes >= needed.max(cleanup.budget.headroom())
             && (cleanup.loses_records() || cleanup.selection.gain < cleanup.budget.headroom())
         {
-            return end_with(steps, SpaceStep::AskAboutFileInUse { file: file.clone(), dir, amount: needed });
+            return end_with(steps, StepKind::AskAboutFileInUse { file: file.clone(), dir, amount: needed });
         }
         if (cleanup.loses_records() || !is_enough)
             && let Some(doubtful) = &cleanup.budget.doubtful
@@ -327,7 +327,7 @@ impl VolumePlanner<'_> {
         if cleanup.selection.gain < needed
             && let Some(held) = &self.cleanups.held
         {
-            return end_with(steps, SpaceStep::ReleaseSpace { dir, missing: needed, held: held.clone() });
+            return end_with(steps, StepKind::ReleaseSpace { dir, missing: needed, held: held.clone() });
         }
         ControlFlow::Continue(())
     }
@@ -362,7 +362,7 @@ impl VolumePlanner<'_> {
         if self.list.list().select(self.needed, &in_place, &Marks::default()).plan.missing > 0 {
             let dir = self.volume.part.goal.dir.clone();
             let stop = self.space.broker.hold.clone();
-            return end_with(steps, SpaceStep::Restart { dir, stop, cause: RestartCause::NeedsMoves });
+            return end_with(steps, StepKind::Restart { dir, stop, cause: RestartCause::NeedsMoves });
         }
         ControlFlow::Continue(choose(&self.list.list(), self.needed, self.size, &in_place))
     }

@@ -1,8 +1,8 @@
 //! The choice among remedies that the operator has asked to see.
 
+use super::next_step::{NextStep, StepKind};
 use super::relief::{QUESTION_DIVISOR, ReliefSteps};
 use super::{BrokerControl, ClusterChange, ClusterState, RouteAttempts, RouteChoices, RouteStep, SpaceOptions};
-use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::balance::is_uneven;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Choices, Remedy, RemedyList};
@@ -70,20 +70,20 @@ pub(crate) fn after_list(list: &RemedyList) -> RouteStep {
         return RouteStep::Relieve(ClusterChange { dir, remedy: remedy.clone() });
     }
     if list.pending > 0 {
-        return SpaceStep::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }.into();
+        return StepKind::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }.into();
     }
     match &list.rolling {
-        Some(topic) => SpaceStep::AwaitRoll { topic: topic.clone(), dir, amount: list.target }.into(),
-        None => SpaceStep::ChooseWay { has_ways: !list.ways.is_empty() }.into(),
+        Some(topic) => StepKind::AwaitRoll { topic: topic.clone(), dir, amount: list.target }.into(),
+        None => StepKind::ChooseWay { has_ways: !list.ways.is_empty() }.into(),
     }
 }
 
 /// Returns what is worth a look on volumes that all have room.
 pub(crate) fn tidy_up(report: &VolumeReport, is_stopped: bool) -> Option<NextStep> {
     if is_uneven(report) {
-        return Some(SpaceStep::PreviewBalance.into());
+        return Some(StepKind::PreviewBalance.into());
     }
     // A running broker deletes its stale files by itself.
     let has_stale_files = report.rows.iter().any(|row| row.leftovers().allocated > 0);
-    (is_stopped && has_stale_files).then(|| SpaceStep::PreviewStaleFiles.into())
+    (is_stopped && has_stale_files).then(|| StepKind::PreviewStaleFiles.into())
 }

@@ -25,6 +25,9 @@
 //! becomes one of the [`RouteAttempts`], and `choose` runs again. A route also ends where it needs a fact that is costly to
 //! read. The driver then reads the fact and asks again. It previews the later steps in the same way, for the outline.
 //!
+//! A step has three forms. [`choose`] gives a [`RouteStep`]. The driver turns that into a [`NextStep`], which has the
+//! command of its plan if it needs one. An [`outline::OutlineStep`] has the words and the cost that the operator confirms.
+//!
 //! A confirmed outline is a [`run::Consent`]. A [`run`] checks the broker again after each step, and takes the first step of
 //! the new route as long as that is within the consent.
 //!
@@ -33,6 +36,8 @@
 mod facts;
 pub(crate) mod free_space;
 mod listed;
+pub(crate) mod next_step;
+pub(crate) mod outline;
 mod problems;
 mod producers;
 mod relief;
@@ -42,8 +47,8 @@ mod running;
 mod step;
 mod stopped;
 
+use self::next_step::NextStep;
 use crate::check::report::{BrokerState, HostReport};
-use crate::check::step::NextStep;
 use crate::plan::cleanup::VolumeGoal;
 
 pub(crate) use self::facts::{

@@ -1,6 +1,8 @@
 //! Picks from a report the problems that each step is about, and knows the kind of step that settles each finding.
 
+use super::next_step::NextStep;
 use crate::check::can_accept;
+use crate::check::health::diagnosis::Diagnosis;
 use crate::check::report::HostReport;
 use crate::check::verdict::StartupImpact;
 use crate::format::file_name::{FileKind, PartitionFile};
@@ -11,6 +13,13 @@ use crate::plan::preflight::{Problem, ProblemKind};
 impl HostReport {
     pub(crate) fn serious(&self) -> impl Iterator<Item = &Problem> + Clone {
         self.problems.iter().filter(|problem| problem.finding.severity > Severity::Routine)
+    }
+
+    /// Returns the diagnoses that the verdict and the `next` step do not show.
+    pub(crate) fn other_diagnoses(&self, next: &NextStep) -> impl Iterator<Item = &Diagnosis> {
+        let of_verdict = self.health.as_ref().and_then(|health| health.cause.diagnosis());
+        let shown = of_verdict.filter(|diagnosis| diagnosis.step().kind == next.kind);
+        self.diagnoses.iter().filter(move |diagnosis| Some(*diagnosis) != shown)
     }
 
     /// Returns the problems that forbid the start, worst first.

@@ -6,10 +6,10 @@
 
 use std::ops::ControlFlow;
 
+use super::next_step::{NextStep, StepKind};
 use super::relief::{self, full_at};
 use super::step::{Stage, copy_seconds, need};
 use super::{RouteAttempt, RouteStep, SpaceOptions, Unread};
-use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::budget::{SHORT_SECONDS, VolumeBudget};
 use crate::plan::volumes::{Horizon, Pressure, QUOTA_EFFECT_SECONDS, RESCUE_SECONDS, UsageCause, float, rounded_bytes};
 
@@ -56,7 +56,7 @@ impl Shortfall<'_> {
 
     fn pause(&self) -> RouteStep {
         let dir = self.budget.dirs.first().cloned().unwrap_or_default();
-        SpaceStep::PauseProducers { topic: self.topic.to_owned(), dir }.into()
+        StepKind::PauseProducers { topic: self.topic.to_owned(), dir }.into()
     }
 
     /// Works like [`Self::quota`] once the cluster has said what is written to its other brokers.
@@ -106,7 +106,7 @@ pub(super) fn stop_before(space: SpaceOptions<'_>, last: NextStep) -> NextStep {
     let is_slowed = space.cluster.is_some_and(|cluster| cluster.quota.is_some());
     match space.budgets.iter().find(|budget| budget.is_short(0)) {
         Some(budget) if !is_slowed => {
-            SpaceStep::StopProducers { topic: budget.growing_topic().map(str::to_owned), then: last }.into()
+            StepKind::StopProducers { topic: budget.growing_topic().map(str::to_owned), then: Box::new(last) }.into()
         }
         _ => last,
     }
@@ -122,7 +122,7 @@ pub(super) fn bridge(space: SpaceOptions<'_>, remedies: &[RouteStep], steps: &mu
     let quota_age = late.budget.pressure.as_ref().and_then(|pressure| pressure.quota_age);
     let unmeasured_s = quota_age.map_or(0, |age| QUOTA_EFFECT_SECONDS.saturating_sub(age));
     if unmeasured_s > 0 && late.budget.free > late.budget.bytes_per_second.saturating_mul(unmeasured_s) {
-        steps.insert(first_wait, SpaceStep::AwaitQuota { dir, seconds: unmeasured_s }.into());
+        steps.insert(first_wait, StepKind::AwaitQuota { dir, seconds: unmeasured_s }.into());
     } else if let Some(quota) = late.measured_quota(space)? {
         steps.insert(0, quota);
     } else {
@@ -148,10 +148,7 @@ fn while_served<'a>(
     let mut lasts_s = pressure.full_in();
     let moving_s = copy_seconds(space.budgets.iter().map(|other| other.incoming).max().unwrap_or(0));
     let changes = remedies.iter().filter(|step| matches!(step, RouteStep::Relieve(_) | RouteStep::SendLimits(_)));
-    let is_freeing = |step: &RouteStep| {
-        matches!(step, RouteStep::Manual(manual)
-        if matches!(manual.on_volume(), Some(SpaceStep::AwaitFreeing { bytes: 1.., .. })))
-    };
+    let is_freeing = |step: &RouteStep| matches!(step.manual(), Some(StepKind::AwaitFreeing { bytes: 1.., .. }));
     let remedy_s = if let Some(seconds) = changes.map(RouteStep::seconds).max() {
         // The log cleaner waits for no retention check.
         let is_cleaned =
@@ -212,16 +209,16 @@ pub(super) fn settle_quota(space: SpaceOptions<'_>) -> Option<RouteStep> {
         let step = if topics.is_empty() {
             continue;
         } else if age < QUOTA_EFFECT_SECONDS {
-            SpaceStep::AwaitQuota { dir, seconds: QUOTA_EFFECT_SECONDS - age }
+            StepKind::AwaitQuota { dir, seconds: QUOTA_EFFECT_SECONDS - age }
         } else if space.budgets.iter().any(|other| other.incoming > 0) {
-            SpaceStep::AwaitMove { dir }
+            StepKind::AwaitMove { dir }
         } else if peaks.get(index) > Some(&full_at(budget)) || budget.is_short(0) && budget.limit_due_in().is_none() {
-            SpaceStep::KeepQuota { topics, dir }
+            StepKind::KeepQuota { topics, dir }
         } else if may_overflow && (budget.limit_due_in().is_some() || delayed.bytes > budget.headroom()) {
             let writing_s = delayed.after_writes / budget.bytes_per_second.max(1);
             let seconds = budget.limit_due_in().unwrap_or(budget.retention_delay_s()) + writing_s;
             let bytes = pressure.projection.deleted_at_check().max(delayed.bytes);
-            SpaceStep::AwaitFreeing { dir, bytes, within_ms: seconds * 1000 }
+            StepKind::AwaitFreeing { dir, bytes, within_ms: seconds * 1000 }
         } else {
             continue;
         };

@@ -2,11 +2,11 @@
 
 use std::ops::ControlFlow;
 
+use super::next_step::{NextStep, StepKind};
 use super::problems::{Cure, needs_refetch};
 use super::step::{Stage, end_with};
 use super::{AttemptOutcome, RouteAttempt, RouteFacts, RouteStep};
 use crate::check::report::HostReport;
-use crate::check::step::{ClusterStep, HostStep, NextStep};
 use crate::check::verdict::StartupImpact;
 use crate::log::{FindingCode, Severity};
 use crate::plan::loss::RecordState;
@@ -109,7 +109,7 @@ pub(super) fn await_voters(facts: RouteFacts<'_>) -> Option<NextStep> {
     if !facts.space.broker.lacks_voters || facts.report.emptied_metadata().is_none() {
         return None;
     }
-    Some(NextStep::from(ClusterStep::StartVoters).with_code(NextStep::OTHER_REPLICAS))
+    Some(NextStep::from(StepKind::StartVoters).with_code(NextStep::OTHER_REPLICAS))
 }
 
 fn has_lost_records(report: &HostReport) -> bool {
@@ -118,7 +118,7 @@ fn has_lost_records(report: &HostReport) -> bool {
 }
 
 pub(super) fn find_repair(code: FindingCode) -> NextStep {
-    NextStep::from(HostStep::FindRepair).about(code)
+    NextStep::from(StepKind::FindRepair).about(code)
 }
 
 /// Adds the repairs. Returns a step for damage that no plan repairs, but that does not forbid the start.
@@ -141,7 +141,7 @@ pub(super) fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> St
                 Some(AttemptOutcome::Unavailable | AttemptOutcome::FreesTooLittle(_)) => continue,
             },
         };
-        if matches!(manual.on_host(), Some(HostStep::AllowSalvage { .. })) {
+        if matches!(manual.kind, StepKind::AllowSalvage { .. }) {
             // Most damage that stays does not forbid the start, so whatever does comes first.
             unrepaired = Some(manual);
         } else if still_blocking(report, steps).next().is_some() {
@@ -184,7 +184,7 @@ fn settle_the_rest(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>, unrepaired
 
 /// Checks whether `step` names what the salvage of the damage in `problem` needs.
 fn allows_salvage_of(step: &NextStep, problem: &Problem) -> bool {
-    let Some(HostStep::AllowSalvage { partition, .. }) = step.on_host() else {
+    let StepKind::AllowSalvage { partition, .. } = &step.kind else {
         return false;
     };
     problem.finding.damage.is_some() && problem.partition.as_ref() == Some(partition)
@@ -202,7 +202,7 @@ fn still_blocking<'a>(report: &'a HostReport, steps: &[RouteStep]) -> impl Itera
 }
 
 pub(super) fn check_batches() -> NextStep {
-    NextStep::from(HostStep::CheckBatches).about(FindingCode::NotLookedAt)
+    NextStep::from(StepKind::CheckBatches).about(FindingCode::NotLookedAt)
 }
 
 /// Adds `repair`, and returns whether it is available. If the operator must do something first, the route ends there.

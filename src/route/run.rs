@@ -10,9 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::check::outline::{CountedEnd, Outline, OutlineStep, OutlineTask, StepCost, covers, topic_of};
+use super::next_step::{NextStep, StepKind};
+use super::outline::{CountedEnd, Outline, OutlineStep, OutlineTask, StepCost, covers, topic_of};
 use crate::check::report::{BrokerState, HostReport, Stage};
-use crate::check::step::{NextStep, SpaceStep, StepKind};
 use crate::check::verdict::{Label, StartVerdict};
 use crate::plan::loss::{LossCause, LossEntry, RecordState};
 use crate::plan::{Class, PendingLimit};
@@ -131,8 +131,8 @@ impl Run {
         self.last(OutlineTask::Quota) > self.last(OutlineTask::LiftQuota)
     }
 
-    pub(crate) fn decide(&self, report: &HostReport, outline: &Outline, now: Timestamp) -> Decision {
-        let first = next_step(report, outline);
+    pub(crate) fn decide(&self, report: &HostReport, next: &NextStep, outline: &Outline, now: Timestamp) -> Decision {
+        let first = due_step(report, next, outline);
         let is_stopped = matches!(report.broker, BrokerState::Stopped | BrokerState::Unknown);
         if self.awaits_supervisor(now) {
             return Decision::Wait;
@@ -164,7 +164,7 @@ impl Run {
                 Decision::Ask(Halt::Beyond(Excess::Step))
             }
             Some(step) if is_stopped => self.decide_while_stopped(report, step),
-            _ => self.decide_while_running(report, outline, now),
+            _ => self.decide_while_running(report, next, outline, now),
         }
     }
 
@@ -239,9 +239,15 @@ impl Run {
         }
     }
 
-    fn decide_while_running(&self, report: &HostReport, outline: &Outline, now: Timestamp) -> Decision {
+    fn decide_while_running(
+        &self,
+        report: &HostReport,
+        next: &NextStep,
+        outline: &Outline,
+        now: Timestamp,
+    ) -> Decision {
         // A temporary change from before the run is the operator's to settle.
-        let is_well = report.next_step().kind == StepKind::SettleSetting || report.label() == Label::Healthy;
+        let is_well = next.kind == StepKind::SettleSetting || report.label() == Label::Healthy;
         let has_plan = outline.steps.iter().any(|step| step.task.is_plan());
         let is_rescued = outline.steps.is_empty() || is_well && !has_plan;
         if !is_rescued || report.broker != BrokerState::Running {
@@ -257,8 +263,8 @@ impl Run {
 }
 
 /// Returns the step that is due. A limit does not wait until the operator has stopped the producers.
-pub(crate) fn next_step<'a>(report: &HostReport, outline: &'a Outline) -> Option<&'a OutlineStep> {
-    let awaits_producers = matches!(report.next_step().on_volume(), Some(SpaceStep::StopProducers { .. }));
+pub(crate) fn due_step<'a>(report: &HostReport, next: &NextStep, outline: &'a Outline) -> Option<&'a OutlineStep> {
+    let awaits_producers = matches!(next.kind, StepKind::StopProducers { .. });
     match outline.steps.as_slice() {
         [_, limit, ..]
             if awaits_producers && report.broker == BrokerState::Running && !limit.cost.limits.is_empty() =>

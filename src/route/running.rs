@@ -7,6 +7,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use super::free_space::{self, Size};
+use super::next_step::{NextStep, QuorumTask, ReplicaTask, RestartCause, StartupTask, StepKind};
 use super::relief::{self, ReliefSteps};
 use super::repairs::end_with_manual;
 use super::step::{End, Stage, end_with, need};
@@ -16,9 +17,6 @@ use crate::check::health::controller::{NoLeaderView, QuorumCause};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::check::health::{Health, HealthCause};
 use crate::check::report::HostReport;
-use crate::check::step::{
-    ClusterStep, HostStep, NextStep, QuorumTask, ReplicaTask, RestartCause, SpaceStep, StartupTask, StepKind,
-};
 use crate::check::verdict::{Label, StartVerdict};
 use crate::log::FindingCode;
 use crate::observe::server_log::StartupPhase;
@@ -72,10 +70,10 @@ fn planned_subject(facts: RouteFacts<'_>, first: Option<&RouteStep>) -> Planned 
     let is_tight = facts.report.pressure.iter().any(Pressure::is_tight);
     match first {
         None => Planned::Nothing,
-        Some(RouteStep::Manual(step)) => match step.on_volume() {
-            Some(SpaceStep::Restart { .. }) => Planned::Restart,
-            Some(SpaceStep::PauseProducers { .. }) => Planned::FreesTightVolume,
-            Some(_) if !is_tight => Planned::Precaution,
+        Some(RouteStep::Manual(step)) => match &step.kind {
+            StepKind::Restart { .. } => Planned::Restart,
+            StepKind::PauseProducers { .. } => Planned::FreesTightVolume,
+            kind if kind.is_about_volume() && !is_tight => Planned::Precaution,
             _ => Planned::Advice,
         },
         Some(
@@ -149,7 +147,7 @@ fn free_offline_dir(space: SpaceOptions<'_>, dir: &Path, steps: &mut Vec<RouteSt
 
 fn restart(space: SpaceOptions<'_>, dir: &Path, steps: &mut Vec<RouteStep>) -> Stage {
     let stop = space.broker.hold.clone();
-    steps.push(SpaceStep::Restart { dir: dir.to_owned(), stop, cause: RestartCause::HasRoom }.into());
+    steps.push(StepKind::Restart { dir: dir.to_owned(), stop, cause: RestartCause::HasRoom }.into());
     steps.push(StepKind::Start(space.broker.start.clone()).into());
     relief::ahead::add_steps_after_start(space, steps)?;
     // Only a stopped broker shows what its startup needs.
@@ -186,21 +184,21 @@ fn relieve_served_volumes(space: SpaceOptions<'_>, steps: &mut Vec<RouteStep>) -
         // Without a flood that the operator could stop, only the lasting fix can end a quota that must stay.
         let awaits_advice = !has_flood && remedies(&advice).next().is_some();
         let quota = producers::settle_quota(space);
-        let is_kept = matches!(&quota, Some(RouteStep::Manual(step)) if matches!(step.on_volume(), Some(SpaceStep::KeepQuota { .. })));
+        let is_kept = matches!(quota.as_ref().and_then(RouteStep::manual), Some(StepKind::KeepQuota { .. }));
         if !is_kept || rescue.is_empty() && !awaits_advice {
             rescue.splice(0..0, quota);
         }
     }
     let next = advice.into_iter().next();
     if let Some(RouteStep::Manual(step)) = rescue.first()
-        && step.has_code(SpaceStep::STOP_PRODUCERS)
+        && step.has_code(NextStep::STOP_PRODUCERS)
     {
         match &next {
             // The route has no plan for ordinary growth, and the sooner the lasting one is applied, the shorter the
             // stop.
             Some(RouteStep::Relieve(_)) if !has_flood => rescue.clear(),
             // Nothing else makes the room that the producers wait for.
-            Some(RouteStep::Manual(step)) if matches!(step.on_volume(), Some(SpaceStep::EnlargeVolume { .. })) => {
+            Some(RouteStep::Manual(step)) if matches!(step.kind, StepKind::EnlargeVolume { .. }) => {
                 rescue.push(step.clone().into());
             }
             _ => {}
@@ -227,7 +225,7 @@ fn restart_for_held_files(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> 
         return ControlFlow::Continue(());
     };
     let stop = space.broker.hold.clone();
-    steps.push(SpaceStep::Restart { dir: dir.clone(), stop, cause: RestartCause::HoldsDeletedFiles(bytes) }.into());
+    steps.push(StepKind::Restart { dir: dir.clone(), stop, cause: RestartCause::HoldsDeletedFiles(bytes) }.into());
     end_with(steps, StepKind::Start(space.broker.start.clone()))
 }
 
@@ -242,7 +240,7 @@ pub(crate) fn health_first(health: &Health, planned: Planned) -> Option<NextStep
             return log_in(Subcommand::Status);
         }
         if health.node_kind.is_controller() && matches!(health.cause, HealthCause::Unavailable(_)) {
-            return ClusterStep::Quorum(QuorumTask::BringBackBrokers).into();
+            return StepKind::Quorum(QuorumTask::BringBackBrokers).into();
         }
         cause_step(&health.cause)
     });
@@ -292,10 +290,8 @@ fn is_first(health: &Health, planned: Planned) -> bool {
 
 fn cause_step(cause: &HealthCause) -> NextStep {
     let kind = match cause {
-        HealthCause::Diagnosed(found) | HealthCause::AwaitsQuorum(found) => return found.step.clone(),
-        HealthCause::NotChecked(problem) | HealthCause::CannotWrite(problem) => {
-            return HostStep::FollowAdvice((**problem).clone()).into();
-        }
+        HealthCause::Diagnosed(found) | HealthCause::AwaitsQuorum(found) => return found.step(),
+        HealthCause::NotChecked(problem) | HealthCause::CannotWrite(problem) => StepKind::FollowAdvice(problem.clone()),
         HealthCause::Quorum(cause) => return quorum_step(cause),
         HealthCause::StalledStartup { progress, .. } => StepKind::Attend(match progress.phase {
             StartupPhase::Loading => StartupTask::CheckDisks,
@@ -355,5 +351,5 @@ fn quorum_step(cause: &QuorumCause) -> NextStep {
         QuorumCause::DiskReplaced(id) => QuorumTask::AddAgain(*id),
         QuorumCause::CatchingUp { id, .. } => QuorumTask::AwaitCatchUp(*id),
     };
-    ClusterStep::Quorum(task).into()
+    StepKind::Quorum(task).into()
 }

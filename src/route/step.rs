@@ -3,8 +3,8 @@
 use std::ops::ControlFlow;
 use std::path::PathBuf;
 
+use super::next_step::{NextStep, StepKind};
 use super::{Planned, RouteAttempt, RouteRepair, Unread, VolumeCleanup};
-use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::PendingLimit;
 use crate::plan::cleanup::{Choices, Remedy, RemedyAction};
 use crate::terms::TopicPartition;
@@ -152,8 +152,13 @@ impl RouteStep {
         matches!(self, Self::Cleanup(volumes) if volumes.iter().any(VolumeCleanup::moves_growth))
     }
 
+    /// Returns the kind of a step that needs no plan.
+    pub(super) fn manual(&self) -> Option<&StepKind> {
+        if let Self::Manual(step) = self { Some(&step.kind) } else { None }
+    }
+
     pub(super) fn is_wait(&self) -> bool {
-        matches!(self, Self::Manual(step) if step.on_volume().is_some_and(SpaceStep::is_wait))
+        self.manual().is_some_and(StepKind::awaits_space)
     }
 
     /// Returns the seconds that it is expected to take until its space is free.

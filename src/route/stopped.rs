@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use super::free_space::{self, Size};
+use super::next_step::{Consumers, NextStep, StepKind};
+use super::outline::OutlineTask;
 use super::problems::{Cure, is_unreadable_file, outlasts_repairs};
 use super::relief::ahead;
 use super::repairs::{self, check_batches, end_with_manual, find_repair, try_plan};
 use super::running::login_before_loss;
 use super::step::{End, Stage, end_with, need};
 use super::{AttemptOutcome, BrokerControl, RouteAttempt, RouteFacts, RouteRepair, RouteStep, Unread, producers};
-use crate::check::outline::OutlineTask;
 use crate::check::report::{HostReport, Stage as ReportStage};
-use crate::check::step::{ClusterStep, Consumers, HostStep, NextStep, StepKind};
 use crate::check::verdict::{StartVerdict, is_unreadable};
 use crate::log::FindingCode;
 use crate::plan::cleanup::{CleanerNeed, VolumeGoal};
@@ -40,7 +40,7 @@ pub(super) fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> St
     let start = start.unwrap_or_else(|| StepKind::Start(facts.space.broker.start.clone()).into());
     match consumers_to_reset(facts.report, steps) {
         Some(consumers) => {
-            let reset = NextStep::from(ClusterStep::ResetAfterStart(consumers.clone()));
+            let reset = NextStep::from(StepKind::ResetAfterStart(consumers.clone()));
             steps.extend([without_consumers(start, consumers), reset.with_code(NextStep::BEYOND_CUT).into()]);
         }
         None => steps.push(start),
@@ -80,9 +80,7 @@ fn consumers_to_reset(report: &HostReport, steps: &[RouteStep]) -> Option<Consum
 fn without_consumers(start: RouteStep, consumers: Consumers) -> RouteStep {
     match start {
         RouteStep::Manual(NextStep { kind: StepKind::Start(start), .. }) => {
-            NextStep::from(ClusterStep::StartWithoutConsumers { consumers, start })
-                .with_code(NextStep::BEYOND_CUT)
-                .into()
+            NextStep::from(StepKind::StartWithoutConsumers { consumers, start }).with_code(NextStep::BEYOND_CUT).into()
         }
         other => other,
     }
@@ -299,9 +297,9 @@ fn last_step(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage<NextSte
         && !has_plan
     {
         let step = if report.has_unread_batches() {
-            HostStep::CureThenCheck(failure.clone())
+            StepKind::CureThenCheck(Box::new(failure.clone()))
         } else {
-            HostStep::CureThenStart { failure: failure.clone(), start }
+            StepKind::CureThenStart { failure: Box::new(failure.clone()), start }
         };
         return ControlFlow::Continue(NextStep::from(step).about(failure.finding.code));
     }
@@ -354,7 +352,7 @@ pub(super) fn find_lost_records(report: &HostReport) -> Option<NextStep> {
 }
 
 fn follow_advice(problem: &Problem) -> NextStep {
-    HostStep::FollowAdvice(problem.clone()).into()
+    StepKind::FollowAdvice(Box::new(problem.clone())).into()
 }
 
 fn outcome(facts: RouteFacts<'_>, repair: RouteRepair) -> Option<&AttemptOutcome> {

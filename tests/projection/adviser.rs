@@ -12,7 +12,6 @@ use crate::check::facts::{FailureSeries, LastStop};
 use crate::check::health::facts::{ClusterHealth, Membership};
 use crate::check::health::{ClusterAnswer, DirSample, EmergencySetting, HEALTH_SOURCES, HealthFacts};
 use crate::check::report::{BrokerState, HostReport, Stage};
-use crate::check::step::{CleanupObstacle, NextStep, SpaceStep, StepKind};
 use crate::check::verdict::START_SOURCES;
 use crate::check::{CheckFacts, judge};
 use crate::log::{FindingCode, Severity};
@@ -25,6 +24,7 @@ use crate::plan::preflight::{CheckSources, Fix, Problem, ProblemKind, StartupEff
 use crate::plan::volumes::{
     BrokerSpace, LogDirState, Pressure, Quota, ReportedDir, SpaceFacts, VolumeChange, VolumeSamples,
 };
+use crate::route::next_step::{CleanupObstacle, NextStep, StepKind};
 use crate::route::{
     self, AttemptOutcome, BrokerControl, Cleanups, ClusterChange, ClusterState, Route, RouteAttempts, RouteChoices,
     RouteFacts, RouteRepair, RouteStep, ShortVolume, SpaceOptions, Unread, VolumeCleanup,
@@ -272,6 +272,7 @@ struct Driver<'a> {
     other_writes: Option<u64>,
 }
 
+#[expect(clippy::result_large_err, reason = "a failure is returned as the route takes it")]
 impl<'a> Driver<'a> {
     fn new(view: View<'a>, pressures: Vec<Pressure>, commits: &'a GroupCommits) -> Self {
         let budgets: Vec<_> = pressures.iter().map(|pressure| budget(view, pressure)).collect();
@@ -467,39 +468,30 @@ impl<'a> Driver<'a> {
     }
 
     fn manual(&self, step: &NextStep) -> Action {
+        let volumes = &self.view.broker.volumes;
         match &step.kind {
             StepKind::Start(_) => Action::Start,
-            StepKind::EndCrashLoop(_) => Action::Stop,
+            StepKind::EndCrashLoop(_) | StepKind::Restart { .. } => Action::Stop,
             StepKind::Nothing | StepKind::Healthy { .. } => Action::Nothing,
             StepKind::SeeReplicas(_) | StepKind::FreeSpace { .. } => Action::Wait,
-            StepKind::Space(step) => self.on_volume(step),
-            other => panic!("the model has no cause for {other:?}"),
-        }
-    }
 
-    fn on_volume(&self, step: &SpaceStep) -> Action {
-        let volumes = &self.view.broker.volumes;
-        match step {
-            SpaceStep::EnlargeVolume { dir, size, .. } => {
-                Action::Enlarge { volume: volume_of(dir), size: *size as f64 }
-            }
-            SpaceStep::EnlargeForStart { dir, missing, .. } => {
+            StepKind::EnlargeVolume { dir, size, .. } => Action::Enlarge { volume: volume_of(dir), size: *size as f64 },
+            StepKind::EnlargeForStart { dir, missing, .. } => {
                 Action::Enlarge { volume: volume_of(dir), size: volumes[volume_of(dir)].capacity + *missing as f64 }
             }
-            SpaceStep::StopWriter { dir, .. } => Action::StopWriter { volume: volume_of(dir) },
-            SpaceStep::AskAboutFileInUse { dir, .. } if volumes[volume_of(dir)].files[0].rate > 0.0 => {
+            StepKind::StopWriter { dir, .. } => Action::StopWriter { volume: volume_of(dir) },
+            StepKind::AskAboutFileInUse { dir, .. } if volumes[volume_of(dir)].files[0].rate > 0.0 => {
                 Action::StopWriter { volume: volume_of(dir) }
             }
-            SpaceStep::AskAboutFileInUse { dir, .. } => Action::DeleteFile { volume: volume_of(dir), file: 0 },
-            SpaceStep::StopProducers { then, .. } if self.view.cluster.is_paused => self.manual(then),
-            SpaceStep::PauseProducers { .. } if self.view.cluster.is_paused => Action::Wait,
-            SpaceStep::StopProducers { .. } | SpaceStep::PauseProducers { .. } => Action::PauseProducers,
-            SpaceStep::AwaitQuota { .. } => Action::Glance,
-            SpaceStep::KeepQuota { .. } => Action::KeepQuota,
-            SpaceStep::Restart { .. } => Action::Stop,
+            StepKind::AskAboutFileInUse { dir, .. } => Action::DeleteFile { volume: volume_of(dir), file: 0 },
+            StepKind::StopProducers { then, .. } if self.view.cluster.is_paused => self.manual(then),
+            StepKind::PauseProducers { .. } if self.view.cluster.is_paused => Action::Wait,
+            StepKind::StopProducers { .. } | StepKind::PauseProducers { .. } => Action::PauseProducers,
+            StepKind::AwaitQuota { .. } => Action::Glance,
+            StepKind::KeepQuota { .. } => Action::KeepQuota,
             // The operator does not stay for what the step says will take most of a day.
-            SpaceStep::AwaitFreeing { within_ms, .. } if *within_ms as f64 > MAX_WAIT * 1000.0 => Action::Nothing,
-            _ if step.is_wait() => Action::Wait,
+            StepKind::AwaitFreeing { within_ms, .. } if *within_ms as f64 > MAX_WAIT * 1000.0 => Action::Nothing,
+            kind if kind.awaits_space() => Action::Wait,
             other => panic!("the model has no cause for {other:?}"),
         }
     }

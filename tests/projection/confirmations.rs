@@ -9,9 +9,9 @@ use super::actions::{Action, LimitChange};
 use super::cluster::{Cluster, Partition, ReplicaId};
 use super::log::{KIB, Log};
 use super::view::{partition, topic_name, topic_of};
-use crate::check::outline::{self, Outline, OutlineStep, OutlineTask, StepCost};
 use crate::plan::loss::{LossAccount, LossCause, LossEntry, RecordState};
 use crate::plan::{Class, PendingLimit};
+use crate::route::outline::{self, Outline, OutlineStep, OutlineTask, StepCost};
 use crate::route::run::Consent;
 use crate::terms::Offset;
 

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use crate::check::outline::{Outline, OutlineStep, OutlineTask, QuotaRange, StepCost};
 use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::check::verdict::START_SOURCES;
 use crate::check::{CheckFacts, judge};
@@ -12,6 +11,8 @@ use crate::plan::preflight::{CheckSources, Problem, StartupEffect};
 use crate::plan::{Class, OnLoss, PendingLimit};
 use crate::present::confirm::Phrase;
 use crate::present::route::{phrase, totals};
+use crate::route::next_step::NextStep;
+use crate::route::outline::{Outline, OutlineStep, OutlineTask, QuotaRange, StepCost};
 use crate::route::run::{Consent, Decision, Excess, Halt, Run};
 use crate::terms::{Offset, Timestamp};
 
@@ -148,7 +149,7 @@ fn a_limit_that_was_not_counted_is_not_confirmed() {
     assert_eq!(phrase(&outline(&shown)), Phrase::Exactly("clicks 100 records".to_owned()));
     let not_counted = Excess::NotCounted("clicks".to_owned());
     let run = Run::new(consent(&shown));
-    let decision = run.decide(&running(), &outline(&[counted_limit(&[1])]), Timestamp(0));
+    let decision = run.decide(&running(), &NextStep::NOTHING, &outline(&[counted_limit(&[1])]), Timestamp(0));
     assert_eq!(decision, Decision::Ask(Halt::Beyond(not_counted.clone())));
     // A leader has failed since the confirmation.
     let counted = counted_limit(&[100]);
@@ -195,7 +196,9 @@ fn running() -> HostReport {
 fn the_start_needs_a_verdict_that_allows_it_and_no_new_loss() {
     let shown = losing(OutlineTask::Start, "orders-0", 10..20, LossCause::StartupTruncation);
     let run = Run::new(consent(&[step(OutlineTask::Recover), shown.clone()]));
-    let decide = |report: &HostReport, first: OutlineStep| run.decide(report, &outline(&[first]), Timestamp(0));
+    let decide = |report: &HostReport, first: OutlineStep| {
+        run.decide(report, &NextStep::NOTHING, &outline(&[first]), Timestamp(0))
+    };
     let allowed = stopped(Vec::new());
     let port = Problem::new(FindingCode::PortInUse, StartupEffect::Exits, "");
     assert_eq!(decide(&allowed, shown.clone()), Decision::Take);
@@ -210,13 +213,16 @@ fn the_start_needs_a_verdict_that_allows_it_and_no_new_loss() {
 fn a_run_waits_at_a_shown_step_outside_and_starts_the_broker_only_once() {
     let mut run = Run::new(consent(&[step(OutlineTask::Outside), step(OutlineTask::Start)]));
     let report = stopped(Vec::new());
-    assert_eq!(run.decide(&report, &outline(&[step(OutlineTask::Outside)]), Timestamp(0)), Decision::Wait);
+    assert_eq!(
+        run.decide(&report, &NextStep::NOTHING, &outline(&[step(OutlineTask::Outside)]), Timestamp(0)),
+        Decision::Wait
+    );
     let again = outline(&[step(OutlineTask::Start)]);
     run.on_taken(&step(OutlineTask::Start), Timestamp(0));
-    assert_eq!(run.decide(&report, &again, Timestamp(5_000)), Decision::Wait);
-    assert_eq!(run.decide(&report, &again, Timestamp(61_000)), Decision::Ask(Halt::FailedStart));
+    assert_eq!(run.decide(&report, &NextStep::NOTHING, &again, Timestamp(5_000)), Decision::Wait);
+    assert_eq!(run.decide(&report, &NextStep::NOTHING, &again, Timestamp(61_000)), Decision::Ask(Halt::FailedStart));
     run.on_process(Timestamp(6_000), false);
-    assert_eq!(run.decide(&report, &again, Timestamp(7_000)), Decision::Ask(Halt::FailedStart));
+    assert_eq!(run.decide(&report, &NextStep::NOTHING, &again, Timestamp(7_000)), Decision::Ask(Halt::FailedStart));
 }
 
 #[test]
@@ -250,7 +256,7 @@ fn records_that_a_cleanup_and_a_limit_both_delete_count_once() {
 fn a_run_ends_at_an_empty_outline_once_its_limit_has_acted() {
     let shown = OutlineStep { seconds: 360, ..counted_limit(&[100]) };
     let mut run = Run::new(consent(std::slice::from_ref(&shown)));
-    let decide = |run: &Run, at| run.decide(&running(), &outline(&[]), Timestamp(at));
+    let decide = |run: &Run, at| run.decide(&running(), &NextStep::NOTHING, &outline(&[]), Timestamp(at));
     assert_eq!(decide(&run, 0), Decision::Finish);
     run.on_taken(&shown, Timestamp(0));
     assert_eq!(decide(&run, 1), Decision::Watch(Timestamp(360_000)));
@@ -258,7 +264,10 @@ fn a_run_ends_at_an_empty_outline_once_its_limit_has_acted() {
     // The route gets the time to lift a quota.
     run.on_taken(&quota(4096, 0), Timestamp(1));
     assert_eq!(decide(&run, 360_000), Decision::Watch(Timestamp(420_000)));
-    assert_eq!(run.decide(&running(), &outline(&[step(OutlineTask::LiftQuota)]), Timestamp(361_000)), Decision::Take);
+    assert_eq!(
+        run.decide(&running(), &NextStep::NOTHING, &outline(&[step(OutlineTask::LiftQuota)]), Timestamp(361_000)),
+        Decision::Take
+    );
 }
 
 #[test]
@@ -267,14 +276,17 @@ fn a_released_pod_gets_the_longest_back_off_to_start() {
     run.on_release(Timestamp(0));
     let report = stopped(Vec::new());
     for first in [OutlineTask::Outside, OutlineTask::Stop] {
-        let decide = |at| run.decide(&report, &outline(&[step(first)]), Timestamp(at));
+        let decide = |at| run.decide(&report, &NextStep::NOTHING, &outline(&[step(first)]), Timestamp(at));
         assert_eq!(decide(310_000), Decision::Wait);
         assert_eq!(decide(360_000), Decision::Ask(Halt::FailedStart));
     }
     run.on_process(Timestamp(20_000), false);
-    assert_eq!(run.decide(&running(), &outline(&[counted_limit(&[100])]), Timestamp(30_000)), Decision::Take);
     assert_eq!(
-        run.decide(&report, &outline(&[step(OutlineTask::Stop)]), Timestamp(30_000)),
+        run.decide(&running(), &NextStep::NOTHING, &outline(&[counted_limit(&[100])]), Timestamp(30_000)),
+        Decision::Take
+    );
+    assert_eq!(
+        run.decide(&report, &NextStep::NOTHING, &outline(&[step(OutlineTask::Stop)]), Timestamp(30_000)),
         Decision::Ask(Halt::FailedStart)
     );
 }
@@ -294,6 +306,12 @@ fn a_run_asks_for_no_new_limit_in_the_first_minute_after_the_startup() {
     run.on_startup(Timestamp(30_000));
     let report = running();
     let further = outline(&[limit("audit", "retention.ms", 1)]);
-    assert_eq!(run.decide(&report, &further, Timestamp(89_000)), Decision::Watch(Timestamp(90_000)));
-    assert_eq!(run.decide(&report, &further, Timestamp(90_000)), Decision::Ask(Halt::Beyond(Excess::Step)));
+    assert_eq!(
+        run.decide(&report, &NextStep::NOTHING, &further, Timestamp(89_000)),
+        Decision::Watch(Timestamp(90_000))
+    );
+    assert_eq!(
+        run.decide(&report, &NextStep::NOTHING, &further, Timestamp(90_000)),
+        Decision::Ask(Halt::Beyond(Excess::Step))
+    );
 }

@@ -11,8 +11,8 @@ use super::cluster::{
 use super::host::{DAY, GIB, HOUR, Shape};
 use super::log::{KIB, Limits, Log};
 use super::view::partition;
-use crate::check::step::SpaceStep;
 use crate::plan::PendingLimit;
+use crate::route::next_step::StepKind;
 use crate::route::{self, RouteChoices, RouteStep};
 use crate::terms::Offset;
 
@@ -243,7 +243,7 @@ fn a_flood_remains_the_cause_while_its_limit_and_a_quota_hold_it() {
     assert_eq!(scene.step(), Action::KeepQuota);
     let first = scene.planner.ask(&scene.cluster, &RouteChoices::default(), route::choose).steps.remove(0);
     let RouteStep::Manual(step) = first else { panic!("{first:?}") };
-    let Some(SpaceStep::KeepQuota { topics, .. }) = step.on_volume() else { panic!("{step:?}") };
+    let StepKind::KeepQuota { topics, .. } = &step.kind else { panic!("{step:?}") };
     assert_eq!(*topics, ["t0".to_owned()].into());
     scene.cluster.topics[0].surge.until = scene.cluster.now;
     scene.cluster.run(120.0);

@@ -1,8 +1,8 @@
-//! A cause of trouble on a running broker, with the step that ends it.
+//! A cause of trouble on a running broker, with the advice that ends it.
 
 use serde::Serialize;
 
-use crate::check::step::{HostStep, NextStep};
+use crate::plan::PlanCommand;
 use crate::plan::preflight::CheckSources;
 
 /// What a cause does, worst first.
@@ -26,7 +26,12 @@ pub(crate) struct Diagnosis {
     pub(crate) harm: Harm,
     /// The cause in full sentences. A banner may have space only for the first.
     pub(crate) reason: String,
-    pub(crate) step: NextStep,
+    /// What the operator does about it, in full sentences.
+    pub(crate) advice: String,
+    /// The code of the diagnosis that gave the advice. That is another one if it explains this one.
+    pub(crate) advice_code: &'static str,
+    /// The command that takes the place of the advice, if krescue has a plan for it.
+    pub(crate) command: Option<PlanCommand>,
     /// The key and the words of the step in the dashboard, if they differ from its text.
     pub(crate) on_screen: Option<(Option<char>, String)>,
     /// The hash of the plan that it is about.
@@ -50,12 +55,14 @@ impl Diagnosis {
     pub(crate) const UNCHECKED_BYTES: &str = "unchecked_bytes";
     pub(crate) const SETTING_REPLACED: &str = "setting_replaced";
 
-    pub(crate) fn new(code: &'static str, harm: Harm, reason: impl Into<String>, step: impl Into<String>) -> Self {
+    pub(crate) fn new(code: &'static str, harm: Harm, reason: impl Into<String>, advice: impl Into<String>) -> Self {
         Self {
             code,
             harm,
             reason: reason.into(),
-            step: NextStep::from(HostStep::CureDiagnosis { advice: step.into() }).with_code(code),
+            advice: advice.into(),
+            advice_code: code,
+            command: None,
             on_screen: None,
             plan: None,
         }
@@ -66,8 +73,10 @@ impl Diagnosis {
         [Self::FOLLOWER_BEHIND, Self::FOLLOWER_STALLED].contains(&self.code)
     }
 
-    pub(crate) fn with_step(self, step: NextStep) -> Self {
-        Self { step, ..self }
+    /// Returns the diagnosis with the advice of its `cause`.
+    pub(crate) fn explained_by(self, cause: &Self) -> Self {
+        let Self { advice, advice_code, command, on_screen, .. } = cause.clone();
+        Self { advice, advice_code, command, on_screen, ..self }
     }
 
     pub(crate) fn on_screen(self, key: Option<char>, words: impl Into<String>) -> Self {

@@ -14,7 +14,6 @@ use super::{
     WorstPartitions,
 };
 use crate::check::judge_process;
-use crate::check::step::StepKind;
 use crate::check::verdict::Label;
 use crate::log::{FindingCode, Severity};
 use crate::observe::cluster::{BrokerVolume, InSyncIn};
@@ -23,6 +22,7 @@ use crate::observe::{StartupAttempt, StartupHistory, StartupReport};
 use crate::plan::preflight::{CheckSources, Problem, StartupEffect};
 use crate::plan::volumes::{LogDirState, Pressure, SpaceFacts, VolumeLoad};
 use crate::route::health_step;
+use crate::route::next_step::StepKind;
 use crate::terms::{Offset, Timestamp};
 
 fn answered(answer: &ClusterHealth) -> HealthFacts<'_> {
@@ -307,7 +307,7 @@ fn a_cause_is_gone_only_once_the_facts_show_it() {
     assert_eq!(startup(StartupPhase::CatchingUp, 101, denied, vec![]).label, Label::Starting);
     let full = &["java.io.IOException: No space left on device"; 3];
     let still_full = vec![Hazard { reason: String::new(), reach: HazardStage::Whole }];
-    assert!(health_step(&startup(StartupPhase::CatchingUp, 101, full, still_full)).is_stop());
+    assert!(health_step(&startup(StartupPhase::CatchingUp, 101, full, still_full)).kind.is_stop());
 }
 
 #[test]
@@ -316,7 +316,7 @@ fn a_forbidden_startup_after_two_failed_ones_is_a_crash_loop() {
         let full = vec!["java.io.IOException: No space left on device"; failures];
         let still_full = vec![Hazard { reason: String::new(), reach: HazardStage::Whole }];
         let health = startup(StartupPhase::Loading, 101, &full, still_full);
-        assert_eq!((health.label, health_step(&health).is_stop()), (label, true));
+        assert_eq!((health.label, health_step(&health).kind.is_stop()), (label, true));
     }
 }
 

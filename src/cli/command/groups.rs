@@ -6,7 +6,6 @@ use std::io::{self, Write};
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
-use crate::check::step::{ClusterStep, NextStep, StepKind};
 use crate::cli::admin_run::run_request;
 use crate::cli::args::ApplyArgs;
 use crate::cli::output::{self, Align, Style, Table};
@@ -22,6 +21,7 @@ use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::ClusterRequest;
 use crate::present::groups::{CommitState, CutSource, GroupReport, GroupRow};
 use crate::present::text::{count, offset, sentence};
+use crate::route::next_step::{NextStep, StepKind};
 use crate::terms::broker_login;
 use crate::terms::command_line::Subcommand;
 use crate::terms::{LeaderEpoch, Offset, Order};
@@ -144,7 +144,7 @@ fn read_disk(context: &Context, args: &GroupsArgs, error: OpError) -> Result<(Gr
     let reset = narrow(&mut report, args)?;
     let next = report.rows.iter().any(|row| row.cut.is_some()).then(|| {
         let command = reset.command_line().with(&planning_options(context));
-        NextStep::from(ClusterStep::ResetGroupsLater(command)).with_code(NextStep::BEYOND_CUT)
+        NextStep::from(StepKind::ResetGroupsLater(command)).with_code(NextStep::BEYOND_CUT)
     });
     Ok((report, next.unwrap_or(NextStep::NOTHING)))
 }

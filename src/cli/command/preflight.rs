@@ -24,6 +24,7 @@ use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::host::{Host, HostAccess, Network, SearchResult};
 use crate::log::Severity;
 use crate::ops::check::{CheckDepth, CheckObserver, CheckedHost, FailPolicy, check, exit_of};
+use crate::ops::next_step::Proposal;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::offline::request::Request;
@@ -35,6 +36,7 @@ use crate::present::findings::{FindingLayout, Occasion, printable};
 use crate::present::service::ServiceAction;
 use crate::present::text::plural;
 use crate::route::health_step;
+use crate::route::next_step::NextStep;
 use crate::settings::QuarantineSetting;
 use crate::terms::CommandLine;
 
@@ -162,7 +164,7 @@ fn start(run: &mut PlanRun<'_>, host: &Host, depth: CheckDepth, args: &Preflight
     let line = host.run_line(context, "preflight", reading);
     write_json(run, Some(&line), &[])?;
     let mut printer = Printer { run, wants_step: !wants_plan(args), early_step: None, start_risk: None };
-    let CheckedHost { report, by_rules, .. } = check(host, depth, &mut printer)?;
+    let CheckedHost { report, by_rules, proposal, .. } = check(host, depth, &mut printer)?;
     if !run.json {
         write_account(run.out, &report.loss)?;
         run.print_skipped(&report.saved_scan)?;
@@ -181,13 +183,14 @@ fn start(run: &mut PlanRun<'_>, host: &Host, depth: CheckDepth, args: &Preflight
         Some(FailOn::Warning) => FailPolicy::Warning,
     };
     let exit = policy.exit(&report, depth);
+    let next = proposal.unwrap_or(Proposal::NOTHING);
     if run.json {
-        let mut advice = SummaryAdvice::of_report(&report);
+        let mut advice = SummaryAdvice::of_report(&report, &next);
         advice.set_verdict(&report);
         JsonReport::new(run.out).end(&Summary { exit, advice, ..Summary::empty() })?;
     } else {
-        write_route(run.out, &report)?;
-        write_next_step(run.out, report.next_step())?;
+        write_route(run.out, &next)?;
+        write_next_step(run.out, &next.shown)?;
     }
     Ok(exit)
 }
@@ -226,9 +229,9 @@ impl CheckObserver for Printer<'_, '_> {
     fn on_partial(&mut self, partial: &CheckedHost) -> Result<(), OpError> {
         let report = &partial.report;
         self.start_risk = report.start_risk;
-        match (report.stage, &report.next) {
+        match (report.stage, &partial.proposal) {
             (Stage::Rules, None) => write_json(self.run, None, &report.problems)?,
-            (Stage::Rules, Some(_)) => self.early_step = early_step(report),
+            (Stage::Rules, Some(proposal)) => self.early_step = early_step(report, &proposal.shown),
             _ => write_report(self.run, partial)?,
         }
         let has_table = !self.wants_step || !report.loss.entries.is_empty();
@@ -264,8 +267,7 @@ fn outlasts(handle: &PlanHandle, time: Duration) -> bool {
     true
 }
 
-fn early_step(report: &HostReport) -> Option<String> {
-    let step = report.next_step();
+fn early_step(report: &HostReport, step: &NextStep) -> Option<String> {
     let verdict = report.verdict().map(|_| start_headline(report) + " ");
     let command = step.command().map(|command| format!(" Stop the scan with Ctrl-C, and run: {command}"));
     Some(format!(
@@ -296,7 +298,7 @@ fn write_report(run: &mut PlanRun<'_>, checked: &CheckedHost) -> Result<(), OpEr
     }
     listed.extend_from_slice(&report.skipped);
     match report.notable_health() {
-        Some(health) if health_step(health).is_stop() => {
+        Some(health) if health_step(health).kind.is_stop() => {
             write_verdict(run.out, Style::Danger, &health_headline(health))?;
         }
         health => {
@@ -308,7 +310,7 @@ fn write_report(run: &mut PlanRun<'_>, checked: &CheckedHost) -> Result<(), OpEr
     }
     write_filled_volume(run.out, report)?;
     write_last_stop(run.out, report.last_stop.as_ref())?;
-    write_diagnoses(run.out, report)?;
+    write_diagnoses(run.out, report, checked.next_step())?;
     Ok(write_findings(run.out, &listed, Occasion::Startup, layout())?)
 }
 

@@ -10,7 +10,6 @@ use clap::Args as ClapArgs;
 use serde::Serialize;
 
 use crate::check::cluster_facts::ClusterFacts;
-use crate::check::step::NextStep;
 use crate::check::verdict::Urgency;
 use crate::cli::admin_run::run_request;
 use crate::cli::args::ApplyArgs;
@@ -33,6 +32,7 @@ use crate::present::next_step::NextFields;
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::present::replicas::{self, CatchUpProgress, ReplicaReport, ReplicaTotals, UNKNOWN, ids, state_text};
 use crate::present::text::{count, duration, offset, plural, recent_age, sentence};
+use crate::route::next_step::NextStep;
 use crate::terms::{Order, Timestamp, TopicPartition};
 
 pub(in crate::cli) const HELP: &str = "\

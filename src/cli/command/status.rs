@@ -78,19 +78,18 @@ pub(in crate::cli) fn status(context: &Context, args: &StatusArgs, out: &mut dyn
         write_metrics(context, &host, &report, path)?;
     }
     let run = host.run_line(context, "status", Reading::Structure);
-    let next = report.host.next_step();
     if args.json {
         let line = StatusLine {
             kind: "status",
             run: &run,
             status: &report.status,
-            advice: SummaryAdvice::of_report(&report.host),
+            advice: SummaryAdvice::of_report(&report.host, &report.next),
         };
         write_json_line(out, &line)?;
     } else {
         write_status(out, &host, &report, &run)?;
-        write_route(out, &report.host)?;
-        write_next_step(out, next)?;
+        write_route(out, &report.next)?;
+        write_next_step(out, &report.next.shown)?;
     }
     Ok(report.exit)
 }
@@ -124,7 +123,7 @@ fn write_status(out: &mut dyn Write, host: &Host, report: &StatusReport, run: &R
         Some(sample) => write_controller(out, sample)?,
         None => write_log_dirs(out, &status.dirs, &host.presence, Reading::Structure)?,
     }
-    write_diagnoses(out, &report.host)?;
+    write_diagnoses(out, &report.host, &report.next.shown)?;
     write_findings(out, &report.problems, Occasion::Startup, layout())?;
     if status.verdict.is_some() {
         write_account(out, &report.host.loss)?;

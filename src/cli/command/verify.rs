@@ -7,7 +7,6 @@ use clap::Args as ClapArgs;
 use serde::Serialize;
 
 use crate::check::report::HostReport;
-use crate::check::step::{HostStep, NextStep, StepKind};
 use crate::check::verdict::StartVerdict;
 use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::{parse_partition, parse_topic_or_partition};
@@ -33,6 +32,7 @@ use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::present::findings::Occasion;
+use crate::route::next_step::{NextStep, StepKind};
 use crate::settings::{QuarantineSetting, parse_rate};
 use crate::terms::{CommandLine, TopicPartition};
 
@@ -112,10 +112,9 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
         true => host.with_access(HostAccess::PREFLIGHT),
         false => host,
     };
-    let report = is_judged
-        .then(|| check(&host, CheckDepth::Batches, &mut Verified(&result)))
-        .transpose()?
-        .map(|checked| checked.report);
+    let checked = is_judged.then(|| check(&host, CheckDepth::Batches, &mut Verified(&result))).transpose()?;
+    let of_check = checked.as_ref().map_or(NextStep::NOTHING, |checked| checked.next_step().clone());
+    let report = checked.map(|checked| checked.report);
     if args.json {
         write_json(run.out, &result)?;
     } else {
@@ -139,13 +138,12 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
         }
         run.note("No index needs to be rebuilt.")?;
     }
-    let next = next_step(context, &host, args, &result, report.as_ref());
+    let next = next_step(context, &host, args, &result, report.as_ref(), of_check);
     let exit = result.exit();
     if args.json {
         let mut advice = SummaryAdvice::of(&next, None);
-        if let Some(mut report) = report {
-            report.next = Some(next);
-            advice = SummaryAdvice::of_report(&report);
+        if let Some(report) = report {
+            advice = SummaryAdvice::of_report(&report, &next.into());
             advice.set_verdict(&report);
         }
         JsonReport::new(run.out).end(&Summary { exit, advice, ..Summary::empty() })?;
@@ -208,6 +206,7 @@ fn next_step(
     args: &VerifyArgs,
     result: &VerifyResult,
     report: Option<&HostReport>,
+    of_check: NextStep,
 ) -> NextStep {
     let wrong = result.wrong_indexes();
     let rebuild = Request::RebuildIndexes(args.partition.clone(), wrong.clone());
@@ -217,17 +216,14 @@ fn next_step(
         } else {
             resume_verification(context, &args.partition)
         };
-        return HostStep::ContinueVerification(command).into();
+        return StepKind::ContinueVerification(command).into();
     }
     let is_blocked = report.and_then(HostReport::verdict) == Some(StartVerdict::DoNotStart);
     if result.exit() == Exit::Ok && !is_blocked {
         return NextStep::NOTHING;
     }
     // A salvage rewrites the indexes of its segments, so the damage comes first.
-    let of_broker = match report {
-        Some(report) if wrong.is_empty() || result.unrepairable() > 0 => report.next_step().clone(),
-        _ => NextStep::NOTHING,
-    };
+    let of_broker = if wrong.is_empty() || result.unrepairable() > 0 { of_check } else { NextStep::NOTHING };
     if of_broker.arguments().is_some() {
         return of_broker;
     }

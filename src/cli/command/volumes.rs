@@ -88,7 +88,7 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
     let has_problems = has_problems(findings.iter().flat_map(|(_, findings)| findings));
     let exit = if has_problems { Exit::Findings } else { Exit::Ok };
     let next = if pressures.iter().any(route::is_at_risk) || report.rows.iter().any(VolumeRow::is_exhausted) {
-        check(&host, CheckDepth::Structure, &mut Unobserved)?.report.next
+        check(&host, CheckDepth::Structure, &mut Unobserved)?.proposal.map(|proposal| proposal.shown)
     } else {
         None
     };

@@ -22,7 +22,6 @@ use super::report::{
     JsonLine, JsonReport, PartitionContents, PartitionPlanState, Parts, ProgressLine, Report, Summary, SummaryAdvice,
     with_report,
 };
-use crate::check::step::{HostStep, NextStep};
 use crate::check::verdict::StartVerdict;
 use crate::disk::release_free_memory;
 use crate::engine::{CleanupDraft, Confirmed, DraftPlan, PlanHandle, PlanStore, Reading, StoredPlan};
@@ -52,6 +51,7 @@ use crate::present::offline::has_work;
 use crate::present::offline::repair_options::start_warning;
 use crate::present::prescan::{skipped_text, unused_text};
 use crate::present::review::PlanReview;
+use crate::route::next_step::{NextStep, StepKind};
 use crate::settings::state_dir_warning;
 use crate::terms::CommandLine;
 
@@ -433,19 +433,20 @@ impl<'a> PlanRun<'a> {
 
     /// Ends `preflight --fix` with the verdict on the files as they are now.
     fn add_verdict(&mut self, shown: PrintablePlan<'_>, summary: &mut Summary) -> Result<(), OpError> {
-        let result = check_structure(shown.host)?;
-        let next = result.next_step().clone();
+        let checked = check_structure(shown.host)?;
+        let result = &checked.report;
+        let next = checked.next_step();
         let is_blocked = result.assessment.verdict == StartVerdict::DoNotStart;
         if is_blocked && summary.exit == Exit::Ok {
             summary.exit = Exit::Findings;
         }
         if !has_work(shown.plan) || summary.job.is_some() {
-            summary.advice = SummaryAdvice::of(&next, Some(&result.loss));
+            summary.advice = SummaryAdvice::of(next, Some(&result.loss));
             if is_blocked && summary.job.is_none() {
-                self.with_text(shown, |text| write_next_step(text.out, &next))?;
+                self.with_text(shown, |text| write_next_step(text.out, next))?;
             }
         }
-        summary.advice.set_verdict(&result);
+        summary.advice.set_verdict(result);
         Ok(())
     }
 
@@ -599,7 +600,7 @@ impl<'a> PlanRun<'a> {
             return Ok(true);
         }
         let keeps_old_disk = is_partial && shown.plan.evacuation().is_some();
-        let step = HostStep::ReplaceLogDir { change: change.to_owned(), keeps_old_disk };
+        let step = StepKind::ReplaceLogDir { change: change.to_owned(), keeps_old_disk };
         let next = NextStep::from(step).about(FindingCode::DuplicatePartition);
         summary.advice = SummaryAdvice::of(&next, Some(shown.loss));
         self.with_text(shown, |text| {

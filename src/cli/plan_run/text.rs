@@ -7,7 +7,6 @@ use std::io::{self, Write};
 use serde_json::json;
 
 use super::apply::Applied;
-use crate::check::step::NextStep;
 use crate::cli::output::{
     self, Align, Style, Table, heading, name_some, next, next_command, paragraph, verdict, warning, write_json_line,
 };
@@ -32,6 +31,7 @@ use crate::present::partition_text::partition_count;
 use crate::present::review::PlanReview;
 use crate::present::service::ServiceAction;
 use crate::present::text::{self, with_period};
+use crate::route::next_step::NextStep;
 use crate::terms::CommandLine;
 
 /// A plan, and what is needed to suggest commands for it.

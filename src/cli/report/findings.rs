@@ -9,12 +9,12 @@ use std::io::{self, Write};
 use super::line::StartupFindingLine;
 use super::{JsonLine, JsonReport, Report as _, RunLine, TextReport, write_lines};
 use crate::check::report::HostReport;
-use crate::check::step::NextStep;
 use crate::check::verdict::{StartVerdict, StartupImpact, Urgency};
 use crate::cli::output::{self, Align, Foldable, Style, Table, heading, paragraph};
 use crate::engine::Reading;
 use crate::host::HostBrokerState;
 use crate::log::Severity;
+use crate::ops::next_step::Proposal;
 use crate::ops::offline::repeated_options;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::OnLoss;
@@ -29,6 +29,7 @@ use crate::present::startup::last_stop::LastStop;
 use crate::present::status::{ShutdownState, StatusLogDir};
 use crate::present::text::{bytes, count};
 use crate::present::volumes::filled_text;
+use crate::route::next_step::NextStep;
 use crate::terms::{CommandLine, Order};
 
 /// A longer subject gets a line of its own.
@@ -87,13 +88,13 @@ pub(in crate::cli) fn write_filled_volume(out: &mut dyn Write, report: &HostRepo
 }
 
 /// Prints the diagnoses that the verdict does not show, each after an empty line.
-pub(in crate::cli) fn write_diagnoses(out: &mut dyn Write, report: &HostReport) -> io::Result<()> {
-    for (index, found) in report.other_diagnoses().enumerate() {
+pub(in crate::cli) fn write_diagnoses(out: &mut dyn Write, report: &HostReport, next: &NextStep) -> io::Result<()> {
+    for (index, found) in report.other_diagnoses(next).enumerate() {
         Foldable::Item(index).write(out, |out| {
             writeln!(out)?;
             let code = output::dim(format!("[{}]", found.code));
             paragraph(out, 0, format!("{} {code}", printable(&found.reason)))?;
-            if found.step != *report.next_step() {
+            if found.step() != *next {
                 paragraph(out, 2, printable(&found.step_text()))?;
             }
             Ok(())
@@ -284,8 +285,8 @@ pub(in crate::cli) fn report_unreadable(messages: &[String], json: bool, out: &m
 }
 
 /// Prints the route after an empty line, as far as it says more than the next step.
-pub(in crate::cli) fn write_route(out: &mut dyn Write, report: &HostReport) -> io::Result<()> {
-    let Some(outline) = &report.outline else {
+pub(in crate::cli) fn write_route(out: &mut dyn Write, next: &Proposal) -> io::Result<()> {
+    let Some(outline) = &next.outline else {
         return Ok(());
     };
     if outline.has_several_steps() {
@@ -299,7 +300,7 @@ pub(in crate::cli) fn write_route(out: &mut dyn Write, report: &HostReport) -> i
         Foldable::Detail(TOTALS_RANK).write(out, |out| write_lines(out, &totals(outline)))?;
     }
     for hint in &outline.hints {
-        let (text, command) = hint_text(hint, &report.next_step().options);
+        let (text, command) = hint_text(hint, &next.shown.options);
         Foldable::Detail(1).write(out, |out| {
             writeln!(out)?;
             output::hanging(out, "Hint: ", printable(&text))?;

@@ -9,10 +9,10 @@ use serde::Serialize;
 use crate::check::health::Writes;
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::report::HostReport;
-use crate::check::step::NextStep;
 use crate::check::verdict::{Label, StartVerdict};
 use crate::engine::Phase;
 use crate::log::{Correction, Damage, FindingCode, Severity};
+use crate::ops::next_step::Proposal;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::{ProblemKind, StartupEffect};
 use crate::plan::salvage::{RangeRepair, RestoredMarker, SalvagedRange};
@@ -27,6 +27,7 @@ use crate::present::leaders;
 use crate::present::next_step::{DiagnosisFields, NextFields};
 use crate::present::route::RouteFields;
 use crate::present::startup::last_stop::LastStop;
+use crate::route::next_step::NextStep;
 use crate::terms::{Offset, Timestamp};
 
 /// The broker that a command inspects, and the settings that it uses.
@@ -265,7 +266,7 @@ impl SummaryAdvice {
         Self { loss_account: loss.cloned(), next: next.fields(), ..Self::default() }
     }
 
-    pub(crate) fn of_report(report: &HostReport) -> Self {
+    pub(crate) fn of_report(report: &HostReport, next: &Proposal) -> Self {
         Self {
             last_stop: report.last_stop.clone().map(Box::new),
             health: report.health.as_ref().map(|health| health.label.name()),
@@ -274,8 +275,8 @@ impl SummaryAdvice {
             health_text: report.health.as_ref().map(health_headline),
             diagnoses: report.diagnoses.iter().map(Diagnosis::fields).collect(),
             saved_scan: report.saved_scan.clone(),
-            route: report.outline.as_deref().and_then(RouteFields::of).map(Box::new),
-            ..Self::of(report.next_step(), Some(&report.loss))
+            route: next.outline.as_deref().and_then(RouteFields::of).map(Box::new),
+            ..Self::of(&next.shown, Some(&report.loss))
         }
     }
 

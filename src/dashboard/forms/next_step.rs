@@ -4,7 +4,6 @@
 
 use ratatui::text::Span;
 
-use crate::check::step::{NextStep, SpaceStep, StepKind};
 use crate::dashboard::action::{Action, Operation, OperationTarget, PaneId};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
@@ -20,6 +19,8 @@ use crate::dashboard::state::State;
 use crate::dashboard::state::advice::Refused;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::view::Pending;
+use crate::plan::PlanCommand;
+use crate::route::next_step::{NextStep, StepKind};
 use crate::terms::KafkaVersion;
 
 /// The form that asks for the broker's Kafka version.
@@ -118,20 +119,18 @@ pub(crate) fn after_refusal(state: &mut State, is_wanted: impl Fn(&NextStep) -> 
 
 pub(crate) fn open_step(state: &mut State, step: &NextStep, then: Resume, effects: &mut Effects) {
     match &step.kind {
-        StepKind::Plan { change: Some(request), is_lasting, .. } => {
+        StepKind::Plan(PlanCommand { change: Some(request), is_lasting, .. }) => {
             state.view.dialogs.lasting_request = is_lasting.then(|| (**request).clone());
             open::plan_change(state, (**request).clone(), effects);
         }
-        StepKind::Plan { arguments, .. } => open::submit(state, Submission::Step(arguments.clone()), effects),
-        _ if step.asks_for_version() => {
+        StepKind::Plan(PlanCommand { arguments, .. }) | StepKind::NameTopic { arguments, .. } => {
+            open::submit(state, Submission::Step(arguments.clone()), effects);
+        }
+        StepKind::NameVersion { .. } => {
             let form = VersionForm { version: TextField::default(), error: None, then };
             push(state, Overlay::Version(form), effects);
         }
-        _ => {
-            if let Some(SpaceStep::NameTopic { arguments, .. }) = step.on_volume() {
-                open::submit(state, Submission::Step(arguments.clone()), effects);
-            }
-        }
+        _ => {}
     }
 }
 

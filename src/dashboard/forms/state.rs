@@ -6,10 +6,10 @@ use std::sync::Arc;
 use super::overlay::Overlay;
 use super::plan::state::{CheckedChange, Review};
 use super::submission::Submission;
-use crate::check::step::NextStep;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::dashboard::state::world::ShownPlan;
 use crate::plan::{BrokerResult, ChangeRequest};
+use crate::route::next_step::NextStep;
 
 /// The state that the action dialogs share.
 #[derive(Debug, Clone, Default)]

@@ -241,8 +241,8 @@ impl Dashboard {
             if stage != Stage::Complete && self.state.world.logs.advice().is_some() {
                 return;
             }
-            let is_tight =
-                reported.report.pressure.iter().any(is_at_risk) || reported.report.next_step().on_volume().is_some();
+            let is_about_volume = reported.advice.as_ref().is_some_and(|advice| advice.step.kind.is_about_volume());
+            let is_tight = is_about_volume || reported.report.pressure.iter().any(is_at_risk);
             let has_route = self.host.as_ref().is_some_and(|host| self.has_route_left(host));
             let has_file_fault = reported.report.health.as_ref().is_some_and(Health::has_file_fault);
             let took = self.check.started_at.map_or_default(|at| at.elapsed());

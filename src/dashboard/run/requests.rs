@@ -12,10 +12,9 @@ use super::workers::advice::error_text;
 use super::workers::inspect::{InspectionPurpose, inspect_for_scan, with_current_time};
 use super::workers::message::{Message, spawn_event};
 use super::workers::planning::{PlanningRequest, PlanningWorker, WorkerHandle, naming_the_broker, partition_of};
-use super::workers::route::{OfflineStep, plan_change, run_service};
+use super::workers::route::{StepPlanner, plan_change, run_service};
 use super::workers::work::RunningScan;
 use super::{Dashboard, terminal};
-use crate::check::outline::OutlineStep;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::route::state::{RouteEvent, RouteRunEnd, RouteTask};
 use crate::dashboard::forms::service::state::ServiceEvent;
@@ -45,6 +44,7 @@ use crate::ops::{Context, OpError};
 use crate::plan::RunRecord;
 use crate::plan::preflight::{StopReport, StopVerdict};
 use crate::present::service::{ServiceAction, ServiceOffer, ServiceOrder};
+use crate::route::outline::OutlineStep;
 use crate::route::run::Consent;
 use crate::settings::{SettingSource, Sourced};
 use crate::terms::KafkaVersion;
@@ -389,7 +389,7 @@ impl Dashboard {
             return self.update(Event::Route(RouteEvent::Ended(RouteRunEnd::Failed(cause))));
         };
         let (context, request) = self.for_session(advised.step.clone());
-        let work = OfflineStep { context, request, opened, scan: self.check.scanned.clone(), step, consent };
+        let work = StepPlanner { context, request, opened, scan: self.check.scanned.clone(), step, consent };
         self.spawn_route_event(move || work.run());
     }
 

@@ -1,10 +1,13 @@
 //! What the route from a request to a job has worked out: loss accounts, the gate's answers and next steps.
 
-use crate::check::step::NextStep;
+use std::sync::Arc;
+
 use crate::plan::loss::{Holders, LossAccount, LossOutlook, Unchecked};
 use crate::plan::{BackupFit, RecoveryPlan};
 use crate::present::offline::repair_options::PartitionRepairs;
 use crate::route::Planned;
+use crate::route::next_step::NextStep;
+use crate::route::outline::Outline;
 use crate::terms::Timestamp;
 
 /// The next step for the whole broker.
@@ -12,6 +15,8 @@ use crate::terms::Timestamp;
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct BrokerAdvice {
     pub(crate) step: NextStep,
+    /// The route that begins with it.
+    pub(crate) outline: Option<Arc<Outline>>,
     /// What it is about, unless it is the step of a running broker's health.
     pub(crate) planned: Planned,
     /// Whether its key opens a plan or a question.

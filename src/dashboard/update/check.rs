@@ -10,7 +10,6 @@ use super::work::finish_scan;
 use crate::check::health::diagnosis::{DiagnosisRun, Harm};
 use crate::check::health::facts::ClusterHealth;
 use crate::check::report::{HostReport, Stage};
-use crate::check::step::StepKind;
 use crate::check::verdict::{StartVerdict, StartupImpact};
 use crate::dashboard::action::Action;
 use crate::dashboard::effect::{Effect, Effects, LogLineSource};
@@ -32,6 +31,7 @@ use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::facts::{BrokerFacts, BrokerRunState};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::text::plural;
+use crate::route::next_step::StepKind;
 use crate::terms::Timestamp;
 
 /// How many preflight problems get a log line. The Recovery pane lists all of them.
@@ -84,7 +84,7 @@ pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects
 /// Takes the diagnoses of the running broker, and logs each new one with its whole step.
 pub(super) fn on_diagnosed(state: &mut State, found: DiagnosisRun, effects: &mut Effects) {
     let known = state.world.logs.diagnoses();
-    for new in found.diagnoses.iter().filter(|new| known.iter().all(|old| old.step != new.step)) {
+    for new in found.diagnoses.iter().filter(|new| known.iter().all(|old| old.step() != new.step())) {
         let level = if new.harm == Harm::Note { NoticeLevel::Note } else { NoticeLevel::Warn };
         effects.push(log(LogLineSource::Krescue, level, format!("{} {}", new.reason, new.step_text())));
     }
@@ -161,7 +161,7 @@ pub(super) fn on_report(
         on_rules(state, problems.cloned().collect(), effects);
     }
     state.view.volumes.loads.on_pressures(&report.pressure);
-    let outline = report.outline.clone();
+    let outline = advice.as_ref().and_then(|advice| advice.outline.clone());
     state.world.logs.on_report(report, advice);
     follow_crash_loop(state, effects);
     // The route of a crash loop is its preview, and a run shows the step that it is taking.
@@ -246,10 +246,10 @@ pub(super) fn follow_crash_loop(state: &mut State, effects: &mut Effects) {
         state.view.notice.take_if(|notice| notice.level == NoticeLevel::Error);
     } else if has_ended && state.world.presence() == Some(&BrokerRunState::Down) {
         // The last check may have had no outline, because its step was the stop.
-        if state.world.logs.report().is_some_and(|report| report.outline.is_none() && report.next.is_some()) {
+        if state.world.logs.advice().is_some_and(|advice| advice.outline.is_none()) {
             effects.push(Effect::Route(RouteTask::CheckAgain));
         }
-        state.view.route.outline = state.world.logs.report().and_then(|report| report.outline.clone());
+        state.view.route.outline = state.world.logs.advice().and_then(|advice| advice.outline.clone());
     }
     route::open::follow_preview(state, effects);
 }

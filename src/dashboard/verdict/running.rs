@@ -10,7 +10,6 @@ use crate::check::health::{
     OngoingStartup, ProcessPhase,
 };
 use crate::check::judge_process;
-use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::{Label, Urgency};
 use crate::dashboard::panes::replicas::scope::local_broker;
 use crate::dashboard::panes::volumes::text::pressure;
@@ -25,6 +24,7 @@ use crate::present::admin::readable_description;
 use crate::present::broker_verdict::{health_sentences, statement};
 use crate::present::facts::BrokerRunState;
 use crate::present::text::{clock, recent_age, sentence};
+use crate::route::next_step::{NextStep, StepKind};
 use crate::route::{Planned, health_first};
 use crate::terms::Timestamp;
 
@@ -110,7 +110,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     let step = of_health.as_ref().or(advice.map(|advice| &advice.step));
     let causes = [Some(&health.cause), health.before_restart.as_ref()];
     let mut known = causes.into_iter().flatten().filter_map(HealthCause::diagnosis);
-    let diagnosis = known.find(|found| Some(&found.step.kind) == of_health.as_ref().map(|step| &step.kind));
+    let diagnosis = known.find(|found| of_health.as_ref().is_some_and(|step| step.kind == found.step().kind));
     let verdict = match (state.view.due_reports.first(), diagnosis) {
         (Some(command), _) if health.label == Label::Healthy && !facts.is_remote => {
             verdict.with_words(format!("type :{command} to check what the lost records have affected."), None)

@@ -1,7 +1,6 @@
 //! Gives a next step its key, and words it for the screen. `route` has chosen it.
 
 use super::HostVerdict;
-use crate::check::step::{ClusterStep, HostStep, NextStep, RestartCause, SpaceStep, StepKind};
 use crate::check::verdict::StartVerdict;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
@@ -11,6 +10,7 @@ use crate::plan::loss::Unchecked;
 use crate::present::next_step::{consumers_text, replica_purpose, replica_task, startup_task, stop_now};
 use crate::present::startup::last_stop::remedy_then_start;
 use crate::present::text::{bytes, plural};
+use crate::route::next_step::{NextStep, RestartCause, StepKind};
 use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
 use crate::terms::{CommandLine, shell};
 
@@ -39,7 +39,6 @@ fn with_key(state: &State, step: &NextStep) -> Words {
         if state.view.pane == pane { (then.to_owned(), Some(pane.digit())) } else { press(pane.digit(), purpose) }
     };
     let partitions = |purpose| open(PaneId::Recovery, purpose, "select a partition for details.");
-    let as_printed = || (step.text().unwrap_or_default(), None);
     if step.asks_for_version() {
         return press('R', "to enter the broker's Kafka version. The repair depends on it.");
     }
@@ -49,16 +48,14 @@ fn with_key(state: &State, step: &NextStep) -> Words {
         }
         return press('R', &format!("to {action}."));
     }
-    if let Some(ClusterStep::StartWithoutConsumers { consumers, .. }) = step.on_cluster()
-        && may_start(state)
-    {
-        return press_after(&format!("stop {}, then", consumers_text(consumers)), START_KEY, "to start the broker.");
-    }
     match &step.kind {
-        StepKind::Space(step) => key_for_volume(state, step).unwrap_or_else(as_printed),
-        StepKind::Host(step) => key_for_host(state, step).unwrap_or_else(as_printed),
+        StepKind::StartWithoutConsumers { consumers, .. } if may_start(state) => {
+            press_after(&format!("stop {}, then", consumers_text(consumers)), START_KEY, "to start the broker.")
+        }
+        StepKind::CureThenStart { failure, .. } if may_start(state) => {
+            (remedy_then_start(failure, Some(&format!("press {START_KEY}."))), None)
+        }
         StepKind::EndCrashLoop(_) if has_service => press(STOP_KEY, "to stop the broker now, before it is restarted."),
-        StepKind::Plan { .. } | StepKind::Cluster(_) | StepKind::EndCrashLoop(_) | StepKind::Nothing => as_printed(),
         // These steps need the host.
         StepKind::Attend(_) | StepKind::Healthy { .. } if is_replay => (WATCH_REPLAY.to_owned(), None),
         StepKind::SeeReplicas(task) if is_replay => open(PaneId::Replicas, &replica_purpose(task), WATCH_REPLAY),
@@ -112,6 +109,7 @@ fn with_key(state: &State, step: &NextStep) -> Words {
             "for details. Fix the cause, then press r to check again.",
             "fix the cause, then press r to check again.",
         ),
+        other => key_for_volume(state, other).unwrap_or_else(|| (step.text().unwrap_or_default(), None)),
     }
 }
 
@@ -123,53 +121,39 @@ fn lacks_login(state: &State) -> bool {
 }
 
 /// Returns `None` for a step that reads the same on the screen as in a command's output.
-fn key_for_volume(state: &State, step: &SpaceStep) -> Option<Words> {
+fn key_for_volume(state: &State, step: &StepKind) -> Option<Words> {
     Some(match step {
-        SpaceStep::AskOwner { .. } | SpaceStep::DeleteOtherFiles { .. } | SpaceStep::DeleteIfUnneeded { .. } => {
+        StepKind::AskOwner { .. } | StepKind::DeleteOtherFiles { .. } | StepKind::DeleteIfUnneeded { .. } => {
             press('F', "to move or delete files that are not Kafka's.")
         }
-        SpaceStep::EnlargeVolume { size, .. } => {
+        StepKind::EnlargeVolume { size, .. } => {
             press('F', &format!("to free space. Or enlarge the volume to {}.", bytes(*size)))
         }
-        SpaceStep::ExplainRefusal { .. } => press('F', "to free space."),
-        SpaceStep::StopWriter { path, .. } => {
+        StepKind::ExplainRefusal { .. } => press('F', "to free space."),
+        StepKind::StopWriter { path, .. } => {
             press_after(&format!("stop what writes to {}, or", path.display()), 'F', "to free space.")
         }
-        SpaceStep::AwaitLeaders { .. } => {
+        StepKind::AwaitLeaders { .. } => {
             ("wait for the leader's next retention check, which lowers the need.".to_owned(), None)
         }
-        SpaceStep::AwaitFreeing { .. } | SpaceStep::AwaitRoll { .. } => {
+        StepKind::AwaitFreeing { .. } | StepKind::AwaitRoll { .. } => {
             ("wait. Kafka is freeing space. F lists more ways.".to_owned(), None)
         }
-        SpaceStep::AwaitCatchUp { .. } => {
+        StepKind::AwaitCatchUp { .. } => {
             ("wait until the replicas are in sync. F lists ways to free space.".to_owned(), None)
         }
-        SpaceStep::AwaitSteadyRate { .. } => {
-            ("wait. This may be a burst. F lists ways to free space.".to_owned(), None)
-        }
-        SpaceStep::Restart { cause: RestartCause::HoldsDeletedFiles(_), .. } if state.can_start_and_stop() => {
+        StepKind::AwaitSteadyRate { .. } => ("wait. This may be a burst. F lists ways to free space.".to_owned(), None),
+        StepKind::Restart { cause: RestartCause::HoldsDeletedFiles(_), .. } if state.can_start_and_stop() => {
             press(STOP_KEY, "to stop the broker. A restart frees the deleted files that it keeps open.")
         }
-        SpaceStep::Restart { .. } if state.can_start_and_stop() => {
+        StepKind::Restart { .. } if state.can_start_and_stop() => {
             press(STOP_KEY, "to stop the broker. Only a restart brings its offline log dir back.")
         }
-        SpaceStep::StopProducers { then, .. } => match &then.kind {
-            StepKind::Start(_) if may_start(state) => {
-                press_after("stop the producers, then", START_KEY, "to start the broker.")
-            }
-            _ => return None,
-        },
+        StepKind::StopProducers { then, .. } if matches!(then.kind, StepKind::Start(_)) && may_start(state) => {
+            press_after("stop the producers, then", START_KEY, "to start the broker.")
+        }
         _ => return None,
     })
-}
-
-fn key_for_host(state: &State, step: &HostStep) -> Option<Words> {
-    match step {
-        HostStep::CureThenStart { failure, .. } if may_start(state) => {
-            Some((remedy_then_start(failure, Some(&format!("press {START_KEY}."))), None))
-        }
-        _ => None,
-    }
 }
 
 fn may_start(state: &State) -> bool {

@@ -8,7 +8,6 @@ use super::wording::{dir_label, gist, place, sentence, work_progress};
 use super::{CheckStage, HostVerdict, StartText, VerdictCauseKind, jobs};
 use crate::check::crash_loop::{crash_loop_of, failures_in_a_row};
 use crate::check::report::{BrokerState, HostReport, Stage, StartRisk};
-use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::{CheckProgress, Label, START_SOURCES, StartCause, StartVerdict, StartupImpact};
 use crate::check::{CheckFacts, judge};
 use crate::dashboard::action::PaneId;
@@ -27,6 +26,7 @@ use crate::present::prescan::{skipped_text, unused_text};
 use crate::present::startup::progress::ended_by;
 use crate::present::text::{bytes, finding_sentence, recent_age};
 use crate::present::volumes::{cause_text, filled_text};
+use crate::route::next_step::{NextStep, StepKind};
 use crate::terms::{Timestamp, rights};
 
 pub(super) fn verdict(state: &State) -> HostVerdict {

@@ -16,7 +16,6 @@ use super::gate::{Gate, broken_rules};
 use super::loss::LiveDraft;
 use super::plan::{plan_deletions, plan_quota, plan_request, plan_topics};
 use super::topic_limits::retained;
-use crate::check::step::{NextStep, StepKind};
 use crate::client::{Client, ClusterMetadata};
 use crate::engine::{ClusterStore, Confirmed, LiveStore};
 use crate::host::launch::entered;
@@ -28,6 +27,7 @@ use crate::ops::cluster::connection::{BlockingClient, LiveClient};
 use crate::ops::leaders::{elect, reassignments, reset};
 use crate::ops::offline::{planning_options, writable_state_dir};
 use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::PlanCommand;
 use crate::plan::loss::LossAccount;
 use crate::plan::{
     AdminChange, AdminPlan, AdminRequest, ChangeRequest, ClusterPlan, ClusterRequest, LiveAction, PendingLimit,
@@ -36,6 +36,7 @@ use crate::plan::{
 use crate::present::admin::review::action_text;
 use crate::present::command_line::short_hash;
 use crate::present::leaders;
+use crate::route::next_step::{NextStep, StepKind};
 use crate::terms::shell;
 
 /// Plans and applies changes to one running cluster, as seen from this host.
@@ -264,7 +265,8 @@ pub(crate) fn lasting_step(context: &Context, action: &str, request: ChangeReque
 
 fn request_step(context: &Context, action: &str, request: ChangeRequest, is_lasting: bool) -> NextStep {
     let arguments = request.command_line().lasting(is_lasting).with(&planning_options(context)).arguments();
-    StepKind::Plan { action: action.to_owned(), arguments, change: Some(Box::new(request)), is_lasting }.into()
+    StepKind::Plan(PlanCommand { action: action.to_owned(), arguments, change: Some(Box::new(request)), is_lasting })
+        .into()
 }
 
 /// Returns the plan of `request` if it passes its trial, for a caller that describes the step itself.

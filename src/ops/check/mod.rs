@@ -14,9 +14,7 @@ use std::sync::Arc;
 
 use self::gather::Scan;
 use self::health::ProcessSample;
-use crate::check::outline::Outline;
 use crate::check::report::{BrokerState, HostReport, Stage, StartRisk};
-use crate::check::step::NextStep;
 use crate::check::verdict::{Label, StartVerdict, StartupImpact, is_unreadable};
 use crate::check::{CheckFacts, judge};
 use crate::engine::{DraftPlan, PlanHandle, Reading, read_follower_logs};
@@ -27,7 +25,7 @@ use crate::host::{Host, HostAccess, Network, WhileRunning, has_problems};
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::deleted::diagnose_deleted;
 use crate::ops::diagnosis::{container_failures, refusals_while_stopped, unattended_losses};
-use crate::ops::next_step::{Advisor, OutlineRequest, Proposal, RequestStep, broker_of};
+use crate::ops::next_step::{Advisor, OutlineRequest, Proposal, broker_of};
 use crate::ops::offline::account::{Books, Inventory};
 use crate::ops::offline::prepare::{Observer, Unobserved};
 use crate::ops::offline::repeated_options;
@@ -38,7 +36,9 @@ use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, StartupFacts, crash_cost, dir_reads};
 use crate::present::confirm::PlanSummary;
 use crate::present::offline::repair_options::PartitionRepairs;
-use crate::route::{self, Planned};
+use crate::route;
+use crate::route::next_step::NextStep;
+use crate::route::outline::Outline;
 use crate::terms::{Offset, TopicPartition};
 
 pub(crate) use self::decisions::OpenDecisions;
@@ -118,10 +118,8 @@ pub(crate) struct CheckedHost {
     pub(crate) by_rules: Vec<Problem>,
     /// The scan or the listing. It is `None` before the scan.
     pub(crate) plan: Option<Arc<RecoveryPlan>>,
-    /// The request of the next step, if that is a plan.
-    pub(crate) step: Option<RequestStep>,
-    /// What that step is about, unless it is the step of a running broker's health.
-    pub(crate) planned: Planned,
+    /// The next step. Before [`Stage::Complete`], this is set only to one that is needed whatever the scan finds.
+    pub(crate) proposal: Option<Proposal>,
     /// The repair options that were compared.
     pub(crate) repairs: Vec<PartitionRepairs>,
     /// What stored plans found. They stand in for the batches if those are not read.
@@ -156,8 +154,7 @@ impl CheckedHost {
             by_rules: report.problems.clone(),
             report,
             plan: None,
-            step: None,
-            planned: Planned::Nothing,
+            proposal: None,
             repairs: Vec::new(),
             decisions: None,
             probe: StartupProbe::Unknown,
@@ -173,7 +170,7 @@ impl CheckedHost {
                 startup_bytes: crash_cost(&startup, false),
             });
             let proposal = Advisor::new(context, host, None, observer).first_step(&checked.report, request);
-            checked = checked.with_step(proposal);
+            checked.proposal = Some(proposal);
             observer.on_partial(&checked)?;
         }
         Ok(checked)
@@ -182,9 +179,7 @@ impl CheckedHost {
     /// Replaces the report with the verdict on `facts`. A step that was certain stays.
     fn judge(&mut self, facts: &CheckFacts, sample: Option<&ProcessSample>) {
         let process = sample.map(|sample| sample.facts(&self.probe));
-        let next = self.report.next.take();
-        let outline = self.report.outline.take();
-        self.report = judge(facts, process.as_ref()).with_next(next).with_outline(outline);
+        self.report = judge(facts, process.as_ref());
     }
 
     /// Returns the first step of the route. A caller that wants no trial plans gets only a step that needs none.
@@ -218,7 +213,7 @@ impl CheckedHost {
         if let Some(spared) = spared
             && !is_interactive
             && !host.presence.is_down()
-            && proposal.shown.is_stop()
+            && proposal.shown.kind.is_stop()
             && (self.report.label() == Label::CrashLoop || self.report.lack_of_space().is_some())
         {
             proposal.outline = outline_after_stop(host, spared).ok().or(proposal.outline);
@@ -226,8 +221,10 @@ impl CheckedHost {
         Some(proposal)
     }
 
-    fn with_step(self, Proposal { shown, step, planned, outline }: Proposal) -> Self {
-        Self { report: self.report.with_next(Some(shown)).with_outline(outline), step, planned, ..self }
+    /// Returns the next step, which is to do nothing if none was chosen.
+    pub(crate) fn next_step(&self) -> &NextStep {
+        static NOTHING: NextStep = NextStep::NOTHING;
+        self.proposal.as_ref().map_or(&NOTHING, |proposal| &proposal.shown)
     }
 }
 
@@ -317,10 +314,8 @@ pub(crate) fn check(host: &Host, depth: CheckDepth, observer: &mut dyn CheckObse
     if std::mem::replace(&mut facts.saved_scan, host.saved_scan_use(&startup, &plan)) != facts.saved_scan {
         checked.judge(&facts, sample.as_ref());
     }
-    Ok(match proposal {
-        Some(proposal) => checked.with_step(proposal),
-        None => checked,
-    })
+    checked.proposal = proposal.or(checked.proposal);
+    Ok(checked)
 }
 
 /// Returns the facts of a listing again, with the answer of the other brokers. They are asked only if nothing but a
@@ -347,8 +342,8 @@ fn with_answer_of_peers(host: &Host, unasked: &CheckFacts, listing: Scan<'_>) ->
 }
 
 /// Opens the broker of `earlier` again, and checks its names and sizes.
-pub(crate) fn check_structure(earlier: &Host) -> Result<HostReport, OpError> {
-    Ok(check(&earlier.reopen(HostAccess::PREFLIGHT_STRUCTURE)?, CheckDepth::Structure, &mut Unobserved)?.report)
+pub(crate) fn check_structure(earlier: &Host) -> Result<CheckedHost, OpError> {
+    check(&earlier.reopen(HostAccess::PREFLIGHT_STRUCTURE)?, CheckDepth::Structure, &mut Unobserved)
 }
 
 /// An observer that only asks for an outline which spares these topics.
@@ -365,7 +360,8 @@ impl CheckObserver for Sparing {
 /// Returns the route that begins with the stop. It scans no batch, because each startup rewrites the files.
 pub(crate) fn outline_after_stop(host: &Host, spared: BTreeSet<String>) -> Result<Arc<Outline>, OpError> {
     let host = host.reopen(HostAccess { metadata: WhileRunning::Read, ..host.access() })?.as_stopped();
-    let outline = check(&host, CheckDepth::Structure, &mut Sparing(spared))?.report.outline;
+    let proposal = check(&host, CheckDepth::Structure, &mut Sparing(spared))?.proposal;
+    let outline = proposal.and_then(|proposal| proposal.outline);
     outline.ok_or_else(|| OpError::failed("the check has chosen no route"))
 }
 

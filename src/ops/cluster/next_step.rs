@@ -1,7 +1,6 @@
 //! Chooses the next step after a sample of replicas.
 
 use super::sampler::ReplicaScope;
-use crate::check::step::{ClusterStep, NextStep, RestoreCondition, StepKind};
 use crate::client::{Client, FirstSince};
 use crate::engine::{ActiveChange, LiveStore};
 use crate::observe::cluster::{BrokerVolume, LagCause, ReplicaRow};
@@ -14,6 +13,7 @@ use crate::ops::leaders;
 use crate::ops::offline::planning_options;
 use crate::plan::{AdminRequest, ChangeRequest, DeletionTimes};
 use crate::present::replicas::{ReplicaReport, leader_repair, missing_fact};
+use crate::route::next_step::{NextStep, RestoreCondition, StepKind};
 use crate::terms::command_line::Subcommand;
 use crate::terms::{Timestamp, broker_login};
 
@@ -31,10 +31,10 @@ pub(crate) async fn after_sample(admin: ClusterAdmin<'_>, report: &ReplicaReport
     let context = admin.context;
     let is_whole = scope.broker.is_none() && scope.topics.is_empty();
     if let Some(lost) = report.lost_quorum() {
-        return lost.step.clone();
+        return lost.step();
     }
     if is_whole && let Some(advice) = report.new_id_text() {
-        return NextStep::from(ClusterStep::RestoreBrokerId { advice }).with_code("broker_id_changed");
+        return NextStep::from(StepKind::CureDiagnosis { advice }).with_code("broker_id_changed");
     }
     if let Some(step) = leaders::next_step::after_sample(admin, report, is_whole).await {
         return step;
@@ -45,7 +45,7 @@ pub(crate) async fn after_sample(admin: ClusterAdmin<'_>, report: &ReplicaReport
         return removal.filter(|removal| removal.code == step.code).unwrap_or(step);
     }
     if let Some(found) = &report.local_cause {
-        return found.step.clone();
+        return found.step();
     }
     // A part of the cluster does not show that the emergency is over.
     if !is_whole {
@@ -57,31 +57,31 @@ pub(crate) async fn after_sample(admin: ClusterAdmin<'_>, report: &ReplicaReport
 
 fn for_problems(report: &ReplicaReport) -> Option<NextStep> {
     let rows = report.rows_needing_attention();
-    let step = |code, step: ClusterStep| Some(NextStep::from(step).with_code(code));
+    let step = |code, step: StepKind| Some(NextStep::from(step).with_code(code));
     let is_here = |id: i32| report.node_id == Some(id);
     if let Some((leader, [verify, salvage])) = rows.iter().find_map(|row| row.leader.zip(leader_repair(row))) {
-        return step("leader_corrupt", ClusterStep::RepairLeader { leader, is_here: is_here(leader), verify, salvage });
+        return step("leader_corrupt", StepKind::RepairLeader { leader, is_here: is_here(leader), verify, salvage });
     }
     if let Some(explained) = rows.iter().find_map(|row| for_cause(report, row)) {
         return Some(explained);
     }
     if let Some(row) = rows.iter().find(|row| missing_fact(row).is_some()) {
-        return step("cause_unknown", ClusterStep::SampleLonger { broker: row.broker });
+        return step("cause_unknown", StepKind::SampleLonger { broker: row.broker });
     }
     if let Some((&id, _)) = report.sample.brokers.iter().find(|(_, broker)| broker.failure.is_some()) {
-        return step("no_answer", ClusterStep::CheckSilentBroker { id, is_here: is_here(id) });
+        return step("no_answer", StepKind::CheckSilentBroker { id, is_here: is_here(id) });
     }
     if !report.hidden.is_empty() && broker_login::step().is_some() {
         return Some(NextStep::from(StepKind::LogIn(Subcommand::Replicas)).with_code(HIDDEN_TOPICS));
     }
     if !report.hidden.is_empty() {
-        return step(HIDDEN_TOPICS, ClusterStep::AllowHiddenTopics);
+        return step(HIDDEN_TOPICS, StepKind::AllowHiddenTopics);
     }
     if let Some(row) = rows.iter().find(|row| !row.is_in_sync()) {
-        return step("catching_up", ClusterStep::AwaitSync { broker: row.broker });
+        return step("catching_up", StepKind::AwaitSync { broker: row.broker });
     }
     let row = rows.iter().find(|row| row.is_under_min_isr() == Some(true))?;
-    step("under_min_isr", ClusterStep::LowerMinIsr { topic: row.partition.topic.clone() })
+    step("under_min_isr", StepKind::LowerMinIsr { topic: row.partition.topic.clone() })
 }
 
 /// Returns the remedy for the first cause of a replica's state.
@@ -94,9 +94,9 @@ fn for_cause(report: &ReplicaReport, row: &ReplicaRow) -> Option<NextStep> {
         .or_else(|| (row.leader.is_none()).then_some((&LagCause::NoLeader, "no_leader")))?;
     let is_gone = *cause == LagCause::BrokerGone;
     let step = if is_gone && report.node_id == Some(row.broker) {
-        ClusterStep::CheckStoppedBroker
+        StepKind::CheckStoppedBroker
     } else {
-        ClusterStep::CureReplica {
+        StepKind::CureReplica {
             partition: row.partition.clone(),
             broker: row.broker,
             remedy: report.remedy(row, cause),
@@ -135,7 +135,7 @@ async fn for_temporary_change(admin: ClusterAdmin<'_>, report: &ReplicaReport) -
     let change = ours.iter().rfind(|change| change.plan.keep_request().is_some())?.clone();
     if let Some(parts) = store.by_plan(&ours).iter().find(|parts| parts.len() > 1 && parts.contains(&change.plan)) {
         let restore = ChangeRequest::restoring(parts)?.command_line().with(&planning_options(context));
-        let step = ClusterStep::RestoreTopics { count: parts.len(), restore };
+        let step = StepKind::RestoreTopics { count: parts.len(), restore };
         return Some(NextStep::from(step).with_code(TEMPORARY_CHANGE));
     }
     let request = change.plan.restore_request()?;
@@ -166,7 +166,7 @@ async fn for_temporary_change(admin: ClusterAdmin<'_>, report: &ReplicaReport) -
         RestoreCondition::PlanWasRead
     };
     let restore = request.command_line().with(&planning_options(context));
-    Some(NextStep::from(ClusterStep::RestoreSetting { setting: what, when, restore }).with_code(TEMPORARY_CHANGE))
+    Some(NextStep::from(StepKind::RestoreSetting { setting: what, when, restore }).with_code(TEMPORARY_CHANGE))
 }
 
 /// Checks whether the size limit of a topic is at least one segment. A lower one is a purge.

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use super::{FollowerCause, RunningFacts, last_write, outage};
 use crate::check::health::diagnosis::Diagnosis;
 use crate::check::health::facts::{OutOfSyncReplica, stalled_replicas};
-use crate::check::step::NextStep;
 use crate::format::file_name::QUORUM_STATE;
 use crate::host::last_run::modified_at;
 use crate::host::{Host, HostAccess, find_candidates, only_candidate};
@@ -27,6 +26,7 @@ use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, min_isr_of};
 use crate::present::replicas::ReplicaReport;
 use crate::present::replication::{self, alter_topics, perhaps_throttled, throttled};
 use crate::present::text::plural;
+use crate::route::next_step::NextStep;
 use crate::terms::{CommandLine, Recurrence, TopicPartition};
 
 /// A follower flaps from this many stalls on.
@@ -218,7 +218,7 @@ pub(super) fn throttle_holding_back(facts: &RunningFacts<'_>) -> Option<Follower
 
 /// Returns the step that removes a throttle, if one holds a follower of `report` back.
 pub(crate) fn throttle_removal(context: &Context, report: &ReplicaReport, bootstrap: &str) -> Option<NextStep> {
-    Some(throttle_in_sample(context, report, bootstrap)?.diagnosis.step)
+    Some(throttle_in_sample(context, report, bootstrap)?.diagnosis.step())
 }
 
 /// A throttled follower fetches in bursts, and producers write in bursts, so the rates of a short sample show little.

@@ -231,7 +231,7 @@ fn coordinator_state(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
 /// Returns the known errors, newest first. Without any, it quotes the newest unknown one.
 fn errors_in_log(log: &Symptoms) -> Vec<Diagnosis> {
     let mut found: Vec<_> = log.errors.iter().rev().filter_map(known_error).collect();
-    found.dedup_by(|a, b| a.step == b.step);
+    found.dedup_by(|a, b| a.step() == b.step());
     found.truncate(MAX_ERRORS);
     if found.is_empty() {
         let unknown = log.errors.iter().rfind(|error| error.level > LogLevel::Warn);

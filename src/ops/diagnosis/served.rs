@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 
 use super::RunningFacts;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
-use crate::check::step::NextStep;
 use crate::client::{Client, ClientError, topic_names};
 use crate::disk::{RealStorage, unless_hung};
 use crate::engine::{TxnIndexCheck, topic_id};
@@ -35,6 +34,7 @@ use crate::plan::{AdminRequest, ClusterRequest, abort_command};
 use crate::present::groups::{GroupReport, GroupRow};
 use crate::present::text::{offset, plural, topic_list};
 use crate::present::transactions::{TransactionRow, TransactionState};
+use crate::route::next_step::NextStep;
 use crate::terms::broker_login::{LoginOffer, general_step};
 use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition};
 
@@ -280,9 +280,14 @@ fn describe_hanging(facts: &RunningFacts<'_>, rows: &[TransactionRow]) -> Option
     );
     let found = Diagnosis::new(HANGING, Harm::Outage, reason, format!("Plan its abort: {}", abort.command()?));
     Some(match facts.ask(async |live| trial_plan(context, &live.client, &request).await) {
-        Some(_) => found.with_step(abort).on_screen(None, typed),
+        Some(_) => with_step(found, &abort).on_screen(None, typed),
         None => found,
     })
+}
+
+/// Returns the diagnosis with a `step` that the cluster was asked about in place of its advice.
+fn with_step(found: Diagnosis, step: &NextStep) -> Diagnosis {
+    Diagnosis { advice: step.text().unwrap_or_default(), command: step.plan_command().cloned(), ..found }
 }
 
 /// Checks whether a log of this host may have lost its end for good.
@@ -394,7 +399,7 @@ fn describe_beyond(facts: &RunningFacts<'_>, rows: Vec<GroupRow>) -> Option<Diag
     let step =
         facts.ask(async |live| after_groups(ClusterAdmin::new(facts.context, &live.client), &report, &request).await);
     let found = match step {
-        Some(step) => found.with_step(step),
+        Some(step) => with_step(found, &step),
         None => found,
     };
     Some(found.on_screen(None, "stop the group's consumers, then type :groups --reset"))

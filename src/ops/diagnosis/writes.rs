@@ -32,8 +32,7 @@ pub(super) fn refused(facts: &RunningFacts<'_>, causes: &[FollowerCause]) -> Opt
     if let Shortfall::Behind(id) = shortfall
         && let Some(cause) = causes.iter().find(|cause| cause.follower == Some(id) && cause.diagnosis.harm < Harm::Note)
     {
-        found.on_screen.clone_from(&cause.diagnosis.on_screen);
-        found = found.with_step(cause.diagnosis.step.clone());
+        found = found.explained_by(&cause.diagnosis);
     }
     Some(found)
 }

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use super::elect::{changed_orders, running};
 use super::groups::{SavedCuts, on_cluster};
-use crate::check::step::{ClusterStep, NextStep};
 use crate::client::ClusterMetadata;
 use crate::format::file_name::DirName;
 use crate::ops::Context;
@@ -19,6 +18,7 @@ use crate::present::groups::GroupReport;
 use crate::present::leaders::ClientReport;
 use crate::present::replicas::ReplicaReport;
 use crate::present::transactions::TransactionState;
+use crate::route::next_step::{NextStep, StepKind};
 use crate::terms::CommandLine;
 
 /// Reading the commits or the transactions must not hold up a report on replicas for longer than this.
@@ -53,7 +53,7 @@ pub(crate) fn after_apply(context: &Context, reports: &[ClientReport]) -> NextSt
     };
     let reasons = reports.iter().map(|report| report.reason()).collect();
     let commands = reports.iter().map(|report| CommandLine::from(report.subcommand()).with(&planning_options(context)));
-    NextStep::from(ClusterStep::CheckClients { reasons, commands: commands.collect() }).with_code(code)
+    NextStep::from(StepKind::CheckClients { reasons, commands: commands.collect() }).with_code(code)
 }
 
 /// Returns the most urgent step, if there is one. `is_whole` says whether the sample covers the whole cluster.
@@ -97,9 +97,7 @@ async fn for_cut_transaction(admin: ClusterAdmin<'_>, metadata: &ClusterMetadata
     let mut rows = transactions_of(admin.client, metadata, &cut).await.rows.into_iter();
     let row = rows.find(|row| row.state == TransactionState::Hanging)?;
     if let Some(advice) = export_first(admin.context, &row) {
-        return Some(
-            NextStep::from(ClusterStep::SaveTransaction { partition: row.partition, advice }).with_code(HANGING),
-        );
+        return Some(NextStep::from(StepKind::SaveTransaction { partition: row.partition, advice }).with_code(HANGING));
     }
     let action = format!("abort the hanging transaction in {}", row.partition);
     let request = AdminRequest::AbortTransaction { partition: row.partition, start_offset: row.start_offset };
@@ -133,7 +131,7 @@ async fn for_leaderless(admin: ClusterAdmin<'_>, report: &ReplicaReport, is_whol
     }
     if partitions.is_empty() {
         unanswered.first()?;
-        let step = ClusterStep::DelayElection { unanswered: unanswered.into_iter().collect() };
+        let step = StepKind::DelayElection { unanswered: unanswered.into_iter().collect() };
         return Some(NextStep::from(step).with_code(NO_LEADER));
     }
     // Without names, an election leaves out the partitions in which this host's stopped broker is best.
@@ -143,7 +141,7 @@ async fn for_leaderless(admin: ClusterAdmin<'_>, report: &ReplicaReport, is_whol
     if away.is_empty() {
         return Some(step);
     }
-    Some(NextStep::from(ClusterStep::BringBack { brokers: away, elect: step.command()? }).with_code(NO_LEADER))
+    Some(NextStep::from(StepKind::BringBack { brokers: away, elect: step.command()? }).with_code(NO_LEADER))
 }
 
 /// Returns the step for the commits of `report` that are beyond a cut, if there are any.
@@ -159,5 +157,5 @@ pub(crate) async fn after_groups(
     }
     let busy = beyond.filter(|row| row.has_members == Some(true)).map(|row| row.group.clone()).collect();
     let reset = request.command_line().with(&planning_options(admin.context));
-    Some(NextStep::from(ClusterStep::ResetGroups { busy, reset }).with_code(NextStep::BEYOND_CUT))
+    Some(NextStep::from(StepKind::ResetGroups { busy, reset }).with_code(NextStep::BEYOND_CUT))
 }

@@ -13,7 +13,6 @@ use std::path::PathBuf;
 
 use super::logs::{Replicas, removed_replicas, replica_logs};
 use crate::check::facts::LastStop;
-use crate::check::step::NextStep;
 use crate::client::{ClusterMetadata, topic_names};
 use crate::disk::Storage;
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
@@ -34,6 +33,7 @@ use crate::plan::loss::{LossAccount, LossCause, LossEntry, OtherCopies, RecordSt
 use crate::plan::preflight::{DirListing, Problem, ProblemKind, StartupEffect, StartupFacts};
 use crate::plan::{ClusterRequest, FollowerLog, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::leaders;
+use crate::route::next_step::NextStep;
 use crate::terms::{Offset, TopicPartition};
 
 /// The replicas on a stopped broker's disk.

@@ -7,7 +7,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::outline::{CountedEnd, StepCost};
 use crate::client::{Client, ClusterMetadata, EpochRequest};
 use crate::engine::{CommitReach, EndNeed, read_log_end};
 use crate::host::Host;
@@ -28,6 +27,7 @@ use crate::plan::{AdminPlan, ChangeRequest, Class, PartitionPlan, PendingLimit, 
 use crate::present::confirm::Phrase;
 use crate::present::partition_text::decision;
 use crate::present::review::PlanReview;
+use crate::route::outline::{CountedEnd, StepCost};
 use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 
 /// Returns the cost of an offline plan. It reads nothing beyond the plan.

@@ -10,7 +10,6 @@ use super::outline::TrialPreview;
 use super::repairs::RepairCandidate;
 use super::{Advisor, NoPlan, PreparedStep, Proposal, RequestStep, move_text};
 use crate::check::report::{BrokerState, HostReport};
-use crate::check::step::{CleanupObstacle, NextStep, RestartCause, SpaceStep, StepKind};
 use crate::client::Client;
 use crate::engine::StoredPlan;
 use crate::host::{Host, HostAccess};
@@ -28,6 +27,7 @@ use crate::ops::offline::{location_options, repeated_options, resume_command};
 use crate::ops::service::hold_line;
 use crate::ops::volumes::pressure::pressures;
 use crate::ops::{ErrorCode, OpError};
+use crate::plan::PlanCommand;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{
     Also, Choices, DeletionCost, Marks, Remedy, RemedyAction, RemedyList, RowName, Selection, VolumeGoal,
@@ -42,6 +42,7 @@ use crate::present::confirm::PlanSummary;
 use crate::present::route::limits_title;
 use crate::present::text::{bytes, plural, with_period};
 use crate::route::free_space::{self, Size};
+use crate::route::next_step::{CleanupObstacle, NextStep, RestartCause, StepKind};
 use crate::route::{self, Cleanups, ClusterChange, ClusterState, RouteStep, ShortVolume, VolumeCleanup};
 use crate::terms::{CommandLine, Order, TopicPartition};
 
@@ -87,7 +88,7 @@ impl Advisor<'_> {
             && let Some(stored) = StoredPlan::stalled(&state_dir.value, std::slice::from_ref(&dir))
         {
             let command = resume_command(&self.context, &stored.plan, &stored.hash);
-            return Err(Box::new(SpaceStep::ResumeCleanup { command }.into()));
+            return Err(Box::new(StepKind::ResumeCleanup { command }.into()));
         }
         // Without amounts, the inspection reads only the list.
         let others = goals.into_iter().filter(|goal| !host.is_foreign_dir(&goal.dir));
@@ -126,7 +127,7 @@ impl Advisor<'_> {
             }
             let dir = dir.to_owned();
             let stop = hold_line(self.host);
-            return Err(Box::new(SpaceStep::Restart { dir, stop, cause: RestartCause::FilesAreOpen }.into()));
+            return Err(Box::new(StepKind::Restart { dir, stop, cause: RestartCause::FilesAreOpen }.into()));
         }
         let access = HostAccess { batches: self.host.access().batches, ..HostAccess::PLAN_WITH_METADATA };
         self.host.reopen(access).map(Some).map_err(|error| Box::new(Proposal::outside(&error).shown))
@@ -185,10 +186,10 @@ impl Advisor<'_> {
                         .flat_map(|volume| volume.selection.marked())
                         .filter(|remedy| remedy.is_move())
                         .collect();
-                    if let StepKind::Plan { action, .. } = &mut proposal.shown.kind
+                    if let StepKind::Plan(command) = &mut proposal.shown.kind
                         && !moved.is_empty()
                     {
-                        action.push_str(&move_text::remark(&moved, budgets));
+                        command.action.push_str(&move_text::remark(&moved, budgets));
                     }
                     return Ok(proposal);
                 }
@@ -225,25 +226,25 @@ impl Advisor<'_> {
             return Err(NoPlan::Unavailable);
         }
         let mut proposal = self.prepare_cleanup(&[VolumeCleanup::new(dir, &list, target, choices)], &[])?;
-        if let StepKind::Plan { action, arguments, .. } = proposal.shown.kind {
-            proposal.shown = SpaceStep::NameTopic { topic: topic.to_owned(), action, arguments }.into();
+        if let StepKind::Plan(PlanCommand { action, arguments, .. }) = proposal.shown.kind {
+            proposal.shown = StepKind::NameTopic { topic: topic.to_owned(), action, arguments }.into();
         }
         Ok(proposal)
     }
 
     /// Only the operator knows whether files that are not Kafka's are still needed, so this step has no command.
     pub(super) fn ask_about_files(&self, dir: &Path, needed: u64, files: &Remedy, mut choices: Choices) -> NextStep {
-        let files = files.clone();
+        let files = Box::new(files.clone());
         let now = self.context.now;
         if files.is_unrecognized() {
             let list = self.cleanup_request(dir, needed, choices).command_line(&self.context);
-            return SpaceStep::AskOwner { files, now, list }.into();
+            return StepKind::AskOwner { files, now, list }.into();
         }
         // The promise is no larger than the file, and the command deletes no record for the rest.
         let bytes = files.gain().min(needed);
         choices.rows = files.name().into_iter().collect();
         let cleanup = self.cleanup_request(dir, bytes, choices).command_line(&self.context);
-        SpaceStep::DeleteOtherFiles { files, bytes, now, cleanup }.into()
+        StepKind::DeleteOtherFiles { files, bytes, now, cleanup }.into()
     }
 
     /// Returns the request that deletes the broker's own dumps or logs, if it passes the gate.
@@ -267,7 +268,7 @@ impl Advisor<'_> {
     }
 
     pub(super) fn await_leaders(&self, dir: &Path, needed: u64, partition: &TopicPartition) -> NextStep {
-        SpaceStep::AwaitLeaders { partition: partition.clone(), cleanup: self.any_cleanup(dir, needed) }.into()
+        StepKind::AwaitLeaders { partition: partition.clone(), cleanup: self.any_cleanup(dir, needed) }.into()
     }
 
     /// Returns the step that moves the smallest partitions away until the volume of `dir` has enough free inodes.
@@ -334,7 +335,7 @@ impl Advisor<'_> {
             RouteStep::Manual(step) => Some(step.into()),
             _ => None,
         };
-        let choice = || NextStep::from(SpaceStep::ChooseWay { has_ways: !list.ways.is_empty() }).into();
+        let choice = || NextStep::from(StepKind::ChooseWay { has_ways: !list.ways.is_empty() }).into();
         self.naming_this_broker(proposal.unwrap_or_else(choice))
     }
 
@@ -362,10 +363,10 @@ impl Advisor<'_> {
             if remedy.loses_records() && draft.is_some_and(|plan| plan.changes_nothing()) {
                 let dir = list.dir.clone();
                 let within_ms = remedy.within_ms.unwrap_or(list.pending_ms);
-                return Ok(NextStep::from(SpaceStep::AwaitFreeing { dir, bytes: remedy.freed, within_ms }).into());
+                return Ok(NextStep::from(StepKind::AwaitFreeing { dir, bytes: remedy.freed, within_ms }).into());
             }
             let command = way_command(context, &change.dir, remedy);
-            return Ok(NextStep::from(SpaceStep::ExplainRefusal { remedy: remedy.clone(), command }).into());
+            return Ok(NextStep::from(StepKind::ExplainRefusal { remedy: Box::new(remedy.clone()), command }).into());
         };
         self.note_admin(&plan, &request, remedy.is_lasting());
         let context = &self.context;
@@ -385,7 +386,12 @@ impl Advisor<'_> {
         if files.is_unrecognized() {
             let options = repeated_options(&self.context);
             let list = CommandLine::cleanup().free(size(amount)).on(&dir).with(&options);
-            return Ok(NextStep::from(SpaceStep::AskOwner { files: files.clone(), now: self.context.now, list }).into());
+            return Ok(NextStep::from(StepKind::AskOwner {
+                files: Box::new(files.clone()),
+                now: self.context.now,
+                list,
+            })
+            .into());
         }
         let step = self.step(files_request(&dir, files));
         let proposal = match self.try_step(step, &action, None) {
@@ -398,9 +404,9 @@ impl Advisor<'_> {
         if files.may_be_needed()
             && let Some(command) = proposal.shown.command()
         {
-            return Ok(NextStep::from(SpaceStep::DeleteIfUnneeded { action, dir, amount, command }).into());
+            return Ok(NextStep::from(StepKind::DeleteIfUnneeded { action, dir, amount, command }).into());
         }
-        Ok(Proposal { shown: proposal.shown.with_code(SpaceStep::OTHER_FILES), ..proposal })
+        Ok(Proposal { shown: proposal.shown.with_code(NextStep::OTHER_FILES), ..proposal })
     }
 
     /// Makes the plan of a quota, unless it may miss the flood, a plug-in may ignore it, or the gate refuses it.

@@ -23,9 +23,7 @@ use super::offline::prepare::{Observer, OfflinePlanner, PlanPurpose};
 use super::offline::request::Request;
 use super::state_dir::with_spare_dir;
 use super::{Context, ErrorCode, OpError};
-use crate::check::outline::Outline;
 use crate::check::report::{BrokerState, HostReport};
-use crate::check::step::{CleanupObstacle, HostStep, NextStep, SpaceStep, StepKind};
 use crate::disk::{pool_of, release_free_memory};
 use crate::engine::{DraftPlan, EarlierScan, PlanHandle, Shortage};
 use crate::host::{Host, HostBrokerState, names};
@@ -46,6 +44,8 @@ use crate::present::offline::has_work;
 use crate::present::offline::repair_options::PartitionRepairs;
 use crate::present::service::ServiceAction;
 use crate::route::free_space::Size;
+use crate::route::next_step::{CleanupObstacle, NextStep, StepKind};
+use crate::route::outline::Outline;
 use crate::route::{
     self, AttemptOutcome, BrokerControl, ClusterState, Planned, Route, RouteAttempt, RouteAttempts, RouteChoices,
     RouteFacts, RouteRepair, RouteStep, SpaceOptions, Unread,
@@ -76,14 +76,17 @@ impl From<NextStep> for Proposal {
 }
 
 impl Proposal {
+    pub(crate) const NOTHING: Self =
+        Self { shown: NextStep::NOTHING, step: None, planned: Planned::Nothing, outline: None };
+
     /// Returns the step that an error names, which is outside krescue.
     pub(crate) fn outside(error: &OpError) -> Self {
         let cause = error.to_string();
         let hints = error.hints.clone();
         let step = if error.code == ErrorCode::VersionUnknown {
-            HostStep::NameVersion { cause, hints }
+            StepKind::NameVersion { cause, hints }
         } else {
-            HostStep::RemoveRefusal { cause, hints }
+            StepKind::RemoveRefusal { cause, hints }
         };
         NextStep::from(step).with_code(error.code.name()).into()
     }
@@ -388,7 +391,7 @@ impl<'a> Advisor<'a> {
             let Some(step) = route.next_step() else {
                 match route.unread {
                     Some(fact) => self.read(fact, found, known),
-                    None => return (None, NextStep::NOTHING.into()),
+                    None => return (None, Proposal::NOTHING),
                 }
                 continue;
             };
@@ -538,7 +541,7 @@ impl<'a> Advisor<'a> {
             return Some(room);
         }
         let undo = request.command_line(&step.context);
-        let step = SpaceStep::MakeRoomForUndo { path: shortage.path.clone(), missing: shortage.bytes, undo };
+        let step = StepKind::MakeRoomForUndo { path: shortage.path.clone(), missing: shortage.bytes, undo };
         Some(NextStep::from(step).with_code(refusal.error.code.name()).into())
     }
 

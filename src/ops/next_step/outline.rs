@@ -7,8 +7,6 @@ use super::repairs::Situation;
 use super::{
     Advisor, Chooser, MAX_ROUNDS, NoPlan, Proposal, RequestStep, RouteKnowledge, cost, move_text, note_failure,
 };
-use crate::check::outline::{Outline, OutlineStep, OutlineTask, QuotaRange, StepCost, topic_of};
-use crate::check::step::{NextStep, SpaceStep, StepKind};
 use crate::format::quantity::short_list;
 use crate::ops::Context;
 use crate::ops::offline::backups::backup_evidence;
@@ -25,6 +23,8 @@ use crate::present::review::{PlanReview, ReviewContext};
 use crate::present::route::{first_check_text, kept_effect, limit_settings, limits_title, manual_title};
 use crate::present::text::{bytes, capitalized, plural, rate, sentence};
 use crate::present::volumes::rough_duration;
+use crate::route::next_step::{NextStep, StepKind};
+use crate::route::outline::{Outline, OutlineStep, OutlineTask, QuotaRange, StepCost, topic_of};
 use crate::route::{self, ClusterChange, RouteRepair, RouteStep, VolumeCleanup, compaction_seconds, copy_seconds};
 
 /// The assumed seconds of a startup that recovers nothing.
@@ -170,7 +170,7 @@ impl Outliner<'_, '_> {
             return Some(shown);
         }
         match &proposal.shown.kind {
-            StepKind::Plan { .. } => Some(self.planned(step, Tried::of(&proposal.shown, preview))),
+            StepKind::Plan(_) => Some(self.planned(step, Tried::of(&proposal.shown, preview))),
             _ => self.manual(&proposal.shown),
         }
     }
@@ -224,7 +224,7 @@ impl Outliner<'_, '_> {
             RouteStep::Repair(repair) => self.advisor.preview_repair(*repair, self.found)?,
             _ => {
                 let shown = self.advisor.prepare(step, Some(self.found), &self.known)?.shown;
-                if !matches!(shown.kind, StepKind::Plan { .. }) {
+                if !matches!(shown.kind, StepKind::Plan(_)) {
                     return Ok(self.manual(&shown));
                 }
                 Tried::of(&shown, self.advisor.preview.take())
@@ -350,7 +350,7 @@ impl Outliner<'_, '_> {
         if let RouteStep::Relieve(ClusterChange { remedy, .. }) = step
             && let RemedyAction::Files { dir, names, .. } = &remedy.action
         {
-            shown.code = Some(SpaceStep::OTHER_FILES.to_owned());
+            shown.code = Some(NextStep::OTHER_FILES.to_owned());
             shown.cost.files = if task == OutlineTask::DeleteFiles {
                 names.iter().map(|name| dir.join(name)).collect()
             } else {
@@ -422,7 +422,7 @@ impl Outliner<'_, '_> {
                 shown.seconds = STEP_SECONDS;
             }
             _ => {
-                if let Some(SpaceStep::AwaitFreeing { within_ms, .. }) = step.on_volume() {
+                if let StepKind::AwaitFreeing { within_ms, .. } = step.kind {
                     shown.seconds = within_ms / 1000;
                 }
             }

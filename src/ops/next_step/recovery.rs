@@ -7,8 +7,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::repairs::RepairCandidate;
 use super::{Advisor, Proposal, RequestStep};
-use crate::check::step::{ClusterStep, HostStep, NextStep};
 use crate::engine::{DraftPlan, PlanHandle};
 use crate::format::file_name::{DirName, LOG_START_CHECKPOINT};
 use crate::host::cluster::peers;
@@ -28,31 +28,19 @@ use crate::present::offline::has_steps;
 use crate::present::offline::repair_options::{PartitionRepairs, RepairOption, damaged, option_name};
 use crate::present::partition_text::{MAX_NAMES, decision, fitting_names, names_text};
 use crate::present::text::plural;
+use crate::route::next_step::{NextStep, StepKind};
 use crate::terms::{CommandLine, GlobalOptions, Offset, TopicPartition};
 
 /// Kafka reads less than this in about the time that an operator needs to confirm a plan.
 const MIN_SAVED_BYTES: u64 = 1_000_000_000;
 
-/// What the trials of a recovery lead to.
-pub(super) enum RepairStep {
-    /// The step, and what it does.
-    Recover(Box<RequestStep>, String),
-    /// A salvage with decisions, which keeps more of one partition than any option of a recovery.
-    Salvage(Box<RequestStep>, String),
-    /// Something outside krescue comes first, because it may keep records that the best option would lose.
-    Wait(Box<Proposal>),
-    Nothing,
-}
-
 impl Advisor<'_> {
     /// Returns the step that repairs the partitions of `base`, or `None` if a recovery would change no partition.
     pub(crate) fn repair(&mut self, base: RecoverRequest) -> Option<Proposal> {
-        match self.repair_step(base) {
-            Ok(RepairStep::Recover(step, action) | RepairStep::Salvage(step, action)) => {
-                self.propose_step(*step, &action, None)
-            }
-            Ok(RepairStep::Wait(proposal)) => Some(*proposal),
-            Ok(RepairStep::Nothing) => None,
+        match self.best_repair(base) {
+            Ok(Some(RepairCandidate::Untried { step, action, .. })) => self.propose_step(*step, &action, None),
+            Ok(Some(RepairCandidate::Decided(proposal))) => Some(*proposal),
+            Ok(None) => None,
             Err(error) => Some(Proposal::outside(&error)),
         }
     }
@@ -89,11 +77,14 @@ impl Advisor<'_> {
         Ok((scan, step))
     }
 
-    pub(super) fn repair_step(&mut self, mut base: RecoverRequest) -> Result<RepairStep, OpError> {
+    /// Returns the recovery of `base`, or a salvage that keeps more of one partition than any option of a recovery.
+    ///
+    /// A step outside krescue comes first if it may keep records that the best option would lose.
+    pub(super) fn best_repair(&mut self, mut base: RecoverRequest) -> Result<Option<RepairCandidate>, OpError> {
         let (scan, mut step) = self.compare_options(&mut base)?;
         let repairs = self.repairs.clone();
         if let Some(wait) = self.wait_for_others(repairs.iter().flat_map(lost_by), CommandLine::recover().build()) {
-            return Ok(RepairStep::Wait(Box::new(wait)));
+            return Ok(Some(wait.into()));
         }
         let options = repeated_options(&self.context);
         let better = repairs.iter().find_map(|partition| {
@@ -102,7 +93,7 @@ impl Advisor<'_> {
             keeps_more(log, partition, &options)
         });
         if let Some(better) = better {
-            return Ok(RepairStep::Wait(Box::new(better.into())));
+            return Ok(Some(better.into()));
         }
         for (_, log, partition) in damaged(&scan) {
             let ours = repairs.iter().find(|candidate| candidate.dir_name == log.dir_name);
@@ -111,14 +102,13 @@ impl Advisor<'_> {
                 && needs_decided_salvage(log, ours)
                 && let Some((step, action)) = self.decided_salvage((log, partition), best, SalvageChoices::default())
             {
-                return Ok(RepairStep::Salvage(Box::new(step), action));
+                return Ok(Some(RepairCandidate::Untried { step: Box::new(step), action, code: None }));
             }
         }
         let chosen = repairs.iter().filter_map(|partition| Some((partition, partition.best()?.decision)));
         let chosen: Vec<_> = chosen.collect();
         if chosen.is_empty() && !has_steps(&scan) {
-            let refused = repairs.iter().find_map(for_refused_salvage);
-            return Ok(refused.map_or(RepairStep::Nothing, |next| RepairStep::Wait(Box::new(next.into()))));
+            return Ok(repairs.iter().find_map(for_refused_salvage).map(RepairCandidate::from));
         }
         let action = recovery_action(&base, &chosen) + &self.export_first(&repairs).unwrap_or_default();
         let best = chosen.iter().map(|(repairs, choice)| (repairs.partition.clone(), *choice));
@@ -128,7 +118,7 @@ impl Advisor<'_> {
         }
         base.decisions.extend(best);
         step.request = Request::Recover(base);
-        Ok(RepairStep::Recover(Box::new(step), action))
+        Ok(Some(RepairCandidate::Untried { step: Box::new(step), action, code: None }))
     }
 
     /// Returns the advice to save the intact records of a diverged follower, which no repair can keep in the log.
@@ -231,9 +221,9 @@ impl Advisor<'_> {
         let partitions = names.into_iter().map(str::to_owned).collect();
         let give_up = command.with(&repeated_options(&self.context));
         let step = if !silent.is_empty() {
-            ClusterStep::StartOthers { brokers: silent.into_iter().collect(), partitions, give_up }
+            StepKind::StartOthers { brokers: silent.into_iter().collect(), partitions, give_up }
         } else if !ahead.is_empty() {
-            ClusterStep::AwaitLeader { brokers: ahead.into_iter().collect(), partitions, give_up }
+            StepKind::AwaitLeader { brokers: ahead.into_iter().collect(), partitions, give_up }
         } else {
             return None;
         };
@@ -456,13 +446,13 @@ fn keeps_more(log: &PartitionPlan, repairs: &PartitionRepairs, options: &GlobalO
     let decision = format!("{}={}", repairs.partition, option_name(OnLoss::LikeKafka));
     let give_up = CommandLine::recover().decide(decision).with(options);
     if ask.reason == LossReason::SwapIncomplete && has_originals(log) {
-        let step = HostStep::MoveSwapFilesOut { dir: repairs.log_dir.join(&log.dir_name), give_up };
+        let step = StepKind::MoveSwapFilesOut { dir: repairs.log_dir.join(&log.dir_name), give_up };
         return Some(NextStep::from(step).about(FindingCode::SwapIncomplete));
     }
     // Kafka never moves the log start offset beyond the high watermark.
     if ask.reason == LossReason::LogStartBeyondEnd && log.log_start_offset > log.high_watermark {
         let checkpoint = repairs.log_dir.join(LOG_START_CHECKPOINT);
-        let step = HostStep::CorrectLogStart { partition: log.dir_name.clone(), checkpoint, give_up };
+        let step = StepKind::CorrectLogStart { partition: log.dir_name.clone(), checkpoint, give_up };
         return Some(NextStep::from(step).about(FindingCode::LogStartBeyondEnd));
     }
     None
@@ -483,6 +473,6 @@ fn for_refused_salvage(repairs: &PartitionRepairs) -> Option<NextStep> {
     let mut options = repairs.options.iter();
     let salvage = options.find(|option| option.decision == OnLoss::Salvage)?;
     let refusal = salvage.outcome.as_ref().err()?.clone();
-    let step = HostStep::AllowSalvage { partition: repairs.dir_name.clone(), refusal };
+    let step = StepKind::AllowSalvage { partition: repairs.dir_name.clone(), refusal };
     Some(NextStep::from(step).about(FindingCode::DecisionRefused))
 }

@@ -8,11 +8,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::outline::{TrialPreview, Tried};
-use super::recovery::RepairStep;
 use super::{Advisor, NoPlan, PreparedStep, Proposal, RequestStep};
 use crate::check::is_covered_by_step;
 use crate::check::report::HostReport;
-use crate::check::step::{HostStep, NextStep};
 use crate::check::verdict::StartupImpact;
 use crate::engine::{Shortage, WrongIndex, is_unreadable_index};
 use crate::format::file_name::{DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
@@ -31,6 +29,7 @@ use crate::plan::{OnLoss, TruncationTarget};
 use crate::present::account::outlook;
 use crate::present::leaders::names;
 use crate::present::offline::repair_options::PartitionRepairs;
+use crate::route::next_step::{NextStep, StepKind};
 use crate::route::{RouteRepair, needs_refetch};
 use crate::terms::{CommandLine, TopicPartition};
 
@@ -185,7 +184,7 @@ impl Advisor<'_> {
             |problem: &&Problem| problem.kind == ProblemKind::TxnIndexesUnread || problem.finding.code == code;
         let partitions = partitions_of(report.problems.iter().filter(is_affected));
         let step = self.step(Request::RebuildIndexes(partitions, BTreeSet::new()));
-        NextStep::from(HostStep::VerifyTransactionIndexes(step.request.command_line(&step.context).apply())).about(code)
+        NextStep::from(StepKind::VerifyTransactionIndexes(step.request.command_line(&step.context).apply())).about(code)
     }
 
     /// The truncation deletes only empty segments, so it needs no proof of a copy.
@@ -202,23 +201,24 @@ impl Advisor<'_> {
 
     fn recovery(&mut self, report: &HostReport) -> Option<RepairCandidate> {
         let code = report.worst_to_recover()?.finding.code;
-        match self.repair_step(RecoverRequest::default()) {
-            // Recovering the other partitions does not bring the start closer.
-            Ok(RepairStep::Recover(..) | RepairStep::Wait(_)) if self.is_beyond_repair() => None,
-            Ok(RepairStep::Recover(step, mut action) | RepairStep::Salvage(step, mut action)) => {
-                let salvages = |repairs: &PartitionRepairs| {
-                    repairs.best().is_some_and(|repair| repair.decision == OnLoss::Salvage)
-                };
-                let is_optional = report.serious().all(|problem| StartupImpact::of(problem) > StartupImpact::Damage);
-                if is_optional && self.repairs.iter().any(salvages) {
-                    action.push_str(", which is faster than refetching");
-                }
-                Some(RepairCandidate::untried(*step, action, code))
-            }
-            Ok(RepairStep::Wait(proposal)) => Some(RepairCandidate::Decided(proposal)),
-            Ok(RepairStep::Nothing) => None,
-            Err(error) => Some(Proposal::outside(&error).into()),
+        let best = match self.best_repair(RecoverRequest::default()) {
+            Ok(best) => best?,
+            Err(error) => return Some(Proposal::outside(&error).into()),
+        };
+        let is_salvage =
+            matches!(&best, RepairCandidate::Untried { step, .. } if matches!(step.request, Request::Salvage(..)));
+        // Recovering the other partitions does not bring the start closer.
+        if !is_salvage && self.is_beyond_repair() {
+            return None;
         }
+        let RepairCandidate::Untried { step, mut action, .. } = best else { return Some(best) };
+        let salvages =
+            |repairs: &PartitionRepairs| repairs.best().is_some_and(|repair| repair.decision == OnLoss::Salvage);
+        let is_optional = report.serious().all(|problem| StartupImpact::of(problem) > StartupImpact::Damage);
+        if is_optional && self.repairs.iter().any(salvages) {
+            action.push_str(", which is faster than refetching");
+        }
+        Some(RepairCandidate::untried(*step, action, code))
     }
 
     fn acceptance(&mut self, report: &HostReport) -> Option<RepairCandidate> {
@@ -442,6 +442,6 @@ fn put_back(facts: &StartupFacts, partition: &TopicPartition, copy: &Path) -> Op
         (watermark, copy.starts_with(&dir.path))
     })?;
     let place = last_place.path.join(partition.to_string());
-    let step = HostStep::PutCopyInPlace { partition: partition.clone(), copy: copy.to_owned(), place };
+    let step = StepKind::PutCopyInPlace { partition: partition.clone(), copy: copy.to_owned(), place };
     Some(NextStep::from(step).about(FindingCode::ManualStep).into())
 }

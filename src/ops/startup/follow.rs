@@ -21,7 +21,6 @@ use crate::check::health::startup::StartupCheck;
 use crate::check::health::{HealthFacts, OngoingStartup, ProcessPhase};
 use crate::check::judge_process;
 use crate::check::report::HostReport;
-use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::{Label, Urgency};
 use crate::host::ports::client_ports;
 use crate::host::{BrokerCandidate, Host, HostAccess, HostBrokerState, Network, broker_state_of};
@@ -47,6 +46,7 @@ use crate::present::recording::Fact;
 use crate::present::startup::last_stop::LastStop;
 use crate::present::startup::outcome::{AfterStart, StartupEvidence, StartupOutcome, is_outage};
 use crate::present::startup::remedy;
+use crate::route::next_step::{NextStep, StepKind};
 use crate::route::{end_crash_loop, health_step};
 use crate::terms::{CommandLine, Placeholder, Timestamp};
 

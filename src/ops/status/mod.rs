@@ -25,6 +25,7 @@ use crate::ops::admin::{apply_balance, pending_limits};
 use crate::ops::check::{CheckDepth, CheckObserver, CheckedHost, OpenDecisions, check, exit_of, version_check};
 use crate::ops::diagnosis::FROZEN;
 use crate::ops::listing::metadata_lines;
+use crate::ops::next_step::Proposal;
 use crate::ops::offline::killed_job_advice;
 use crate::ops::scan::host_problems;
 use crate::ops::startup::probe::StartupProbe;
@@ -61,6 +62,7 @@ pub(crate) struct StatusReport {
     pub(crate) problems: Vec<Problem>,
     pub(crate) exit: Exit,
     pub(crate) host: HostReport,
+    pub(crate) next: Proposal,
     facts: Arc<StartupFacts>,
 }
 
@@ -144,7 +146,8 @@ pub(crate) fn inspect(
         vote: reads_ends.then(|| quorum_vote(host, &facts)).flatten(),
         exit: exit.code(),
     };
-    Ok(StatusReport { status, state_text: state, problems, exit, host: checked.report, facts })
+    let next = checked.proposal.unwrap_or(Proposal::NOTHING);
+    Ok(StatusReport { status, state_text: state, problems, exit, host: checked.report, next, facts })
 }
 
 fn starting_text(report: &StartupReport) -> String {

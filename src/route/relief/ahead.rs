@@ -5,10 +5,10 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use super::{Planner, ReliefSteps, Volume, is_at_risk, is_in_danger};
-use crate::check::outline::Hint;
 use crate::plan::budget::{MIN_ROOT_RESERVE, VolumeBudget};
 use crate::plan::cleanup::{Candidates, Choices, Remedy, RemedyAction, VolumeGoal, VolumePart};
 use crate::plan::volumes::{Heading, Horizon, RESCUE_SECONDS, VolumeMove};
+use crate::route::outline::Hint;
 use crate::route::step::{Stage, need};
 use crate::route::{ClusterChange, RouteStep, SpaceOptions, Unread, VolumeCleanup, free_space, producers};
 use crate::terms::{Offset, Order, TopicPartition};

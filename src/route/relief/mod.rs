@@ -16,7 +16,6 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{ClusterChange, RouteAttempt, RouteStep, SpaceOptions};
-use crate::check::step::SpaceStep;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{
     Candidates, Choices, CleanupChoice, DeletionCost, GroupCommits, Marks, Remedy, RemedyAction, RemedyList,
@@ -26,6 +25,7 @@ use crate::plan::volumes::{
     Horizon, NEARLY_FULL, Pressure, Projection, RESCUE_SECONDS, UsageCause, VolumeChange, VolumeLayout, VolumeMove,
     WEEK_SECONDS, move_limit, size_for,
 };
+use crate::route::next_step::StepKind;
 use crate::route::{copy_seconds, free_space};
 use crate::terms::Order;
 
@@ -324,7 +324,7 @@ impl<'a> Planner<'a> {
         });
         if let Some((path, list)) = file.zip(volume.list) {
             self.layout.stop_other_writers(volume.index);
-            let step = SpaceStep::StopWriter { path, dir: list.dir.clone(), amount: list.target };
+            let step = StepKind::StopWriter { path, dir: list.dir.clone(), amount: list.target };
             self.relief.harmless.push(step.into());
         }
     }
@@ -349,7 +349,7 @@ impl<'a> Planner<'a> {
         let excess = self.peak_after_moves(volume).saturating_sub(self.enough(volume));
         if excess > 0 && file.bytes >= excess.min(volume.budget.total / QUESTION_DIVISOR) {
             self.layout.free(volume.index, file.bytes);
-            let step = SpaceStep::AskAboutFileInUse { file: file.clone(), dir: list.dir.clone(), amount: list.target };
+            let step = StepKind::AskAboutFileInUse { file: file.clone(), dir: list.dir.clone(), amount: list.target };
             self.relief.harmless.push(step.into());
         }
     }
@@ -384,7 +384,7 @@ impl<'a> Planner<'a> {
                 self.relief.moves.push(volume.change(remedy));
             } else {
                 let within_ms = volume.budget.retention_delay_s() * 1000;
-                self.wait(SpaceStep::AwaitFreeing { dir: to.clone(), bytes: remedy.freed, within_ms });
+                self.wait(StepKind::AwaitFreeing { dir: to.clone(), bytes: remedy.freed, within_ms });
             }
         }
     }
@@ -413,7 +413,7 @@ impl<'a> Planner<'a> {
         true
     }
 
-    fn wait(&mut self, step: SpaceStep) {
+    fn wait(&mut self, step: StepKind) {
         self.relief.rest.push(step.into());
     }
 
@@ -432,11 +432,11 @@ impl<'a> Planner<'a> {
         if (bytes > 0 || excess > 0)
             && let Some(seconds) = volume.budget.limit_due_in()
         {
-            self.wait(SpaceStep::AwaitFreeing { dir, bytes, within_ms: seconds * 1000 });
+            self.wait(StepKind::AwaitFreeing { dir, bytes, within_ms: seconds * 1000 });
         } else if list.is_moving_away || is_unusual || (1..=bytes).contains(&excess) {
-            self.wait(SpaceStep::AwaitFreeing { dir, bytes, within_ms: list.pending_ms });
+            self.wait(StepKind::AwaitFreeing { dir, bytes, within_ms: list.pending_ms });
         } else if volume.awaits_catch_up() {
-            self.wait(SpaceStep::AwaitCatchUp { dir });
+            self.wait(StepKind::AwaitCatchUp { dir });
         }
     }
 
@@ -445,16 +445,16 @@ impl<'a> Planner<'a> {
         let Some(list) = volume.list else { return };
         let dir = list.dir.clone();
         let step = if list.pending > 0 || volume.budget.limit_due_in().is_some() {
-            SpaceStep::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }
+            StepKind::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }
         } else if volume.pressure.is_nearly_full() {
             let bytes = volume.budget.used().saturating_sub(peak);
             let seconds =
                 self.layout.seconds_until_below(volume.index, self.layout.part(volume.index, NEARLY_FULL - 1));
-            SpaceStep::AwaitFreeing { dir, bytes, within_ms: seconds.unwrap_or(WEEK_SECONDS) * 1000 }
+            StepKind::AwaitFreeing { dir, bytes, within_ms: seconds.unwrap_or(WEEK_SECONDS) * 1000 }
         } else if volume.projection().is_catching_up() {
-            SpaceStep::AwaitCatchUp { dir }
+            StepKind::AwaitCatchUp { dir }
         } else {
-            SpaceStep::AwaitSteadyRate { dir }
+            StepKind::AwaitSteadyRate { dir }
         };
         self.wait(step);
     }
@@ -470,11 +470,11 @@ impl<'a> Planner<'a> {
         let dir = list.dir.clone();
         let amount = list.target;
         let step = if list.pending > 0 {
-            SpaceStep::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }
+            StepKind::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }
         } else if let Some(topic) = &list.rolling {
-            SpaceStep::AwaitRoll { topic: topic.clone(), dir, amount }
+            StepKind::AwaitRoll { topic: topic.clone(), dir, amount }
         } else {
-            SpaceStep::EnlargeVolume { dir, size: size_for(peak), amount, cleaner: list.cleaner_obstacle.clone() }
+            StepKind::EnlargeVolume { dir, size: size_for(peak), amount, cleaner: list.cleaner_obstacle.clone() }
         };
         self.wait(step);
     }
@@ -578,7 +578,7 @@ impl<'a> Planner<'a> {
         }
         if cuts.is_empty() {
             let wait =
-                SpaceStep::AwaitFreeing { dir: list.dir.clone(), bytes: selection.gain, within_ms: list.pending_ms };
+                StepKind::AwaitFreeing { dir: list.dir.clone(), bytes: selection.gain, within_ms: list.pending_ms };
             return self.wait(wait);
         }
         self.relief.losses.push(loss(volume, RemedyAction::DeleteRecords(cuts), selection.gain));

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use super::session::Session;
 use crate::check::report::{BrokerState, Stage};
-use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::START_SOURCES;
 use crate::check::{CheckFacts, judge};
 use crate::dashboard::event::Event;
@@ -15,6 +14,7 @@ use crate::plan::preflight::{CheckSources, Problem};
 use crate::plan::{BackupFit, BackupHeadroom, PlanKind, RecoveryPlan, SpaceLimit, StopState};
 use crate::present::offline::repair_options::{PartitionRepairs, damaged};
 use crate::route::Planned;
+use crate::route::next_step::{NextStep, StepKind};
 
 pub(super) use super::facts::*;
 
@@ -69,18 +69,14 @@ pub(super) fn end_check_with_repairs(session: &mut Session, scan: RecoveryPlan, 
     let is_recovery = remedy.is_none() && !damaged(&scan).is_empty();
     let step = NextStep::from(match remedy {
         Some(remedy) => NextStep::fix(remedy).kind,
-        None if is_recovery => StepKind::Plan {
-            action: "recover the broker".to_owned(),
-            arguments: vec!["recover".to_owned()],
-            change: None,
-            is_lasting: false,
-        },
+        None if is_recovery => NextStep::plan("recover the broker".to_owned(), vec!["recover".to_owned()]).kind,
         None => StepKind::Start(None),
     });
     facts.stage = Stage::Complete;
-    let report = judge(&facts, None).with_next(Some(step.clone()));
+    let report = judge(&facts, None);
     let advice = BrokerAdvice {
         step,
+        outline: None,
         planned: Planned::Nothing,
         can_open: is_recovery,
         repairs,
@@ -95,9 +91,16 @@ pub(super) fn end_running_check(session: &mut Session) {
     let facts = CheckFacts { stage: Stage::Complete, broker: BrokerState::Running, ..CheckFacts::default() };
     let step = NextStep::NOTHING;
     let at = session.state.now;
-    let report = judge(&facts, None).with_next(Some(step.clone()));
-    let advice =
-        BrokerAdvice { step, planned: Planned::Nothing, can_open: false, repairs: Vec::new(), is_recovery: false, at };
+    let report = judge(&facts, None);
+    let advice = BrokerAdvice {
+        step,
+        outline: None,
+        planned: Planned::Nothing,
+        can_open: false,
+        repairs: Vec::new(),
+        is_recovery: false,
+        at,
+    };
     session.event(Event::Report(Arc::new(report), Some(Arc::new(advice))));
 }
 

@@ -10,7 +10,6 @@ use super::open::{self, ALREADY_APPLIED, ask_brokers, forget, offline_obstacle, 
 use super::state::{
     ActiveChanges, Blocker, CheckedChange, EnabledBy, LiveWork, PlanDialog, Review, TemporaryChange, Unfolded,
 };
-use crate::check::step::NextStep;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::{Effect, Effects, LogLineSource};
 use crate::dashboard::forms::overlay::Overlay;
@@ -31,6 +30,7 @@ use crate::present::admin::{self, ResultLine};
 use crate::present::confirm::{Confirmation, Phrase};
 use crate::present::facts::BrokerRunState;
 use crate::present::review::PlanReview;
+use crate::route::next_step::NextStep;
 
 /// The throttles that the plan of a balance offers in turn, in bytes per second.
 const THROTTLES: [u64; 5] = [200 << 20, 100 << 20, 50 << 20, 10 << 20, 1 << 20];

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::open::open;
 use super::state::{ActiveRun, RoutePreview, RouteTask, WantedLimits};
-use crate::check::outline::{Outline, OutlineStep, OutlineTask, StepCost};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::retention::outcome::tries_limits;
 use crate::dashboard::state::State;
 use crate::plan::PendingLimit;
+use crate::route::outline::{Outline, OutlineStep, OutlineTask, StepCost};
 
 /// Checks whether the form's limits are meant for the topic. If other brokers run, the operator may only want room here.
 pub(crate) fn is_sent_by_default(state: &State) -> bool {

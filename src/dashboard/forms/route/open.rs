@@ -1,7 +1,6 @@
 //! Opens the route, and asks for its preview while the broker must be stopped first.
 
 use super::state::{RouteForm, RoutePreview, RouteTask};
-use crate::check::step::StepKind;
 use crate::check::verdict::Label;
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
@@ -9,6 +8,7 @@ use crate::dashboard::forms::stack;
 use crate::dashboard::state::State;
 use crate::dashboard::update::common;
 use crate::dashboard::verdict::HostVerdict;
+use crate::route::next_step::StepKind;
 
 /// The preview of a crash loop is made again if the dialog opens after this many ms.
 const PREVIEW_MS: i64 = 60_000;

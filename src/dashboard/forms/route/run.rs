@@ -7,9 +7,7 @@ use std::sync::Arc;
 use super::open::{follow_preview, open};
 use super::state::{ActiveRun, RouteEvent, RoutePreview, RouteRunEnd, RouteTask, RunPhase, TakenStep};
 use crate::check::health::diagnosis::Diagnosis;
-use crate::check::outline::{Outline, OutlineStep, OutlineTask, StepCost};
 use crate::check::report::{BrokerState, Stage};
-use crate::check::step::NextStep;
 use crate::dashboard::effect::{Effect, Effects, LogLineSource};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::open::verify_skipped;
@@ -25,7 +23,9 @@ use crate::present::facts::BrokerRunState;
 use crate::present::route::limits_title;
 use crate::present::service::ServiceAction;
 use crate::present::text::capitalized;
-use crate::route::run::{Consent, Decision, Excess, Halt, Run, next_step};
+use crate::route::next_step::NextStep;
+use crate::route::outline::{Outline, OutlineStep, OutlineTask, StepCost};
+use crate::route::run::{Consent, Decision, Excess, Halt, Run, due_step};
 use crate::terms::Timestamp;
 
 /// A running broker is checked again after this many ms, or after this many times what its last check took.
@@ -135,13 +135,12 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     }
     let Some(active) = &state.route().run else { return };
     let logs = &state.world.logs;
-    let is_fresh = logs.advice().is_some_and(|advice| Some(advice.at) > active.since);
+    let Some((report, advice)) = logs.report().zip(logs.advice()) else { return };
+    let is_fresh = Some(advice.at) > active.since;
     if !is_fresh {
         return;
     }
-    let Some((report, outline)) = logs.report().and_then(|report| Some((report, report.outline.clone()?))) else {
-        return;
-    };
+    let Some(outline) = advice.outline.clone() else { return };
     let first = outline.steps.first();
     if active.is_for_limits {
         if let Some(step) = first.filter(|step| step.code.as_deref() == Some(PENDING_LIMIT)) {
@@ -151,11 +150,11 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
         }
         return;
     }
-    let decision = active.run.decide(report, &outline, state.now);
+    let decision = active.run.decide(report, &advice.step, &outline, state.now);
     // The banner needs a sample of the cluster, which can come seconds after the check's own answer.
     let cluster = &state.world.cluster;
     let awaits_sample = active.run.has_just_started(state.now) && (cluster.facts.is_none() || cluster.lost.is_some());
-    let due = next_step(report, &outline);
+    let due = due_step(report, &advice.step, &outline);
     note_awaited(state, first, effects);
     match decision {
         Decision::Take => due.into_iter().for_each(|step| take(state, step, effects)),
@@ -174,7 +173,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
 
 /// Marks the start that the run waits for as done once a supervisor is about to make it. The check then names no start.
 fn follow_release(state: &mut State, effects: &mut Effects) {
-    let is_pending = |step: &NextStep| step.is_stop() || step.code.as_deref() == Some(MAY_START);
+    let is_pending = |step: &NextStep| step.kind.is_stop() || step.code.as_deref() == Some(MAY_START);
     let is_released = state.world.presence() == Some(&BrokerRunState::Down)
         && state.world.logs.advice().is_some_and(|advice| is_pending(&advice.step));
     let route = &mut state.view.route;

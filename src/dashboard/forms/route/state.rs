@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::check::outline::{Outline, OutlineStep, OutlineTask, StepCost};
 use crate::dashboard::forms::plan::state::CheckedChange;
 use crate::dashboard::kit::Prompt;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::plan::{ChangeRequest, PendingLimit, RecoveryPlan, RunRecord};
 use crate::present::service::ServiceAction;
+use crate::route::outline::{Outline, OutlineStep, OutlineTask, StepCost};
 use crate::route::run::{Consent, Halt, Run};
 use crate::terms::Timestamp;
 

@@ -7,7 +7,6 @@ use tui_input::InputRequest;
 use super::open::follow_preview;
 use super::run;
 use super::state::{RouteConfirmation, RouteForm, RoutePage, RoutePreview, RouteRunEnd, RouteTask};
-use crate::check::outline::{Outline, OutlineTask};
 use crate::dashboard::action::{Action, FormKind};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
@@ -19,6 +18,7 @@ use crate::dashboard::state::State;
 use crate::present::confirm::Phrase;
 use crate::present::route::phrase;
 use crate::present::service::ServiceAction;
+use crate::route::outline::{Outline, OutlineTask};
 use crate::terms::broker_login::LOGIN_KEY;
 
 /// Returns why the outline cannot be run now, in full sentences.

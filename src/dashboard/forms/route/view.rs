@@ -18,7 +18,6 @@ use ratatui::text::Span;
 
 use super::state::{ActiveRun, RouteForm, RoutePage, RoutePreview, RouteRunEnd, RunPhase};
 use super::update::{obstacle, runnable, topics};
-use crate::check::outline::{Outline, OutlineStep, OutlineTask};
 use crate::dashboard::forms::plan::view::add_prompt;
 use crate::dashboard::kit::view::canvas::width;
 use crate::dashboard::kit::view::{BACK, CHOOSE, CLOSE, Dialog, KeyHint, Theme, add_aligned, fit, gauge, row_mark};
@@ -31,6 +30,7 @@ use crate::present::facts::BrokerRunState;
 use crate::present::plan_line::{PlanLine, Tone, line};
 use crate::present::route::{hint_text, risk, totals};
 use crate::present::text::{duration, percent, with_period};
+use crate::route::outline::{Outline, OutlineStep, OutlineTask};
 use crate::terms::GlobalOptions;
 use crate::terms::broker_login::LoginOffer;
 

@@ -1,6 +1,5 @@
 //! Converts the next steps of the offline route into what the screen shows.
 
-use crate::check::step::NextStep;
 use crate::dashboard::state::advice::{BrokerAdvice, Refused};
 use crate::ops::OpError;
 use crate::ops::check::CheckedHost;
@@ -9,6 +8,7 @@ use crate::ops::next_step::RequestStep;
 use crate::ops::offline::gate::GateRefusal;
 use crate::ops::offline::request::Request;
 use crate::present::text::sentence;
+use crate::route::next_step::NextStep;
 
 /// A step that the screen names, with the arguments that identify it.
 #[derive(Debug, Clone)]
@@ -28,14 +28,16 @@ impl Offered {
 impl BrokerAdvice {
     /// Returns the first step of a check, if it has one yet.
     pub(super) fn of(checked: &CheckedHost) -> Option<Self> {
-        let step = checked.report.next.clone()?;
-        let request = checked.step.as_ref();
+        let proposal = checked.proposal.as_ref()?;
+        let step = proposal.shown.clone();
+        let request = proposal.step.as_ref();
         Some(Self {
             can_open: request.is_some() && step.action().is_some()
                 || step.change().is_some()
                 || step.asks_for_version(),
             step,
-            planned: checked.planned,
+            outline: proposal.outline.clone(),
+            planned: proposal.planned,
             repairs: checked.repairs.clone(),
             is_recovery: request.is_some_and(|step| matches!(step.request, Request::Recover(_))),
             at: now(),

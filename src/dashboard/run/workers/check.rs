@@ -206,11 +206,11 @@ impl CheckObserver for CheckWorker {
         if self.is_cancelled.load(Ordering::Relaxed) {
             return Err(EngineError::Cancelled.into());
         }
-        let next = checked.report.next.as_ref();
+        let next = checked.proposal.as_ref();
         self.send(CheckMessage::Report(Reported {
             report: Arc::new(checked.report.clone()),
             advice: BrokerAdvice::of(checked).map(Arc::new),
-            offered: next.and_then(|next| Offered::of(next, checked.step.clone())),
+            offered: next.and_then(|next| Offered::of(&next.shown, next.step.clone())),
             plan: checked.plan.clone(),
             bans: checked.bans.clone(),
             basis: basis_of(&self.host),

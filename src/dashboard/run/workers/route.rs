@@ -5,7 +5,6 @@ use std::sync::Arc;
 use super::admin::{store_and_check, with_cluster};
 use super::advice::error_text;
 use super::inspect::Opened;
-use crate::check::outline::{OutlineStep, OutlineTask};
 use crate::dashboard::forms::route::state::{RouteEvent, RouteRunEnd};
 use crate::dashboard::state::advice::PlanFacts;
 use crate::disk::pool_of;
@@ -23,10 +22,11 @@ use crate::plan::{ChangeRequest, PendingLimit, RecoveryPlan};
 use crate::present::confirm::Phrase;
 use crate::present::offline::has_work;
 use crate::present::service::{ServiceAction, ServiceOrder, stop_phrase};
+use crate::route::outline::{OutlineStep, OutlineTask};
 use crate::route::run::{Consent, Excess, Halt};
 
-/// A step that changes this broker's files.
-pub(crate) struct OfflineStep {
+/// Plans a step that changes this broker's files.
+pub(crate) struct StepPlanner {
     pub(crate) context: Context,
     pub(crate) request: Request,
     pub(crate) opened: Opened,
@@ -35,7 +35,7 @@ pub(crate) struct OfflineStep {
     pub(crate) consent: Consent,
 }
 
-impl OfflineStep {
+impl StepPlanner {
     pub(crate) fn run(&self) -> RouteEvent {
         let planned = self.plan(&self.request);
         // The need has grown since it was shown. What was shown may still be enough for the start.

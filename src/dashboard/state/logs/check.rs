@@ -13,7 +13,6 @@ use crate::check::health::diagnosis::{Diagnosis, DiagnosisRun};
 use crate::check::health::startup::StartupCheck;
 use crate::check::judge::{DiskDamage, PartitionFindings, partition_problems};
 use crate::check::report::{HostReport, Stage};
-use crate::check::step::SpaceStep;
 use crate::check::verdict::{Label, StartVerdict};
 use crate::dashboard::state::advice::BrokerAdvice;
 use crate::dashboard::state::lifecycle::{Lifecycle, LifecyclePhase};
@@ -147,7 +146,7 @@ impl Logs {
 
     /// Checks whether the next step is to wait until Kafka has moved or deleted segments.
     pub(crate) fn is_kafka_freeing_space(&self) -> bool {
-        self.report().and_then(|report| report.next_step().on_volume()).is_some_and(SpaceStep::is_wait)
+        self.advice().is_some_and(|advice| advice.step.kind.awaits_space())
     }
 
     /// Makes the verdict wait for the reports of the check.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde::Serialize;
 
-use super::step::{ClusterStep, HostStep, NextStep, ReplicaTask, SpaceStep, StepKind};
+use super::next_step::{NextStep, ReplicaTask, StepKind};
 use crate::format::file_name::DirName;
 use crate::plan::loss::{LossAccount, LossCause, LossClaim, LossEntry};
 use crate::plan::volumes::{Heading, SegmentSaving};
@@ -225,21 +225,17 @@ impl OutlineStep {
 impl OutlineTask {
     /// Returns the kind of a step that needs no plan.
     pub(crate) fn of_manual(step: &NextStep) -> Self {
-        match step.on_cluster() {
-            Some(ClusterStep::StartWithoutConsumers { .. }) => return Self::Start,
-            Some(ClusterStep::ResetAfterStart(_)) => return Self::ResetGroups,
-            _ => {}
-        }
-        match (&step.kind, step.on_volume(), step.on_host()) {
-            (StepKind::Plan { .. }, ..) if step.has_code(NextStep::BEYOND_CUT) => Self::ResetGroups,
-            _ if step.is_stop() => Self::Stop,
-            (_, Some(SpaceStep::Restart { .. }), _) => Self::Stop,
-            (StepKind::Start(_), ..) => Self::Start,
+        match &step.kind {
+            kind if kind.is_stop() => Self::Stop,
+            kind if kind.awaits_space() => Self::Wait,
+            StepKind::Plan(_) if step.has_code(NextStep::BEYOND_CUT) => Self::ResetGroups,
+            StepKind::ResetAfterStart(_) => Self::ResetGroups,
+            StepKind::Restart { .. } => Self::Stop,
+            StepKind::Start(_) | StepKind::StartWithoutConsumers { .. } => Self::Start,
             // The limit that follows the start takes the place of stopping them.
-            (_, Some(SpaceStep::StopProducers { then, .. }), _) => Self::of_manual(then),
-            (_, _, Some(HostStep::FindRepair | HostStep::CheckBatches)) => Self::Check,
-            (_, Some(step), _) if step.is_wait() => Self::Wait,
-            (StepKind::FollowStartup | StepKind::SeeReplicas(ReplicaTask::WatchLag { .. }), ..) => Self::Wait,
+            StepKind::StopProducers { then, .. } => Self::of_manual(then),
+            StepKind::FindRepair | StepKind::CheckBatches => Self::Check,
+            StepKind::FollowStartup | StepKind::SeeReplicas(ReplicaTask::WatchLag { .. }) => Self::Wait,
             _ => Self::Outside,
         }
     }
