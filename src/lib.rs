@@ -82,21 +82,21 @@
 //! | `format` | Decodes and encodes Kafka's files. No I/O, and no panic on any input | terms |
 //! | `disk` | Reads and changes files. Kafka's change only through `Storage` | terms, format |
 //! | `log` | Checks one partition from the bytes that it is given | terms, format |
-//! | `cluster` | Builds the KRaft metadata image | terms, format |
-//! | `plan` | Decides. The same inputs give the same plan | terms, format, log, cluster |
+//! | `metadata` | Builds the KRaft metadata image | terms, format |
+//! | `plan` | Decides. The same inputs give the same plan | terms, format, log, metadata |
 //! | `mirror` | Models MirrorMaker 2. A check without its facts is reported as skipped | terms, format |
 //! | `demo` | Unpacks the demo data into a given folder | terms, format, disk, log |
-//! | `engine` | Reads log dirs, and stores and applies plans | terms, format, disk, log, cluster, plan, mirror |
+//! | `engine` | Reads log dirs, and stores and applies plans | terms, format, disk, log, metadata, plan, mirror |
 //! | `client` | Speaks the Kafka protocol and validates every response | terms, format |
 //! | `observe` | Watches server logs, processes and the cluster. Decides nothing | terms, format, log, client, mirror |
 //! | `settings` | Reads the environment and the configuration files | terms, format, plan |
 //! | `context` | The settings and the clock of one run, and the error that it can end with | terms, format, engine, client, settings |
-//! | `check` | Gives the problems, the verdict and the health from plain values. No I/O, and no clock | terms, format, log, cluster, plan, observe |
+//! | `check` | Gives the problems, the verdict and the health from plain values. No I/O, and no clock | terms, format, log, metadata, plan, observe |
 //! | `route` | Chooses the steps back to a broker that serves. No I/O, and no clock | terms, format, log, plan, observe, check |
-//! | `present` | View models and text for both front ends. It decides nothing. No I/O | terms, format, log, cluster, plan, mirror, engine (events), observe, check, route |
+//! | `present` | View models and text for both front ends. It decides nothing. No I/O | terms, format, log, metadata, plan, mirror, engine (events), observe, check, route |
 //! | `host` | Finds and opens a broker, connects to its cluster, and reads each fact on first use | all that `engine` uses, engine, demo, client, observe, settings, context, check, present |
 //! | `ops` | The use cases and their safety rules. No printing, no prompts | all that `host` uses, route, host |
-//! | `dashboard` | The state, the keys and the view of each pane and form. No I/O | terms, log, cluster, plan, mirror, engine (events), observe, check, route, present |
+//! | `dashboard` | The state, the keys and the view of each pane and form. No I/O | terms, log, metadata, plan, mirror, engine (events), observe, check, route, present |
 //! | `dashboard::run` | The event loop: threads and channels over `ops` | all that `ops` uses, ops |
 //! | `cli` | Arguments, prompts, and text and JSON output | all that `ops` uses, ops |
 
