@@ -23,6 +23,7 @@ pub mod fake_zookeeper;
 pub mod faults;
 pub mod fixture;
 pub mod fuzz;
+pub mod generated;
 pub mod golden_archive;
 pub mod growth;
 pub mod host;
