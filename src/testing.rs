@@ -50,7 +50,7 @@ pub mod demo {
 }
 
 pub mod disk {
-    pub use crate::disk::unpack::unpack;
+    pub use crate::disk::unpack::{copy_without_holes, unpack};
     pub use crate::disk::{
         CopyRange, DiskAction, DiskError, FileStat, ListedEntry, LockState, LogDirLock, Ownership, ReadAt, ReadOptions,
         ReadRateLimiter, RealStorage, SegmentBytes, Storage, Volume, WindowBuffer, lock_state, users_in, writers_in,
@@ -75,10 +75,6 @@ pub mod engine {
 }
 
 pub mod format {
-    pub mod archive {
-        pub use crate::format::archive::{ArchiveNode, entries};
-    }
-
     pub mod argument {
         pub use crate::format::argument::{parse_duration_ms, parse_partition, parse_percent, parse_time};
     }

@@ -74,7 +74,7 @@ pub fn fill_disk(
     add_stale_files(&tree, &dir)?;
     let tree = finish(tree)?;
     if let FullVolume::Own(_) = volume {
-        let space = VolumeSpace::of(&dir).map_err(crate::disk::UnpackError::from)?;
+        let space = VolumeSpace::of(&dir)?;
         let used = space.total.saturating_sub(space.free);
         resize_private_tmpfs(&dir, used).map_err(DemoError::at(&dir))?;
     }

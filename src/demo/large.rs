@@ -85,7 +85,7 @@ pub fn write_large(
     spec: LargeSpec<'_>,
     on_progress: &mut dyn FnMut(u64, u64),
 ) -> Result<DemoTree, DemoError> {
-    let free = VolumeSpace::of(folder).map_err(crate::disk::UnpackError::from)?.free;
+    let free = VolumeSpace::of(folder)?.free;
     // Leave space for the indexes of the new segments and for the files that a recovery writes.
     let needed = spec.size + spec.size / 20 + (64 << 20);
     if free < needed {

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use crate::disk::{UnpackError, files, unpack};
+use crate::disk::{DiskError, files, unpack};
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::properties::{Properties, Property};
 use crate::format::quantity::size_text;
@@ -24,7 +24,7 @@ const AFTER_KILL_MS: i64 = 60_000;
 pub enum DemoError {
     /// The embedded archive could not be written.
     #[error(transparent)]
-    Unpack(#[from] UnpackError),
+    Unpack(#[from] DiskError),
     /// A file of the demo could not be read or written.
     #[error("{}: {source}", path.display())]
     Io {

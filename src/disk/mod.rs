@@ -70,7 +70,7 @@ pub(crate) use space_holders::{Extents, HolderSearch, SpaceHolder};
 pub(crate) use storage::{DiskEntryKind, DiskView, append_to_file};
 pub(crate) use tree_usage::{TreeUsage, tree_usage};
 pub(crate) use unchanged::{FileVersion, IdentifiedFile, cache_identity, mount_identity};
-pub(crate) use unpack::{UnpackError, unpack};
+pub(crate) use unpack::unpack;
 pub(crate) use user::User;
 #[cfg(feature = "testing")]
 pub(crate) use volume::ext_bytes_in;

@@ -1,86 +1,82 @@
 //! Extracts krescue's own archives, keeping sparse files sparse.
+//!
+//! The `tar` crate only reads them. Its own extraction writes with `std::fs`, which follows the links of other users
+//! and does not keep a demo inside its folder.
 
 use std::fs::{self, FileTimes};
-use std::io::{self, Read};
-use std::os::unix::fs::{FileExt, PermissionsExt};
-use std::path::Path;
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Component, Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
-use super::files;
-use super::{DiskAction, DiskError};
-use crate::format::archive::{ArchiveEntry, ArchiveError, ArchiveNode, entries};
+use tar::{Archive, Entry, EntryType, Header};
 
-/// The maximum size of a decompressed archive, in bytes. The largest embedded one has 14 MB.
-const LIMIT: u64 = 256 << 20;
-
-/// The reason why an archive could not be extracted.
-#[derive(Debug, thiserror::Error)]
-pub enum UnpackError {
-    /// The data is not a valid zstd stream.
-    #[error("the archive does not decompress: {0}")]
-    Packed(String),
-    /// The archive is malformed or uses an unsupported feature.
-    #[error(transparent)]
-    Archive(#[from] ArchiveError),
-    /// A file operation failed.
-    #[error(transparent)]
-    Disk(#[from] DiskError),
-}
+use super::{DiskAction, DiskError, files};
 
 /// Extracts the zstd-compressed archive `packed` into the existing `folder`, with modes and modification times. The
 /// files belong to the calling user. Nothing is rolled back after an error.
-pub fn unpack(packed: &[u8], folder: &Path) -> Result<(), UnpackError> {
-    let archive = decompress(packed)?;
+pub fn unpack(packed: &[u8], folder: &Path) -> Result<(), DiskError> {
+    let bad_archive = |error| DiskError::new(DiskAction::Write, folder, error);
+    let mut archive = Archive::new(zstd::Decoder::with_buffer(packed).map_err(bad_archive)?);
     let mut dirs = Vec::new();
-    for entry in entries(&archive) {
-        let entry = entry?;
-        let path = folder.join(&*entry.path);
-        match &entry.node {
-            ArchiveNode::Directory => {
-                files::create_dir_all(&path, 0o777).map_err(DiskError::of(DiskAction::Create, &path))?;
-                dirs.push((path, entry));
-            }
-            ArchiveNode::File { length, parts } => {
-                write_file(&path, *length, parts)?;
-                set_attributes(&path, &entry)?;
-            }
+    for entry in archive.entries().map_err(bad_archive)? {
+        let mut entry = entry.map_err(bad_archive)?;
+        let path = folder.join(checked_name(&entry).map_err(bad_archive)?);
+        if entry.header().entry_type().is_dir() {
+            files::create_dir_all(&path, 0o777).map_err(DiskError::of(DiskAction::Create, &path))?;
+            dirs.push((path, entry.header().clone()));
+            continue;
         }
+        let mut file = files::create(&path, files::SHARED).map_err(DiskError::of(DiskAction::Create, &path))?;
+        let written = file.set_len(entry.size()).and_then(|()| copy_without_holes(&mut entry, &mut file));
+        written.map_err(DiskError::of(DiskAction::Write, &path))?;
+        set_attributes(&path, entry.header())?;
     }
     // Creating entries changes a directory's modification time, so directories come last, innermost first.
-    for (path, entry) in dirs.iter().rev() {
-        set_attributes(path, entry)?;
+    for (path, header) in dirs.iter().rev() {
+        set_attributes(path, header)?;
     }
     Ok(())
 }
 
-fn decompress(packed: &[u8]) -> Result<Vec<u8>, UnpackError> {
-    let mut archive = Vec::new();
-    zstd::Decoder::with_buffer(packed)
-        .map_err(|error| UnpackError::Packed(error.to_string()))?
-        .take(LIMIT)
-        .read_to_end(&mut archive)
-        .map_err(|error| UnpackError::Packed(error.to_string()))?;
-    Ok(archive)
+/// Returns the name of a file or directory that stays inside the folder. The archives have no links or devices.
+fn checked_name(entry: &Entry<'_, impl Read>) -> io::Result<PathBuf> {
+    let name = entry.path()?;
+    let is_inside = name.components().all(|part| matches!(part, Component::Normal(_)));
+    let kind = entry.header().entry_type();
+    if !is_inside || !matches!(kind, EntryType::Directory | EntryType::Regular | EntryType::GNUSparse) {
+        let message = format!("{} is not a file or directory inside the archive", name.display());
+        return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+    }
+    Ok(name.into_owned())
 }
 
-fn write_file(path: &Path, length: u64, parts: &[(u64, &[u8])]) -> Result<(), DiskError> {
-    let file = files::create(path, files::SHARED).map_err(DiskError::of(DiskAction::Create, path))?;
-    let write = || -> io::Result<()> {
-        file.set_len(length)?;
-        for (position, bytes) in parts {
-            file.write_all_at(bytes, *position)?;
-        }
-        Ok(())
+/// Copies the data of `entry` to the same positions of `target`, which already has the entry's length.
+pub fn copy_without_holes(entry: &mut Entry<'_, impl Read>, target: &mut (impl Write + Seek)) -> io::Result<()> {
+    let header = entry.header().clone();
+    // A header has room for four regions. The holes of a file with more are written as zeros.
+    let regions = match header.as_gnu() {
+        Some(gnu) if header.entry_type().is_gnu_sparse() && !gnu.is_extended() => &gnu.sparse,
+        _ => return io::copy(entry, target).map(drop),
     };
-    write().map_err(DiskError::of(DiskAction::Write, path))
+    for region in regions {
+        if region.is_empty() || region.length()? == 0 {
+            continue;
+        }
+        let hole = region.offset()?.saturating_sub(target.stream_position()?);
+        io::copy(&mut entry.take(hole), &mut io::sink())?;
+        target.seek(SeekFrom::Start(region.offset()?))?;
+        io::copy(&mut entry.take(region.length()?), target)?;
+    }
+    Ok(())
 }
 
-fn set_attributes(path: &Path, entry: &ArchiveEntry<'_>) -> Result<(), DiskError> {
+fn set_attributes(path: &Path, header: &Header) -> Result<(), DiskError> {
     let set = || -> io::Result<()> {
-        let modified = UNIX_EPOCH + Duration::from_secs(entry.modified);
+        let modified = UNIX_EPOCH + Duration::from_secs(header.mtime()?);
         let file = files::open_attributes(path, nix::fcntl::OFlag::empty())?;
         file.set_times(FileTimes::new().set_modified(modified))?;
-        file.set_permissions(fs::Permissions::from_mode(entry.mode & 0o777))
+        file.set_permissions(fs::Permissions::from_mode(header.mode()? & 0o777))
     };
     set().map_err(DiskError::of(DiskAction::SetOwner, path))
 }
@@ -115,7 +111,53 @@ mod tests {
     #[test]
     fn junk_is_refused() {
         let folder = tempfile::tempdir().unwrap();
-        let error = unpack(b"junk", folder.path()).unwrap_err();
-        assert!(matches!(error, UnpackError::Packed(_)), "{error}");
+        assert!(unpack(b"junk", folder.path()).is_err());
+    }
+
+    /// Returns an archive of one entry, with 3 bytes of content.
+    fn archive_of(name: &str, kind: EntryType) -> Vec<u8> {
+        let mut header = Header::new_gnu();
+        header.as_old_mut().name[..name.len()].copy_from_slice(name.as_bytes());
+        header.set_entry_type(kind);
+        header.set_mode(0o640);
+        header.set_mtime(15);
+        header.set_size(3);
+        header.set_cksum();
+        let mut builder = tar::Builder::new(Vec::new());
+        builder.append(&header, &b"abc"[..]).unwrap();
+        builder.into_inner().unwrap()
+    }
+
+    fn unpack_plain(archive: &[u8], folder: &Path) -> Result<(), DiskError> {
+        unpack(&zstd::encode_all(archive, 1).unwrap(), folder)
+    }
+
+    #[test]
+    fn links_and_names_outside_the_folder_are_refused() {
+        let home = tempfile::tempdir().unwrap();
+        let folder = home.path().join("demo");
+        fs::create_dir(&folder).unwrap();
+        let outside = home.path().join("outside");
+        for (name, kind) in [
+            (outside.to_str().unwrap(), EntryType::Regular),
+            ("../outside", EntryType::Regular),
+            ("a/../../outside", EntryType::Directory),
+            ("link", EntryType::Symlink),
+        ] {
+            let error = unpack_plain(&archive_of(name, kind), &folder).unwrap_err();
+            assert_eq!(error.source.kind(), io::ErrorKind::InvalidData, "{name}");
+        }
+        assert!(!outside.exists());
+    }
+
+    #[test]
+    fn a_torn_or_changed_archive_is_refused() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut archive = archive_of("a", EntryType::Regular);
+        unpack_plain(&archive, folder.path()).unwrap();
+        assert_eq!(fs::metadata(folder.path().join("a")).unwrap().mode() & 0o777, 0o640);
+        assert!(unpack_plain(&archive[..514], folder.path()).is_err());
+        archive[0] = b'b';
+        assert!(unpack_plain(&archive, folder.path()).is_err());
     }
 }

@@ -14,9 +14,7 @@
 //! | groups, MirrorMaker 2 | [`group_record`], [`mirror_record`], [`connect_record`] |
 //! | primitives | [`cursor`], [`checksum`], [`compression`], [`checkpoint`], [`properties`], [`java`], [`zeros`] |
 //! | input from people and other tools | [`argument`], [`quantity`], [`text`] |
-//! | krescue's own | [`archive`] |
 
-pub(crate) mod archive;
 pub(crate) mod argument;
 pub(crate) mod batch;
 pub(crate) mod bolt;

@@ -3,11 +3,10 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use krescue::testing::format::archive::{ArchiveNode, entries};
+use test_support::golden_archive::unpack;
 use test_support::real_kafka::broker::STARTUP_TIMEOUT;
 use test_support::real_kafka::compare::{SnapshotOrder, differences, is_compared};
 use test_support::real_kafka::kafka::{Kafka, target};
@@ -50,30 +49,24 @@ pub(crate) fn work_folder(name: &str) -> PathBuf {
 fn golden(version: &str) {
     let kafka = Kafka::resolve(version);
     let folder = work_folder(&format!("golden-{version}"));
-    let packed = include_bytes!("../golden/recovery/cases.tar.zst");
-    let mut archive = Vec::new();
-    zstd::Decoder::with_buffer(packed.as_slice()).unwrap().read_to_end(&mut archive).unwrap();
     let mut cases: BTreeMap<String, Tree> = BTreeMap::new();
-    for entry in entries(&archive).map(Result::unwrap) {
-        let path = entry.path.trim_start_matches("./");
+    for (path, bytes) in unpack(include_bytes!("../golden/recovery/cases.tar.zst")) {
+        let is_dir = path.ends_with('/');
         let Some((case, rest)) = path.split_once('/') else {
             continue;
         };
         let (side, rest) = rest.split_once('/').unwrap_or((rest, ""));
         if side == "before" {
             let target = folder.join(case).join(rest);
-            match entry.node {
-                ArchiveNode::Directory => fs::create_dir_all(target).unwrap(),
-                ArchiveNode::File { parts, .. } => {
-                    fs::write(target, parts.first().map_or(&[][..], |part| part.1)).unwrap();
-                }
+            if is_dir {
+                fs::create_dir_all(target).unwrap();
+            } else {
+                fs::write(target, bytes).unwrap();
             }
         } else if side == format!("after-{version}") {
             let tree = cases.entry(case.to_owned()).or_default();
-            if let (ArchiveNode::File { length, parts }, true) = (entry.node, rest.contains('/')) {
-                let mut content = tree::Content::of(parts.first().map_or(&[][..], |part| part.1));
-                content.length = length;
-                tree.insert(rest.to_owned(), content);
+            if !is_dir && rest.contains('/') {
+                tree.insert(rest.to_owned(), tree::Content::of(&bytes));
             }
         }
     }

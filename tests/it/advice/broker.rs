@@ -1,13 +1,10 @@
 //! A broker that real Kafka wrote, and an operator who runs commands on it.
 
 use std::fs::{self, File};
-use std::io::Read as _;
-use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
 use std::time::{Duration, UNIX_EPOCH};
 
-use krescue::testing::format::archive::{ArchiveNode, entries};
+use krescue::testing::disk::copy_without_holes;
 use serde_json::Value;
 use tempfile::TempDir;
 use test_support::namespace::{is_inside, mount_tmpfs};
@@ -15,13 +12,7 @@ use test_support::program::{RunOutput, run};
 use test_support::volumes::{fast_tempdir, remount_tmpfs};
 
 /// Kafka 4.4.0, killed under load: one node with 45 undamaged partitions of every kind.
-static SOLE: LazyLock<Vec<u8>> = LazyLock::new(|| {
-    let packed = include_bytes!("../../golden/crashed/4.4.0.tar.zst");
-    let mut decoder = zstd::Decoder::with_buffer(&packed[..]).unwrap();
-    let mut tar = Vec::new();
-    decoder.read_to_end(&mut tar).unwrap();
-    tar
-});
+const SOLE: &[u8] = include_bytes!("../../golden/crashed/4.4.0.tar.zst");
 
 /// The folder of a broker. Every command that krescue prints has to quote it.
 const FOLDER: &str = "kafka's files";
@@ -91,18 +82,17 @@ impl Broker {
     }
 
     fn with_sole_node(self) -> Self {
-        for entry in entries(&SOLE).map(Result::unwrap) {
-            let path = self.path(&*entry.path);
-            let ArchiveNode::File { length, parts } = entry.node else {
+        let mut archive = tar::Archive::new(zstd::Decoder::with_buffer(SOLE).unwrap());
+        for mut entry in archive.entries().unwrap().map(Result::unwrap) {
+            let path = self.path(entry.path().unwrap().to_str().unwrap());
+            if entry.header().entry_type().is_dir() {
                 fs::create_dir_all(path).unwrap();
                 continue;
-            };
-            let file = File::create(path).unwrap();
-            file.set_len(length).unwrap();
-            for (position, bytes) in parts {
-                file.write_all_at(bytes, position).unwrap();
             }
-            let modified = UNIX_EPOCH + Duration::from_secs(entry.modified);
+            let mut file = File::create(path).unwrap();
+            file.set_len(entry.size()).unwrap();
+            copy_without_holes(&mut entry, &mut file).unwrap();
+            let modified = UNIX_EPOCH + Duration::from_secs(entry.header().mtime().unwrap());
             file.set_modified(modified).unwrap();
         }
         let config = self.read("server.properties");

@@ -1,34 +1,28 @@
 //! Files of the packed data under `tests/golden`.
 
 use std::collections::BTreeMap;
-use std::io::Read as _;
+use std::io::Cursor;
 
-use krescue::testing::format::archive::{ArchiveNode, entries};
+use krescue::testing::disk::copy_without_holes;
 
 /// Path inside the archive → bytes; a directory's path ends in a slash.
 pub type Files = BTreeMap<String, Vec<u8>>;
 
 /// Unpacks a `.tar.zst` in memory.
 pub fn unpack(packed: &[u8]) -> Files {
-    let mut tar = Vec::new();
-    zstd::Decoder::with_buffer(packed).unwrap().read_to_end(&mut tar).unwrap();
+    let mut archive = tar::Archive::new(zstd::Decoder::with_buffer(packed).unwrap());
     let mut files = Files::new();
-    for entry in entries(&tar) {
-        let entry = entry.unwrap();
-        let path = entry.path.trim_start_matches("./").trim_end_matches('/').to_owned();
-        match entry.node {
-            ArchiveNode::Directory => {
-                files.insert(format!("{path}/"), Vec::new());
-            }
-            ArchiveNode::File { length, parts } => {
-                let mut bytes = vec![0; usize::try_from(length).unwrap()];
-                for (position, part) in parts {
-                    let position = usize::try_from(position).unwrap();
-                    bytes[position..position + part.len()].copy_from_slice(part);
-                }
-                files.insert(path, bytes);
-            }
+    for entry in archive.entries().unwrap() {
+        let mut entry = entry.unwrap();
+        let path = entry.path().unwrap().to_str().unwrap().trim_end_matches('/').to_owned();
+        if entry.header().entry_type().is_dir() {
+            files.insert(format!("{path}/"), Vec::new());
+            continue;
         }
+        // The zeros of a hole take no memory as long as nothing writes them.
+        let mut bytes = vec![0; usize::try_from(entry.size()).unwrap()];
+        copy_without_holes(&mut entry, &mut Cursor::new(bytes.as_mut_slice())).unwrap();
+        files.insert(path, bytes);
     }
     files
 }

@@ -14,7 +14,7 @@ mod wire;
 pub type Check = (&'static str, fn(&[u8]));
 
 /// All checks.
-pub const CHECKS: [Check; 40] = [
+pub const CHECKS: [Check; 39] = [
     ("batch_framing", decoders::batch_framing),
     ("record_batch", decoders::record_batch),
     ("control_record", decoders::control_record),
@@ -48,7 +48,6 @@ pub const CHECKS: [Check; 40] = [
     ("mirror_records", records::mirror_records),
     ("metadata_backup", stored::metadata_backup),
     ("stored_texts", stored::stored_texts),
-    ("archive", stored::archive),
     ("pod", host::pod),
     ("shell_script", host::shell_script),
     ("host_files", host::host_files),

@@ -1,8 +1,5 @@
 //! Fuzz checks for the files that krescue writes and reads again.
 
-use std::path::{Component, Path};
-
-use krescue::testing::format::archive::{ArchiveNode, entries};
 use krescue::testing::ops::fuzzing;
 use krescue::testing::plan::StepContent;
 use krescue::testing::present::recording::{Header, Recorded};
@@ -36,23 +33,5 @@ pub(crate) fn stored_texts(bytes: &[u8]) {
     for line in String::from_utf8_lossy(bytes).lines() {
         let _ = Header::parse(line);
         let _ = Recorded::parse(line);
-    }
-}
-
-/// Lists a tar archive, with the checksum of its first header corrected. No entry lies outside the archive's folder, and no
-/// data outside its file.
-pub(crate) fn archive(bytes: &[u8]) {
-    let mut bytes = bytes.to_vec();
-    if let Some(header) = bytes.get_mut(..512) {
-        header[148..156].fill(b' ');
-        let sum: u32 = header.iter().copied().map(u32::from).sum();
-        header[148..155].copy_from_slice(format!("{sum:06o}\0").as_bytes());
-    }
-    for entry in entries(&bytes).flatten() {
-        let mut names = Path::new(&*entry.path).components();
-        assert!(names.all(|name| matches!(name, Component::Normal(_) | Component::CurDir)));
-        if let ArchiveNode::File { length, parts } = entry.node {
-            assert!(parts.iter().all(|(at, part)| at + part.len() as u64 <= length));
-        }
     }
 }
