@@ -1,7 +1,11 @@
 //! Converts gzip and UTF-16 to UTF-8, whole or as a stream. The first bytes decide, never the file name.
+//!
+//! The bytes are pushed into `flate2` and `encoding_rs`. The reader of `encoding_rs_io` stops for good at the end of a
+//! file, so it cannot follow a server log.
 
 use std::io::Write as _;
 
+use encoding_rs::{CoderResult, UTF_8};
 use flate2::write::MultiGzDecoder;
 
 use super::{BYTE_ORDER_MARK, without_colors};
@@ -9,30 +13,20 @@ use crate::terms::limits::Limit;
 
 /// The compressed bytes that are unpacked at a time. They grow at most a thousandfold.
 const STEP: usize = 4096;
-
-/// The first bytes of the formats that are recognized but not read, each with the command that converts it.
-const UNSUPPORTED: [(&[u8], &str, &str); 7] = [
-    (b"\x28\xb5\x2f\xfd", "compressed with zstd", "zstd -dc"),
-    (b"\xfd7zX", "compressed with xz", "xz -dc"),
-    (b"BZh9", "compressed with bzip2", "bzip2 -dc"),
-    (b"\x04\x22\x4d\x18", "compressed with lz4", "lz4 -dc"),
-    (b"PK\x03\x04", "a zip archive", "unzip -p"),
-    (b"\xff\xfe\0\0", "encoded as UTF-32", "iconv -f UTF-32 -t UTF-8"),
-    (b"LPKS", "a binary journal file", "journalctl --file"),
-];
+/// The most bytes of text that are passed on at a time.
+const CHUNK_BYTES: usize = 64 << 10;
+/// The first byte of gzip data. It is a control character, so no text starts with it.
+const GZIP_START: u8 = 0x1f;
+/// The characters at the start that must look like text. The header of a binary format has control characters.
+const CHECKED_CHARS: usize = 16;
 
 /// The reason why input cannot be read as text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TextError {
-    /// The input has a format that must be converted first.
-    #[error("the input is {format}; convert it with {command}")]
-    Unsupported {
-        /// The format, as it completes "the input is".
-        format: &'static str,
-        /// The command that converts it.
-        command: &'static str,
-    },
+    /// The input starts with binary data.
+    #[error("the input is not text; decompress it, or convert it to UTF-8")]
+    NotText,
     /// The gzip data is incomplete or corrupt.
     #[error("the gzip data is incomplete or corrupt; copy the file again")]
     Gzip,
@@ -54,15 +48,14 @@ pub fn decode(bytes: &[u8], limit: usize) -> Result<String, TextError> {
         return Err(TextError::TooLarge { limit });
     }
     let mut decoder = TextDecoder::default();
-    let mut utf_8 = Vec::new();
+    let mut text = String::new();
     for piece in bytes.chunks(STEP) {
-        decoder.feed(piece, &mut |text| utf_8.extend_from_slice(text))?;
-        if utf_8.len() > limit {
+        decoder.feed(piece, &mut |decoded| text.push_str(decoded))?;
+        if text.len() > limit {
             return Err(TextError::TooLarge { limit });
         }
     }
-    decoder.finish(&mut |text| utf_8.extend_from_slice(text))?;
-    let text = String::from_utf8_lossy(&utf_8);
+    decoder.finish(&mut |decoded| text.push_str(decoded))?;
     let text = without_colors(&text);
     let mut plain = String::with_capacity(text.len());
     // A terminal between two hosts turns `\r\n` into `\r\r\n`.
@@ -74,29 +67,27 @@ pub fn decode(bytes: &[u8], limit: usize) -> Result<String, TextError> {
     Ok(plain)
 }
 
-/// Converts a stream to UTF-8. Bytes that are neither gzip nor UTF-16 pass unchanged, valid or not.
-#[derive(Debug, Default)]
+/// Converts a stream to text. It is UTF-8 unless it has the byte order mark of UTF-16. Invalid bytes become U+FFFD.
+#[derive(Debug)]
 pub(crate) struct TextDecoder {
-    stage: Stage,
+    packing: Packing,
+    characters: encoding_rs::Decoder,
+    /// The first [`CHECKED_CHARS`] characters of the text.
+    start: Vec<char>,
 }
 
 #[derive(Debug)]
-enum Stage {
-    /// Too few bytes have arrived to tell the format.
-    Start(Vec<u8>),
+enum Packing {
+    /// No byte has arrived yet.
+    Unknown,
     Plain,
-    Utf16 {
-        unit: fn([u8; 2]) -> u16,
-        /// Half a unit, or the first unit of a pair.
-        held: Vec<u8>,
-    },
-    Gzip(Box<(MultiGzDecoder<Vec<u8>>, Stage)>),
-    Failed(TextError),
+    Gzip(Box<MultiGzDecoder<Vec<u8>>>),
+    CorruptGzip,
 }
 
-impl Default for Stage {
+impl Default for TextDecoder {
     fn default() -> Self {
-        Self::Start(Vec::new())
+        Self { packing: Packing::Unknown, characters: UTF_8.new_decoder(), start: Vec::new() }
     }
 }
 
@@ -105,10 +96,31 @@ impl TextDecoder {
     ///
     /// # Errors
     ///
-    /// Fails from the first byte on that cannot be converted.
-    pub(crate) fn feed(&mut self, bytes: &[u8], sink: &mut dyn FnMut(&[u8])) -> Result<(), TextError> {
-        let result = self.stage.feed(bytes, Depth::Outer, sink);
-        result.inspect_err(|error| self.stage = Stage::Failed(*error))
+    /// Fails if gzip data is corrupt, or if the stream is not text. `sink` still gets all that could be decoded.
+    pub(crate) fn feed(&mut self, bytes: &[u8], sink: &mut dyn FnMut(&str)) -> Result<(), TextError> {
+        if matches!(self.packing, Packing::Unknown) {
+            self.packing = match bytes.first() {
+                None => return Ok(()),
+                Some(&GZIP_START) => Packing::Gzip(Box::new(MultiGzDecoder::new(Vec::new()))),
+                Some(_) => Packing::Plain,
+            };
+        }
+        if matches!(self.packing, Packing::Plain) {
+            self.convert(bytes, false, sink);
+            return self.check();
+        }
+        for piece in bytes.chunks(STEP) {
+            let Packing::Gzip(gzip) = &mut self.packing else {
+                break;
+            };
+            let written = gzip.write_all(piece).and_then(|()| gzip.flush());
+            let unpacked = std::mem::take(gzip.get_mut());
+            self.convert(&unpacked, false, sink);
+            if written.is_err() {
+                self.packing = Packing::CorruptGzip;
+            }
+        }
+        self.check()
     }
 
     /// Ends the stream. The next bytes start a new one.
@@ -116,80 +128,40 @@ impl TextDecoder {
     /// # Errors
     ///
     /// Fails if the stream could not be converted to its end.
-    pub(crate) fn finish(&mut self, sink: &mut dyn FnMut(&[u8])) -> Result<(), TextError> {
-        std::mem::take(&mut self.stage).finish(sink)
-    }
-}
-
-/// Whether the bytes were already unpacked. Nested gzip is not unpacked, because its growth has no bound.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Depth {
-    Outer,
-    Unpacked,
-}
-
-impl Stage {
-    fn detect(start: &[u8], depth: Depth) -> Self {
-        let utf_16 = |unit: fn([u8; 2]) -> u16| Self::Utf16 { unit, held: Vec::new() };
-        let unsupported = |format, command| Self::Failed(TextError::Unsupported { format, command });
-        if let Some((_, format, command)) = UNSUPPORTED.iter().find(|signature| start.starts_with(signature.0)) {
-            return unsupported(format, command);
+    pub(crate) fn finish(&mut self, sink: &mut dyn FnMut(&str)) -> Result<(), TextError> {
+        let mut ended = std::mem::take(self);
+        let mut rest = Vec::new();
+        if let Packing::Gzip(gzip) = &mut ended.packing {
+            gzip.try_finish().map_err(|_| TextError::Gzip)?;
+            rest = std::mem::take(gzip.get_mut());
         }
-        match start {
-            [0x1f, 0x8b, ..] if depth == Depth::Unpacked => unsupported("compressed twice", "gzip -dc"),
-            [0x1f, 0x8b, ..] => Self::Gzip(Box::new((MultiGzDecoder::new(Vec::new()), Self::default()))),
-            [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => utf_16(|[low, high]| u16::from_be_bytes([high, low])),
-            [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => utf_16(u16::from_be_bytes),
-            _ => Self::Plain,
+        ended.convert(&rest, true, sink);
+        ended.check()
+    }
+
+    fn convert(&mut self, mut bytes: &[u8], is_last: bool, sink: &mut dyn FnMut(&str)) {
+        let mut text = String::with_capacity(CHUNK_BYTES);
+        loop {
+            let (result, read, _) = self.characters.decode_to_string(bytes, &mut text, is_last);
+            self.start.extend(text.chars().take(CHECKED_CHARS - self.start.len()));
+            sink(&text);
+            if result == CoderResult::InputEmpty {
+                return;
+            }
+            bytes = bytes.get(read..).unwrap_or_default();
+            text.clear();
         }
     }
 
-    fn feed(&mut self, bytes: &[u8], depth: Depth, sink: &mut dyn FnMut(&[u8])) -> Result<(), TextError> {
-        match self {
-            Self::Start(held) => {
-                let (first, rest) = bytes.split_at(bytes.len().min(4 - held.len()));
-                held.extend_from_slice(first);
-                if held.len() == 4 {
-                    let start = std::mem::take(held);
-                    *self = Self::detect(&start, depth);
-                    self.feed(&start, depth, sink)?;
-                    self.feed(rest, depth, sink)?;
-                }
-            }
-            Self::Plain => sink(bytes),
-            Self::Utf16 { unit, held } => {
-                held.extend_from_slice(bytes);
-                let mut units: Vec<u16> = held.as_chunks::<2>().0.iter().copied().map(*unit).collect();
-                units.pop_if(|last| (0xd800..0xdc00).contains(last));
-                held.drain(..units.len() * 2);
-                sink(String::from_utf16_lossy(&units).as_bytes());
-            }
-            Self::Gzip(state) => {
-                let (gzip, inner) = &mut **state;
-                for piece in bytes.chunks(STEP) {
-                    let written = gzip.write_all(piece).and_then(|()| gzip.flush());
-                    inner.feed(&std::mem::take(gzip.get_mut()), Depth::Unpacked, sink)?;
-                    written.map_err(|_| TextError::Gzip)?;
-                }
-            }
-            Self::Failed(error) => return Err(*error),
+    fn check(&self) -> Result<(), TextError> {
+        if matches!(self.packing, Packing::CorruptGzip) {
+            return Err(TextError::Gzip);
         }
-        Ok(())
-    }
-
-    fn finish(self, sink: &mut dyn FnMut(&[u8])) -> Result<(), TextError> {
-        match self {
-            Self::Start(held) if held.starts_with(b"\x1f\x8b") => return Err(TextError::Gzip),
-            Self::Start(held) if held.starts_with(b"\xff\xfe") || held.starts_with(b"\xfe\xff") => {}
-            Self::Start(held) => sink(&held),
-            Self::Plain | Self::Utf16 { .. } => {}
-            Self::Gzip(state) => {
-                let (gzip, mut inner) = *state;
-                let rest = gzip.finish().map_err(|_| TextError::Gzip)?;
-                inner.feed(&rest, Depth::Unpacked, sink)?;
-                inner.finish(sink)?;
-            }
-            Self::Failed(error) => return Err(error),
+        // A log that was truncated under its writer starts with zeros.
+        let mut start = self.start.iter().skip_while(|character| **character == '\0');
+        // The other control characters are white space, or occur in the output of a terminal.
+        if start.any(|character| matches!(character, '\0'..='\x06' | '\x0e'..='\x1a' | '\x1c'..='\x1f')) {
+            return Err(TextError::NotText);
         }
         Ok(())
     }
@@ -219,13 +191,32 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_converted_is_named() {
+    fn gzip_data_that_is_cut_off_is_refused() {
         let packed = gzip(b"one line of text\n");
-        for end in 2..packed.len() {
+        for end in 1..packed.len() {
             assert_eq!(decode(&packed[..end], 1000), Err(TextError::Gzip), "{end}");
         }
-        let error = decode(b"\x28\xb5\x2f\xfd....", 100).unwrap_err();
-        assert!(error.to_string().contains("zstd -dc"));
+    }
+
+    #[test]
+    fn binary_data_is_refused() {
+        let text = "[2026-11-30 07:51:11,146] INFO Kafka Server started\n".repeat(50);
+        let zstd = zstd::encode_all(text.as_bytes(), 3).unwrap();
+        let utf_16_without_mark = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
+        for bytes in [zstd, utf_16_without_mark, gzip(&gzip(text.as_bytes()))] {
+            assert_eq!(decode(&bytes, 10_000), Err(TextError::NotText));
+        }
+    }
+
+    #[test]
+    fn leading_zeros_and_invalid_bytes_are_tolerated() {
+        assert_eq!(decode(b"\0\0a\xe4b", 100).unwrap(), "\0\0a\u{fffd}b\n");
+    }
+
+    #[test]
+    fn a_long_text_is_decoded_whole() {
+        let text = "Größe\n".repeat(CHUNK_BYTES);
+        assert!(decode(&gzip(text.as_bytes()), text.len()).unwrap() == text);
     }
 
     proptest::proptest! {
@@ -233,17 +224,18 @@ mod tests {
 
         #[test]
         fn every_encoding_gives_the_text_in_pieces_of_any_size(text in "[a-z]{4}\\PC{0,40}", size in 1..9_usize) {
-            let big: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
+            let big: Vec<u8> = format!("{BYTE_ORDER_MARK}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect();
             let little: Vec<u8> = big.chunks(2).flat_map(|unit| [unit[1], unit[0]]).collect();
             let (front, back) = text.as_bytes().split_at(3);
             let members = [gzip(front), gzip(back)].concat();
             for bytes in [gzip(&little), members, big, little, text.clone().into_bytes()] {
-                let (mut decoder, mut utf_8) = (TextDecoder::default(), Vec::new());
+                let mut decoder = TextDecoder::default();
+                let mut output = String::new();
                 for piece in bytes.chunks(size) {
-                    decoder.feed(piece, &mut |text| utf_8.extend_from_slice(text)).unwrap();
+                    decoder.feed(piece, &mut |text| output.push_str(text)).unwrap();
                 }
-                decoder.finish(&mut |text| utf_8.extend_from_slice(text)).unwrap();
-                proptest::prop_assert_eq!(&utf_8, text.as_bytes());
+                decoder.finish(&mut |text| output.push_str(text)).unwrap();
+                proptest::prop_assert_eq!(&output, &text);
             }
         }
     }

@@ -328,6 +328,9 @@ impl LogFollower {
                 reader.feed(&text);
                 reader.end_file();
             }
+        } else if let Some(mark) = tail.utf_16_mark() {
+            // The first poll skips the start of the file.
+            reader.feed(&mark);
         }
         Ok(Self { input: Input::File(tail), reader })
     }

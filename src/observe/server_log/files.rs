@@ -51,6 +51,8 @@ pub(crate) struct FileTail {
     file: File,
     position: u64,
     skipped: u64,
+    /// The position after the last skip, until the bytes there are read.
+    skipped_to: Option<u64>,
     turned: u64,
     is_gone: bool,
 }
@@ -58,7 +60,8 @@ pub(crate) struct FileTail {
 impl FileTail {
     /// Opens the file at `path`, at its beginning.
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
-        Ok(Self { path: path.to_owned(), file: open_log(path)?, position: 0, skipped: 0, turned: 0, is_gone: false })
+        let file = open_log(path)?;
+        Ok(Self { path: path.to_owned(), file, position: 0, skipped: 0, skipped_to: None, turned: 0, is_gone: false })
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -94,6 +97,9 @@ impl FileTail {
         let mut bounded = (&mut self.file).take(TAIL_CHUNK_BYTES as u64);
         let read = bounded.read_to_end(buffer)?;
         self.position += read as u64;
+        if let Some(position) = self.skipped_to.take() {
+            restore_utf_16_mark(&self.file, position, buffer);
+        }
         if read == 0 {
             self.reopen_if_rotated()?;
         }
@@ -109,8 +115,14 @@ impl FileTail {
         tracing::debug!(target: "server_log", bytes = excess, "Skipped a backlog in the server log.");
         self.skipped += excess;
         self.position += excess;
+        self.skipped_to = Some(self.position);
         self.file.seek(SeekFrom::Start(self.position))?;
         Ok(true)
+    }
+
+    /// Returns the byte order mark of the file, if it is encoded in UTF-16.
+    pub(super) fn utf_16_mark(&self) -> Option<[u8; 2]> {
+        utf_16_mark(&self.file)
     }
 
     /// Returns the file's mtime in Unix ms.
@@ -135,6 +147,24 @@ impl FileTail {
         }
         Ok(())
     }
+}
+
+/// Puts the byte order mark of a UTF-16 `file` in place of the first character of `bytes`, which were read at `position`.
+/// Without the mark, they would be decoded as UTF-8.
+pub(super) fn restore_utf_16_mark(file: &File, position: u64, bytes: &mut Vec<u8>) {
+    // An odd position is in the middle of a character.
+    let replaced = if position.is_multiple_of(2) { 2 } else { 3 };
+    if let Some(mark) = utf_16_mark(file)
+        && bytes.len() >= replaced
+    {
+        bytes.splice(..replaced, mark);
+    }
+}
+
+fn utf_16_mark(file: &File) -> Option<[u8; 2]> {
+    let mut start = [0; 2];
+    file.read_exact_at(&mut start, 0).ok()?;
+    matches!(start, [0xff, 0xfe] | [0xfe, 0xff]).then_some(start)
 }
 
 /// Returns the rotated files of the log at `path`, oldest first.
@@ -258,6 +288,20 @@ mod tests {
             }
         }
         assert_eq!((read, tail.skipped()), (KEPT_BACKLOG, MAX_BACKLOG + 1 - KEPT_BACKLOG));
+    }
+
+    #[test]
+    fn the_end_of_a_utf_16_log_keeps_its_mark() {
+        let tmp = tempfile::tempdir().unwrap();
+        let path = tmp.path().join("server.log");
+        fs::write(&path, b"\xfe\xff\0a\0b\0c\0d").unwrap();
+        for kept in [6, 7] {
+            let mut tail = FileTail::open(&path).unwrap();
+            let mut buffer = Vec::new();
+            tail.skip_to_last(kept).unwrap();
+            tail.read(&mut buffer).unwrap();
+            assert_eq!(buffer, b"\xfe\xff\0c\0d");
+        }
     }
 
     #[test]

@@ -185,8 +185,9 @@ fn end_of(path: &Path, limit: u64) -> io::Result<(Vec<u8>, Timestamp)> {
             return Err(io::ErrorKind::FileTooLarge.into());
         }
     } else {
-        file.seek(SeekFrom::Start(meta.len().saturating_sub(limit)))?;
-        file.take(limit).read_to_end(&mut text)?;
+        let position = file.seek(SeekFrom::Start(meta.len().saturating_sub(limit)))?;
+        (&file).take(limit).read_to_end(&mut text)?;
+        files::restore_utf_16_mark(&file, position, &mut text);
     }
     let modified = jiff::Timestamp::try_from(meta.modified()?).map_err(io::Error::other)?;
     Ok((text, Timestamp(modified.as_millisecond())))

@@ -94,6 +94,15 @@ fn gzip_data_that_is_cut_off_is_not_a_killed_broker() {
 }
 
 #[test]
+fn a_log_in_another_compression_is_refused() {
+    let home = tempfile::tempdir().unwrap();
+    let packed = include_bytes!("../../golden/server-logs/logs.tar.zst");
+    fs::write(home.path().join("saved.zst"), packed).unwrap();
+    let ran = run(home.path(), &["watch", "--log", "saved.zst"]).exits(2);
+    assert!(ran.err.contains("saved.zst") && ran.err.contains("is not text"), "{}", ran.err);
+}
+
+#[test]
 fn volumes_says_that_it_cannot_use_a_log() {
     let broker = super::crashed_broker();
     broker.write("diary", "Dear diary,\n");

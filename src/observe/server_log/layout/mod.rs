@@ -40,7 +40,7 @@ type Sink<'a> = &'a mut dyn FnMut(RedactedLine<'_>);
 #[derive(Debug, Default)]
 pub(super) struct Splitter {
     decoder: TextDecoder,
-    /// The reason why the rest of the input cannot be read.
+    /// The first reason why the input cannot be read as text.
     error: Option<TextError>,
     lines: Lines,
 }
@@ -67,14 +67,14 @@ impl Splitter {
     /// Consumes the next bytes and passes each entry in them to `sink`.
     pub(super) fn feed(&mut self, bytes: &[u8], sink: Sink<'_>) {
         let sink: Sink<'_> = &mut |entry| pass_showable(entry, sink);
-        let fed = self.decoder.feed(bytes, &mut |text| self.lines.feed(text, sink));
+        let fed = self.decoder.feed(bytes, &mut |text| self.lines.feed(text.as_bytes(), sink));
         self.error = self.error.or(fed.err());
     }
 
     /// Ends a file. A last line without a line end counts too.
     pub(super) fn finish(&mut self, sink: Sink<'_>) {
         let sink: Sink<'_> = &mut |entry| pass_showable(entry, sink);
-        let fed = self.decoder.finish(&mut |text| self.lines.feed(text, sink));
+        let fed = self.decoder.finish(&mut |text| self.lines.feed(text.as_bytes(), sink));
         self.error = self.error.or(fed.err());
         let last = std::mem::take(&mut self.lines.open);
         if !last.is_empty() {
