@@ -1,6 +1,9 @@
 //! Parses the durations, times, percentages and partitions that people type. Sizes are in [`quantity`](super::quantity).
 //!
 //! An error is a message fragment that does not repeat the text.
+//!
+//! `jiff` parses times and ISO 8601 durations. Its other format for durations refuses `1.5 days`, `1.5H` and `30m 1h`, and
+//! reads `1,5h` as 90 minutes.
 
 use jiff::{Span, SpanRelativeTo};
 

@@ -9,6 +9,8 @@
 //! ```
 //!
 //! The bytes are Latin-1, whatever the editor saved, because Kafka passes Java a byte stream. White space is space, tab and form feed.
+//!
+//! The `java-properties` crate does not read as Java does: it decodes Windows-1252 and refuses an escaped surrogate pair.
 
 use std::fmt::Write as _;
 

@@ -1,4 +1,6 @@
 //! Parses and formats sizes, rates and durations for people.
+//!
+//! `jiff` has no sizes, and none of its styles writes a duration as `1 h 12 min`.
 
 /// Parses a size in bytes: `512`, `64KiB`, `8 GiB`, `8G`, `8Gi` (binary), `500MB` (decimal).
 pub fn parse_size(text: &str) -> Result<u64, String> {

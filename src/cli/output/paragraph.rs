@@ -1,4 +1,6 @@
 //! Paragraphs that wrap at the terminal's width. Text in a pipe or a file is never wrapped, so `grep` finds it.
+//!
+//! The work is to find the commands, which must not be broken. `textwrap` would only replace the short loop in [`wrap`].
 
 use std::fmt::Display;
 use std::io::{self, Write};

@@ -1,4 +1,6 @@
 //! Tables whose columns are as wide as their widest cell.
+//!
+//! `comfy-table` has no lines between rows that ignore the columns, and would break the commands in a wrapped cell.
 
 use std::borrow::Cow;
 use std::io::{self, Write};

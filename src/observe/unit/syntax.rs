@@ -1,5 +1,7 @@
 //! Parses systemd's values: the quoted words of a setting, the lines of an environment file, and time spans such as
 //! `90`, `15min`, `1min 30s` and `infinity`.
+//!
+//! `jiff` refuses spans that systemd accepts, such as `90`, `1.5d` and `30s 1min`.
 
 use std::iter::Peekable;
 use std::str::Chars;
