@@ -36,9 +36,9 @@ pub mod dashboard {
     pub use crate::dashboard::panes::volumes::state::VolumesView;
     pub use crate::dashboard::run::terminal::Screen;
     pub use crate::dashboard::screen::root::{Appearance, Charset, Root};
-    pub use crate::dashboard::state::plan_request::PlanRequest;
     pub use crate::dashboard::state::{ScreenSource, Setup, State};
     pub use crate::dashboard::update::handle;
+    pub use crate::present::offline::request::Request;
 }
 
 pub mod demo {

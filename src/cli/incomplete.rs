@@ -7,9 +7,9 @@ use crate::host::{Host, HostAccess};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::planning_options;
 use crate::ops::offline::prepare::{Observer, OfflinePlanner, PlanPurpose};
-use crate::ops::offline::request::Request;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::RecoveryPlan;
+use crate::present::offline::request::Request;
 use crate::terms::CommandLine;
 
 /// Inspects the broker as the complete command does, and refuses unless it is stopped.

@@ -10,12 +10,13 @@ use crate::dashboard::panes::recovery::state::column::LogColumn;
 use crate::dashboard::panes::replicas::state::table::ReplicaColumn;
 use crate::dashboard::panes::segments::state::facts::MapScale;
 use crate::dashboard::panes::volumes::state::items::VolumeColumn;
-use crate::dashboard::query::{ReportCommand, RescueOrder};
+use crate::dashboard::query::ReportCommand;
 use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::logs::row::LogId;
 use crate::plan::{ChangeRequest, HandOver, OnLoss, TruncationTarget};
 use crate::present::cleanup::request::RequestedCleanup;
 use crate::present::mirror::FailoverRequest;
+use crate::present::offline::request::Request;
 use crate::present::service::ServiceAction;
 use crate::terms::Offset;
 
@@ -236,10 +237,14 @@ pub enum Operation {
     VerifySkipped,
     /// Checks for problems that would stop startup.
     Preflight,
-    /// Opens the plan that fixes startup problems.
-    Fix,
-    /// Opens the plan that repairs the metadata log.
-    RepairMetadata,
+    /// Opens the plan of a request that depends on no row.
+    Plan(Box<Request>),
+    /// Opens the plan of a salvage or an evacuation. It is discarded unless it is applied.
+    PlanWithOptions {
+        request: Box<Request>,
+        /// A running broker through which the other replicas are asked for damaged batches.
+        bootstrap: Option<String>,
+    },
     /// Opens the plan of a recovery.
     Recover(OperationTarget),
     /// Opens the plan that repairs one partition that needs a decision.
@@ -258,8 +263,6 @@ pub enum Operation {
     Balance,
     /// Lists the applied plans, to undo one.
     ListKept,
-    /// Opens the undo of the plan whose hash starts with these digits.
-    Undo(String),
     /// Opens a plan that changes the running cluster.
     Change(ChangeRequest),
     /// Opens the plan that sets group offsets on a flow's target cluster.
@@ -272,8 +275,6 @@ pub enum Operation {
     AskDonor(String),
     /// Opens the command line with the start of a command for the running cluster.
     AskCommand(String),
-    /// Opens the plan of a salvage or an evacuation with options.
-    Rescue(RescueOrder),
     /// Opens the record viewer, at an offset or a time if the text is not empty.
     Records(PartitionDir, String),
     /// Asks for the file to which the records from this offset on are written.
@@ -290,6 +291,12 @@ pub enum Operation {
     Disarm,
     /// Makes the session read-only until the program ends.
     ReadOnly,
+}
+
+impl Operation {
+    pub(crate) fn plan(request: Request) -> Self {
+        Self::Plan(Box::new(request))
+    }
 }
 
 /// A row of the menu.

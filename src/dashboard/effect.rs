@@ -5,11 +5,12 @@ use std::path::PathBuf;
 use crate::dashboard::forms::route::state::RouteTask;
 use crate::dashboard::forms::submission::Submission;
 use crate::dashboard::query::Query;
+use crate::dashboard::state::logs::VerifyScope;
 use crate::dashboard::state::logs::row::LogId;
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::plan_request::PlanRequest;
 use crate::plan::{ChangeRequest, PlanFormat};
 use crate::present::mirror::{ChecklistRequest, FailoverRequest};
+use crate::present::offline::request::Request;
 use crate::present::recording::Fact;
 use crate::terms::{KafkaVersion, Position};
 
@@ -49,7 +50,9 @@ pub enum Effect {
         target: u64,
     },
     /// Reads batches and makes a plan.
-    Plan(PlanRequest),
+    Plan(Request),
+    /// Reads every batch of these segments. No plan results.
+    Verify(VerifyScope),
     /// Lists the plans that can be undone.
     ListKept,
     /// Runs the preflight rules, and lists their problems with the log dirs.

@@ -23,7 +23,6 @@ use crate::dashboard::state::advice::{BrokerAdvice, PlanFacts, Refused};
 use crate::dashboard::state::lifecycle::Lifecycle;
 use crate::dashboard::state::logs::row::LogId;
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::sample::HostSample;
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::KilledJob;
@@ -38,6 +37,7 @@ use crate::present::admin::freeing::Freeing;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 use crate::present::facts::{BackupFacts, BrokerChoice, BrokerFacts, LogDirOverview};
 use crate::present::mirror::{ChecklistRequest, MirrorRead};
+use crate::present::offline::request::Request;
 use crate::present::recording::Verified;
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::volumes::VolumesFacts;
@@ -99,7 +99,7 @@ pub enum Event {
     Planned {
         plan: Arc<RecoveryPlan>,
         hash: String,
-        request: PlanRequest,
+        request: Request,
         unstored: Option<String>,
         at: Timestamp,
     },

@@ -6,10 +6,9 @@ use std::sync::Arc;
 
 use crate::dashboard::state::logs::PartitionDir;
 use crate::plan::retention::compacted_size::KeyBytes;
-use crate::plan::salvage::SalvageChoices;
 use crate::present::records::{Grain, RecordWindow, WindowAnchor};
 use crate::present::service::{ServiceAction, ServiceOrder};
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::Offset;
 
 /// A request that belongs to no form, and does not cancel that of a form.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -111,22 +110,4 @@ impl ReportKind {
             Self::Transactions => "Transactions",
         }
     }
-}
-
-/// A salvage, an evacuation or a move with options.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RescueOrder {
-    pub(crate) subject: RescueSubject,
-    /// A running broker through which the other replicas are asked for the damaged batches.
-    pub(crate) bootstrap: Option<String>,
-    pub(crate) choices: SalvageChoices,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum RescueSubject {
-    Partition(PartitionDir),
-    /// A log dir, and the dirs to copy it to.
-    LogDir(PathBuf, Vec<PathBuf>),
-    /// A partition, and the log dir to move it to.
-    Move(TopicPartition, String),
 }

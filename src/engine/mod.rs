@@ -65,7 +65,7 @@ pub(crate) use mirror::{
     CommitReach, FactsRequest, read_cluster_facts, read_commits, read_copied_facts, read_copies, read_uncopied,
 };
 pub(crate) use planning::bad_sectors::is_unreadable_index;
-pub(crate) use planning::index_repair::{WrongIndex, is_wrong_index, plan_indexes};
+pub(crate) use planning::index_repair::{is_wrong_index, plan_indexes};
 pub(crate) use planning::plan_job::{PlanSources, PlanUse, estimate_crash_reads, plan_here, start_plan_from};
 pub(crate) use planning::plan_spec::{Decisions, LogDirUse, ReplicaLookup, TieredTopics, TopicConfigs, TruncationSpec};
 pub(crate) use planning::reuse::EarlierScan;

@@ -12,7 +12,7 @@ use std::time::Duration;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::engine::{
     DraftPlan, EngineError, JobEvent, LogState, PlanHandle, Reading, SkippedSegment, SkippedStore, VerifiedLog,
-    VerifyStore, WrongIndex, is_wrong_index, plan_indexes, start_plan, verify_stamp,
+    VerifyStore, is_wrong_index, plan_indexes, start_plan, verify_stamp,
 };
 use crate::format::file_name::DirName;
 use crate::host::startup::metadata_log_facts;
@@ -22,7 +22,7 @@ use crate::ops::next_step::drop_covered_advice;
 use crate::ops::offline::location_options;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::preflight::{LogContents, METADATA_LOG_DIR, Problem, metadata_log_problems};
-use crate::plan::{PartitionPlan, RecoveryPlan};
+use crate::plan::{PartitionPlan, RecoveryPlan, WrongIndex};
 use crate::present::findings::summary;
 use crate::present::status::segment_bytes;
 use crate::present::text::{bytes, plural};

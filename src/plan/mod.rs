@@ -66,7 +66,7 @@ pub(crate) use run_record::RunRecord;
 pub(crate) use step::{DirRepair, DirUndo, FileOwner, SavedFile, StepContent, hex, sha256};
 pub(crate) use truncation::{Truncation, TruncationTarget};
 pub(crate) use verdict::LossReason;
-pub(crate) use verify::verify_segments;
+pub(crate) use verify::{WrongIndex, verify_segments};
 pub(crate) use virtual_dir::{DirEntry, EntryKind};
 
 pub use recovery_plan::{HandOver, LogDirPlan, OnLoss, PartitionPlan, RecoveryPlan};

@@ -1,5 +1,7 @@
 //! Checks across the scanned segments of a log: offset gaps, overlaps, and future timestamps that block retention.
 
+use std::path::PathBuf;
+
 use super::PartitionPlan;
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::log::{Finding, FindingCode, Severity};
@@ -7,6 +9,15 @@ use crate::terms::{CommandLine, Timestamp};
 
 /// How far a timestamp may be in the future, in ms.
 const FUTURE_MS: i64 = 3_600_000;
+
+/// An index file to rebuild.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct WrongIndex {
+    pub log_dir: PathBuf,
+    pub dir_name: String,
+    /// The name of the `.index`, `.timeindex` or `.txnindex`.
+    pub file: String,
+}
 
 /// Returns the gaps, overlaps and future timestamps of a fully scanned log.
 pub(crate) fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Finding> {

@@ -12,11 +12,11 @@ use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::run::workers::message::{CheckMessage, Message};
 use crate::dashboard::state::State;
-use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
 use crate::dashboard::state::view::Pending;
 use crate::metadata::LogConfig;
-use crate::plan::OnLoss;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
+use crate::plan::{HandOver, OnLoss, parse_partition};
+use crate::present::offline::request::{RecoverRequest, Request};
 
 /// A session after the check, with the event loop that answers its requests.
 pub(super) struct DrivenSession {
@@ -63,7 +63,14 @@ impl DrivenSession {
         self.session.type_keys(keys);
         let mut effects = self.session.take();
         effects.retain(|effect| {
-            matches!(effect, Effect::Submit(_) | Effect::CancelSubmission | Effect::Plan(_) | Effect::ReadBytes { .. })
+            matches!(
+                effect,
+                Effect::Submit(_)
+                    | Effect::CancelSubmission
+                    | Effect::Plan(_)
+                    | Effect::Verify(_)
+                    | Effect::ReadBytes { .. }
+            )
         });
         self.run(effects, |State { view, .. }| {
             let has_bytes = view.detail.as_ref().is_none_or(|detail| detail.asked.is_none() || detail.bytes.is_some());
@@ -89,11 +96,15 @@ impl DrivenSession {
     /// Returns the state with the plan for `partition`, or else for the whole broker.
     fn planned(&mut self, partition: Option<&str>, on_loss: OnLoss) -> State {
         let before = self.session.state.clone();
-        let scope = partition.map_or(PlanScope::All, |name| {
-            let dir = before.world.logs.dirs.iter().find(|dir| dir.path.join(name).exists());
-            PlanScope::Logs(vec![(dir.unwrap().path.clone(), name.to_owned())])
-        });
-        let request = PlanRequest { scope, on_loss, ..PlanRequest::default() };
+        let mut recovery = RecoverRequest::default();
+        if let Some(name) = partition {
+            let partition = parse_partition(name).unwrap();
+            if on_loss != OnLoss::Ask {
+                recovery.decisions.push((partition.clone(), on_loss));
+            }
+            recovery.partitions.push(partition);
+        }
+        let request = Request::Recover(recovery.preferring(HandOver::Verify));
         self.event_loop.dashboard.start_planning(request);
         self.run(Vec::new(), |state| state.world.plan.is_some());
         std::mem::replace(&mut self.session.state, before)

@@ -9,10 +9,10 @@ use super::session::Session;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::state::logs::row::DecisionState;
-use crate::dashboard::state::plan_request::PlanScope;
 use crate::dashboard::state::work::WorkKind;
 use crate::engine::{JobEvent, JobOutcome};
-use crate::plan::{HandOver, OnLoss, TruncationTarget};
+use crate::plan::{HandOver, OnLoss, TruncationTarget, parse_partition};
+use crate::present::offline::request::Request;
 use crate::terms::{LeaderEpoch, Offset};
 
 fn apply(session: &Session) -> Effect {
@@ -67,12 +67,12 @@ fn a_plan_is_applied_only_once() {
 fn the_menu_decides_on_the_open_partition() {
     let mut session = crashed();
     session.type_keys(":payments-1\nxK");
-    let [Effect::ReadBytes { .. }, Effect::Plan(request)] = &requests(&mut session)[..] else {
+    let [Effect::ReadBytes { .. }, Effect::Plan(Request::Recover(recovery))] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };
-    assert_eq!(request.on_loss, OnLoss::LikeKafka);
-    let alone = vec![(session.state.world.logs.dirs[0].path.clone(), "payments-1".to_owned())];
-    assert_eq!(request.scope, PlanScope::Logs(alone));
+    let partition = parse_partition("payments-1").unwrap();
+    assert_eq!(recovery.decisions, [(partition.clone(), OnLoss::LikeKafka)]);
+    assert_eq!(recovery.partitions, [partition]);
     let mut session = crashed();
     session.type_keys(":payments-1\n:leave\n");
     assert_eq!(session.state.selected_log().unwrap().choice, DecisionState::Leave);
@@ -91,10 +91,10 @@ fn each_repair_has_its_letter_and_its_command() {
             let mut session = crashed();
             session.type_keys(&format!(":payments-1\n{keys}"));
             let acts = requests(&mut session);
-            let Some(Effect::Plan(request)) = acts.last() else {
+            let Some(Effect::Plan(Request::Recover(recovery))) = acts.last() else {
                 panic!("{keys}: {acts:?}");
             };
-            assert_eq!(request.on_loss, way, "{keys}");
+            assert_eq!(recovery.decisions, [(parse_partition("payments-1").unwrap(), way)], "{keys}");
         }
     }
 }
@@ -119,11 +119,11 @@ fn the_menu_opens_the_truncation_form_which_takes_every_kind_of_target() {
         let mut session = crashed();
         session.type_keys(&format!(":orders-1\nxt{words}\n"));
         let acts = requests(&mut session);
-        let Some(Effect::Plan(request)) = acts.last() else {
+        let Some(Effect::Plan(Request::Truncate { partition, target: requested, .. })) = acts.last() else {
             panic!("{words}: {acts:?}");
         };
-        assert_eq!(request.truncation, Some(target));
-        assert!(matches!(&request.scope, PlanScope::Logs(logs) if logs[0].1 == "orders-1"));
+        assert_eq!(*requested, target);
+        assert_eq!(partition.to_string(), "orders-1");
     }
     let mut session = crashed();
     session.type_keys(":truncate orders-1 to-offset x\n");
@@ -183,13 +183,10 @@ fn the_marked_partitions_are_recovered_together() {
     session.type_keys("2/orders\n /click\n ");
     session.press(KeyCode::Esc);
     session.type_keys("gxa");
-    let [Effect::Plan(request)] = &requests(&mut session)[..] else {
+    let [Effect::Plan(Request::Recover(recovery))] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };
-    let PlanScope::Logs(logs) = &request.scope else {
-        panic!("not of some logs");
-    };
-    assert_eq!(logs.len(), 2);
+    assert_eq!(recovery.partitions.len(), 2);
 }
 
 #[test]
@@ -205,10 +202,10 @@ fn a_frozen_screen_thaws_before_a_plan_is_shown() {
 fn a_hand_over_is_chosen_in_the_plan() {
     let mut session = crashed();
     session.type_keys(":plan\nA");
-    let [Effect::Plan(request)] = &requests(&mut session)[..] else {
+    let [Effect::Plan(Request::Recover(recovery))] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };
-    assert_eq!(request.hand_over, HandOver::Clean);
+    assert_eq!(recovery.effective_hand_over(), HandOver::Clean);
 }
 
 #[test]

@@ -13,6 +13,7 @@ use crate::dashboard::effect::Effect;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::input::PROMPT_GUARD_MS;
 use crate::plan::{TruncationTarget, Verdict};
+use crate::present::offline::request::Request;
 use crate::terms::Offset;
 
 #[test]
@@ -147,10 +148,10 @@ fn a_truncation_is_checked_and_previewed_as_it_is_typed() {
     host.session.press(KeyCode::Backspace);
     host.session.type_keys("\n");
     let effects = host.session.take_acts();
-    let Some(Effect::Plan(request)) = effects.last() else {
+    let Some(Effect::Plan(Request::Truncate { target, .. })) = effects.last() else {
         panic!("{effects:?}");
     };
-    assert_eq!(request.truncation, Some(TruncationTarget::Offset(Offset(100))));
+    assert_eq!(*target, TruncationTarget::Offset(Offset(100)));
     assert_eq!(host.session.state.view.pane, PaneId::Overview);
 }
 

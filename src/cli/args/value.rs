@@ -7,8 +7,8 @@ use crate::engine::{JobId, ParseJobIdError};
 use crate::format::argument::{parse_duration_ms, parse_percent};
 use crate::host::names;
 use crate::ops::OpError;
-use crate::ops::offline::request::REST_BEST;
 use crate::plan::OnLoss;
+use crate::present::offline::request::REST_BEST;
 use crate::terms::{CommandLine, TopicPartition};
 
 pub(in crate::cli) use crate::format::argument::{parse_partition, parse_time};

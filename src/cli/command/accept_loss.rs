@@ -6,8 +6,8 @@ use clap::Args as ClapArgs;
 
 use crate::cli::args::ApplyArgs;
 use crate::cli::plan_run::PlanRun;
-use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
+use crate::present::offline::request::Request;
 use crate::settings::QuarantineSetting;
 
 pub(super) const HELP: &str = "\
@@ -42,5 +42,5 @@ pub(in crate::cli) fn accept_loss(
     args: &AcceptLossArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    PlanRun::new(context, Request::AcceptLoss, (&args.answers, args.json), out).run()
+    PlanRun::new(context, Request::AcceptLoss, &args.answers, args.json, out).run()
 }

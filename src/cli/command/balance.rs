@@ -17,10 +17,10 @@ use crate::ops::admin::apply_balance;
 use crate::ops::admin::move_checks::inspect_local_broker;
 use crate::ops::admin::plan::log_dirs::plan_live_balance;
 use crate::ops::cluster::connection::BlockingClient;
-use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::{AdminPlan, AdminRequest, LiveAction, MoveLimits, PlanFormat};
+use crate::present::offline::request::Request;
 use crate::present::text::sentence;
 use crate::settings::parse_rate;
 use crate::terms::shell;
@@ -100,7 +100,7 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
             return Err(OpError::usage(text).hint("Leave them out. krescue then copies the files itself."));
         }
         let request = Request::Balance { tolerance: args.tolerance };
-        return PlanRun::new(context, request, (&args.answers, args.json), out).run();
+        return PlanRun::new(context, request, &args.answers, args.json, out).run();
     }
     let live = BlockingClient::new(context)?;
     let broker = live.broker(args.broker)?;

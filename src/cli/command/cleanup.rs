@@ -28,7 +28,6 @@ use crate::ops::deleted::ends_deleted_topic;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::planning_options;
 use crate::ops::offline::prepare::{Observer, Unobserved};
-use crate::ops::offline::request::Request;
 use crate::ops::volumes::pressure::pressures;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::cleanup::{
@@ -44,6 +43,7 @@ use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCl
 use crate::present::cleanup::summary::{CleanupSummary, DeletionGroup, empty_headline, headline, record_class};
 use crate::present::cleanup::{self, shared_cost_text, short_dir};
 use crate::present::confirm::class_label;
+use crate::present::offline::request::Request;
 use crate::present::text::{bytes, capitalized, finding_sentence, plural, sentence};
 use crate::settings::{QuarantineSetting, parse_size};
 use crate::terms::{CommandLine, Order, Timestamp, shell};
@@ -210,7 +210,7 @@ pub(in crate::cli) fn cleanup(context: &Context, args: &CleanupArgs, out: &mut d
         }
     }
     let request = Request::Cleanup { request: args.request(), choices, beside_broker: args.beside_broker };
-    let mut run = PlanRun::new(context, request, (&args.answers, args.json), out);
+    let mut run = PlanRun::new(context, request, &args.answers, args.json, out);
     run.cleanup = Some(CleanupReports {
         before_planning: report_live_ways,
         on_draft: report_draft,

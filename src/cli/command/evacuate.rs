@@ -10,9 +10,8 @@ use clap::Args as ClapArgs;
 use crate::cli::args::ApplyArgs;
 use crate::cli::plan_run::PlanRun;
 use crate::host::broker_state::wait_for_job_exit;
-use crate::ops::offline::evacuation::EvacuationRequest;
-use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
+use crate::present::offline::request::{EvacuationRequest, Request};
 use crate::settings::QuarantineSetting;
 
 pub(super) const HELP: &str = "\
@@ -70,7 +69,7 @@ pub(in crate::cli) fn evacuate(context: &Context, args: &EvacuateArgs, out: &mut
         ..EvacuationRequest::new(args.source.clone(), args.to.clone())
     };
     let request = Request::Evacuate(request);
-    let mut copy = PlanRun::new(context, request.clone(), (&args.answers, args.json), out);
+    let mut copy = PlanRun::new(context, request.clone(), &args.answers, args.json, out);
     let exit = copy.run_in_place()?;
     let Some((context, candidate)) = copy.sequel.take() else {
         return Ok(exit);
@@ -81,7 +80,7 @@ pub(in crate::cli) fn evacuate(context: &Context, args: &EvacuateArgs, out: &mut
         Some(_) => ApplyArgs::default(),
         None => args.answers.clone(),
     };
-    let mut salvage = PlanRun::new(&context, request, (&answers, args.json), out);
+    let mut salvage = PlanRun::new(&context, request, &answers, args.json, out);
     salvage.unfixed_problems = usize::from(exit != Exit::Ok);
     salvage.run()
 }

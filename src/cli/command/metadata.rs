@@ -23,15 +23,13 @@ use crate::metadata::inspection::{AccessKind, ReadableRecords};
 use crate::metadata::release_support::parse_level;
 use crate::metadata::{MetadataImage, features};
 use crate::ops::check::exit_of;
-use crate::ops::metadata::{
-    MetadataInputs, better_backup, export, inspect, interrupted_repair, read_backup, read_node, save_backup,
-};
-use crate::ops::offline::request::{MetadataAction, Request};
+use crate::ops::metadata::{better_backup, export, inspect, interrupted_repair, read_backup, read_node, save_backup};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::metadata::{Backup, BackupSource, LocalNode, RecommendedRepair, advise};
 use crate::plan::preflight::{METADATA_LOG_DIR, MetadataStartup, metadata_log_problems};
 use crate::present::findings::Occasion;
 use crate::present::metadata::{advice_step, check_headline, check_rows, ids_text, shown_configs};
+use crate::present::offline::request::{MetadataAction, MetadataInputs, Request};
 use crate::present::text::{self, plural, sentence};
 use crate::settings::QuarantineSetting;
 use crate::terms::{CommandLine, Placeholder};
@@ -240,7 +238,7 @@ pub(in crate::cli) fn metadata(context: &Context, args: &MetadataArgs, out: &mut
         assume_stopped: plan.assume_stopped,
         trust_settings: plan.trust_settings,
     };
-    PlanRun::new(context, Request::Metadata(action, sources), (&plan.answers, json), out).run()
+    PlanRun::new(context, Request::Metadata(action, sources), &plan.answers, json, out).run()
 }
 
 /// Runs `metadata check`.

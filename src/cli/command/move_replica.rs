@@ -11,9 +11,9 @@ use crate::cli::plan_run::PlanRun;
 use crate::host::HostBrokerState;
 use crate::ops::admin::move_checks::{inspect_local_broker, no_listener_refusal, offline_refusal};
 use crate::ops::cluster::connection::BlockingClient;
-use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::AdminRequest;
+use crate::present::offline::request::Request;
 use crate::terms::TopicPartition;
 
 pub(super) const HELP: &str = "\
@@ -64,7 +64,7 @@ pub(in crate::cli) fn move_replica(context: &Context, args: &MoveArgs, out: &mut
     let presence = match local {
         Some(broker) if broker.presence == HostBrokerState::Down => {
             let request = Request::Move { partition: args.partition.clone(), to: args.to.clone().unwrap_or_default() };
-            return PlanRun::new(context, request, (&args.answers, args.json), out).run();
+            return PlanRun::new(context, request, &args.answers, args.json, out).run();
         }
         Some(broker) if let Some(refusal) = offline_refusal(&broker, &args.partition) => {
             return Err(refusal);

@@ -27,12 +27,12 @@ use crate::ops::check::{CheckDepth, CheckObserver, CheckedHost, FailPolicy, chec
 use crate::ops::next_step::Proposal;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::Observer;
-use crate::ops::offline::request::Request;
 use crate::ops::preflight::stop::{self, check_failed_dir, check_shutdown};
 use crate::ops::{Context, Exit, OpError, service};
 use crate::plan::preflight::{Problem, ProblemKind, StopVerdict};
 use crate::present::broker_verdict::{health_headline, start_headline};
 use crate::present::findings::{FindingLayout, Occasion, printable};
+use crate::present::offline::request::Request;
 use crate::present::service::ServiceAction;
 use crate::present::text::plural;
 use crate::route::health_step;
@@ -120,7 +120,7 @@ const ROUTE_LINES: usize = 6;
 const EARLY_STEP_DELAY: Duration = Duration::from_secs(1);
 
 pub(in crate::cli) fn preflight(context: &Context, args: &PreflightArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let mut run = PlanRun::new(context, Request::Fix, (&args.answers, args.json), out);
+    let mut run = PlanRun::new(context, Request::Fix, &args.answers, args.json, out);
     if let Some(exit) = run.begin()? {
         return Ok(exit);
     }

@@ -10,11 +10,11 @@ use crate::cli::args::{ApplyArgs, HandOverArg};
 use crate::cli::plan_run::{PlanRun, run_unattended};
 use crate::cli::report::{JsonReport, Summary};
 use crate::host::names;
-use crate::ops::offline::request::{RecoverRequest, Request, Rest};
 use crate::ops::service::unattended::{await_stopped_broker, without_controllers};
 use crate::ops::state_dir::with_spare_dir;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::OnLoss;
+use crate::present::offline::request::{RecoverRequest, Request, Rest};
 use crate::settings::QuarantineSetting;
 use crate::terms::TopicPartition;
 
@@ -114,10 +114,10 @@ pub(in crate::cli) fn recover(context: &Context, args: &RecoverArgs, out: &mut d
     };
     let request = Request::Recover(recovery.clone());
     if !args.before_start {
-        return PlanRun::new(context, request, (&args.answers, args.json), out).run();
+        return PlanRun::new(context, request, &args.answers, args.json, out).run();
     }
     // A refusal for a full state dir would leave the partitions to Kafka.
     let spare = with_spare_dir(context).map(|(spare, _)| spare);
-    let run = PlanRun::new(spare.as_ref().unwrap_or(context), request, (&args.answers, args.json), out);
+    let run = PlanRun::new(spare.as_ref().unwrap_or(context), request, &args.answers, args.json, out);
     run_unattended(run, &recovery)
 }

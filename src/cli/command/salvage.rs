@@ -9,9 +9,9 @@ use clap::Args as ClapArgs;
 use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::parse_partition;
 use crate::cli::plan_run::PlanRun;
-use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::salvage::{SalvageChoices, TransactionOutcome, parse_transaction};
+use crate::present::offline::request::Request;
 use crate::settings::QuarantineSetting;
 use crate::terms::{Offset, TopicPartition};
 
@@ -88,5 +88,5 @@ pub(in crate::cli) fn salvage(context: &Context, args: &SalvageArgs, out: &mut d
         transactions,
     };
     let request = Request::Salvage(args.partition.clone(), choices);
-    PlanRun::new(context, request, (&args.answers, args.json), out).run()
+    PlanRun::new(context, request, &args.answers, args.json, out).run()
 }

@@ -18,12 +18,12 @@ use crate::cli::report::{
 use crate::engine::Reading;
 use crate::host::Host;
 use crate::ops::next_step::Advisor;
-use crate::ops::offline::request::RecoverRequest;
 use crate::ops::scan::{ReadBatches, exit, has_problem, prepare, problems};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
 use crate::present::findings::{Occasion, scan_summary, unread_text};
 use crate::present::offline::repair_options::start_warning;
+use crate::present::offline::request::RecoverRequest;
 use crate::present::status::StatusLogDir;
 use crate::settings::parse_rate;
 use crate::terms::{CommandLine, TopicPartition};

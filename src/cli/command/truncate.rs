@@ -10,9 +10,9 @@ use crate::cli::incomplete::{stopped_broker, try_plan, when_running, write_comma
 use crate::cli::output::paragraph;
 use crate::cli::plan_run::PlanRun;
 use crate::ops::offline::prepare::Unobserved;
-use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{RecoveryPlan, TruncationTarget, Verdict};
+use crate::present::offline::request::Request;
 use crate::present::text::{bytes, offset, plural};
 use crate::settings::QuarantineSetting;
 use crate::terms::{CommandLine, LeaderEpoch, Offset, Placeholder, TopicPartition};
@@ -90,7 +90,7 @@ pub(in crate::cli) fn truncate(context: &Context, args: &TruncateArgs, out: &mut
         target: args.target.target(),
         hand_over: args.hand_over.map(Into::into),
     };
-    PlanRun::new(context, request, (&args.answers, args.json), out).run()
+    PlanRun::new(context, request, &args.answers, args.json, out).run()
 }
 
 pub(in crate::cli) fn list_truncations(

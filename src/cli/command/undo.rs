@@ -11,9 +11,9 @@ use crate::ops::offline::backups::{draft_undo, first_to_undo};
 use crate::ops::offline::find_plan;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::UnstoredPlan;
-use crate::ops::offline::request::Request;
 use crate::ops::offline::store::inspect_broker_of;
 use crate::ops::{Context, Exit, OpError};
+use crate::present::offline::request::Request;
 
 pub(super) const HELP: &str = "\
 == undo
@@ -42,7 +42,7 @@ pub(crate) struct UndoArgs {
 pub(in crate::cli) fn undo(context: &Context, args: &UndoArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let undone = &args.plan.0;
     let request = Request::Undo(undone.clone());
-    let mut run = PlanRun::new(context, request, (&args.answers, args.json), out);
+    let mut run = PlanRun::new(context, request, &args.answers, args.json, out);
     if let Some(exit) = run.begin()? {
         return Ok(exit);
     }

@@ -25,13 +25,13 @@ use crate::log::FindingCode;
 use crate::ops::check::{CheckDepth, CheckObserver, check};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::check_stopped;
-use crate::ops::offline::location_options;
 use crate::ops::offline::prepare::Observer;
-use crate::ops::offline::request::{Request, resume_verification};
+use crate::ops::offline::{location_options, resume_verification};
 use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::present::findings::Occasion;
+use crate::present::offline::request::Request;
 use crate::route::next_step::{NextStep, StepKind};
 use crate::settings::{QuarantineSetting, parse_rate};
 use crate::terms::{CommandLine, TopicPartition};
@@ -86,7 +86,7 @@ pub(crate) struct VerifyArgs {
 pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let answers = &args.answers;
     let request = |wrong| Request::RebuildIndexes(args.partition.clone(), wrong);
-    let mut run = PlanRun::new(context, request(BTreeSet::new()), (answers, args.json), out);
+    let mut run = PlanRun::new(context, request(BTreeSet::new()), answers, args.json, out);
     if let Some(exit) = run.begin()? {
         return Ok(exit);
     }

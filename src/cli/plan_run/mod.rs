@@ -35,7 +35,6 @@ use crate::ops::next_step::{Advisor, RequestStep};
 use crate::ops::offline::gate::{self, GateRefusal, Token};
 use crate::ops::offline::job::{exit_of_shown, exit_without_job};
 use crate::ops::offline::prepare::{self, Observer, OfflinePlanner, PlanPurpose, Prepared};
-use crate::ops::offline::request::{RecoverRequest, Request};
 use crate::ops::offline::salvage::refusals;
 use crate::ops::offline::store::{check_best, check_stored, inspect_broker_of};
 use crate::ops::offline::{PreparedPlan, find_plan, repeated_options, resume_command};
@@ -49,6 +48,7 @@ use crate::present::balance::BalanceReport;
 use crate::present::offline::effect::salvage_loses_records;
 use crate::present::offline::has_work;
 use crate::present::offline::repair_options::start_warning;
+use crate::present::offline::request::{RecoverRequest, Request};
 use crate::present::prescan::{skipped_text, unused_text};
 use crate::present::review::PlanReview;
 use crate::route::next_step::{NextStep, StepKind};
@@ -94,7 +94,8 @@ impl<'a> PlanRun<'a> {
     pub(super) fn new(
         context: &'a Context,
         request: Request,
-        (answers, json): (&'a ApplyArgs, bool),
+        answers: &'a ApplyArgs,
+        json: bool,
         out: &'a mut dyn Write,
     ) -> Self {
         Self {
@@ -707,7 +708,7 @@ pub(super) fn run_unattended(mut run: PlanRun<'_>, base: &RecoverRequest) -> Res
 
 /// Plans `step`, prints it and applies it.
 fn run_unattended_step(outer: &mut PlanRun<'_>, host: &Host, step: &RequestStep) -> Result<Exit, OpError> {
-    let mut run = PlanRun::new(&step.context, step.request.clone(), (outer.answers, outer.json), outer.out);
+    let mut run = PlanRun::new(&step.context, step.request.clone(), outer.answers, outer.json, outer.out);
     let planned = match prepare_unattended_step(&mut run, host) {
         Ok(planned) => planned,
         Err(error) => return run.refuse(host, None, error.into()),

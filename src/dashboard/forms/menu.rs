@@ -12,16 +12,16 @@ use crate::dashboard::kit::view::{CHOOSE, CLOSE, Dialog, KeyHint, Theme, fit, ro
 use crate::dashboard::operation;
 use crate::dashboard::operation::rules::{item, repair_choices, tried};
 use crate::dashboard::panes::{cluster_volumes, volumes};
-use crate::dashboard::query::{ReportCommand, ReportKind, RescueOrder, RescueSubject};
+use crate::dashboard::query::{ReportCommand, ReportKind};
 use crate::dashboard::selection::{selected_partition, selected_topic, selected_volume};
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::logs::row::PartitionRow;
-use crate::plan::salvage::SalvageChoices;
 use crate::plan::{AdminRequest, ChangeRequest, Class, OnLoss};
 use crate::present::cleanup::request::{BackupChoice, RequestedCleanup};
 use crate::present::confirm::class_label;
 use crate::present::facts::BrokerRunState;
+use crate::present::offline::request::{EvacuationRequest, Request};
 use crate::terms::Offset;
 
 /// Returns the dialog with the actions that can apply now. If there is none, it says why.
@@ -119,7 +119,7 @@ fn partition_menu(state: &State, row: &PartitionRow) -> Vec<MenuItem> {
         items.push(item(state, 'E', Operation::Export(partition, Offset::ZERO)));
     }
     if row.is_metadata_log() {
-        items.push(item(state, 'r', Operation::RepairMetadata));
+        items.push(item(state, 'r', Operation::plan(Request::metadata_repair())));
         return items;
     }
     let mut options: Vec<_> = repair_choices(state, row).into_iter().map(|choice| choice.0).collect();
@@ -162,14 +162,10 @@ fn log_dir_menu(state: &State) -> Vec<MenuItem> {
     if let Some(path) = selected_volume(state)
         && let Some(dir) = logs.dir_at(&path)
     {
-        let rescue = RescueOrder {
-            subject: RescueSubject::LogDir(path, Vec::new()),
-            bootstrap: None,
-            choices: SalvageChoices::default(),
-        };
+        let request = Box::new(Request::Evacuate(EvacuationRequest::new(path, Vec::new())));
         items.push(MenuItem {
             text: format!("Evacuate {}", subject(state)),
-            ..item(state, 'e', Operation::Rescue(rescue))
+            ..item(state, 'e', Operation::PlanWithOptions { request, bootstrap: None })
         });
         items.push(item(state, 'v', Operation::Verify(OperationTarget::Dir(dir))));
         items.push(item(state, 'a', Operation::Recover(OperationTarget::Dir(dir))));
@@ -201,7 +197,7 @@ fn broker_menu(state: &State) -> Vec<MenuItem> {
         item(state, 'i', Operation::Preflight),
         report('b', ReportKind::SafeToStop, Some("--stop"), "Check whether it is safe to stop"),
         item(state, 'a', Operation::Recover(OperationTarget::All)),
-        item(state, 'f', Operation::Fix),
+        item(state, 'f', Operation::plan(Request::Fix)),
         item(state, 'u', Operation::ListKept),
         item(state, 'p', Operation::ShowPlan),
         item(state, 't', Operation::Stop),

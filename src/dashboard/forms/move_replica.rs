@@ -16,13 +16,12 @@ use crate::dashboard::kit::view::drawn::ClickTarget;
 use crate::dashboard::kit::view::{CANCEL, CHOOSE, Dialog, KeyHint, Theme, fit, row_mark};
 use crate::dashboard::operation::admin::is_stopped_here;
 use crate::dashboard::panes::volumes::state::row_of;
-use crate::dashboard::query::{RescueOrder, RescueSubject};
 use crate::dashboard::selection::find_log;
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::row::DirRow;
 use crate::observe::cluster::BrokerDirState;
 use crate::plan::AdminRequest;
-use crate::plan::salvage::SalvageChoices;
+use crate::present::offline::request::Request;
 use crate::present::text;
 use crate::terms::{Offset, Order, TopicPartition};
 
@@ -116,9 +115,7 @@ pub(crate) fn on_action(state: &mut State, mut form: MoveForm, action: &Action, 
     let partition = form.partition.clone();
     let to = target.dir.clone();
     if form.is_offline {
-        let subject = RescueSubject::Move(partition, to);
-        let wanted = RescueOrder { subject, bootstrap: None, choices: SalvageChoices::default() };
-        open::submit(state, Submission::Rescue(wanted), effects);
+        open::submit(state, Submission::plan(Request::Move { partition, to }), effects);
     } else {
         let wanted = AdminRequest::Move { partition, broker: form.broker, to: Some(to) };
         stack::close(state);

@@ -17,9 +17,9 @@ use crate::dashboard::kit::view::{CANCEL, Dialog, KeyHint, NEXT_STEP, Theme, fie
 use crate::dashboard::operation;
 use crate::dashboard::state::State;
 use crate::dashboard::state::advice::Refused;
-use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::view::Pending;
 use crate::plan::PlanCommand;
+use crate::present::offline::request::{EvacuationRequest, Request};
 use crate::route::next_step::{NextStep, StepKind};
 use crate::terms::KafkaVersion;
 
@@ -46,7 +46,7 @@ impl VersionForm {
 #[derive(Debug, Clone)]
 pub(crate) enum Resume {
     NextStep,
-    Plan(PlanRequest),
+    Plan(Request),
     Form(Submission),
 }
 
@@ -137,7 +137,7 @@ pub(crate) fn open_step(state: &mut State, step: &NextStep, then: Resume, effect
 pub(crate) fn open_accept_loss(state: &mut State, effects: &mut Effects) {
     match operation::rules::refusal(state, &Operation::Recover(OperationTarget::All)) {
         Some(why) => explain(state, "Cannot accept a loss now", vec![why]),
-        None => open::submit(state, Submission::AcceptLoss, effects),
+        None => open::submit(state, Submission::plan(Request::AcceptLoss), effects),
     }
 }
 
@@ -149,8 +149,8 @@ pub(crate) fn open_evacuation(state: &mut State, effects: &mut Effects) {
         (Some(why), _) => why,
         (None, None) => "Select the log dir in the Volumes pane first.".to_owned(),
         (None, Some(row)) => {
-            let request = Submission::Evacuate(row.facts.dir.clone());
-            return open::submit(state, request, effects);
+            let request = Request::Evacuate(EvacuationRequest::new(row.facts.dir.clone(), Vec::new()));
+            return open::submit(state, Submission::plan(request), effects);
         }
     };
     explain(state, "Cannot evacuate now", vec![why]);

@@ -1,41 +1,35 @@
 //! What a form asks to have worked out, and the result.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::dashboard::query::RescueOrder;
 use crate::dashboard::state::advice::{PlanFacts, RepairChoices};
-use crate::dashboard::state::logs::PartitionDir;
-use crate::plan::cleanup::RowName;
-use crate::plan::{HandOver, OnLoss, RecoveryPlan, TruncationTarget};
-use crate::present::cleanup::request::CleanupRequest;
-
-/// What is selected in the form that frees space.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct CleanupSelection {
-    pub(crate) request: CleanupRequest,
-    pub(crate) rows: Vec<RowName>,
-}
+use crate::plan::{HandOver, OnLoss, RecoveryPlan};
+use crate::present::offline::request::Request;
+use crate::terms::TopicPartition;
 
 /// What a form asks to have worked out. That changes nothing in a log dir.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Submission {
-    /// Plans each repair option of damaged partitions.
-    Repairs { partitions: Vec<PartitionDir>, hand_over: HandOver },
-    /// Plans the recovery of the whole host. Partitions that did not change since the newest plan are not read again.
-    Recovery { decisions: Vec<(PartitionDir, OnLoss)>, hand_over: HandOver },
-    /// Previews a truncation.
-    Truncation { partition: PartitionDir, target: TruncationTarget },
-    /// Plans a next step that was offered. The arguments of its command identify it.
+    Plan {
+        request: Request,
+        /// A running broker through which the other replicas are asked for damaged batches.
+        bootstrap: Option<String>,
+    },
+    /// Counts what a request would delete, while it is typed.
+    Preview(Request),
+    /// Plans a next step that was offered, with the settings that it was chosen for. The arguments of its command
+    /// identify it.
     Step(Vec<String>),
-    /// Plans the acceptance of the losses that have already happened.
-    AcceptLoss,
-    /// Plans the evacuation of this log dir to the log dirs on other disks.
-    Evacuate(PathBuf),
-    /// Plans a cleanup with rows that are neither stale files nor old segments.
-    Cleanup(CleanupSelection),
-    /// Plans a salvage, an evacuation or a move with options.
-    Rescue(RescueOrder),
+    /// Tries each repair option of the partitions with these dir names.
+    Repairs(Vec<String>),
+    /// Plans the next step's recovery, or else that of the whole broker, with these choices.
+    Recovery { decisions: Vec<(TopicPartition, OnLoss)>, hand_over: HandOver },
+}
+
+impl Submission {
+    pub(crate) fn plan(request: Request) -> Self {
+        Self::Plan { request, bootstrap: None }
+    }
 }
 
 /// The result of a [`Submission`].

@@ -25,12 +25,13 @@ use crate::dashboard::kit::view::{
 };
 use crate::dashboard::kit::{NameChoice, TextField};
 use crate::dashboard::state::State;
-use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::logs::row::LogId;
+use crate::dashboard::state::logs::{NOT_A_PARTITION, PartitionDir};
 use crate::dashboard::verdict::wording::sentence;
 use crate::dashboard::{operation, selection};
 use crate::plan::{TruncationTarget, Verdict};
 use crate::present::facts::BrokerRunState;
+use crate::present::offline::request::Request;
 use crate::present::offline::review::truncation_preview;
 use crate::present::plan_line::PlanLine;
 use crate::present::text;
@@ -228,18 +229,27 @@ pub(crate) fn on_action(state: &mut State, mut form: TruncateForm, action: &Acti
 
 /// Checks the fields, and requests the preview if they are valid.
 fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Effects) {
-    let logs = &state.world.logs;
-    let partition = form.log.and_then(|log| PartitionDir::of_row(logs, logs.row(log)?));
-    form.effect = match (partition, form.target(state)) {
-        (Some(partition), Ok(Some(target))) => {
-            request(state, Submission::Truncation { partition, target }, effects);
-            TruncateEffect::Reading
+    match typed_request(state, form) {
+        Ok(Some(truncation)) => {
+            request(state, Submission::Preview(truncation), effects);
+            form.effect = TruncateEffect::Reading;
         }
-        (_, result) => {
+        result => {
             cancel_request(state, effects);
-            result.map_or_else(TruncateEffect::Invalid, |_| TruncateEffect::Incomplete)
+            form.effect = result.map_or_else(TruncateEffect::Invalid, |_| TruncateEffect::Incomplete);
         }
+    }
+}
+
+/// Returns the truncation that the fields describe; `None` while one of them is not filled in.
+fn typed_request(state: &State, form: &TruncateForm) -> Result<Option<Request>, String> {
+    let logs = &state.world.logs;
+    let dir = form.log.and_then(|log| PartitionDir::of_row(logs, logs.row(log)?));
+    let (Some(dir), Some(target)) = (dir, form.target(state)?) else {
+        return Ok(None);
     };
+    let partition = dir.partition().ok_or(NOT_A_PARTITION)?;
+    Ok(Some(Request::Truncate { partition, target, hand_over: None }))
 }
 
 pub(crate) fn on_answer(state: &mut State, mut form: TruncateForm, answer: FormResult) {

@@ -19,6 +19,7 @@ use crate::plan::{ChangeRequest, LivePlan};
 use crate::present::admin::{self, readable_description};
 use crate::present::command_line::short_hash;
 use crate::present::facts::BackupFacts;
+use crate::present::offline::request::Request;
 use crate::present::offline::review::undo_first_text;
 use crate::present::partition_text::names_text;
 use crate::present::text::{self, with_period};
@@ -62,7 +63,8 @@ pub(crate) fn choose_undo(state: &mut State, effects: &mut Effects) {
     let change = change_of(state, item);
     let whole = change.and_then(|change| ChangeRequest::restoring(state.made_with(&change.plan)));
     let restore = change.and_then(|change| change.plan.restore_request());
-    let act = restore.map_or_else(|| Operation::Undo(item.plan.clone()), |request| Operation::Change(request.into()));
+    let act = restore
+        .map_or_else(|| Operation::plan(Request::Undo(item.plan.clone())), |request| Operation::Change(request.into()));
     let why = operation::rules::refusal(state, &act);
     if why.is_none() {
         match whole {

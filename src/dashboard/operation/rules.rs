@@ -4,7 +4,6 @@ use super::admin;
 use crate::dashboard::action::{CHANGES_NOTHING, MenuItem, Operation, OperationTarget, PaneId, RISK_IN_PLAN};
 use crate::dashboard::selection::selected_volume;
 use crate::dashboard::state::logs::row::{LogId, PartitionRow};
-use crate::dashboard::state::plan_request::PlanScope;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::plan::retention::WhatIfScope;
 use crate::plan::{AdminRequest, ChangeRequest, Class, ClusterRequest, OnLoss, Verdict};
@@ -12,6 +11,7 @@ use crate::present::cleanup::request::{BackupChoice, RequestedCleanup, Shorten};
 use crate::present::confirm::class_label;
 use crate::present::facts::BrokerRunState;
 use crate::present::offline::repair_options::{OPTIONS, option_label};
+use crate::present::offline::request::Request;
 use crate::present::review::PlanReview;
 use crate::present::text::{self, with_period};
 
@@ -73,8 +73,11 @@ fn describe(state: &State, act: &Operation) -> String {
         Operation::Verify(target) => format!("Verify every segment of {}", object(target)),
         Operation::VerifySkipped => "Verify the batches that the recovery has skipped".to_owned(),
         Operation::Preflight => "Check for startup problems".to_owned(),
-        Operation::Fix => "Fix startup problems".to_owned(),
-        Operation::RepairMetadata => "Repair the metadata log".to_owned(),
+        Operation::Plan(request) => match **request {
+            Request::Fix => "Fix startup problems".to_owned(),
+            Request::Metadata(..) => "Repair the metadata log".to_owned(),
+            _ => String::new(),
+        },
         Operation::Recover(target) => format!("Recover {}", object(target)),
         Operation::Decide(id, option) => format!("{}: {}", name(id), option_label(*option)),
         Operation::Leave(id) => format!("{}: {}", name(id), option_label(OnLoss::Ask)),
@@ -82,7 +85,7 @@ fn describe(state: &State, act: &Operation) -> String {
         Operation::Balance => "Even out the log dirs".to_owned(),
         Operation::AskFree => "Free disk space".to_owned(),
         Operation::CleanUp(ask) => describe_cleanup(state, ask),
-        Operation::ListKept | Operation::Undo(_) => "Undo an applied plan".to_owned(),
+        Operation::ListKept => "Undo an applied plan".to_owned(),
         Operation::Change(ChangeRequest::Live(AdminRequest::Cordon { broker, dir, on })) => {
             let verb = if *on { "Cordon" } else { "Uncordon" };
             format!("{verb} {dir} on broker {broker}")
@@ -96,7 +99,7 @@ fn describe(state: &State, act: &Operation) -> String {
         Operation::Change(_)
         | Operation::AskRetention(_)
         | Operation::AskCommand(_)
-        | Operation::Rescue(_)
+        | Operation::PlanWithOptions { .. }
         | Operation::Report(_)
         | Operation::SaveDeleted(_) => String::new(),
         Operation::ShowPlan => "Show the newest plan".to_owned(),
@@ -152,9 +155,9 @@ fn risk(state: &State, act: &Operation) -> &'static str {
         | Operation::CleanUp(_)
         | Operation::Failover(_)
         | Operation::AskDonor(_)
-        | Operation::Rescue(_)
-        | Operation::Fix
+        | Operation::PlanWithOptions { .. }
         | Operation::ListKept => RISK_IN_PLAN,
+        Operation::Plan(request) if **request == Request::Fix => RISK_IN_PLAN,
         Operation::ShowPlan => {
             let plan = state.world.plan.as_ref();
             plan.map_or("", |shown| {
@@ -183,14 +186,12 @@ pub(crate) fn refusal(state: &State, act: &Operation) -> Option<String> {
             let mut choices = repair_choices(state, world.logs.row(*id)?).into_iter();
             choices.find(|(choice, _)| choice == option)?.1
         }),
-        Operation::Fix
-        | Operation::RepairMetadata
+        Operation::Plan(_)
         | Operation::Recover(_)
         | Operation::AskTruncate(_)
         | Operation::Truncate(..)
-        | Operation::Undo(_)
         | Operation::AskDonor(_)
-        | Operation::Rescue(_) => offline(),
+        | Operation::PlanWithOptions { .. } => offline(),
         Operation::AskMove(_) if admin::is_stopped_here(state) => offline(),
         Operation::Records(..)
         | Operation::Export(..)
@@ -256,19 +257,4 @@ fn cannot_recover(row: &PartitionRow) -> Option<String> {
         _ => return None,
     };
     Some(with_period(&text))
-}
-
-/// Returns the partitions of `target`.
-pub(crate) fn scope(state: &State, target: &OperationTarget) -> PlanScope {
-    let logs = &state.world.logs;
-    let name = |row: &PartitionRow| Some((logs.dir_of(row)?.path.clone(), row.dir_name.clone()));
-    let named = |wanted: &dyn Fn(&PartitionRow) -> bool| {
-        PlanScope::Logs(logs.rows().filter(|row| wanted(row)).filter_map(name).collect())
-    };
-    match target {
-        OperationTarget::All => PlanScope::All,
-        OperationTarget::Dir(dir) => named(&|row| row.dir == *dir),
-        OperationTarget::Marked => named(&|row| state.view.table.marks.contains(&row.id)),
-        OperationTarget::Log(id) => named(&|row| row.id == *id),
-    }
 }

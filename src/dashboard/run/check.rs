@@ -19,7 +19,6 @@ use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::route;
 use crate::dashboard::panes::volumes::text::pressure;
-use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::view::Pending;
 use crate::dashboard::verdict::CheckStage;
 use crate::host::{Host, HostAccess};
@@ -30,6 +29,7 @@ use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::plan::volumes::LogDirState;
 use crate::present::facts::LogDirOverview;
+use crate::present::offline::request::Request;
 use crate::route::is_at_risk;
 use crate::terms::Timestamp;
 
@@ -70,7 +70,7 @@ pub(super) struct AutoCheck {
     /// When the check of a running broker is repeated.
     pub(super) renew_at: Option<Instant>,
     /// The request that is planned when the check has ended.
-    pub(super) waiting: Option<PlanRequest>,
+    pub(super) waiting: Option<Request>,
     /// The log dirs that were at risk, full or offline when the advice was last compared with them, and whether each was full.
     short_of_space: Vec<(PathBuf, bool)>,
 }
@@ -321,7 +321,7 @@ impl Dashboard {
     }
 
     /// Lets a recovery of the whole host wait for the check, and starts one if need be. Returns `false` if none is needed.
-    pub(super) fn wait_for_check(&mut self, request: &PlanRequest) -> bool {
+    pub(super) fn wait_for_check(&mut self, request: &Request) -> bool {
         let world = &self.state.world;
         let is_preparing = *world.logs.check_stage() == CheckStage::Preparing && world.list_error.is_none();
         let has_skipped = world.logs.report().is_some_and(|report| report.saved_scan.was_trusted());

@@ -94,6 +94,7 @@ impl Dashboard {
             }
             Effect::OfferFree { dir, target } => self.offer_free(dir, target),
             Effect::Plan(request) => self.plan(request),
+            Effect::Verify(scope) => self.verify(scope),
             Effect::Preflight => self.request_check(),
             Effect::ListKept => send_backups(&self.context, &self.messages),
             Effect::CancelPlan => self.cancel_plan(),

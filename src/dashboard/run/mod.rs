@@ -29,7 +29,7 @@ use self::workers::message::Message;
 use self::workers::planning::WorkerHandle;
 use self::workers::replay::{ReplayClock, spawn_replay};
 use self::workers::startup::StartupObserver;
-use self::workers::work::{RunningGate, RunningScan, WatchedJob};
+use self::workers::work::{RunningGate, RunningScan, ScanPurpose, WatchedJob};
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::LogLineSource;
 use crate::dashboard::event::Event;
@@ -37,7 +37,6 @@ use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::panes::replicas;
 use crate::dashboard::screen::root::{Appearance, Root};
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::{ScreenSource, Setup, State};
 use crate::dashboard::update::handle;
 use crate::dashboard::verdict::reporting::VerdictLog;
@@ -155,7 +154,7 @@ struct Dashboard {
     sampling: Option<Sampling>,
     verdicts: VerdictLog,
     /// The scan for which the broker is being inspected.
-    requested: Option<PlanRequest>,
+    requested: Option<ScanPurpose>,
     scan: Option<RunningScan>,
     /// The worker of the requested plan.
     planning: Option<WorkerHandle>,

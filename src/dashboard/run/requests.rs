@@ -11,19 +11,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::workers::advice::error_text;
 use super::workers::inspect::{InspectionPurpose, inspect_for_scan, with_current_time};
 use super::workers::message::{Message, spawn_event};
-use super::workers::planning::{PlanningRequest, PlanningWorker, WorkerHandle, naming_the_broker, partition_of};
+use super::workers::planning::{PlanningWorker, WorkerHandle, naming_the_broker};
 use super::workers::route::{StepPlanner, plan_change, run_service};
-use super::workers::work::RunningScan;
+use super::workers::work::{RunningScan, ScanPurpose};
 use super::{Dashboard, terminal};
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::route::state::{RouteEvent, RouteRunEnd, RouteTask};
 use crate::dashboard::forms::service::state::ServiceEvent;
-use crate::dashboard::forms::submission::Submission;
+use crate::dashboard::forms::submission::{FormResult, Submission};
 use crate::dashboard::panes::segments::state::facts::LogKey;
 use crate::dashboard::query::{Query, QueryAnswer, ReportCommand};
-use crate::dashboard::state::logs::PartitionDir;
+use crate::dashboard::state::logs::{PartitionDir, VerifyScope};
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
 use crate::engine::CommitReach;
 use crate::host::pod::Pod;
 use crate::host::{BrokerCandidate, Host, HostAccess};
@@ -34,7 +33,6 @@ use crate::ops::listing::broker_facts;
 use crate::ops::next_step::RequestStep;
 use crate::ops::offline::account::commits_within;
 use crate::ops::offline::global_arguments;
-use crate::ops::offline::request::Request;
 use crate::ops::preflight::stop::check_shutdown;
 use crate::ops::records::PartitionRecords;
 use crate::ops::retention::compaction::KeyReader;
@@ -43,6 +41,7 @@ use crate::ops::state_dir::with_spare_dir;
 use crate::ops::{Context, OpError};
 use crate::plan::RunRecord;
 use crate::plan::preflight::{StopReport, StopVerdict};
+use crate::present::offline::request::{RecoverRequest, Request};
 use crate::present::service::{ServiceAction, ServiceOffer, ServiceOrder};
 use crate::route::outline::OutlineStep;
 use crate::route::run::Consent;
@@ -60,40 +59,77 @@ const UNFINISHED_RUN_MS: i64 = 6 * 3_600_000;
 
 impl Dashboard {
     /// Makes the plan that `request` asks for. It replaces an earlier request that has no answer yet.
-    pub(super) fn plan(&mut self, request: PlanRequest) {
-        (self.planning, self.check.waiting) = (None, None);
-        let is_of_host = request.scope == PlanScope::All && request.undoes.is_none();
-        if request.verifies || is_of_host && !self.is_broker_down() {
-            self.inspect_for_scan(request);
-        } else if !(is_of_host && self.wait_for_check(&request)) {
+    pub(super) fn plan(&mut self, request: Request) {
+        self.drop_unanswered_request();
+        if !request.recovers_whole_broker() {
+            self.start_planning(request);
+        } else if !self.is_broker_down() {
+            self.inspect_for_scan(ScanPurpose::Recovery(Box::new(request)));
+        } else if !self.wait_for_check(&request) {
             self.start_planning(request);
         }
     }
 
-    pub(super) fn start_planning(&mut self, request: PlanRequest) {
-        self.planning = self.start_worker(PlanningRequest::Plan(request), None);
+    pub(super) fn verify(&mut self, scope: VerifyScope) {
+        self.drop_unanswered_request();
+        self.inspect_for_scan(ScanPurpose::Verify(scope));
+    }
+
+    fn drop_unanswered_request(&mut self) {
+        self.planning = None;
+        self.check.waiting = None;
+    }
+
+    pub(super) fn start_planning(&mut self, request: Request) {
+        self.planning = self.start_worker(with_current_time(&self.context), request, None);
     }
 
     pub(super) fn cancel_submission(&mut self) {
         self.form = None;
     }
 
-    /// Cancels the previous submission of a form, and answers `request` with an [`Event::FormAnswered`].
-    pub(super) fn submit(&mut self, request: Submission) {
+    /// Cancels the previous submission of a form, and answers this one with an [`Event::FormAnswered`].
+    pub(super) fn submit(&mut self, submission: Submission) {
         self.cancel_submission();
-        let advised = self.check.advised.as_deref();
-        let step = match &request {
-            Submission::Step(arguments) => {
-                let mut offered = self.offered.as_deref().into_iter().chain(advised);
-                offered.find(|offered| offered.arguments == *arguments)
-            }
-            Submission::Repairs { .. } | Submission::Recovery { .. } => {
-                advised.filter(|advised| matches!(advised.step.request, Request::Recover(_)))
-            }
-            _ => None,
+        let Some((context, request)) = self.request_of(&submission) else {
+            let cause = "This step is out of date. Press r to check again.".to_owned();
+            return self.update(Event::FormAnswered(submission, Box::new(FormResult::Failed(cause))));
         };
-        let step = step.map(|offered| offered.step.clone());
-        self.form = self.start_worker(PlanningRequest::Form(request), step);
+        self.form = self.start_worker(context, request, Some(submission));
+    }
+
+    /// Returns the options and the request that answer `submission`; `None` for a step that is no longer offered.
+    fn request_of(&self, submission: &Submission) -> Option<(Context, Request)> {
+        match submission {
+            Submission::Plan { request, bootstrap } => {
+                let mut context = with_current_time(&self.context);
+                context.bootstrap = bootstrap.clone().or(context.bootstrap);
+                Some((context, request.clone()))
+            }
+            Submission::Preview(request) => Some((with_current_time(&self.context), request.clone())),
+            Submission::Step(arguments) => {
+                let mut offered = self.offered.iter().chain(&self.check.advised);
+                let offered = offered.find(|offered| offered.arguments == *arguments)?;
+                Some(self.for_session(offered.step.clone()))
+            }
+            Submission::Repairs(_) => {
+                let (context, recovery) = self.advised_recovery();
+                Some((context, Request::Recover(recovery)))
+            }
+            Submission::Recovery { decisions, hand_over } => {
+                let (context, mut recovery) = self.advised_recovery();
+                recovery.decisions.clone_from(decisions);
+                Some((context, Request::Recover(recovery.preferring(*hand_over))))
+            }
+        }
+    }
+
+    /// Returns the next step if it is a recovery, and else the plain recovery of the whole broker.
+    fn advised_recovery(&self) -> (Context, RecoverRequest) {
+        match self.check.advised.as_ref().map(|advised| self.for_session(advised.step.clone())) {
+            Some((context, Request::Recover(recovery))) => (context, recovery),
+            _ => (with_current_time(&self.context), RecoverRequest::default()),
+        }
     }
 
     /// Returns the options and the request of a next step, as this session applies it.
@@ -108,23 +144,21 @@ impl Dashboard {
         }
     }
 
-    fn start_worker(&mut self, asked: PlanningRequest, step: Option<RequestStep>) -> Option<WorkerHandle> {
+    fn start_worker(
+        &mut self,
+        context: Context,
+        request: Request,
+        submission: Option<Submission>,
+    ) -> Option<WorkerHandle> {
         let Some(opened) = self.opened(self.is_snapshot_current()) else {
             self.update(Event::PlanFailed(NO_BROKER.to_owned()));
             return None;
         };
-        let (mut context, step) = match step.map(|step| self.for_session(step)) {
-            Some((context, request)) => (context, Some(request)),
-            None => (with_current_time(&self.context), None),
-        };
-        if let PlanningRequest::Form(Submission::Rescue(rescue)) = &asked {
-            context.bootstrap = rescue.bootstrap.clone().or(context.bootstrap);
-        }
         let task = WorkerHandle::default();
         let worker = PlanningWorker {
-            asked,
+            request,
+            submission,
             context,
-            step,
             opened,
             scan: self.check.scanned.clone(),
             is_cancelled: Arc::clone(&task.0),
@@ -152,17 +186,17 @@ impl Dashboard {
         self.start_inspection(InspectionPurpose::Again);
     }
 
-    fn inspect_for_scan(&mut self, request: PlanRequest) {
+    fn inspect_for_scan(&mut self, purpose: ScanPurpose) {
         let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
             return self.update(Event::PlanFailed(NO_BROKER.to_owned()));
         };
-        if self.requested.replace(request).is_none() {
+        if self.requested.replace(purpose).is_none() {
             inspect_for_scan(&self.context, candidate, &self.messages);
         }
     }
 
     pub(super) fn on_inspected_for_scan(&mut self, host: Result<Arc<Host>, String>) {
-        let Some(request) = self.requested.take() else {
+        let Some(purpose) = self.requested.take() else {
             return;
         };
         let host = match host {
@@ -173,7 +207,7 @@ impl Dashboard {
         self.on_inspected(Arc::clone(&host));
         self.update(Event::Opened(Box::new(broker_facts(&self.context, &host, now()))));
         self.pause_check();
-        match RunningScan::start(&self.context, &host, request) {
+        match RunningScan::start(&self.context, &host, purpose) {
             Ok(scan) => {
                 let kind = scan.kind();
                 if let Some(earlier) = self.scan.replace(scan) {
@@ -278,7 +312,7 @@ impl Dashboard {
     }
 
     fn read_commits(&self, dir: PartitionDir) {
-        let Some((opened, partition)) = self.opened(self.is_snapshot_current()).zip(partition_of(&dir)) else {
+        let Some((opened, partition)) = self.opened(self.is_snapshot_current()).zip(dir.partition()) else {
             return;
         };
         let context = with_current_time(&self.context);

@@ -5,7 +5,6 @@ pub(crate) mod event_clock;
 pub(crate) mod lifecycle;
 pub(crate) mod logs;
 pub(crate) mod notice;
-pub(crate) mod plan_request;
 pub(crate) mod sample;
 mod sample_age;
 pub(crate) mod session;

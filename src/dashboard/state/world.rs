@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use super::logs::Logs;
 use super::logs::row::PartitionRow;
-use super::plan_request::PlanRequest;
 use super::startup::WatchedStartup;
 use super::work::RunningWork;
 use crate::check::health::facts::ClusterHealth;
@@ -21,6 +20,7 @@ use crate::present::confirm::PlanSummary;
 use crate::present::facts::{BrokerChoice, BrokerFacts, BrokerRunState};
 use crate::present::mirror::MirrorRead;
 use crate::present::offline::has_work;
+use crate::present::offline::request::Request;
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
 
@@ -31,7 +31,8 @@ pub struct ShownPlan {
     /// The totals of the plan.
     pub sum: PlanSummary,
     pub hash: String,
-    pub request: PlanRequest,
+    /// The request that is repeated with another hand-over or Kafka version, unless a form has submitted the plan.
+    pub request: Request,
     pub made: Timestamp,
     /// Why the plan is not stored, so that it cannot be applied.
     pub unstored: Option<String>,
@@ -54,7 +55,7 @@ impl ShownPlan {
     /// Returns a plan that is applied without a dialog of its own.
     pub(crate) fn applied(plan: Arc<RecoveryPlan>, hash: String, at: Timestamp) -> Self {
         Self {
-            request: PlanRequest { hand_over: plan.hand_over, undoes: plan.undoes.clone(), ..PlanRequest::default() },
+            request: plan.undoes.clone().map_or_else(|| Request::recovery(plan.hand_over), Request::Undo),
             sum: PlanSummary::of(&plan),
             plan,
             hash,
@@ -62,6 +63,20 @@ impl ShownPlan {
             beside: ActivityDuringRead::Nobody,
             made: at,
             applied: true,
+        }
+    }
+
+    /// Returns the choice that follows the request's. Only a recovery of the whole broker can mark a clean shutdown.
+    pub(crate) fn next_hand_over(&self) -> HandOver {
+        let current = match &self.request {
+            Request::Recover(recovery) => recovery.effective_hand_over(),
+            Request::Truncate { hand_over: Some(hand_over), .. } => *hand_over,
+            _ => HandOver::None,
+        };
+        match current {
+            HandOver::Verify if self.request.recovers_whole_broker() => HandOver::Clean,
+            HandOver::Verify | HandOver::Clean => HandOver::None,
+            HandOver::None => HandOver::Verify,
         }
     }
 

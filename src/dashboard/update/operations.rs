@@ -7,29 +7,30 @@ use crate::dashboard::action::{Action, FormKind, Operation, OperationTarget, Pan
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::command::state::CommandInput;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::plan::open::{
-    self, clean_up, is_planned, plan, recovery_request, request_without_hand_over, send,
-};
+use crate::dashboard::forms::plan::open::{self, clean_up, is_planned, plan, send, whole_recovery};
 use crate::dashboard::forms::submission::Submission;
 use crate::dashboard::forms::{command, free_space, move_replica, plan, recover, truncate};
 use crate::dashboard::panes::{records, segments};
 use crate::dashboard::query::{Query, QueryAnswer, ReportCommand, ReportKind};
 use crate::dashboard::state::logs::row::{DecisionState, LogId};
+use crate::dashboard::state::logs::{PartitionDir, VerifyScope};
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
 use crate::dashboard::state::view::{HandOverChoice, Pending};
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::ShownPlan;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::{operation, selection};
 use crate::plan::balance::DEFAULT_TOLERANCE;
+use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{
-    AdminRequest, ChangeRequest, ClusterRequest, HandOver, PlanKind, StopState, TruncationTarget, parse_partition,
+    AdminRequest, ChangeRequest, ClusterRequest, HandOver, OnLoss, PlanKind, StopState, TruncationTarget,
+    parse_partition,
 };
 use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup};
 use crate::present::facts::BrokerRunState;
 use crate::present::offline::effect::startup_text;
-use crate::terms::shell;
+use crate::present::offline::request::{RecoverRequest, Request};
+use crate::terms::{TopicPartition, shell};
 
 /// Starts an action, or reports why it is not available.
 pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effects) {
@@ -39,13 +40,13 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
     }
     match act {
         Operation::Scan => {
-            let request = recovery_request(state, PlanScope::All);
-            scan(state, request, effects);
+            show_scan(state);
+            send(state, whole_recovery(state), effects);
         }
         Operation::Verify(target) => verify(state, &target, effects),
         Operation::VerifySkipped => {
             state.view.pane = PaneId::Recovery;
-            open::verify_skipped(state, effects);
+            open::verify(state, VerifyScope::Skipped, effects);
         }
         Operation::Preflight => {
             state.view.pane = PaneId::Recovery;
@@ -53,20 +54,12 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
             notify(state, effects, NoticeLevel::Note, text);
             effects.push(Effect::Preflight);
         }
-        Operation::Fix => plan(state, request_without_hand_over(PlanScope::Fixes), effects),
-        Operation::RepairMetadata => {
-            plan(state, request_without_hand_over(PlanScope::Metadata), effects);
+        Operation::Plan(request) => plan(state, *request, effects),
+        Operation::PlanWithOptions { request, bootstrap } => {
+            open::submit(state, Submission::Plan { request: *request, bootstrap }, effects);
         }
         Operation::Recover(target) => recover(state, &target, effects),
-        Operation::Decide(id, on_loss) => {
-            let request = PlanRequest {
-                scope: operation::rules::scope(state, &OperationTarget::Log(id)),
-                on_loss,
-                hand_over: state.view.hand_over.unless_clean(),
-                ..PlanRequest::default()
-            };
-            plan(state, request, effects);
-        }
+        Operation::Decide(id, on_loss) => decide(state, id, on_loss, effects),
         Operation::Balance => balance(state, effects),
         Operation::AskFree => free_space::update::open(state, None, None, effects),
         Operation::CleanUp(ask) => {
@@ -86,7 +79,6 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
         Operation::AskMove(name) => ask_move(state, &name),
         Operation::AskDonor(name) => begin_command(state, format!("salvage {} --from ", shell::quote(&name))),
         Operation::AskCommand(start) => begin_command(state, start),
-        Operation::Rescue(rescue) => open::submit(state, Submission::Rescue(rescue), effects),
         Operation::Records(partition, place) => records::update::open_at(state, partition, &place, effects),
         Operation::Export(partition, from) => records::update::open_export(state, partition, from, effects),
         Operation::Report(report) => open_report(state, report, effects),
@@ -97,7 +89,6 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
             state.view.tell(NoticeLevel::Note, text, state.now);
             effects.push(Effect::ListKept);
         }
-        Operation::Undo(plan) => undo(state, plan, effects),
         Operation::AskTruncate(id) => {
             let name = state.world.logs.row(id).map(|row| row.dir_name.clone());
             truncate::open_truncate(state, name, effects);
@@ -122,7 +113,7 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
 /// Plans a balance. A running broker moves the replicas itself, and krescue moves those of a stopped one.
 fn balance(state: &mut State, effects: &mut Effects) {
     if matches!(state.world.presence(), Some(BrokerRunState::Down)) {
-        return plan(state, request_without_hand_over(PlanScope::Balance), effects);
+        return plan(state, Request::Balance { tolerance: DEFAULT_TOLERANCE }, effects);
     }
     let Some(broker) = state.world.broker.as_ref().and_then(|broker| broker.node_id) else {
         return notify(state, effects, NoticeLevel::Warn, "The id of this broker is unknown.");
@@ -165,11 +156,22 @@ fn postpone(state: &mut State, id: LogId, effects: &mut Effects) {
     state.view.table.touch();
 }
 
-/// Returns the partitions of `target`, or reports that there are none.
-fn scope(state: &mut State, target: &OperationTarget, effects: &mut Effects) -> Option<PlanScope> {
-    let scope = operation::rules::scope(state, target);
-    if !matches!(&scope, PlanScope::Logs(logs) if logs.is_empty()) {
-        return Some(scope);
+fn dirs_of(state: &State, target: &OperationTarget) -> Vec<PartitionDir> {
+    let logs = &state.world.logs;
+    let rows = logs.rows().filter(|row| match target {
+        OperationTarget::All => true,
+        OperationTarget::Dir(dir) => row.dir == *dir,
+        OperationTarget::Marked => state.view.table.marks.contains(&row.id),
+        OperationTarget::Log(id) => row.id == *id,
+    });
+    rows.filter_map(|row| PartitionDir::of_row(logs, row)).collect()
+}
+
+/// Returns the partition dirs of `target`, or reports that there are none.
+fn require_dirs(state: &mut State, target: &OperationTarget, effects: &mut Effects) -> Option<Vec<PartitionDir>> {
+    let dirs = dirs_of(state, target);
+    if !dirs.is_empty() {
+        return Some(dirs);
     }
     let text = match target {
         OperationTarget::Marked => "No partition is marked. Press Space in the Recovery pane to mark one.",
@@ -179,33 +181,58 @@ fn scope(state: &mut State, target: &OperationTarget, effects: &mut Effects) -> 
     None
 }
 
-fn verify(state: &mut State, target: &OperationTarget, effects: &mut Effects) {
-    if let Some(scope) = scope(state, target, effects) {
-        let request = PlanRequest { verifies: true, ..request_without_hand_over(scope) };
-        scan(state, request, effects);
+/// Returns the partitions of `target`, or reports that there are none. The metadata log counts only if it is alone.
+fn require_partitions(
+    state: &mut State,
+    target: &OperationTarget,
+    effects: &mut Effects,
+) -> Option<Vec<TopicPartition>> {
+    let dirs = require_dirs(state, target, effects)?;
+    let mut partitions: Vec<_> = dirs.iter().filter_map(PartitionDir::partition).collect();
+    if dirs.len() > 1 {
+        partitions.retain(|partition| partition.to_string() != METADATA_LOG_DIR);
     }
+    partitions.sort();
+    partitions.dedup();
+    // A request without partitions would cover the whole broker.
+    if partitions.is_empty() {
+        notify(state, effects, NoticeLevel::Error, "No selected directory is a partition.");
+        return None;
+    }
+    Some(partitions)
+}
+
+fn verify(state: &mut State, target: &OperationTarget, effects: &mut Effects) {
+    let scope = if *target == OperationTarget::All {
+        VerifyScope::All
+    } else {
+        let Some(dirs) = require_dirs(state, target, effects) else { return };
+        VerifyScope::Partitions(dirs)
+    };
+    show_scan(state);
+    open::verify(state, scope, effects);
 }
 
 /// Plans a truncation. A log dir that was shut down cleanly stays marked as clean.
-fn truncate(state: &mut State, id: LogId, to: TruncationTarget, effects: &mut Effects) {
+fn truncate(state: &mut State, id: LogId, target: TruncationTarget, effects: &mut Effects) {
     let logs = &state.world.logs;
-    let stop = logs.row(id).and_then(|row| logs.dir_of(row)?.stop);
-    let request = PlanRequest {
-        scope: operation::rules::scope(state, &OperationTarget::Log(id)),
-        hand_over: match stop {
-            Some(StopState::Clean) => HandOver::Clean,
-            _ => state.view.hand_over.unless_clean(),
-        },
-        truncation: Some(to),
-        ..PlanRequest::default()
+    let hand_over = match logs.row(id).and_then(|row| logs.dir_of(row)?.stop) {
+        Some(StopState::Clean) => HandOver::Clean,
+        _ => state.view.hand_over.unless_clean(),
     };
-    plan(state, request, effects);
+    if let Some([partition]) = require_partitions(state, &OperationTarget::Log(id), effects).as_deref() {
+        plan(state, Request::Truncate { partition: partition.clone(), target, hand_over: Some(hand_over) }, effects);
+    }
 }
 
-/// Plans the undo of an applied plan.
-fn undo(state: &mut State, hash: String, effects: &mut Effects) {
-    let request = PlanRequest { undoes: Some(hash), ..request_without_hand_over(PlanScope::All) };
-    plan(state, request, effects);
+/// Plans the recovery of one partition with a decision about its damage.
+fn decide(state: &mut State, id: LogId, on_loss: OnLoss, effects: &mut Effects) {
+    let Some(partitions) = require_partitions(state, &OperationTarget::Log(id), effects) else { return };
+    let mut recovery = RecoverRequest { partitions, ..RecoverRequest::default() };
+    if on_loss != OnLoss::Ask {
+        recovery.decisions = recovery.partitions.iter().map(|partition| (partition.clone(), on_loss)).collect();
+    }
+    plan(state, Request::Recover(recovery.preferring(state.view.hand_over.unless_clean())), effects);
 }
 
 /// Chooses the state in which a recovery leaves the log dirs, and plans the newest recovery again.
@@ -217,9 +244,9 @@ pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut
         notify(state, effects, NoticeLevel::Note, &text);
         return;
     };
-    let refusal = if shown.request.undoes.is_some() {
+    let refusal = if matches!(shown.request, Request::Undo(_)) {
         Some("An undo restores the checkpoints as they were, so there is nothing to choose.".to_owned())
-    } else if hand_over == HandOver::Clean && shown.request.scope != PlanScope::All {
+    } else if hand_over == HandOver::Clean && !shown.request.recovers_whole_broker() {
         Some("Only a recovery of the whole broker can mark a clean shutdown. Type :recover for that.".to_owned())
     } else {
         operation::rules::refusal(state, &Operation::Recover(OperationTarget::All))
@@ -229,16 +256,18 @@ pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut
     } else if let Some(request) = state.view.dialogs.request_of(&shown.hash).cloned() {
         recover::update::plan_choices_again(state, request, effects);
     } else {
-        let request = PlanRequest { hand_over, ..shown.request };
-        plan(state, request, effects);
+        plan(state, shown.request.with_hand_over(hand_over), effects);
     }
 }
 
 fn recover(state: &mut State, target: &OperationTarget, effects: &mut Effects) {
-    let Some(scope) = scope(state, target, effects) else {
-        return;
+    let request = if *target == OperationTarget::All {
+        whole_recovery(state)
+    } else {
+        let Some(partitions) = require_partitions(state, target, effects) else { return };
+        let recovery = RecoverRequest { partitions, ..RecoverRequest::default() };
+        Request::Recover(recovery.preferring(state.view.hand_over.unless_clean()))
     };
-    let request = recovery_request(state, scope);
     if is_planned(state, &request) {
         open::open_offline(state, effects);
     } else {
@@ -246,12 +275,11 @@ fn recover(state: &mut State, target: &OperationTarget, effects: &mut Effects) {
     }
 }
 
-/// Reads partitions and shows the result in the Recovery pane.
-fn scan(state: &mut State, request: PlanRequest, effects: &mut Effects) {
+/// Shows the Recovery pane, into which a scan reports.
+fn show_scan(state: &mut State) {
     state.view.pending = Pending::Nothing;
     state.view.pane = PaneId::Recovery;
     state.view.overlays.clear();
-    send(state, request, effects);
 }
 
 /// Shows the plan that was requested, or passes it to the recovery form that waits for it.

@@ -15,7 +15,6 @@ use crate::dashboard::state::State;
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::logs::row::is_log;
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::plan_request::PlanScope;
 use crate::dashboard::state::view::Pending;
 use crate::dashboard::state::work::{RunningWork, WorkKind};
 use crate::dashboard::state::world::{ActivityDuringRead, FinishedJob, ShownPlan};
@@ -115,7 +114,7 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
 fn on_planned(state: &mut State, shown: ShownPlan, effects: &mut Effects) {
     finish_request(state);
     let logs = &mut state.world.logs;
-    if shown.request.scope == PlanScope::All {
+    if shown.request.recovers_whole_broker() {
         logs.on_full_scan(&shown.plan, shown.made, shown.beside == ActivityDuringRead::Nobody);
     } else {
         logs.on_preview(&shown.plan);

@@ -5,7 +5,7 @@
 //! Kafka does.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use super::bad_sectors::is_unreadable_index;
@@ -25,21 +25,12 @@ use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::log::{Finding, FindingCode, RebuiltIndex, ScanStop, Severity};
 use crate::plan::{
     EntryKind, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, SegmentSummary, Step,
-    StepAction, StepContent, Verdict,
+    StepAction, StepContent, Verdict, WrongIndex,
 };
 use crate::terms::{CommandLine, FileError, Offset, Order};
 
 /// The offset index is removed first, because only its absence makes Kafka scan the segment.
 const INDEXES: [FileKind; 3] = [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];
-
-/// An index file to rebuild.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct WrongIndex {
-    pub log_dir: PathBuf,
-    pub dir_name: String,
-    /// The name of the `.index`, `.timeindex` or `.txnindex`.
-    pub file: String,
-}
 
 /// Plans to rebuild each index as Kafka would if it were missing (`LogSegment.recover`). Nothing is changed. A segment
 /// that cannot be scanned to its end keeps its indexes and gets a finding.

@@ -10,7 +10,6 @@ use std::path::Path;
 
 use super::Context;
 use super::offline::location_options;
-use super::offline::request::Request;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::context::clock;
 use crate::disk::{DeletedSegment, FileStat, LogDirListing, Storage};
@@ -29,6 +28,7 @@ use crate::present::cleanup::request::RequestedCleanup;
 use crate::present::deleted::{
     DeletedTopics, QuarantinedCopies, RemovedSegments, lowered_retention, pending_retention,
 };
+use crate::present::offline::request::Request;
 use crate::present::text::topic_list;
 use crate::terms::{CommandLine, Offset, TopicPartition, Uuid, shell};
 

@@ -13,7 +13,7 @@ pub(crate) use crate::host::metadata::{committed_image, read_node};
 pub(crate) use backup::{better_backup, forgotten_topics, read_backup, save_backup};
 pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair};
 pub(crate) use other_nodes::stopped_brokers;
-pub(crate) use plans::{MetadataInputs, MetadataRequest, check_still_safe, recommended_request};
+pub(crate) use plans::{MetadataRequest, check_still_safe, recommended_request};
 
 impl From<MetadataRefusal> for OpError {
     fn from(refusal: MetadataRefusal) -> Self {

@@ -21,7 +21,6 @@ use crate::host::metadata::{read_node, unreadable};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig};
 use crate::ops::offline::repeated_options;
-use crate::ops::offline::request::{MetadataAction, Request};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{
     FACTS_KIND, FACTS_SCHEMA, GUARD_FILE, LocalNode, LogCopy, MergeInputs, MetadataDraft, MetadataMethod, NodeFacts,
@@ -30,6 +29,7 @@ use crate::plan::metadata::{
 };
 use crate::plan::preflight::{FixInputs, LogRemedy, METADATA_LOG_DIR, QuorumRole};
 use crate::plan::{PlanKind, RecoveryPlan};
+use crate::present::offline::request::{MetadataAction, MetadataInputs, Request};
 use crate::settings::input::read_input_text;
 use crate::terms::{CommandLine, Order, Placeholder, limits};
 
@@ -38,24 +38,6 @@ pub(super) const NO_BACKUP: &str = "none";
 
 /// The characters of a line of a facts file that a message repeats.
 const QUOTED_CHARS: usize = 120;
-
-/// What the operator brings from other nodes.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct MetadataInputs {
-    /// Another node's metadata log.
-    pub(crate) from: Option<PathBuf>,
-    /// The files of `metadata export`.
-    pub(crate) facts: Vec<PathBuf>,
-    /// The file of `metadata backup`, or [`NO_BACKUP`].
-    pub(crate) backup: Option<PathBuf>,
-    pub(crate) features: BTreeMap<String, i16>,
-    pub(crate) allow_missing: bool,
-    /// Whether controllers that do not answer count as stopped.
-    pub(crate) assume_stopped: bool,
-    /// Whether no setting changed after the records end.
-    pub(crate) trust_settings: bool,
-}
 
 /// A node that is read for one plan.
 pub(crate) struct MetadataRequest<'a> {

@@ -22,7 +22,6 @@ use crate::ops::admin::pending_limits;
 use crate::ops::cleanup::{CleanupInspection, KeyReading, files_request, way_command};
 use crate::ops::cluster::of_host;
 use crate::ops::offline::gate::{GateRefusal, check_dirs_offline};
-use crate::ops::offline::request::Request;
 use crate::ops::offline::{location_options, repeated_options, resume_command};
 use crate::ops::service::hold_line;
 use crate::ops::volumes::pressure::pressures;
@@ -39,6 +38,7 @@ use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCl
 use crate::present::cleanup::summary::{compacted_count_text, unselected_compactions_text};
 use crate::present::cleanup::{list, refill_remark, size};
 use crate::present::confirm::PlanSummary;
+use crate::present::offline::request::Request;
 use crate::present::route::limits_title;
 use crate::present::text::{bytes, plural, with_period};
 use crate::route::free_space::{self, Size};

@@ -17,7 +17,6 @@ use crate::ops::OpError;
 use crate::ops::offline::account::{Books, Effort, Inventory};
 use crate::ops::offline::gate::check_plan;
 use crate::ops::offline::prepare::Prepared;
-use crate::ops::offline::request::{RecoverRequest, Request};
 use crate::ops::preflight::rules::{half_splits, startup_problems};
 use crate::plan::loss::{LossAccount, LossCause, LossEntry, RecordState};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
@@ -25,6 +24,7 @@ use crate::plan::salvage::SalvageChoices;
 use crate::plan::{OnLoss, PartitionPlan, PlanKind, Verdict, WayBack};
 use crate::present::offline::has_work;
 use crate::present::offline::repair_options::{PartitionRepairs, RepairOption, damaged};
+use crate::present::offline::request::{RecoverRequest, Request};
 use crate::present::partition_text::decision;
 use crate::terms::TopicPartition;
 

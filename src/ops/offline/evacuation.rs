@@ -21,21 +21,11 @@ use crate::plan::evacuation::{evacuation_command, unsalvaged};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{HandOver, OnLoss, RecoveryPlan, Verdict};
 use crate::present::offline::has_work;
+use crate::present::offline::request::EvacuationRequest;
 use crate::settings::{SettingSource, Sourced};
 use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::Evacuate;
 use crate::terms::{CommandLine, Placeholder, TopicPartition, shell};
-
-/// The operator's choices for an evacuation.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct EvacuationRequest {
-    pub(crate) source: PathBuf,
-    /// No targets means all other log dirs that are writable.
-    pub(crate) targets: Vec<PathBuf>,
-    /// A log dir of another broker, for the salvage.
-    pub(crate) from: Option<PathBuf>,
-    pub(crate) no_other_copy: bool,
-}
 
 /// The directories of a request, spelled as in the broker's configuration if it has them.
 struct Dirs {
@@ -50,10 +40,6 @@ fn invalid(text: String) -> OpError {
 }
 
 impl EvacuationRequest {
-    pub(crate) fn new(source: PathBuf, targets: Vec<PathBuf>) -> Self {
-        Self { source, targets, from: None, no_other_copy: false }
-    }
-
     pub(super) fn subcommand(&self) -> Builder<Evacuate> {
         evacuation_command(&self.source, self.targets.iter().map(PathBuf::as_path))
     }

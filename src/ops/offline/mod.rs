@@ -17,14 +17,13 @@ pub(crate) mod gate;
 pub(crate) mod job;
 pub(crate) mod prepare;
 pub(crate) mod relocation;
-pub(crate) mod request;
 pub(crate) mod salvage;
 mod spec;
 pub(crate) mod store;
 
 pub(crate) use commands::{
     apply_command, global_arguments, killed_job_advice, location_options, move_back_command, planning_options,
-    repeated_options, resume_command, undo_command,
+    repeated_options, resume_command, resume_verification, undo_command,
 };
 pub(crate) use gate::check_version_before_planning;
 pub(crate) use job::{exit_of, killed_cause, start_job};

@@ -10,7 +10,6 @@ use super::account::DiskReading;
 use super::backups::draft_undo;
 use super::gate::{check_dirs_offline, check_stopped, check_version_before_planning};
 use super::relocation::{check_movable, destination, plan_balance, plan_move};
-use super::request::{MetadataAction, RecoverRequest, Request, Rest};
 use super::salvage::{check_salvageable, check_salvaged, donor_dir, donor_folder};
 use super::spec::{
     PlanOptions, check_decisions, check_not_refused, check_truncatable, plan_preflight_fixes, plan_spec,
@@ -37,6 +36,7 @@ use crate::plan::{HandOver, OnLoss, PartitionPlan, RecoveryPlan};
 use crate::present::balance::BalanceReport;
 use crate::present::cleanup::request::CleanupRequest;
 use crate::present::offline::repair_options::{OPTIONS, PartitionRepairs, compare, damaged, may_apply};
+use crate::present::offline::request::{MetadataAction, RecoverRequest, Request, Rest};
 use crate::terms::{CommandLine, TopicPartition};
 
 /// Why a plan is made.
@@ -263,7 +263,7 @@ impl OfflinePlanner<'_> {
     pub(crate) fn recovery(&mut self, recovery: &RecoverRequest) -> Result<DraftPlan, OpError> {
         let selected = recovery.partitions.iter().cloned();
         let options = PlanOptions {
-            hand_over: recovery.hand_over.unwrap_or_else(|| recovery.default_hand_over()),
+            hand_over: recovery.effective_hand_over(),
             selection: (!recovery.partitions.is_empty()).then(|| selected.collect()),
             decisions: Decisions {
                 others: if recovery.like_kafka { OnLoss::LikeKafka } else { OnLoss::Ask },

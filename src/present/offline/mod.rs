@@ -3,6 +3,7 @@
 pub(crate) mod effect;
 pub(crate) mod partition;
 pub(crate) mod repair_options;
+pub(crate) mod request;
 pub(crate) mod review;
 
 use crate::plan::{HandOver, LogDirPlan, PartitionPlan, RecoveryPlan, Verdict};

@@ -8,11 +8,11 @@ use crate::check::verdict::START_SOURCES;
 use crate::check::{CheckFacts, judge};
 use crate::dashboard::event::Event;
 use crate::dashboard::state::advice::{BrokerAdvice, PlanFacts};
-use crate::dashboard::state::plan_request::PlanRequest;
 use crate::plan::loss::{Holders, LossAccount, LossOutlook};
 use crate::plan::preflight::{CheckSources, Problem};
-use crate::plan::{BackupFit, BackupHeadroom, PlanKind, RecoveryPlan, SpaceLimit, StopState};
+use crate::plan::{BackupFit, BackupHeadroom, HandOver, PlanKind, RecoveryPlan, SpaceLimit, StopState};
 use crate::present::offline::repair_options::{PartitionRepairs, damaged};
+use crate::present::offline::request::Request;
 use crate::route::Planned;
 use crate::route::next_step::{NextStep, StepKind};
 
@@ -22,7 +22,7 @@ pub(super) fn planned(plan: RecoveryPlan) -> Event {
     Event::Planned {
         plan: Arc::new(plan),
         hash: HASH.to_owned(),
-        request: PlanRequest::default(),
+        request: Request::recovery(HandOver::Verify),
         unstored: None,
         at: NOW,
     }

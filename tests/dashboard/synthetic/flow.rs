@@ -3,12 +3,12 @@
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::work::WorkKind;
 use crate::engine::{DirProgress, JobEvent, JobOutcome, Progress};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::{OnLoss, RecoveryPlan, Verdict};
+use crate::plan::{HandOver, OnLoss, RecoveryPlan, Verdict, parse_partition};
 use crate::present::facts::BrokerRunState;
+use crate::present::offline::request::Request;
 use crate::terms::Offset;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
@@ -32,7 +32,7 @@ fn a_recovery_is_planned_confirmed_applied_and_checked_again() {
     let mut session = listed();
     session.take();
     session.type_keys("xa");
-    assert_eq!(requests(&mut session), [Effect::Plan(PlanRequest::default())]);
+    assert_eq!(requests(&mut session), [Effect::Plan(Request::recovery(HandOver::Verify))]);
     session.event(Event::WorkStarted { kind: WorkKind::Scan, at: NOW });
     session.event(planned(plan_of_cuts()));
     assert!(matches!(session.state.view.top(), Some(Overlay::Plan(_))));
@@ -111,7 +111,7 @@ fn a_plan_that_changed_during_the_confirmation_is_not_applied() {
     session.event(Event::Planned {
         plan: plan_like_kafka().into(),
         hash: "ff".repeat(32),
-        request: PlanRequest::default(),
+        request: Request::recovery(HandOver::Verify),
         unstored: None,
         at: NOW,
     });
@@ -146,7 +146,7 @@ fn a_running_broker_refuses_a_recovery_and_allows_a_scan() {
     session.type_keys(":recover\n");
     assert_eq!(requests(&mut session), []);
     session.type_keys(":scan\n");
-    assert_eq!(requests(&mut session), [Effect::Plan(PlanRequest::default())]);
+    assert_eq!(requests(&mut session), [Effect::Plan(Request::recovery(HandOver::Verify))]);
 }
 
 #[test]
@@ -171,17 +171,17 @@ fn refetching_comes_first_if_other_replicas_are_in_sync_and_is_refused_otherwise
         session.press(KeyCode::Esc);
         session.type_keys(keys);
         let acts = requests(&mut session);
-        let Some(Effect::Plan(request)) = acts.last() else {
+        let Some(Effect::Plan(Request::Recover(recovery))) = acts.last() else {
             panic!("{keys}: {acts:?}");
         };
-        assert_eq!(request.on_loss, OnLoss::SetAside, "{keys}");
+        assert_eq!(recovery.decisions, [(parse_partition("payments-1").unwrap(), OnLoss::SetAside)], "{keys}");
     }
 }
 
 #[test]
 fn a_plan_is_undone_from_the_list_or_by_its_hash() {
     let undone = |acts: &[Effect]| match acts.last() {
-        Some(Effect::Plan(request)) => request.undoes.clone(),
+        Some(Effect::Plan(Request::Undo(hash))) => Some(hash.clone()),
         _ => None,
     };
     let mut session = with_plan(plan());

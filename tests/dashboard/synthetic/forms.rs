@@ -15,15 +15,14 @@ use crate::dashboard::event::Event;
 use crate::dashboard::forms::submission::{FormResult, Submission};
 use crate::dashboard::kit::input::PROMPT_GUARD_MS;
 use crate::dashboard::state::advice::PlanFacts;
-use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::work::WorkKind;
 use crate::disk::RealStorage;
 use crate::engine::{Phase, PlanSpec, TruncationSpec, plan_here};
-use crate::format::file_name::DirName;
 use crate::plan::loss::Holders;
-use crate::plan::{DirRepair, PlanKind, RecoveryPlan, ReplicaEvidence, StopState};
+use crate::plan::{DirRepair, HandOver, PlanKind, RecoveryPlan, ReplicaEvidence, StopState};
 use crate::present::facts::BrokerRunState;
 use crate::present::offline::repair_options::{OPTIONS, compare, damaged};
+use crate::present::offline::request::Request;
 
 /// A session over the crashed demo broker, in which payments-1 has a corrupt batch at offset 333.
 struct FormSession {
@@ -85,15 +84,11 @@ impl FormSession {
         match request {
             Submission::Recovery { decisions, hand_over } => {
                 spec.hand_over = *hand_over;
-                for (partition, decision) in decisions {
-                    let key = (partition.log_dir.clone(), partition.name.clone());
-                    spec.decisions.by_dir.insert(key, *decision);
-                }
+                spec.decisions.by_partition.extend(decisions.iter().cloned());
                 FormResult::Planned { plan: Arc::new(make(&spec)), hash: "c0".repeat(32), unstored: None }
             }
-            Submission::Truncation { partition, target } => {
-                let name = DirName::parse(&partition.name);
-                let targets = [(name.partition().unwrap().clone(), *target)].into();
+            Submission::Preview(Request::Truncate { partition, target, .. }) => {
+                let targets = [(partition.clone(), *target)].into();
                 spec.truncation = Some(TruncationSpec { targets });
                 let plan = make(&spec);
                 let facts = Arc::new(PlanFacts::of_plan("", &plan));
@@ -177,7 +172,7 @@ fn a_recovery_waits_visibly_for_the_scan_and_can_be_cancelled() {
     let mut session = listed();
     session.take();
     session.type_keys("R");
-    assert_eq!(session.take_acts(), [Effect::Plan(PlanRequest::default())]);
+    assert_eq!(session.take_acts(), [Effect::Plan(Request::recovery(HandOver::Verify))]);
     let kind = WorkKind::Scan;
     session.event(Event::WorkStarted { kind, at: NOW });
     let progress = progress(Phase::Scanning, [503 * 1024, 0], (0, 0));
@@ -304,5 +299,5 @@ fn a_blocked_undo_leads_to_the_undo_of_the_later_plan() {
     session.take_acts();
     session.type_keys("\n");
     let acts = session.take_acts();
-    assert!(matches!(&acts[..], [Effect::Plan(request)] if request.undoes.as_ref() == Some(&later)), "{acts:?}");
+    assert!(matches!(&acts[..], [Effect::Plan(Request::Undo(hash))] if *hash == later), "{acts:?}");
 }

@@ -17,7 +17,6 @@ use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::screen::root::Charset;
-use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::KilledJob;
 use crate::dashboard::state::{ScreenSource, Setup};
@@ -26,9 +25,10 @@ use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::cluster::{ClusterSample, ReplicaMeter};
 use crate::plan::preflight::{CheckSource, CheckSources, Problem, ProblemKind, StartupEffect};
-use crate::plan::{PlanKind, RecoveryPlan, StopState};
+use crate::plan::{PlanKind, RecoveryPlan, StopState, parse_partition};
 use crate::present::broker_verdict::disk_damage_text;
 use crate::present::facts::{BrokerFacts, BrokerRunState};
+use crate::present::offline::request::{RecoverRequest, Request};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::TopicPartition;
 
@@ -255,14 +255,11 @@ fn a_problem_that_the_rules_and_the_scan_both_find_is_listed_once() {
 #[test]
 fn a_plan_beside_the_check_does_not_end_it() {
     let mut session = scanning();
-    let [log_dir, _] = dirs();
+    let partitions = vec![parse_partition("audit-0").unwrap()];
     session.event(Event::Planned {
         plan: Arc::new(plan_of_indexes()),
         hash: HASH.to_owned(),
-        request: PlanRequest {
-            scope: crate::dashboard::state::plan_request::PlanScope::Logs(vec![(log_dir, "audit-0".to_owned())]),
-            ..PlanRequest::default()
-        },
+        request: Request::Recover(RecoverRequest { partitions, ..RecoverRequest::default() }),
         unstored: None,
         at: NOW,
     });

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use crossterm::event::KeyCode;
 use krescue::demo::write_crashed;
 use krescue::engine::PlanStore;
+use krescue::plan::HandOver;
 use krescue::terms::{KafkaVersion, Timestamp};
 use krescue::testing::dashboard::{
-    Appearance, Charset, Event, PlanRequest, Root, ScreenSource, Setup, State, Theme, handle,
+    Appearance, Charset, Event, Request, Root, ScreenSource, Setup, State, Theme, handle,
 };
 use krescue::testing::present::facts::{BrokerFacts, BrokerRunState};
 use ratatui::buffer::{Buffer, Cell};
@@ -131,7 +132,7 @@ fn is_refused_in_dashboard(tree: &Tree, hash: &str) -> bool {
     let planned = Event::Planned {
         plan: Arc::new(stored.plan),
         hash: stored.hash,
-        request: PlanRequest::default(),
+        request: Request::recovery(HandOver::Verify),
         unstored: None,
         at: NOW,
     };

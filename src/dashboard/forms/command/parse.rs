@@ -12,15 +12,16 @@ use crate::dashboard::panes::mirror::state::{MirrorColumn, MirrorSort};
 use crate::dashboard::panes::recovery::state::column::LogColumn;
 use crate::dashboard::panes::replicas::state::table::ReplicaColumn;
 use crate::dashboard::panes::volumes::state::items::VolumeColumn;
-use crate::dashboard::query::{ReportCommand, ReportKind, RescueOrder, RescueSubject};
+use crate::dashboard::query::{ReportCommand, ReportKind};
 use crate::dashboard::selection::{self, find_log};
 use crate::dashboard::state::State;
-use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::logs::row::{DirRow, LogId};
+use crate::dashboard::state::logs::{NOT_A_PARTITION, PartitionDir};
 use crate::plan::salvage::{SalvageChoices, parse_transaction};
 use crate::plan::{AdminRequest, ClusterRequest, HandOver, OnLoss, TruncationTarget, parse_partition};
 use crate::present::cleanup::parse_target;
 use crate::present::cleanup::request::{BackupChoice, RequestedCleanup};
+use crate::present::offline::request::{EvacuationRequest, Request};
 use crate::terms::{LeaderEpoch, Offset};
 
 /// The words that start a truncation target.
@@ -82,8 +83,8 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("recover", []) => Action::Do(Operation::Recover(OperationTarget::All)),
         ("recover", ["marked"]) => Action::Do(Operation::Recover(OperationTarget::Marked)),
         ("recover", [of]) => Action::Do(Operation::Recover(target(of, state)?)),
-        ("fix", []) | ("preflight", ["fix"]) => Action::Do(Operation::Fix),
-        ("metadata", []) => Action::Do(Operation::RepairMetadata),
+        ("fix", []) | ("preflight", ["fix"]) => Action::Do(Operation::plan(Request::Fix)),
+        ("metadata", []) => Action::Do(Operation::plan(Request::metadata_repair())),
         ("accept-loss", []) => Action::OpenForm(FormKind::AcceptLoss),
         ("evacuate", []) => Action::OpenForm(FormKind::Evacuate),
         ("elect", []) => Action::OpenForm(FormKind::ElectAll),
@@ -103,7 +104,7 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
             Action::Do(Operation::Truncate(id, truncation_target(to)?))
         }
         ("undo", []) => Action::Do(Operation::ListKept),
-        ("undo", [hash]) => Action::Do(Operation::Undo(plan_hash(hash)?)),
+        ("undo", [hash]) => Action::Do(Operation::plan(Request::Undo(plan_hash(hash)?))),
         ("leave", words) => Action::Do(Operation::Leave(log(words, state)?)),
         ("stop", []) => Action::Do(Operation::Stop),
         ("write", []) => Action::Do(Operation::Arm),
@@ -451,7 +452,10 @@ fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<O
             let broker = given.value("broker").map(broker_id).transpose()?;
             Operation::Change(ClusterRequest::elect(partitions?, broker).into())
         }
-        ("salvage", _) if has_options => rescue(RescueSubject::Partition(partition(names)?), &given)?,
+        ("salvage", _) if has_options => {
+            let partition = partition(names)?.partition().ok_or(NOT_A_PARTITION)?;
+            plan_with_options(Request::Salvage(partition, salvage_choices(&given)?), &given)
+        }
         ("evacuate", []) if !has_options => return Ok(None),
         ("evacuate", [] | [_]) => {
             let dir = match names.first() {
@@ -459,7 +463,10 @@ fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<O
                 None => selection::selected_volume(state).ok_or("Name the log dir to evacuate.")?,
             };
             let targets = given.values("to").map(PathBuf::from).collect();
-            rescue(RescueSubject::LogDir(dir, targets), &given)?
+            let from = given.value("from").map(PathBuf::from);
+            let evacuation =
+                EvacuationRequest { source: dir, targets, from, no_other_copy: given.has("no-other-copy") };
+            plan_with_options(Request::Evacuate(evacuation), &given)
         }
         _ => return Ok(None),
     }))
@@ -475,22 +482,21 @@ fn offset(text: &str) -> Result<Offset, String> {
     Ok(Offset(number.ok_or("The offset must be a whole number, 0 or more.")?))
 }
 
-fn rescue(subject: RescueSubject, given: &Arguments<'_>) -> Result<Operation, String> {
-    let transactions = given.values("transaction").map(parse_transaction);
-    let transactions: Result<_, _> = transactions.collect();
+fn plan_with_options(request: Request, given: &Arguments<'_>) -> Operation {
     let bootstrap = given.value("bootstrap").or(given.value("bootstrap-server"));
-    Ok(Operation::Rescue(RescueOrder {
-        subject,
-        bootstrap: bootstrap.map(str::to_owned),
-        choices: SalvageChoices {
-            from: given.value("from").map(PathBuf::from),
-            no_other_copy: given.has("no-other-copy"),
-            accepts_large_correction: given.has("accept-large-correction"),
-            keeps_ambiguous: given.has("keep-ambiguous"),
-            drops_ambiguous: given.has("drop-ambiguous"),
-            transactions: transactions.map_err(|why| format!("--transaction: {why}."))?,
-        },
-    }))
+    Operation::PlanWithOptions { request: Box::new(request), bootstrap: bootstrap.map(str::to_owned) }
+}
+
+fn salvage_choices(given: &Arguments<'_>) -> Result<SalvageChoices, String> {
+    let transactions: Result<_, _> = given.values("transaction").map(parse_transaction).collect();
+    Ok(SalvageChoices {
+        from: given.value("from").map(PathBuf::from),
+        no_other_copy: given.has("no-other-copy"),
+        accepts_large_correction: given.has("accept-large-correction"),
+        keeps_ambiguous: given.has("keep-ambiguous"),
+        drops_ambiguous: given.has("drop-ambiguous"),
+        transactions: transactions.map_err(|why| format!("--transaction: {why}."))?,
+    })
 }
 
 /// Returns the log dir of this label or path.

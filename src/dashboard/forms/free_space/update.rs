@@ -9,7 +9,7 @@ use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::open;
 use crate::dashboard::forms::retention;
-use crate::dashboard::forms::submission::{CleanupSelection, Submission};
+use crate::dashboard::forms::submission::Submission;
 use crate::dashboard::kit::{TextField, cursor};
 use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::row_of;
@@ -25,6 +25,7 @@ use crate::plan::cleanup::Remedy;
 use crate::present::cleanup;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 use crate::present::cleanup::request::BackupChoice;
+use crate::present::offline::request::Request;
 
 /// Without an amount, the other ways to free space are worked out for one part in this many of the volume.
 const DEFAULT_SHARE: u64 = 10;
@@ -390,7 +391,7 @@ fn submit(state: &mut State, effects: &mut Effects) {
             open::clean_up(state, request, effects);
         } else {
             state.view.dialogs.origin = state.view.overlays.pop();
-            open::submit(state, Submission::Cleanup(CleanupSelection { request, rows }), effects);
+            open::submit(state, Submission::plan(Request::cleanup(request, rows)), effects);
         }
     }
 }

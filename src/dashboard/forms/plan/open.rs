@@ -11,43 +11,33 @@ use crate::dashboard::forms::submission::Submission;
 use crate::dashboard::operation;
 use crate::dashboard::state::State;
 use crate::dashboard::state::advice::Refused;
+use crate::dashboard::state::logs::VerifyScope;
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
 use crate::dashboard::state::view::Pending;
 use crate::dashboard::state::world::{ActivityDuringRead, ShownPlan};
 use crate::dashboard::update::common::notify;
-use crate::plan::{ChangeRequest, HandOver, PlanKind};
+use crate::plan::{ChangeRequest, PlanKind};
 use crate::present::cleanup::request::CleanupRequest;
+use crate::present::offline::request::Request;
 use crate::present::review::PlanReview;
 use crate::present::text::with_period;
 
 pub(super) const ALREADY_APPLIED: &str = "This plan was already applied.";
 
-pub(crate) fn request_without_hand_over(scope: PlanScope) -> PlanRequest {
-    PlanRequest { scope, hand_over: HandOver::None, ..PlanRequest::default() }
-}
-
 /// Plans a cleanup. The form that asked for it stays open below the plan.
 pub(crate) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut Effects) {
     state.view.pending = Pending::ShowPlan;
     state.view.tell(NoticeLevel::Note, "Preparing the plan…", state.now);
-    let request = request_without_hand_over(PlanScope::Cleanup(request));
-    effects.push(Effect::Plan(request));
+    effects.push(Effect::Plan(Request::cleanup(request, Vec::new())));
 }
 
-pub(crate) fn recovery_request(state: &State, scope: PlanScope) -> PlanRequest {
-    PlanRequest {
-        hand_over: match scope {
-            PlanScope::All => state.view.hand_over.0,
-            _ => state.view.hand_over.unless_clean(),
-        },
-        scope,
-        ..PlanRequest::default()
-    }
+/// Returns the recovery of the whole broker, with the hand-over that is selected.
+pub(crate) fn whole_recovery(state: &State) -> Request {
+    Request::recovery(state.view.hand_over.0)
 }
 
 /// Checks whether the newest plan answers `request` and is not older than the newest scan.
-pub(crate) fn is_planned(state: &State, request: &PlanRequest) -> bool {
+pub(crate) fn is_planned(state: &State, request: &Request) -> bool {
     state.world.plan.as_ref().is_some_and(|shown| {
         !shown.applied
             && shown.beside == ActivityDuringRead::Nobody
@@ -59,27 +49,32 @@ pub(crate) fn is_planned(state: &State, request: &PlanRequest) -> bool {
     })
 }
 
-pub(crate) fn plan(state: &mut State, request: PlanRequest, effects: &mut Effects) {
+pub(crate) fn plan(state: &mut State, request: Request, effects: &mut Effects) {
     plan_for_form(state, Overlay::Planning, request, effects);
 }
 
 /// Requests a plan, and shows `form` until the plan is ready.
-pub(crate) fn plan_for_form(state: &mut State, form: Overlay, request: PlanRequest, effects: &mut Effects) {
+pub(crate) fn plan_for_form(state: &mut State, form: Overlay, request: Request, effects: &mut Effects) {
     state.view.pending = Pending::ShowPlan;
     state.view.dialogs.progress = None;
     stack::open(state, form);
     send(state, request, effects);
 }
 
-pub(crate) fn send(state: &mut State, request: PlanRequest, effects: &mut Effects) {
-    let is_read_only = state.session.forbidden().is_some();
-    state.world.logs.on_requested(&request, is_read_only);
+pub(crate) fn send(state: &mut State, request: Request, effects: &mut Effects) {
+    // No other request starts a scan that reports into the rows.
+    if request.recovers_whole_broker() {
+        let is_read_only = state.session.forbidden().is_some();
+        state.world.logs.on_requested(None, is_read_only);
+    }
     effects.push(Effect::Plan(request));
 }
 
-/// Starts the check of the batches that a recovery has skipped.
-pub(crate) fn verify_skipped(state: &mut State, effects: &mut Effects) {
-    send(state, PlanRequest { verifies: true, ..request_without_hand_over(PlanScope::Skipped) }, effects);
+/// Starts a verification, which reports into the rows.
+pub(crate) fn verify(state: &mut State, scope: VerifyScope, effects: &mut Effects) {
+    let is_read_only = state.session.forbidden().is_some();
+    state.world.logs.on_requested(Some(scope.clone()), is_read_only);
+    effects.push(Effect::Verify(scope));
 }
 
 /// Waits for the plan that answers `wanted`.

@@ -127,7 +127,7 @@ fn next_hand_over(state: &mut State) {
     let (Some(Overlay::Plan(_)), Some(shown)) = (state.view.top(), &state.world.plan) else {
         return;
     };
-    let next = shown.request.next_hand_over();
+    let next = shown.next_hand_over();
     state.follow_with(Action::SetHandOver(next));
 }
 

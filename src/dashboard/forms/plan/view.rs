@@ -174,7 +174,7 @@ impl PlanView<'_> {
             _ => Some("Lasting"),
         };
         let recovery = if review.is_recovery { self.state.world.plan.as_ref() } else { None };
-        let hand_over = recovery.map(|shown| match shown.request.next_hand_over() {
+        let hand_over = recovery.map(|shown| match shown.next_hand_over() {
             HandOver::None => "Let Kafka repeat recovery",
             HandOver::Verify => "Let Kafka repeat a part",
             HandOver::Clean => "Let Kafka skip recovery",

@@ -1,8 +1,8 @@
 //! The recovery form: a choice of repair for each damaged partition.
 
-use crate::dashboard::state::logs::PartitionDir;
 use crate::plan::OnLoss;
 use crate::present::offline::repair_options::{PartitionRepairs, RepairOption};
+use crate::terms::TopicPartition;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RecoverForm {
@@ -41,9 +41,9 @@ impl RepairChoice {
     }
 
     /// Returns the decision to plan; `None` if it is postponed.
-    pub(crate) fn decision(&self) -> Option<(PartitionDir, OnLoss)> {
+    pub(crate) fn decision(&self) -> Option<(TopicPartition, OnLoss)> {
         let option = self.available().or(self.repairs.best())?.decision;
-        (option != OnLoss::Ask).then(|| (PartitionDir::of(&self.repairs), option))
+        (option != OnLoss::Ask).then(|| (self.repairs.partition.clone(), option))
     }
 }
 

@@ -12,12 +12,11 @@ use crate::dashboard::panes::records;
 use crate::dashboard::state::State;
 use crate::dashboard::state::advice::BrokerAdvice;
 use crate::dashboard::state::logs::PartitionDir;
-use crate::dashboard::state::plan_request::PlanScope;
 use crate::dashboard::state::world::{ActivityDuringRead, ShownPlan};
 use crate::plan::OnLoss;
 use crate::present::confirm::PlanSummary;
 use crate::present::offline::repair_options::{PartitionRepairs, damaged};
-use crate::terms::Order;
+use crate::terms::{Order, TopicPartition};
 
 /// After this many milliseconds, what the check learned about the other replicas is too old to offer a refetch.
 const MAX_EVIDENCE_AGE_MS: i64 = 60_000;
@@ -27,7 +26,7 @@ pub(crate) fn start(state: &mut State, form: RecoverForm, effects: &mut Effects)
     if let Some(why) = operation::rules::refusal(state, &Operation::Recover(OperationTarget::All)) {
         return explain(state, "Cannot recover now", vec![why]);
     }
-    let scan = open::recovery_request(state, PlanScope::All);
+    let scan = open::whole_recovery(state);
     match state.world.logs.advice().cloned() {
         Some(advice) if !advice.repairs.is_empty() => choose_advised(state, form, &advice, effects),
         _ if open::is_planned(state, &scan) => after_scan(state, form, effects),
@@ -40,7 +39,7 @@ pub(crate) fn on_scanned(state: &mut State, effects: &mut Effects) -> bool {
     match current(state).cloned() {
         Some(Overlay::Recover(form)) if form.step == RecoverStage::Scanning => {
             // The plan may answer an earlier request that was cancelled too late.
-            let scan = open::recovery_request(state, PlanScope::All);
+            let scan = open::whole_recovery(state);
             let newest = state.world.plan.as_ref();
             let has_options = state.world.logs.advice().is_some_and(|advice| !advice.repairs.is_empty());
             if newest.is_some_and(|shown| shown.request == scan) && !has_options {
@@ -56,20 +55,17 @@ pub(crate) fn on_scanned(state: &mut State, effects: &mut Effects) -> bool {
 
 fn after_scan(state: &mut State, form: RecoverForm, effects: &mut Effects) {
     let damaged = state.world.plan.iter().flat_map(|shown| damaged(&shown.plan));
-    let partitions: Vec<_> =
-        damaged.map(|(dir, log, _)| PartitionDir { log_dir: dir.to_owned(), name: log.dir_name.clone() }).collect();
+    let partitions: Vec<_> = damaged.map(|(_, log, _)| log.dir_name.clone()).collect();
     if partitions.is_empty() {
         return open::open_offline(state, effects);
     }
     request_options(state, form, partitions, effects);
 }
 
-fn request_options(state: &mut State, mut form: RecoverForm, partitions: Vec<PartitionDir>, effects: &mut Effects) {
+fn request_options(state: &mut State, mut form: RecoverForm, partitions: Vec<String>, effects: &mut Effects) {
     form.step = RecoverStage::Comparing;
     open(state, Overlay::Recover(form));
-    let hand_over = state.view.hand_over.unless_clean();
-    let repairs = Submission::Repairs { partitions, hand_over };
-    request(state, repairs, effects);
+    request(state, Submission::Repairs(partitions), effects);
 }
 
 /// Shows the options that the check has compared.
@@ -77,7 +73,7 @@ pub(crate) fn choose_advised(state: &mut State, form: RecoverForm, advice: &Brok
     let mut options = advice.repairs.iter().flat_map(|partition| &partition.options);
     let can_refetch = options.any(|repair| repair.decision == OnLoss::SetAside && repair.outcome.is_ok());
     if can_refetch && state.now.0.saturating_sub(advice.at.0) > MAX_EVIDENCE_AGE_MS {
-        let partitions = advice.repairs.iter().map(PartitionDir::of).collect();
+        let partitions = advice.repairs.iter().map(|repairs| repairs.dir_name.clone()).collect();
         return request_options(state, form, partitions, effects);
     }
     choose(state, form, advice.repairs.clone(), effects);
@@ -134,7 +130,7 @@ pub(crate) fn plan_choices_again(state: &mut State, earlier: Submission, effects
     }
 }
 
-fn plan_recovery(state: &mut State, decisions: Vec<(PartitionDir, OnLoss)>, effects: &mut Effects) {
+fn plan_recovery(state: &mut State, decisions: Vec<(TopicPartition, OnLoss)>, effects: &mut Effects) {
     let recovery = Submission::Recovery { decisions, hand_over: state.view.hand_over.0 };
     submit(state, recovery, effects);
 }
@@ -152,7 +148,7 @@ pub(crate) fn on_answer(
             state.view.dialogs.chosen_plan = Some((hash.clone(), request));
             state.world.plan = Some(ShownPlan {
                 sum: PlanSummary::of(&plan),
-                request: open::recovery_request(state, PlanScope::All),
+                request: open::whole_recovery(state),
                 plan,
                 hash,
                 made: state.now,

@@ -5,12 +5,12 @@ use crate::dashboard::action::Operation;
 use crate::dashboard::operation;
 use crate::dashboard::panes::segments::state::outlook::{LimitsImpact, SegmentSums};
 use crate::dashboard::state::State;
-use crate::dashboard::state::plan_request::PlanScope;
 use crate::dashboard::state::world::ShownPlan;
 use crate::plan::retention::{WhatIf, WhatIfScope};
 use crate::plan::{ChangeRequest, PendingLimit};
 use crate::present::cleanup::request::{RequestedCleanup, Shorten};
 use crate::present::facts::BrokerRunState;
+use crate::present::offline::request::Request;
 use crate::present::text;
 
 /// Kafka has no setting for a partition or for one broker's topics.
@@ -98,7 +98,7 @@ fn settings(limits: WhatIf) -> Vec<(String, String)> {
 
 /// Checks whether a plan deletes by other limits than the topics have.
 pub(crate) fn tries_limits(shown: &ShownPlan) -> bool {
-    matches!(&shown.request.scope, PlanScope::Cleanup(cleanup) if matches!(cleanup.ask, RequestedCleanup::Shorten(_)))
+    matches!(&shown.request, Request::Cleanup { request, .. } if matches!(request.ask, RequestedCleanup::Shorten(_)))
 }
 
 /// Describes the current value of a limit: `now 7 days`.

@@ -10,9 +10,10 @@ use crate::check::health::diagnosis::Diagnosis;
 use crate::check::report::{BrokerState, Stage};
 use crate::dashboard::effect::{Effect, Effects, LogLineSource};
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::plan::open::verify_skipped;
+use crate::dashboard::forms::plan::open::verify;
 use crate::dashboard::forms::plan::state::LiveWork;
 use crate::dashboard::state::State;
+use crate::dashboard::state::logs::VerifyScope;
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::world::ShownPlan;
 use crate::dashboard::verdict::HostVerdict;
@@ -165,7 +166,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
         Decision::Finish => {
             end(state, RouteRunEnd::Finished, effects);
             if state.world.logs.diagnoses().iter().any(|found| found.code == Diagnosis::UNCHECKED_BYTES) {
-                verify_skipped(state, effects);
+                verify(state, VerifyScope::Skipped, effects);
             }
         }
     }

@@ -6,7 +6,7 @@ use crate::ops::check::CheckedHost;
 use crate::ops::clock::now;
 use crate::ops::next_step::RequestStep;
 use crate::ops::offline::gate::GateRefusal;
-use crate::ops::offline::request::Request;
+use crate::present::offline::request::Request;
 use crate::present::text::sentence;
 use crate::route::next_step::NextStep;
 

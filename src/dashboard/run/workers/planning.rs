@@ -1,7 +1,6 @@
 //! Takes every offline plan of the dashboard through the offline route, in a thread. Nothing here changes a log dir.
 //!
-//! What the screen asks for is first translated into a request of that route. For the form that frees space, a
-//! thread also finds what a cleanup can delete.
+//! For the form that frees space, a thread also finds what a cleanup can delete.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,13 +16,9 @@ use super::message::Message;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::free_space::state::FreeFacts;
 use crate::dashboard::forms::submission::{FormResult, Submission};
-use crate::dashboard::query::{RescueOrder, RescueSubject};
 use crate::dashboard::state::advice::{PlanFacts, Refused, RepairChoices};
-use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
 use crate::engine::{CleanupDraft, DraftPlan, EarlierScan, PlanHandle};
-use crate::format::file_name::DirName;
 use crate::host::{Host, HostAccess, chosen_node};
 use crate::log::FindingCode;
 use crate::ops::cleanup::{
@@ -34,21 +29,18 @@ use crate::ops::metadata::recommended_request;
 use crate::ops::next_step::{Advisor, move_text};
 use crate::ops::offline::PreparedPlan;
 use crate::ops::offline::backups::backup_evidence;
-use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::gate::{self, GateRefusal, check_dirs_offline};
 use crate::ops::offline::prepare::{self, Observer, OfflinePlanner, PlanPurpose, repair_options};
-use crate::ops::offline::request::{RecoverRequest, Request};
 use crate::ops::state_dir::check_state_dir;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::cleanup::{Choices, RowName};
 use crate::plan::loss::{LossAccount, LossOutlook};
-use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, TruncationTarget};
+use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::present::balance::BalanceReport;
 use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup};
 use crate::present::offline::has_work;
+use crate::present::offline::request::{RecoverRequest, Request};
 use crate::settings::{SettingSource, Sourced};
-use crate::terms::TopicPartition;
 
 /// How often a worker reports its progress and checks whether it was cancelled.
 const POLL: Duration = Duration::from_millis(100);
@@ -63,19 +55,13 @@ impl Drop for WorkerHandle {
     }
 }
 
-/// What the screen has asked for.
-#[derive(Debug, Clone)]
-pub(crate) enum PlanningRequest {
-    Plan(PlanRequest),
-    Form(Submission),
-}
-
 /// Everything that answers one request of the screen.
 pub(crate) struct PlanningWorker {
-    pub(crate) asked: PlanningRequest,
+    pub(crate) request: Request,
+    /// What the open form waits for; `None` if no form has made the request.
+    pub(crate) submission: Option<Submission>,
     /// The options of the session, or those of the next step that the request follows.
     pub(crate) context: Context,
-    pub(crate) step: Option<Request>,
     pub(crate) opened: Opened,
     /// The scan of the automatic check.
     pub(crate) scan: Option<Arc<RecoveryPlan>>,
@@ -85,9 +71,9 @@ pub(crate) struct PlanningWorker {
 
 impl PlanningWorker {
     pub(crate) fn run(&self) {
-        let done = match &self.asked {
-            PlanningRequest::Form(Submission::Truncation { partition, target }) => self.preview(partition, *target),
-            PlanningRequest::Form(Submission::Repairs { partitions, .. }) => self.compare(partitions),
+        let done = match (&self.submission, &self.request) {
+            (Some(Submission::Preview(_)), _) => self.preview(),
+            (Some(Submission::Repairs(dir_names)), Request::Recover(base)) => self.compare(base, dir_names),
             _ => self.plan(),
         };
         if let Err(error) = done {
@@ -95,44 +81,12 @@ impl PlanningWorker {
         }
     }
 
-    fn request(&self, host: &Host) -> Result<Request, OpError> {
-        match (&self.asked, &self.step) {
-            (PlanningRequest::Plan(wanted), _) => request_of(&self.context, host, wanted),
-            (PlanningRequest::Form(Submission::AcceptLoss), _) => Ok(Request::AcceptLoss),
-            (PlanningRequest::Form(Submission::Evacuate(dir)), _) => {
-                Ok(Request::Evacuate(EvacuationRequest::new(dir.clone(), Vec::new())))
-            }
-            (PlanningRequest::Form(Submission::Rescue(rescue)), _) => rescue_request(rescue),
-            (PlanningRequest::Form(Submission::Cleanup(cleanup)), _) => {
-                Ok(cleanup_request(host, &cleanup.request, &cleanup.rows))
-            }
-            (PlanningRequest::Form(Submission::Step(_)), Some(step)) => Ok(step.clone()),
-            (PlanningRequest::Form(Submission::Recovery { .. } | Submission::Repairs { .. }), _) => {
-                Ok(Request::Recover(self.recovery()))
-            }
-            _ => Err(OpError::failed("this step is out of date").hint("Press r to check again.")),
-        }
-    }
-
-    /// Returns the recovery of the next step, with the choices of the form.
-    fn recovery(&self) -> RecoverRequest {
-        let mut recovery = match &self.step {
-            Some(Request::Recover(recovery)) => recovery.clone(),
-            _ => RecoverRequest::default(),
-        };
-        if let PlanningRequest::Form(Submission::Recovery { decisions, hand_over }) = &self.asked {
-            let decisions = decisions.iter();
-            let decisions = decisions.filter_map(|(dir, decision)| Some((partition_of(dir)?, *decision)));
-            recovery.decisions = decisions.collect();
-            return recovery.preferring(*hand_over);
-        }
-        recovery
-    }
-
     /// Returns the request, and the host with what its plan may read.
     fn open(&self) -> Result<(Host, Request), OpError> {
         let host = self.opened.for_plan(&self.context, HostAccess::FILES)?;
-        let request = self.request(&host)?;
+        // A next step was chosen from the facts of the host already.
+        let is_step = matches!(self.submission, Some(Submission::Step(_)));
+        let request = if is_step { self.request.clone() } else { fit_to_host(&self.context, &host, &self.request)? };
         Ok((host.with_access(prepare::access_of(&request)), request))
     }
 
@@ -183,11 +137,10 @@ impl PlanningWorker {
             ..PlanFacts::of_loss(&hash, prepared.loss)
         })));
         let plan = Arc::new(plan);
-        match &self.asked {
-            PlanningRequest::Plan(request) => {
-                self.emit(Event::Planned { plan, hash, request: request.clone(), unstored, at: now() });
-            }
-            PlanningRequest::Form(_) => self.answer(FormResult::Planned { plan, hash, unstored }),
+        if self.submission.is_some() {
+            self.answer(FormResult::Planned { plan, hash, unstored });
+        } else {
+            self.emit(Event::Planned { plan, hash, request: self.request.clone(), unstored, at: now() });
         }
         Ok(())
     }
@@ -201,10 +154,9 @@ impl PlanningWorker {
         refused
     }
 
-    /// Tries each repair option of `partitions`.
-    fn compare(&self, partitions: &[PartitionDir]) -> Result<(), OpError> {
+    /// Tries each repair option of the partitions with these dir names.
+    fn compare(&self, base: &RecoverRequest, dir_names: &[String]) -> Result<(), OpError> {
         let context = &self.context;
-        let base = self.recovery();
         let (host, request) = self.open()?;
         prepare::check_before_planning(&host, &request, PlanPurpose::Review)?;
         let mut planner = OfflinePlanner {
@@ -216,17 +168,16 @@ impl PlanningWorker {
         };
         let scan = match &self.scan {
             Some(scan) if !base.distrusts_marker => Arc::clone(scan),
-            _ => Arc::new(planner.recovery(&base)?.plan),
+            _ => Arc::new(planner.recovery(base)?.plan),
         };
-        let is_wanted = |log: &PartitionPlan| partitions.iter().any(|partition| partition.name == log.dir_name);
-        let repairs = repair_options((context, &host), (&scan, &base), is_wanted, planner.observer)?;
+        let is_wanted = |log: &PartitionPlan| dir_names.contains(&log.dir_name);
+        let repairs = repair_options((context, &host), (&scan, base), is_wanted, planner.observer)?;
         self.answer(FormResult::Choices(RepairChoices(repairs)));
         Ok(())
     }
 
     /// Plans a truncation while it is typed, so it does not wait for the other brokers.
-    fn preview(&self, partition: &PartitionDir, target: TruncationTarget) -> Result<(), OpError> {
-        let partition = partition_of(partition).ok_or_else(|| OpError::usage("this directory is not a partition"))?;
+    fn preview(&self) -> Result<(), OpError> {
         // Without a state dir nothing is written. A trial would be refused for a guessed version.
         let mut context = self.context.clone();
         context.settings.state_dir = None;
@@ -238,8 +189,7 @@ impl PlanningWorker {
             earlier: None,
             observer: &mut ProgressReporter(self),
         };
-        let request = Request::Truncate { partition, target, hand_over: None };
-        if let Some(draft) = planner.plan(&request)? {
+        if let Some(draft) = planner.plan(&self.request)? {
             let plan = draft.made.plan;
             let loss = LossAccount::of_plan(&plan, LossOutlook::AfterPlan, &host.holders());
             self.answer(FormResult::Preview(Box::new(plan), Arc::new(PlanFacts::of_loss("", loss))));
@@ -248,21 +198,18 @@ impl PlanningWorker {
     }
 
     fn fail(&self, cause: String) {
-        match self.asked {
-            PlanningRequest::Plan(_) => self.emit(Event::PlanFailed(cause)),
-            PlanningRequest::Form(_) => self.answer(FormResult::Failed(cause)),
+        if self.submission.is_some() {
+            self.answer(FormResult::Failed(cause));
+        } else {
+            self.emit(Event::PlanFailed(cause));
         }
     }
 
     fn answer(&self, answer: FormResult) {
-        match (&self.asked, answer) {
-            (PlanningRequest::Form(request), answer) => {
-                self.emit(Event::FormAnswered(request.clone(), Box::new(answer)));
-            }
-            (PlanningRequest::Plan(_), FormResult::Progress { done, total }) => {
-                self.emit(Event::PlanProgress { done, total });
-            }
-            (PlanningRequest::Plan(_), _) => {}
+        if let Some(submission) = &self.submission {
+            self.emit(Event::FormAnswered(submission.clone(), Box::new(answer)));
+        } else if let FormResult::Progress { done, total } = answer {
+            self.emit(Event::PlanProgress { done, total });
         }
     }
 
@@ -309,8 +256,9 @@ impl Observer for ProgressReporter<'_> {
 
     fn on_cleanup(&mut self, read: &CleanupInspection, made: &CleanupDraft) -> Result<(), OpError> {
         // The free-space form shows the warnings of its own requests.
-        let is_by_retention = matches!(&self.0.asked, PlanningRequest::Plan(PlanRequest { scope: PlanScope::Cleanup(cleanup), .. })
-            if matches!(cleanup.ask, RequestedCleanup::PastRetention(_) | RequestedCleanup::Shorten(_)));
+        let is_by_retention = self.0.submission.is_none()
+            && matches!(&self.0.request, Request::Cleanup { request, .. }
+                if matches!(request.ask, RequestedCleanup::PastRetention(_) | RequestedCleanup::Shorten(_)));
         let warnings = if is_by_retention { read.warnings.clone() } else { Vec::new() };
         let too_full = read.missing_after(made);
         let too_full = too_full.filter_map(|missing| still_missing("After this cleanup", missing, "", false));
@@ -332,70 +280,19 @@ impl Observer for ProgressReporter<'_> {
     }
 }
 
-fn request_of(context: &Context, host: &Host, wanted: &PlanRequest) -> Result<Request, OpError> {
-    if let Some(hash) = &wanted.undoes {
-        return Ok(Request::Undo(hash.clone()));
-    }
-    let partitions = match &wanted.scope {
-        PlanScope::Fixes => return Ok(Request::Fix),
-        PlanScope::Balance => {
-            return Ok(Request::Balance { tolerance: DEFAULT_TOLERANCE });
+/// Completes a request with the facts of the host: which repair its metadata log needs, and whether a cleanup can run
+/// while the broker is running.
+fn fit_to_host(context: &Context, host: &Host, request: &Request) -> Result<Request, OpError> {
+    match request {
+        Request::Metadata(..) => recommended_request(context, host),
+        Request::Cleanup { request, choices, .. } => {
+            // A move needs a stopped broker.
+            let has_move = choices.rows.iter().any(|row| matches!(row, RowName::Move(_)));
+            let beside_broker =
+                spares_broker(host, request, &choices.rows) || !has_move && is_beside_broker(host, request);
+            Ok(Request::Cleanup { request: request.clone(), choices: choices.clone(), beside_broker })
         }
-        PlanScope::Metadata => return recommended_request(context, host),
-        PlanScope::Cleanup(request) => {
-            return Ok(cleanup_request(host, request, &[]));
-        }
-        PlanScope::All => Vec::new(),
-        PlanScope::Skipped => return Err(OpError::usage("skipped batches can only be verified")),
-        PlanScope::Logs(logs) => {
-            let names = logs.iter().map(|(_, name)| DirName::parse(name));
-            let names = names.filter(|name| logs.len() == 1 || !name.is_cluster_metadata());
-            let mut partitions: Vec<_> = names.filter_map(|name| name.partition().cloned()).collect();
-            partitions.sort();
-            partitions.dedup();
-            if partitions.is_empty() {
-                return Err(OpError::usage("no selected directory is a partition"));
-            }
-            partitions
-        }
-    };
-    if let (Some(target), [partition]) = (wanted.truncation, partitions.as_slice()) {
-        return Ok(Request::Truncate { partition: partition.clone(), target, hand_over: Some(wanted.hand_over) });
-    }
-    let decided = if wanted.on_loss == OnLoss::Ask { &[] } else { partitions.as_slice() };
-    Ok(Request::Recover(
-        RecoverRequest {
-            decisions: decided.iter().map(|partition| (partition.clone(), wanted.on_loss)).collect(),
-            partitions,
-            ..RecoverRequest::default()
-        }
-        .preferring(wanted.hand_over),
-    ))
-}
-
-fn rescue_request(rescue: &RescueOrder) -> Result<Request, OpError> {
-    let choices = rescue.choices.clone();
-    Ok(match &rescue.subject {
-        RescueSubject::Partition(dir) => {
-            let partition = partition_of(dir).ok_or_else(|| OpError::usage("this directory is not a partition"))?;
-            Request::Salvage(partition, choices)
-        }
-        RescueSubject::Move(partition, to) => Request::Move { partition: partition.clone(), to: to.clone() },
-        RescueSubject::LogDir(dir, targets) => Request::Evacuate(EvacuationRequest {
-            from: choices.from,
-            no_other_copy: choices.no_other_copy,
-            ..EvacuationRequest::new(dir.clone(), targets.clone())
-        }),
-    })
-}
-
-/// Returns the request for a cleanup with the `rows` that were selected in the form. A move needs a stopped broker.
-fn cleanup_request(host: &Host, request: &CleanupRequest, rows: &[RowName]) -> Request {
-    let has_move = rows.iter().any(|row| matches!(row, RowName::Move(_)));
-    Request::Cleanup {
-        beside_broker: spares_broker(host, request, rows) || !has_move && is_beside_broker(host, request),
-        request: request.clone(),
-        choices: Choices { rows: rows.to_vec(), ..Choices::default() },
+        _ => Ok(request.clone()),
     }
 }
 
@@ -403,10 +300,6 @@ fn cleanup_request(host: &Host, request: &CleanupRequest, rows: &[RowName]) -> R
 fn is_beside_broker(host: &Host, request: &CleanupRequest) -> bool {
     host.presence.is_running()
         && dirs_of_volume(host, request.on.as_deref()).is_ok_and(|dirs| check_dirs_offline(host, &dirs).is_ok())
-}
-
-pub(crate) fn partition_of(dir: &PartitionDir) -> Option<TopicPartition> {
-    DirName::parse(&dir.name).partition().cloned()
 }
 
 /// Returns the arguments of the command that makes the plan of `request`. They select the open broker, even on a host

@@ -9,13 +9,12 @@ use super::inspect::with_current_time;
 use super::message::{Message, spawn_event};
 use crate::dashboard::event::Event;
 use crate::dashboard::state::advice::PlanFacts;
+use crate::dashboard::state::logs::{PartitionDir, VerifyScope};
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
 use crate::dashboard::state::work::WorkKind;
 use crate::engine::{
     EngineError, JobEvent, JobHandle, JobId, JobOutcome, JobState, PlanHandle, PlanSpec, PlanStore, Reading, start_plan,
 };
-use crate::format::file_name::DirName;
 use crate::host::Host;
 use crate::log::{Finding, Severity};
 use crate::ops::Context;
@@ -23,35 +22,47 @@ use crate::ops::clock::now;
 use crate::ops::offline::{self, PlanOptions};
 use crate::ops::verify::unchecked_segments;
 use crate::plan::{RecoveryPlan, Verdict};
+use crate::present::offline::request::Request;
 use crate::present::recording::Verified;
 
-/// A verify, or a scan while the broker is running. Neither gives a plan that can be applied.
+/// Why a scan reads batches. It never gives a plan that can be applied.
+pub(crate) enum ScanPurpose {
+    Verify(VerifyScope),
+    /// The scan stands in for this recovery of the whole broker, which is not known to be stopped.
+    Recovery(Box<Request>),
+}
+
+/// A scan that the operator has asked for.
 pub(crate) struct RunningScan {
     handle: PlanHandle,
-    request: PlanRequest,
+    purpose: ScanPurpose,
 }
 
 impl RunningScan {
     /// Starts to read batches.
-    pub(crate) fn start(context: &Context, host: &Host, request: PlanRequest) -> Result<Self, String> {
+    pub(crate) fn start(context: &Context, host: &Host, purpose: ScanPurpose) -> Result<Self, String> {
         let mut spec = scan_spec(&with_current_time(context), host);
-        if let PlanScope::Logs(logs) = &request.scope {
-            let names = logs.iter().map(|(_, name)| DirName::parse(name));
-            spec.selection = Some(names.filter_map(|name| name.partition().cloned()).collect());
-        }
-        if request.verifies {
-            (spec.reading, spec.verify) = (Reading::Everything, true);
-        }
-        if request.scope == PlanScope::Skipped {
-            spec.verify_only(&unchecked_segments(context, &host.log_dirs));
+        if let ScanPurpose::Verify(scope) = &purpose {
+            spec.reading = Reading::Everything;
+            spec.verify = true;
+            match scope {
+                VerifyScope::All => {}
+                VerifyScope::Partitions(dirs) => {
+                    spec.selection = Some(dirs.iter().filter_map(PartitionDir::partition).collect());
+                }
+                VerifyScope::Skipped => spec.verify_only(&unchecked_segments(context, &host.log_dirs)),
+            }
         }
         let handle = start_plan(spec).map_err(|error| error.sentence())?;
-        Ok(Self { handle, request })
+        Ok(Self { handle, purpose })
     }
 
     /// Returns the kind of work.
     pub(crate) fn kind(&self) -> WorkKind {
-        if self.request.verifies { WorkKind::Verify } else { WorkKind::Scan }
+        match self.purpose {
+            ScanPurpose::Verify(_) => WorkKind::Verify,
+            ScanPurpose::Recovery(_) => WorkKind::Scan,
+        }
     }
 
     /// Returns the new events and the progress.
@@ -74,18 +85,18 @@ impl RunningScan {
     /// Reports the result. The hash of a large plan is slow to compute, so a thread does it.
     pub(crate) fn finish(self, messages: &UnboundedSender<Message>) {
         spawn_event(messages, move || {
-            let Self { handle, request } = self;
-            match handle.join() {
-                Ok(made) if request.verifies => Event::Verified(verified(&made.plan)),
-                Ok(made) => Event::Planned {
+            let Self { handle, purpose } = self;
+            match (handle.join(), purpose) {
+                (Ok(made), ScanPurpose::Verify(_)) => Event::Verified(verified(&made.plan)),
+                (Ok(made), ScanPurpose::Recovery(request)) => Event::Planned {
                     hash: made.hash(),
                     plan: Arc::new(made.plan),
-                    request,
+                    request: *request,
                     unstored: Some("the broker was not known to be stopped".to_owned()),
                     at: now(),
                 },
-                Err(EngineError::Cancelled) => Event::PlanCancelled,
-                Err(error) => Event::PlanFailed(error.sentence()),
+                (Err(EngineError::Cancelled), _) => Event::PlanCancelled,
+                (Err(error), _) => Event::PlanFailed(error.sentence()),
             }
         });
     }

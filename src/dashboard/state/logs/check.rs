@@ -16,7 +16,6 @@ use crate::check::report::{HostReport, Stage};
 use crate::check::verdict::{Label, StartVerdict};
 use crate::dashboard::state::advice::BrokerAdvice;
 use crate::dashboard::state::lifecycle::{Lifecycle, LifecyclePhase};
-use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText, stopped};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, ProblemKind};
@@ -297,7 +296,7 @@ impl Logs {
     pub(crate) fn on_check_scan_started(&mut self, is_read_only: bool) {
         self.results.is_read_only = is_read_only;
         self.results.check.prepare();
-        self.begin_scan(&PlanRequest::default());
+        self.begin_scan(None);
         self.set_stage(CheckStage::Scanning);
     }
 

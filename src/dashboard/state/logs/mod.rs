@@ -17,7 +17,6 @@ use self::row::{DecisionState, DirRow, ListingState, LogId, METADATA_LOG_DIR, Pa
 use self::write_rates::WriteRates;
 use super::advice::BrokerAdvice;
 use super::lifecycle::Lifecycle;
-use super::plan_request::PlanRequest;
 use super::sample::HostSample;
 use crate::check::health::controller::NodeKind;
 use crate::check::health::diagnosis::DiagnosisRun;
@@ -37,9 +36,10 @@ use crate::plan::{RecoveryPlan, parse_partition};
 use crate::present::confirm::PlanSummary;
 use crate::present::facts::LogDirOverview;
 use crate::present::offline::repair_options::PartitionRepairs;
+use crate::present::offline::request::partition_of_dir;
 use crate::present::prescan::CrashCost;
 use crate::present::startup::last_stop::LastStop;
-use crate::terms::{Order, Timestamp};
+use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// Launches within this many ms belong to one crash loop.
 const LOOP_LAUNCHES_MS: i64 = 60_000;
@@ -405,6 +405,22 @@ impl PartitionDir {
     pub(crate) fn of(repairs: &PartitionRepairs) -> Self {
         Self { log_dir: repairs.log_dir.clone(), name: repairs.dir_name.clone() }
     }
+
+    pub(crate) fn partition(&self) -> Option<TopicPartition> {
+        partition_of_dir(&self.name)
+    }
+}
+
+/// The message for a [`PartitionDir`] whose name is not that of a partition.
+pub(crate) const NOT_A_PARTITION: &str = "This directory is not a partition.";
+
+/// The segments that a verification reads.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum VerifyScope {
+    All,
+    Partitions(Vec<PartitionDir>),
+    /// The segments that a recovery has skipped.
+    Skipped,
 }
 
 /// A byte counter at one moment.
@@ -465,8 +481,8 @@ enum Depth {
 /// Where the rows' results come from.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Results {
-    /// The request that the next scan serves.
-    requested: Option<PlanRequest>,
+    /// What the next scan verifies; `None` if it reads what Kafka checks at startup.
+    requested: Option<VerifyScope>,
     /// Whether the session is read-only, so that its scans record no damage in the state dir.
     is_read_only: bool,
     /// Whether the newest scan reads every segment, and not only those that startup reads.

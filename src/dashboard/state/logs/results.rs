@@ -7,11 +7,10 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use super::row::{LogId, PartitionRow};
-use super::{Depth, Logs, PendingRow, Results};
-use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
+use super::{Depth, Logs, PendingRow, Results, VerifyScope};
 use crate::engine::{JobEvent, LogState};
 use crate::log::{Finding, Severity};
-use crate::plan::{OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
+use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 use crate::present::confirm::PlanSummary;
 use crate::present::facts::LogDirOverview;
 use crate::present::offline::effect::shortens;
@@ -22,28 +21,26 @@ use crate::terms::Timestamp;
 const METADATA_LOG: &str = "__cluster_metadata-0";
 
 impl Logs {
-    /// Records the request that the next scan serves.
-    pub(crate) fn on_requested(&mut self, request: &PlanRequest, is_read_only: bool) {
-        self.results.requested = Some(request.clone());
+    /// Records what the next scan verifies; `None` if it reads what Kafka checks at startup.
+    pub(crate) fn on_requested(&mut self, verified: Option<VerifyScope>, is_read_only: bool) {
+        self.results.requested = verified;
         self.results.is_read_only = is_read_only;
     }
 
     /// Marks the rows that a new scan covers as pending.
     pub(crate) fn on_scan_started(&mut self) {
-        let request = self.results.requested.take().unwrap_or_default();
-        self.begin_scan(&request);
+        let verified = self.results.requested.take();
+        self.begin_scan(verified.as_ref());
     }
 
-    pub(super) fn begin_scan(&mut self, request: &PlanRequest) {
-        self.results.depth = if request.verifies { Depth::Everything } else { Depth::AsStartup };
-        let is_preview = request.truncation.is_some() || request.on_loss != OnLoss::Ask;
-        self.results.reach = match &request.scope {
-            PlanScope::All if !is_preview => None,
-            PlanScope::Logs(logs) if !is_preview => {
-                let ids = logs.iter().map(|(dir, name)| self.id(self.dir_at(dir)?, name));
-                Some(ids.flatten().collect())
+    pub(super) fn begin_scan(&mut self, verified: Option<&VerifyScope>) {
+        self.results.depth = if verified.is_some() { Depth::Everything } else { Depth::AsStartup };
+        self.results.reach = match verified {
+            None | Some(VerifyScope::All) => None,
+            Some(VerifyScope::Partitions(dirs)) => {
+                Some(dirs.iter().filter_map(|dir| self.id(self.dir_at(&dir.log_dir)?, &dir.name)).collect())
             }
-            _ => Some(HashSet::new()),
+            Some(VerifyScope::Skipped) => Some(HashSet::new()),
         };
         self.results.pending.clear();
         for row in &mut self.rows {

@@ -11,18 +11,18 @@ use super::host::{assert_shows, facts, line_with, log, map_of, on_pane, set_pres
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
-use crate::dashboard::state::plan_request::{PlanRequest, PlanScope};
 use crate::metadata::LogConfig;
 use crate::plan::cleanup::BackupVolume;
 use crate::plan::retention::WhatIf;
 use crate::plan::{AdminRequest, ChangeRequest};
 use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup, Shorten};
 use crate::present::facts::BrokerRunState;
+use crate::present::offline::request::Request;
 
 /// Returns the cleanups that were asked for since the last call.
 fn cleanups(session: &mut Session) -> Vec<CleanupRequest> {
     let cleanup = |effect| match effect {
-        Effect::Plan(PlanRequest { scope: PlanScope::Cleanup(request), .. }) => Some(request),
+        Effect::Plan(Request::Cleanup { request, .. }) => Some(request),
         _ => None,
     };
     session.take().into_iter().filter_map(cleanup).collect()

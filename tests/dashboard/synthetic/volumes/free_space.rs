@@ -7,7 +7,6 @@ use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::state::plan_request::PlanScope;
 use crate::dashboard::state::work::WorkKind;
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageKind};
 use crate::plan::cleanup::{
@@ -19,6 +18,7 @@ use crate::plan::volumes::FileUsage;
 use crate::plan::{Class, PlanKind, Verdict};
 use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer, KeptLeftover, free_lines};
 use crate::present::cleanup::request::{BackupChoice, CleanupRequest, FreeChoice, FreeWhat, RequestedCleanup};
+use crate::present::offline::request::Request;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 use crossterm::event::KeyCode;
 
@@ -146,11 +146,11 @@ fn form() -> Session {
 fn requested(session: &mut Session) -> CleanupRequest {
     let effects = session.take_acts();
     let mut plans = effects.iter().filter_map(|effect| match effect {
-        Effect::Plan(request) => Some(request.scope.clone()),
+        Effect::Plan(request) => Some(request.clone()),
         _ => None,
     });
     match (plans.next(), plans.next()) {
-        (Some(PlanScope::Cleanup(request)), None) => request,
+        (Some(Request::Cleanup { request, .. }), None) => request,
         _ => panic!("{effects:?}"),
     }
 }
@@ -456,12 +456,9 @@ fn the_menu_of_the_pane_offers_cleanups() {
     session.type_keys("xs");
     let effects = session.take_acts();
     let [Effect::Plan(request)] = effects.as_slice() else { panic!("{effects:?}") };
-    let want = PlanScope::Cleanup(CleanupRequest {
-        ask: RequestedCleanup::Leftovers,
-        on: Some(dirs()[0].clone()),
-        copies: BackupChoice::Kept,
-    });
-    assert_eq!(request.scope, want);
+    let want =
+        CleanupRequest { ask: RequestedCleanup::Leftovers, on: Some(dirs()[0].clone()), copies: BackupChoice::Kept };
+    assert_eq!(*request, Request::cleanup(want, Vec::new()));
     session.type_keys(":cleanup past-retention orders\n");
     let effects = session.take_acts();
     assert!(matches!(effects.as_slice(), [Effect::Plan(_)]), "{effects:?}");
