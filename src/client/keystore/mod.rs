@@ -3,8 +3,8 @@
 //! The content decides the format, because Java also opens a PKCS12 file whose configured type is JKS, and the reverse.
 //!
 //! No crate reads all that Java reads. `p12-keystore` decrypts the keys with the store's password, so it has no place
-//! for `ssl.key.password`. It also lacks BER and 128-bit RC2. `pkcs8` lacks the older schemes of PKCS12, and `x509-cert`
-//! rejects a date before 1970.
+//! for `ssl.key.password`. It also lacks BER and 128-bit RC2. `pkcs8` lacks the older schemes of PKCS12, and
+//! `x509-cert` rejects a date before 1970.
 
 mod asn1;
 pub(super) mod certificate;

@@ -2,8 +2,8 @@
 //!
 //! A command can be any program. It is understood only if it sets variables and then runs the image's own start script.
 //!
-//! The command's arguments are joined first, so its quotes need not pair up. A shell parser such as `brush-parser` would
-//! reject it, with the settings that come before the open quote.
+//! The command's arguments are joined first, so its quotes need not pair up. A shell parser such as `brush-parser`
+//! would reject it, with the settings that come before the open quote.
 
 use std::collections::BTreeMap;
 use std::io::Read;
