@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fiemap::{Fiemap, FiemapExtentFlags};
+use procfs_core::process::{Stat, StatFlags};
+use procfs_core::{FromRead as _, Uptime};
 
 use super::files;
 use super::volume::Volume;
 use super::volume_sync::VolumeSync;
 
-/// The flag of a kernel thread in `/proc/PID/stat`.
-const PF_KTHREAD: u64 = 0x0020_0000;
 /// Older kernels cut the name of a thread after this many bytes.
 const MAX_THREAD_NAME: usize = 15;
 
@@ -84,25 +84,19 @@ impl MountHistory {
 /// Returns the age of the kernel thread that a mount starts. A container and `hidepid` hide it.
 fn kernel_thread_age(name: &str) -> Option<Duration> {
     let processes: Vec<PathBuf> = std::fs::read_dir("/proc").ok()?.flatten().map(|entry| entry.path()).collect();
-    let starts = processes.iter().filter_map(|dir| thread_start(&read_to_string(dir.join("stat")).ok()?, name));
+    let threads = processes.iter().filter_map(|dir| Stat::from_file(dir.join("stat")).ok());
+    let starts = threads.filter_map(|stat| thread_start(&stat, name));
     // Several volumes can have the same shortened name, and the youngest thread is safe for all of them.
     let started = Duration::from_millis(starts.max()? * 1000 / rustix::param::clock_ticks_per_second());
-    let uptime: f64 = read_to_string("/proc/uptime").ok()?.split(' ').next()?.parse().ok()?;
-    Duration::try_from_secs_f64(uptime).ok()?.checked_sub(started)
+    Uptime::from_file("/proc/uptime").ok()?.uptime_duration().checked_sub(started)
 }
 
 /// Returns the start time in clock ticks, if `stat` is that of the kernel thread `name`.
-fn thread_start(stat: &str, name: &str) -> Option<u64> {
-    let (own_name, fields) = stat.split_once(" (")?.1.rsplit_once(") ")?;
-    let is_shortened = own_name.len() == MAX_THREAD_NAME && name.starts_with(own_name);
-    if own_name != name && !is_shortened {
-        return None;
-    }
-    let field = |number: usize| fields.split(' ').nth(number)?.parse::<u64>().ok();
-    if field(6)? & PF_KTHREAD == 0 {
-        return None;
-    }
-    field(19)
+fn thread_start(stat: &Stat, name: &str) -> Option<u64> {
+    let is_shortened = stat.comm.len() == MAX_THREAD_NAME && name.starts_with(&stat.comm);
+    let has_name = stat.comm == name || is_shortened;
+    let is_kernel_thread = stat.flags & StatFlags::PF_KTHREAD.bits() != 0;
+    (has_name && is_kernel_thread).then_some(stat.starttime)
 }
 
 /// Returns how long the transactions of an ext4 journal have run. They run one after another, so the mount is older.
@@ -150,8 +144,9 @@ pub(crate) fn is_written_out(path: &Path, len: u64) -> io::Result<bool> {
 mod tests {
     use super::*;
 
-    fn stat(name: &str, flags: u64) -> String {
-        format!("812 ({name}) S 2 0 0 0 -1 {flags} 0 0 0 0 0 3 0 0 20 0 1 0 4711 0 0")
+    fn stat(name: &str, flags: u64) -> Stat {
+        let line = format!("812 ({name}) S 2 0 0 0 -1 {flags} 0 0 0 0 0 3 0 0 20 0 1 0 4711{}", " 0".repeat(30));
+        Stat::from_read(line.as_bytes()).unwrap()
     }
 
     #[test]

@@ -7,6 +7,9 @@ use std::io;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+use procfs_core::net::{TcpNetEntries, TcpNetEntry, TcpState};
+use procfs_core::{ExplicitSystemInfo, FromReadSI as _};
+
 /// Tracks the open files of one process between polls.
 #[derive(Debug, Default)]
 pub(super) struct OpenFileTracker {
@@ -65,12 +68,8 @@ fn socket(link: &Path) -> Option<u64> {
 
 /// Returns the inodes of the sockets that listen on one of `ports` in the network namespace of process `pid`.
 pub(super) fn listening(proc: &Path, pid: u32, ports: &[u16]) -> Vec<u64> {
-    let tables = ["tcp", "tcp6"].map(|name| {
-        let path = proc.join(pid.to_string()).join("net").join(name);
-        fs::read_to_string(path).unwrap_or_default()
-    });
-    let lines = tables.iter().flat_map(|table| table.lines());
-    lines.filter_map(listener).filter(|(port, _)| ports.contains(port)).map(|(_, inode)| inode).collect()
+    let sockets = listening_sockets(&proc.join(pid.to_string())).into_iter();
+    sockets.filter(|socket| ports.contains(&socket.local_address.port())).map(|socket| socket.inode).collect()
 }
 
 /// Returns whether process `pid` listens on one of `ports`. If its descriptors are not readable, any listener counts.
@@ -83,41 +82,18 @@ pub(crate) fn is_listening(proc: &Path, pid: u32, ports: &[u16]) -> bool {
 
 /// Returns the listening addresses in the network namespace of this process.
 pub(crate) fn listening_here(proc: &Path) -> Vec<(IpAddr, u16)> {
-    let tables = ["tcp", "tcp6"].map(|name| {
-        let path = proc.join("self/net").join(name);
-        fs::read_to_string(path).unwrap_or_default()
-    });
-    let lines = tables.iter().flat_map(|table| table.lines().skip(1));
-    lines.filter_map(listening_address).collect()
+    let addresses = listening_sockets(&proc.join("self")).into_iter().map(|socket| socket.local_address);
+    addresses.map(|address| (address.ip().to_canonical(), address.port())).collect()
 }
 
-/// Returns the address of a line of `/proc/net/tcp`, if its socket listens.
-fn listening_address(line: &str) -> Option<(IpAddr, u16)> {
-    let (port, _) = listener(line)?;
-    let (ip, _) = line.split_whitespace().nth(1)?.rsplit_once(':')?;
-    // The address consists of 32-bit words in native byte order.
-    let words = ip.as_bytes().chunks(8).map(|word| {
-        let word = std::str::from_utf8(word).ok()?;
-        Some(u32::from_be(u32::from_str_radix(word, 16).ok()?).to_be_bytes())
-    });
-    let bytes: Vec<u8> = words.collect::<Option<Vec<_>>>()?.concat();
-    let ip = match <[u8; 4]>::try_from(bytes.as_slice()) {
-        Ok(four) => IpAddr::from(four),
-        Err(_) => IpAddr::from(<[u8; 16]>::try_from(bytes.as_slice()).ok()?).to_canonical(),
-    };
-    Some((ip, port))
-}
-
-/// Returns port and inode of a line of `/proc/net/tcp`, if its socket listens.
-fn listener(line: &str) -> Option<(u16, u64)> {
-    const LISTENS: &str = "0A";
-    let mut fields = line.split_whitespace();
-    let (_, port) = fields.nth(1)?.rsplit_once(':')?;
-    if fields.nth(1)? != LISTENS {
-        return None;
-    }
-    let inode = fields.nth(5)?.parse().ok()?;
-    Some((u16::from_str_radix(port, 16).ok()?, inode))
+/// Returns the TCP sockets that listen in the network namespace of the process at `dir`.
+fn listening_sockets(dir: &Path) -> Vec<TcpNetEntry> {
+    // These tables depend only on the byte order.
+    let is_little_endian = cfg!(target_endian = "little");
+    let system = ExplicitSystemInfo { is_little_endian, boot_time_secs: 0, ticks_per_second: 0, page_size: 0 };
+    let tables = ["net/tcp", "net/tcp6"].map(|name| TcpNetEntries::from_file(dir.join(name), &system));
+    let sockets = tables.into_iter().flatten().flat_map(|table| table.0);
+    sockets.filter(|socket| socket.state == TcpState::Listen).collect()
 }
 
 #[cfg(test)]

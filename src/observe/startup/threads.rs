@@ -6,10 +6,14 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use procfs_core::FromRead as _;
+use procfs_core::process::{Io, Schedstat, Stat};
+
 use super::meter::ReadCounters;
 
 /// The name prefix of recovery threads. Linux keeps 15 characters of `log-recovery-DIR-N`.
 const RECOVERY_THREAD: &str = "log-recovery-";
+const NS_PER_MS: u64 = 1_000_000;
 
 /// Identifies a process by id and start time, because ids are reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -22,9 +26,8 @@ pub(crate) struct ProcessIdentity {
 impl ProcessIdentity {
     /// Identifies process `pid`. Returns `None` if it does not exist or is a zombie.
     pub(crate) fn of(proc: &Path, pid: u32) -> Option<Self> {
-        let stat = fs::read_to_string(proc.join(pid.to_string()).join("stat")).ok()?;
-        let (state, started) = state_and_start(&stat)?;
-        (!matches!(state, "Z" | "X")).then_some(Self { pid, started })
+        let stat = stat_of(&proc.join(pid.to_string()))?;
+        (!matches!(stat.state, 'Z' | 'X')).then_some(Self { pid, started: stat.starttime })
     }
 
     /// Returns the path of the process's root dir under `proc`.
@@ -47,8 +50,7 @@ impl ProcessIdentity {
 
     /// Checks whether a signal such as SIGSTOP has suspended process `pid`.
     pub(crate) fn is_frozen(proc: &Path, pid: u32) -> bool {
-        let stat = fs::read_to_string(proc.join(pid.to_string()).join("stat"));
-        stat.is_ok_and(|stat| matches!(state_and_start(&stat), Some(("T", _))))
+        stat_of(&proc.join(pid.to_string())).is_some_and(|stat| stat.state == 'T')
     }
 
     /// Checks whether a thread of process `pid` with this `name` is in an uninterruptible wait, as for a disk.
@@ -56,10 +58,8 @@ impl ProcessIdentity {
         let Ok(threads) = fs::read_dir(proc.join(pid.to_string()).join("task")) else {
             return false;
         };
-        let waiting = format!(" ({name}) D ");
-        threads
-            .flatten()
-            .any(|thread| fs::read_to_string(thread.path().join("stat")).is_ok_and(|stat| stat.contains(&waiting)))
+        let mut stats = threads.flatten().filter_map(|thread| stat_of(&thread.path()));
+        stats.any(|stat| stat.comm == name && stat.state == 'D')
     }
 
     pub(crate) fn is_running(&self, proc: &Path) -> bool {
@@ -67,14 +67,9 @@ impl ProcessIdentity {
     }
 }
 
-/// Returns the state and the start time in ticks from the `stat` file of a process or thread.
-fn state_and_start(stat: &str) -> Option<(&str, u64)> {
-    // The command is in parentheses and may contain any character.
-    let (_, rest) = stat.rsplit_once(") ")?;
-    let mut fields = rest.split(' ');
-    let state = fields.next()?;
-    let started = fields.nth(18)?.parse().ok()?;
-    Some((state, started))
+/// Reads the `stat` file of the process or thread at `dir`.
+fn stat_of(dir: &Path) -> Option<Stat> {
+    Stat::from_file(dir.join("stat")).ok()
 }
 
 /// Returns the host's boot time in Unix seconds.
@@ -175,19 +170,18 @@ impl RecoveryThreads {
     }
 
     fn take(&mut self, thread: &Path, id: u32) -> io::Result<()> {
-        let text = fs::read_to_string(thread.join("io"))?;
-        let stat = fs::read_to_string(thread.join("stat"))?;
-        let times = fs::read_to_string(thread.join("schedstat")).ok();
-        let times = times.and_then(|text| ran_and_waited_ms(&text));
-        let Some((_, started)) = state_and_start(&stat) else {
+        let counters = fs::read(thread.join("io"))?;
+        let Some(stat) = stat_of(thread) else {
             return Ok(());
         };
+        let times = Schedstat::from_file(thread.join("schedstat")).ok();
+        let waited_ms = times.as_ref().map_or(0, |times| times.run_delay / NS_PER_MS);
         let reads = ThreadReads {
-            bytes: read_bytes(&text).unwrap_or(0),
-            cpu_ms: times.map(|(ran, waited)| ran + waited),
-            waited_ms: times.map_or(0, |(_, waited)| waited),
+            bytes: Io::from_read(counters.as_slice()).map_or(0, |counters| counters.rchar),
+            cpu_ms: times.map(|times| times.sum_exec_runtime / NS_PER_MS + waited_ms),
+            waited_ms,
         };
-        let seen = self.seen.entry((started, id)).or_default();
+        let seen = self.seen.entry((stat.starttime, id)).or_default();
         seen.now = reads;
         seen.polls = seen.polls.saturating_add(1);
         Ok(())
@@ -196,10 +190,9 @@ impl RecoveryThreads {
     /// Forgets a thread that has since changed its name. The start time guards against a reused id.
     fn forget(&mut self, thread: &Path, id: u32) {
         if self.seen.keys().any(|(_, of)| *of == id)
-            && let Ok(stat) = fs::read_to_string(thread.join("stat"))
-            && let Some((_, started)) = state_and_start(&stat)
+            && let Some(stat) = stat_of(thread)
         {
-            self.seen.remove(&(started, id));
+            self.seen.remove(&(stat.starttime, id));
         }
     }
 
@@ -223,20 +216,6 @@ impl RecoveryThreads {
     }
 }
 
-/// Returns `rchar` from a thread's `io` file: the bytes read from any file, cached or not.
-fn read_bytes(text: &str) -> Option<u64> {
-    let line = text.lines().find_map(|line| line.strip_prefix("rchar: "))?;
-    line.trim().parse().ok()
-}
-
-/// Returns a thread's run time and wait time in ms. `schedstat` holds both in ns, followed by the number of time
-/// slices.
-fn ran_and_waited_ms(text: &str) -> Option<(u64, u64)> {
-    let mut fields = text.split_whitespace();
-    let mut ms = || Some(fields.next()?.parse::<u64>().ok()? / 1_000_000);
-    Some((ms()?, ms()?))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -249,10 +228,10 @@ mod tests {
             let dir = tasks.join(id.to_string());
             fs::create_dir_all(&dir).unwrap();
             fs::write(dir.join("comm"), format!("{name}\n")).unwrap();
-            let stat = format!("{id} ({name}) S{} {started} 1 1", " 0".repeat(18));
+            let stat = format!("{id} ({name}) S{} {started}{}", " 0".repeat(18), " 1".repeat(30));
             fs::write(dir.join("stat"), stat).unwrap();
-            let text = format!("rchar: {rchar}\nwchar: 5\nread_bytes: 0\n");
-            fs::write(dir.join("io"), text).unwrap();
+            let others = "wchar: 5\nsyscr: 1\nsyscw: 1\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n";
+            fs::write(dir.join("io"), format!("rchar: {rchar}\n{others}")).unwrap();
         };
         let bytes = |reads: &[ThreadReads]| reads.iter().map(|of| of.bytes).collect::<Vec<_>>();
         let mut threads = RecoveryThreads::default();
@@ -301,7 +280,9 @@ mod tests {
         let tmp = tempfile::tempdir().unwrap();
         let dir = tmp.path().join("5");
         fs::create_dir_all(&dir).unwrap();
-        fs::write(dir.join("stat"), "5 (a) b) S 1 5 5 0 -1 4 0 0 0 0 1 2 0 0 20 0 9 0 777 1 1").unwrap();
+        // The name is neither UTF-8 nor free of parentheses.
+        let stat = b"5 (a\xff) b) S 1 5 5 0 -1 4 0 0 0 0 1 2 0 0 20 0 9 0 777";
+        fs::write(dir.join("stat"), [stat, " 1".repeat(30).as_bytes()].concat()).unwrap();
         let life = ProcessIdentity::of(tmp.path(), 5).unwrap();
         assert_eq!((life.pid, life.started), (5, 777));
     }
