@@ -130,3 +130,7 @@ pub mod terms;
 #[cfg(feature = "testing")]
 #[doc(hidden)]
 pub mod testing;
+
+#[cfg(test)]
+#[path = "../tests/reference/tables.rs"]
+mod reference;

@@ -1,4 +1,6 @@
 //! Formats a status as Prometheus metrics. An unknown value is left out, never written as 0.
+//!
+//! The names and help texts in this file become the table of metrics in `docs/reference.md`.
 
 use std::fmt::Write as _;
 

@@ -224,9 +224,12 @@ fn the_dashboard_has_exactly_the_listed_commands() {
     });
     let offered = complete("", &state);
     let offered: BTreeSet<&str> = offered.iter().map(String::as_str).collect();
-    let listed = inline_code(COMMANDS).filter_map(|code| code.strip_prefix(':'));
-    let listed = listed.filter(|name| !name.is_empty());
-    assert_eq!(listed.collect::<BTreeSet<_>>(), offered);
+    let named_in = |page: &'static str| -> BTreeSet<&str> {
+        let names = inline_code(page).filter_map(|code| code.strip_prefix(':'));
+        names.filter(|name| !name.is_empty()).collect()
+    };
+    assert_eq!(named_in(include_str!("../../../docs/reference.md")), offered);
+    assert!(named_in(COMMANDS).is_subset(&offered));
 }
 
 #[test]

@@ -232,11 +232,10 @@ fn fleet_monitoring() {
     }
     book.text("--prometheus").exits(0);
     let metrics = fs::read_to_string(home.path().join("krescue.prom")).unwrap();
-    let page = include_str!("../../../docs/runbooks/fleet-monitoring.md");
-    let names: Vec<&str> = metrics.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next()).collect();
-    assert!(names.contains(&"krescue_broker_running"), "{metrics}");
-    for name in names {
-        assert!(page.contains(name), "{name} is not in the runbook");
+    let page = include_str!("../../../docs/reference.md");
+    assert!(metrics.contains("# HELP krescue_broker_running "), "{metrics}");
+    for (name, help) in metrics.lines().filter_map(|line| line.strip_prefix("# HELP ")?.split_once(' ')) {
+        assert!(page.contains(&format!("| `{name}` | {help} |")), "{name} is not in the reference");
     }
     book.finish();
 }
