@@ -257,7 +257,7 @@ fn open_files(root: &Path, unit: Option<&str>, pid: Option<u32>) -> Option<Resou
                         "infinity" => u64::MAX,
                         number => number.parse().ok()?,
                     },
-                    source: setting.source("LimitNOFILE"),
+                    source: setting.source(),
                 }
             }
             None => {
@@ -324,7 +324,7 @@ impl Launch {
                 && setting("DynamicUser").is_none();
             return stays_root.then(|| user_with_id(0, format!("systemd's default, as {unit} sets no User=")));
         };
-        let mut user = named_user(&name.value, name.source("User"))?;
+        let mut user = named_user(&name.value, name.source())?;
         if let Some(primary) = setting("Group").and_then(|group| group_id(&group.value)) {
             user.gids.insert(0, primary);
         }

@@ -18,19 +18,14 @@ impl Host {
         let in_container =
             ["kubepods", "docker", "containerd", "libpod", "crio"].iter().any(|word| cgroup.contains(word));
         let setting = |key: &str| unit.and_then(|unit| unit_setting(root, unit, key));
-        let timeout = setting("TimeoutStopSec").or_else(|| setting("TimeoutSec"));
+        let timeout = setting("TimeoutStopSec");
         let kills = setting("SendSIGKILL")
             .is_none_or(|kills| !["no", "false", "off", "0"].contains(&kills.value.to_ascii_lowercase().as_str()));
         let limited = timeout.as_ref().map(|timeout| seconds_of(&timeout.value));
         let grace = match (unit, timeout, limited) {
             (Some(_), _, _) if !kills => Grace::Unlimited("the unit sets SendSIGKILL=no".to_owned()),
-            (_, Some(timeout), Some(Some(seconds))) => {
-                Grace::Seconds { seconds, source: timeout.source("TimeoutStopSec") }
-            }
-            (_, Some(timeout), _) => {
-                let source = timeout.source("TimeoutStopSec");
-                Grace::Unlimited(format!("there is no timeout ({source})"))
-            }
+            (_, Some(timeout), Some(Some(seconds))) => Grace::Seconds { seconds, source: timeout.source() },
+            (_, Some(timeout), _) => Grace::Unlimited(format!("there is no timeout ({})", timeout.source())),
             _ if in_container => Grace::Container,
             (Some(unit), None, _) => Grace::Seconds {
                 seconds: SYSTEMD_STOP_S,
@@ -41,7 +36,7 @@ impl Host {
         let plain = &self.candidate.broker.properties;
         StopFacts {
             grace,
-            signal: setting("KillSignal").map(|signal| (signal.value.clone(), signal.source("KillSignal"))),
+            signal: setting("KillSignal").map(|signal| (signal.value.clone(), signal.source())),
             controlled_shutdown: plain
                 .get("controlled.shutdown.enable")
                 .map(|enable| enable.trim().eq_ignore_ascii_case("true")),

@@ -33,8 +33,8 @@ pub(crate) struct UnitAssignment {
 
 impl UnitAssignment {
     /// Describes the location, as in `KEY= in FILE line N`.
-    pub(crate) fn source(&self, key: &str) -> String {
-        format!("{key}= in {} line {}", self.file.display(), self.line)
+    pub(crate) fn source(&self) -> String {
+        format!("{}= in {} line {}", self.key, self.file.display(), self.line)
     }
 }
 
@@ -257,7 +257,9 @@ pub(in crate::observe) fn list(dir: &Path, suffix: &str) -> Vec<(String, PathBuf
 
 /// Returns the last value that a unit under `root` and its drop-ins give to `key`; an empty one resets it.
 pub(crate) fn unit_setting(root: &Path, unit: &str, key: &str) -> Option<UnitAssignment> {
-    let last = assignments(root, unit).into_iter().rfind(|assignment| assignment.key == key)?;
+    // `TimeoutSec` sets the timeouts of both the start and the stop.
+    let sets_key = |name: &str| name == key || (name == "TimeoutSec" && key == "TimeoutStopSec");
+    let last = assignments(root, unit).into_iter().rfind(|assignment| sets_key(&assignment.key))?;
     (!last.value.is_empty()).then_some(last)
 }
 
@@ -280,8 +282,12 @@ mod tests {
         let get = |key| unit_setting(tmp.path(), "k.service", key);
         let limit = get("LimitNOFILE").unwrap();
         assert_eq!((limit.value.as_str(), limit.line), ("1024:200000", 2));
-        assert!(limit.source("LimitNOFILE").ends_with("k.service.d/a.conf line 2"));
+        assert!(limit.source().ends_with("k.service.d/a.conf line 2"));
         assert_eq!(get("User").unwrap().value, "kafka");
         assert_eq!(get("TimeoutStopSec"), None);
+
+        write("etc/systemd/system/k.service.d/b.conf", "[Service]\nTimeoutStopSec=600\nTimeoutSec=20\n");
+        let timeout = get("TimeoutStopSec").unwrap();
+        assert_eq!((timeout.key.as_str(), timeout.value.as_str()), ("TimeoutSec", "20"));
     }
 }
