@@ -280,7 +280,7 @@ fn zookeeper_mode(reading: Option<&ZooKeeperReading>) -> Finding {
 /// Checks whether log dirs without a metadata log belong to a broker in ZooKeeper mode.
 fn is_zookeeper(candidate: &BrokerCandidate, log_dirs: &[PathBuf]) -> bool {
     let named = candidate.broker.properties.get("zookeeper.connect");
-    let has_role = candidate.broker.properties.contains_key("process.roles");
+    let has_role = candidate.broker.process_roles.as_deref().is_some_and(|roles| !roles.is_empty());
     let is_of_zookeeper = |dir: &PathBuf| read_meta(dir).is_some_and(|meta| meta.version == MetaPropertiesVersion::V0);
     !has_role && (named.is_some() || log_dirs.iter().any(is_of_zookeeper))
 }

@@ -95,6 +95,14 @@ fn retention_comes_from_the_topic_then_the_broker_then_all_brokers() {
 }
 
 #[test]
+fn an_empty_list_of_roles_means_zookeeper_mode() {
+    let host = ZooKeeperBroker::new();
+    host.configure(&format!("{}\nprocess.roles=", host.zookeeper.address));
+    host.zookeeper.set("/config/topics/t", r#"{"version":1,"config":{"retention.ms":"-1"}}"#);
+    assert_eq!(host.retention()["settings_source"], "zookeeper");
+}
+
+#[test]
 fn a_protected_or_malformed_znode_leaves_the_retention_unknown() {
     for (path, content) in
         [("/config/topics/t", "{"), ("/config/topics/t", PROTECTED), ("/config/brokers/1", PROTECTED)]
