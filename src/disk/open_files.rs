@@ -1,9 +1,10 @@
 //! Finds the processes that have files of a log dir open, through `/proc`.
 
-use crate::terms::{Order, Timestamp};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+
+use crate::terms::{Order, Timestamp};
 
 /// The time allowed for a child of another process between `fork` and `exec`.
 const BEFORE_EXEC: Duration = Duration::from_millis(100);
@@ -44,9 +45,10 @@ pub fn users_in(dirs: &[PathBuf]) -> Vec<Writer> {
         let process = PathBuf::from(format!("/proc/{pid}"));
         let fds = std::fs::read_dir(process.join("fd")).into_iter().flatten();
         let open = fds.flatten().find_map(|fd| file_below(&fd.path(), &real));
-        let maps = || std::fs::read_to_string(process.join("maps")).unwrap_or_default();
         let mapped = || {
-            maps().lines().find_map(|line| {
+            let maps = std::fs::read(process.join("maps")).ok()?;
+            // The name of any mapped file may be invalid UTF-8.
+            String::from_utf8_lossy(&maps).lines().find_map(|line| {
                 let path = PathBuf::from(line.get(line.find('/')?..)?);
                 let link = process.join("map_files").join(line.split(' ').next()?);
                 (inside(&path) && !is_another_file(&link, &path)).then_some(path)
@@ -199,6 +201,25 @@ fn is_writable(process: &Path, number: &Path) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_mapped_file_is_found_whatever_its_name() {
+        let dir = tempfile::tempdir().unwrap();
+        // The copy of the shell is mapped, but not open. Its name is not UTF-8.
+        let script = r#"copy="$0/$(printf 'sh\377')"; cp /bin/sh "$copy"; exec "$copy" -c 'echo; read -r line'"#;
+        let mut child = std::process::Command::new("sh")
+            .args(["-c", script])
+            .arg(dir.path())
+            .stdin(std::process::Stdio::piped())
+            .stdout(std::process::Stdio::piped())
+            .spawn()
+            .unwrap();
+        std::io::Read::read_exact(child.stdout.as_mut().unwrap(), &mut [0]).unwrap();
+        let users: Vec<u32> = users_in(&[dir.path().to_owned()]).iter().map(|user| user.pid).collect();
+        drop(child.stdin.take());
+        child.wait().unwrap();
+        assert_eq!(users, [child.id()]);
+    }
 
     #[test]
     fn a_deleted_file_is_reported_while_it_is_open() {

@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use procfs_core::FromRead as _;
+use procfs_core::process::Stat;
+
 /// A pid with its start time, which distinguishes it from a later process with the same pid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::engine) struct ProcessId {
@@ -13,16 +16,11 @@ pub(in crate::engine) struct ProcessId {
 impl ProcessId {
     /// Returns the process that has `pid` now; `None` if there is none or it has ended already.
     pub(in crate::engine) fn of(pid: u32) -> Option<Self> {
-        let text = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        // The command name is in parentheses and may itself contain any character, including parentheses.
-        let (_, fields) = text.rsplit_once(") ")?;
-        let mut fields = fields.split(' ');
-        let state = fields.next()?;
-        if matches!(state, "Z" | "X") {
+        let stat = Stat::from_file(format!("/proc/{pid}/stat")).ok()?;
+        if matches!(stat.state, 'Z' | 'X') {
             return None;
         }
-        let start = fields.nth(18)?.parse().ok()?;
-        Some(Self { pid, start })
+        Some(Self { pid, start: stat.starttime })
     }
 
     pub(in crate::engine) fn is_running(self) -> bool {
