@@ -126,7 +126,7 @@ pub mod format {
     }
 
     pub mod legacy_message {
-        pub use crate::format::legacy_message::{NewMessage, base_offset, messages};
+        pub use crate::format::legacy_message::{MessageSet, NewMessage, base_offset};
     }
 
     pub mod meta_properties {

@@ -145,8 +145,8 @@ pub enum LegacyError {
 }
 
 /// A decoded message with its key and value. A wrapper expands to several of these.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LegacyMessage {
+#[derive(Debug, Clone, Copy)]
+pub struct MessageRef<'a> {
     /// The absolute offset.
     pub offset: Offset,
     /// The magic of the message itself.
@@ -154,38 +154,13 @@ pub struct LegacyMessage {
     /// The message's timestamp, or the wrapper's with `LogAppendTime`. It is −1 for magic 0.
     pub timestamp: Timestamp,
     /// The key, or `None` for a null key.
-    pub key: Option<Vec<u8>>,
+    pub key: Option<&'a [u8]>,
     /// The value, or `None` for a null value.
-    pub value: Option<Vec<u8>>,
-}
-
-/// Returns the message itself, or the inner messages of a wrapper, decompressing at most `cap` bytes.
-///
-/// As in Kafka, an incomplete inner message ends the wrapper.
-pub fn messages(bytes: &[u8], cap: usize) -> Result<Vec<LegacyMessage>, LegacyError> {
-    let set = MessageSet::decode(bytes, cap)?;
-    let owned = set.messages().map(|message| LegacyMessage {
-        offset: message.offset,
-        magic: message.magic,
-        timestamp: message.timestamp,
-        key: message.key.map(<[u8]>::to_vec),
-        value: message.value.map(<[u8]>::to_vec),
-    });
-    Ok(owned.collect())
-}
-
-/// A [`LegacyMessage`] that borrows its key and value.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct MessageRef<'a> {
-    pub(crate) offset: Offset,
-    pub(crate) magic: i8,
-    pub(crate) timestamp: Timestamp,
-    pub(crate) key: Option<&'a [u8]>,
-    pub(crate) value: Option<&'a [u8]>,
+    pub value: Option<&'a [u8]>,
 }
 
 /// A message, or the inner messages of a wrapper. Its memory does not depend on their number.
-pub(crate) struct MessageSet<'a> {
+pub struct MessageSet<'a> {
     header: LegacyHeader,
     plain: Cow<'a, [u8]>,
     /// What to add to the inner offsets; `None` if the message is not a wrapper.
@@ -194,7 +169,9 @@ pub(crate) struct MessageSet<'a> {
 
 impl<'a> MessageSet<'a> {
     /// Decompresses `bytes` to at most `cap` bytes, and checks that every message can be decoded.
-    pub(crate) fn decode(bytes: &'a [u8], cap: usize) -> Result<Self, LegacyError> {
+    ///
+    /// As in Kafka, an incomplete inner message ends the wrapper.
+    pub fn decode(bytes: &'a [u8], cap: usize) -> Result<Self, LegacyError> {
         let header = decode_header(bytes)?;
         let (plain, base) = match header.compression().map_err(LegacyError::UnknownCodec)? {
             Compression::None => (Cow::Borrowed(bytes), None),
@@ -209,7 +186,8 @@ impl<'a> MessageSet<'a> {
         error.map_or(Ok(set), Err)
     }
 
-    pub(crate) fn messages(&self) -> impl Iterator<Item = MessageRef<'_>> {
+    /// Returns the message itself, or the inner messages of a wrapper.
+    pub fn messages(&self) -> impl Iterator<Item = MessageRef<'_>> {
         self.decoded().flatten()
     }
 
@@ -403,8 +381,8 @@ mod tests {
     }
 
     fn offsets(bytes: &[u8]) -> Vec<i64> {
-        let messages = messages(bytes, 1 << 20).unwrap();
-        messages.iter().map(|message| message.offset.0).collect()
+        let set = MessageSet::decode(bytes, 1 << 20).unwrap();
+        set.messages().map(|message| message.offset.0).collect()
     }
 
     #[test]
@@ -431,11 +409,12 @@ mod tests {
         ] {
             let bytes = hex(text);
             assert!(crc_matches(&bytes));
-            let messages = messages(&bytes, 1000).unwrap();
+            let set = MessageSet::decode(&bytes, 1000).unwrap();
+            let messages: Vec<_> = set.messages().collect();
             assert_eq!(messages.len(), 2);
             assert_eq!(messages[1].offset, Offset(1));
-            assert_eq!(messages[0].key.as_deref(), Some(&b"k"[..]));
-            assert_eq!((messages[1].key.as_deref(), messages[1].value.as_deref()), (None, Some(&b"w"[..])));
+            assert_eq!(messages[0].key, Some(&b"k"[..]));
+            assert_eq!((messages[1].key, messages[1].value), (None, Some(&b"w"[..])));
         }
     }
 
@@ -481,8 +460,9 @@ mod tests {
         let value = compress_any_size(Compression::Gzip, &plain);
         let wrapper = |attributes| NewMessage { attributes, value: Some(&value), ..new(1, 1) };
         let timestamps = |attributes| -> Vec<i64> {
-            let messages = messages(&wrapper(attributes).encode(), 1 << 20).unwrap();
-            messages.iter().map(|message| message.timestamp.0).collect()
+            let bytes = wrapper(attributes).encode();
+            let set = MessageSet::decode(&bytes, 1 << 20).unwrap();
+            set.messages().map(|message| message.timestamp.0).collect()
         };
         assert_eq!(timestamps(1), [1000, 1001]);
         assert_eq!(timestamps(9), [1001, 1001]);
@@ -535,20 +515,21 @@ mod tests {
             };
             let bytes = message.encode();
             prop_assert!(crc_matches(&bytes));
-            let got = messages(&bytes, 0).unwrap();
+            let set = MessageSet::decode(&bytes, 0).unwrap();
+            let got: Vec<_> = set.messages().collect();
             prop_assert_eq!(got.len(), 1);
             prop_assert_eq!(got[0].offset, Offset(offset));
             prop_assert_eq!(got[0].timestamp, if one { Timestamp(timestamp) } else { Timestamp::NONE });
-            prop_assert_eq!(&got[0].key, &key);
-            prop_assert_eq!(&got[0].value, &value);
+            prop_assert_eq!(got[0].key, key.as_deref());
+            prop_assert_eq!(got[0].value, value.as_deref());
         }
 
         #[test]
         fn any_bytes_are_decoded_without_a_panic(bytes: Vec<u8>, plain: Vec<u8>, magic in 0..2_i8) {
-            let _ = messages(&bytes, 1 << 16);
+            let _ = MessageSet::decode(&bytes, 1 << 16);
             let _ = base_offset(&bytes, 1 << 16);
             for codec in [Compression::Gzip, Compression::Snappy, Compression::Lz4] {
-                let _ = messages(&wrap(9, magic, codec, &plain), 1 << 16);
+                let _ = MessageSet::decode(&wrap(9, magic, codec, &plain), 1 << 16);
             }
         }
     }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::content::InternalRecord;
 use crate::format::batch::Frame;
 use crate::format::control_record::{ControlType, decode_end_txn_marker};
-use crate::format::legacy_message;
+use crate::format::legacy_message::MessageSet;
 use crate::format::record::{Record, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, crc_matches};
 use crate::format::txn_index::AbortedTxn;
@@ -120,17 +120,16 @@ impl CommittedRecords {
         bytes: &[u8],
         on_record: &mut dyn FnMut(&InternalRecord<'_>),
     ) -> Result<(), String> {
-        let messages =
-            legacy_message::messages(bytes, limits::DECOMPRESSED_BATCH.len()).map_err(|error| error.to_string())?;
+        let set = MessageSet::decode(bytes, limits::DECOMPRESSED_BATCH.len()).map_err(|error| error.to_string())?;
         self.reaches(framed.offset.plus(1));
-        for message in &messages {
+        for message in set.messages() {
             self.newest_timestamp = self.newest_timestamp.max(Some(message.timestamp));
-            if let Some(key) = &message.key {
+            if let Some(key) = message.key {
                 on_record(&InternalRecord {
                     offset: message.offset,
                     timestamp: message.timestamp,
                     key,
-                    value: message.value.as_deref(),
+                    value: message.value,
                 });
             }
         }

@@ -8,7 +8,7 @@ use krescue::testing::format::compression::{Compression, Lz4Header, decompress};
 use krescue::testing::format::control_record::decode_end_txn_marker;
 use krescue::testing::format::file_name::{DirName, PartitionFile, leading_offset, segment_file_name};
 use krescue::testing::format::leader_epoch_checkpoint;
-use krescue::testing::format::legacy_message::{base_offset, messages};
+use krescue::testing::format::legacy_message::{MessageSet, base_offset};
 use krescue::testing::format::meta_properties::MetaProperties;
 use krescue::testing::format::metadata_record::{
     MetadataRecord, decode_kraft_version, decode_leader_change, decode_snapshot_header, decode_voters,
@@ -56,7 +56,8 @@ pub(crate) fn control_record(bytes: &[u8]) {
 
 /// Decodes messages of magic 0 and 1, including compressed wrappers.
 pub(crate) fn legacy_message(bytes: &[u8]) {
-    if let Ok(messages) = messages(bytes, 1 << 20) {
+    if let Ok(set) = MessageSet::decode(bytes, 1 << 20) {
+        let messages: Vec<_> = set.messages().collect();
         assert_eq!(base_offset(bytes, 1 << 20), Ok(messages[0].offset));
     }
 }
