@@ -38,7 +38,7 @@ const WATCHED_FAULTS: [(&str, &str, &str); 4] = [
 ];
 
 fn real(version: &str, fault: &str) -> String {
-    let mut logs = unpack(include_bytes!("../../../golden/server-logs/causes.tar.zst"));
+    let mut logs = unpack(include_bytes!("../../golden/server-logs/causes.tar.zst"));
     String::from_utf8(logs.remove(&format!("{version}-{fault}.log")).unwrap()).unwrap()
 }
 

@@ -17,7 +17,7 @@ struct Clusters {
 impl Clusters {
     fn new() -> Self {
         let home = tempfile::tempdir().unwrap();
-        let packed = include_bytes!("../../../golden/mirror/policy-split-3.9.1.tar.zst");
+        let packed = include_bytes!("../../golden/mirror/policy-split-3.9.1.tar.zst");
         krescue::testing::disk::unpack(packed, home.path()).unwrap();
         let words = ["mirror", "facts", "--cluster", "east=east", "--cluster", "west=west"];
         let facts = serde_json::from_str(&run(home.path(), &words).exits(0).out).unwrap();

@@ -18,7 +18,7 @@ const UNKNOWN_EXCEPTION: &str = "com.example.PluginException: license expired";
 
 /// Returns the log of a real startup with a damaged metadata log.
 fn damaged(name: &str) -> String {
-    let packed = include_bytes!("../../../golden/server-logs/metadata-damage.tar.zst");
+    let packed = include_bytes!("../../golden/server-logs/metadata-damage.tar.zst");
     String::from_utf8(unpack(packed).remove(&format!("{name}.log")).unwrap()).unwrap()
 }
 
