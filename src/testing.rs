@@ -69,7 +69,7 @@ pub mod engine {
     pub use crate::engine::read::metadata_dir::{read_metadata_dir, read_node_files};
     pub use crate::engine::relocation::{RelocationSpec, make_relocation};
     pub use crate::engine::retention::{RetentionSpec, read_retention};
-    pub use crate::engine::store::admin_store::LiveStore;
+    pub use crate::engine::store::admin_store::AdminStore;
     pub use crate::engine::store::verify_store::VerifyStore;
     pub use crate::engine::volumes::{survey_all, volume_facts, volume_samples};
 }

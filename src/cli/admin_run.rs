@@ -9,10 +9,10 @@ use super::args::ApplyArgs;
 use super::confirm;
 use super::output::{self, Align, Style, Table, verdict};
 use super::report::{
-    AdminPlanLine, FreedLine, JsonLine, JsonReport, LiveSummaryLine, MovingLine, Summary, SummaryAdvice, write_lines,
+    AdminPlanLine, AdminSummaryLine, FreedLine, JsonLine, JsonReport, MovingLine, Summary, SummaryAdvice, write_lines,
 };
 use crate::context::clock;
-use crate::engine::{Confirmed, LiveStore};
+use crate::engine::{AdminFolder, AdminStore, Confirmed};
 use crate::host::{Host, HostAccess};
 use crate::ops::admin::MoveEnd;
 use crate::ops::admin::apply::{AppliedPlan, restore_command};
@@ -26,10 +26,7 @@ use crate::ops::leaders::next_step::after_apply;
 use crate::ops::next_step::Proposal;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
-use crate::plan::{
-    AdminPlan, AdminRequest, BrokerResult, ChangeRequest, ClusterRequest, DeletionTimes, LivePlan, NothingFreed,
-    PlanFormat,
-};
+use crate::plan::{AdminChange, AdminPlan, AdminRequest, BrokerResult, DeletionTimes, NothingFreed};
 use crate::present::admin::freeing::broker_remark;
 use crate::present::admin::review::{headline, nothing_text};
 use crate::present::admin::{self, ResultLine, kafka_instructions, wait_text};
@@ -44,103 +41,73 @@ use crate::terms::{Timestamp, shell};
 /// The time between two polls of the freed space.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The result of [`run_request`].
-pub(crate) struct RequestOutcome {
-    pub(crate) exit: Exit,
-    /// The change, if it was applied.
-    pub(crate) applied: Option<AppliedChange>,
-}
-
 /// Makes and shows the plan of a request. With `--apply`, confirms and applies it.
 pub(crate) fn run_request(
     context: &Context,
     live: &BlockingClient,
-    request: impl Into<ChangeRequest>,
+    request: &AdminRequest,
     answers: &ApplyArgs,
     json: bool,
     out: &mut dyn Write,
-) -> Result<RequestOutcome, OpError> {
-    run(context, live, &request.into(), Permanence::Temporary, answers, json, out)
-}
-
-/// Works like [`run_request`], for topic settings that are meant to stay.
-pub(crate) fn run_lasting_request(
-    context: &Context,
-    live: &BlockingClient,
-    request: &ChangeRequest,
-    answers: &ApplyArgs,
-    json: bool,
-    out: &mut dyn Write,
-) -> Result<RequestOutcome, OpError> {
-    run(context, live, request, Permanence::Lasting, answers, json, out)
-}
-
-fn run(
-    context: &Context,
-    live: &BlockingClient,
-    request: &ChangeRequest,
-    permanence: Permanence,
-    answers: &ApplyArgs,
-    json: bool,
-    out: &mut dyn Write,
-) -> Result<RequestOutcome, OpError> {
-    let mut run = AdminRun {
-        permanence,
-        context,
-        live,
-        answers,
-        json,
-        arguments: request.command_line().lasting(permanence == Permanence::Lasting).arguments(),
-        request: match request {
-            ChangeRequest::Live(request) => Some(request),
-            ChangeRequest::Cluster(_) | ChangeRequest::Topics(_) => None,
-        },
-        out,
-        applied: None,
-    };
-    let exit = match run.apply_stored(request.format(), |plan| in_broker_paths(request).is_met_by(plan))? {
-        Some(exit) => exit,
-        None => run.show(&live.run(live.route(context).plan(request))?)?,
-    };
-    Ok(RequestOutcome { exit, applied: run.applied })
-}
-
-/// Whether the verdict reminds of a change until it is restored.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Permanence {
-    Temporary,
-    Lasting,
+) -> Result<Exit, OpError> {
+    AdminRun::new(context, live, request.arguments(), answers, json, out).run(request)
 }
 
 /// One run of a command that changes the running cluster.
+#[expect(clippy::struct_excessive_bools, reason = "independent options of the command")]
 pub(crate) struct AdminRun<'a> {
-    pub(crate) context: &'a Context,
-    pub(crate) live: &'a BlockingClient,
-    pub(crate) answers: &'a ApplyArgs,
-    pub(crate) json: bool,
-    pub(crate) permanence: Permanence,
+    context: &'a Context,
+    live: &'a BlockingClient,
     /// The arguments that make the plan again, without `--apply`.
-    pub(crate) arguments: Vec<String>,
-    /// The request that is tried again if its plan is stale, to offer it as the next step.
-    pub(crate) request: Option<&'a AdminRequest>,
+    arguments: Vec<String>,
+    answers: &'a ApplyArgs,
+    json: bool,
     pub(crate) out: &'a mut dyn Write,
+    /// Whether the change is meant to stay. Otherwise the verdict reminds of it until it is restored.
+    pub(crate) is_lasting: bool,
+    /// The request that is tried again if its plan is stale, to offer it as the next step.
+    pub(crate) retried: Option<&'a AdminRequest>,
     /// The change, once it is applied.
     pub(crate) applied: Option<AppliedChange>,
 }
 
 impl<'a> AdminRun<'a> {
+    pub(crate) fn new(
+        context: &'a Context,
+        live: &'a BlockingClient,
+        arguments: Vec<String>,
+        answers: &'a ApplyArgs,
+        json: bool,
+        out: &'a mut dyn Write,
+    ) -> Self {
+        Self { context, live, arguments, answers, json, out, is_lasting: false, retried: None, applied: None }
+    }
+
+    /// Applies the stored plan of `request` that `--yes HASH` names, or else makes and shows a new one.
+    pub(crate) fn run(&mut self, request: &'a AdminRequest) -> Result<Exit, OpError> {
+        if !request.is_task() && !matches!(request, AdminRequest::Several(_)) {
+            self.retried = Some(request);
+        }
+        let is_requested = |plan: &AdminPlan| in_broker_paths(request).is_met_by(plan);
+        if let Some(exit) = self.apply_stored(AdminFolder::of_request(request), is_requested)? {
+            return Ok(exit);
+        }
+        let plan = self.live.run(self.admin().plan(request))?;
+        self.show(&plan)
+    }
+
     /// Applies the stored plan that `--yes HASH` names, or returns `None` without that option.
     ///
     /// Fails if `matches_command` rejects the plan.
     pub(crate) fn apply_stored(
         &mut self,
-        format: PlanFormat,
+        folder: AdminFolder,
         matches_command: impl Fn(&AdminPlan) -> bool,
     ) -> Result<Option<Exit>, OpError> {
         let Some(prefix) = self.answers.stored() else {
             return Ok(None);
         };
-        let plan = find_plan(self.context, format, &prefix.0)?;
+        let plan = find_plan(self.context, folder, &prefix.0)?;
         if !matches_command(&plan) {
             return Err(other_command(self.context, &plan, &self.words()));
         }
@@ -173,8 +140,8 @@ impl<'a> AdminRun<'a> {
         shell::join(&self.arguments)
     }
 
-    fn route(&self) -> ClusterAdmin<'a> {
-        self.live.route(self.context)
+    fn admin(&self) -> ClusterAdmin<'a> {
+        self.live.admin(self.context)
     }
 
     /// Prints `answer` and the notes of a plan that has nothing to review.
@@ -192,7 +159,7 @@ impl<'a> AdminRun<'a> {
 
     /// Asks the gate, and then the operator.
     fn confirm(&mut self, plan: &AdminPlan) -> Result<(), OpError> {
-        self.live.run(self.route().gate(plan, Some(&self.words())).pass(Confirmed::Typed))?;
+        self.live.run(self.admin().gate(plan, Some(&self.words())).pass(Confirmed::Typed))?;
         if !confirm::can_ask() {
             let command = self.apply_command(plan);
             return Err(OpError::usage("cannot ask for confirmation: the input is not a terminal")
@@ -209,8 +176,8 @@ impl<'a> AdminRun<'a> {
             return Err(error);
         }
         let is_stale = error.code == ErrorCode::PlanStale;
-        let again = |request: &AdminRequest| self.live.run(self.route().passing_plan(request.clone().into()));
-        let next = if is_stale && self.request.and_then(again).is_some() {
+        let again = |request: &AdminRequest| self.live.run(self.admin().passing_plan(request));
+        let next = if is_stale && self.retried.and_then(again).is_some() {
             let code = Some(error.code.name());
             subcommand_step(self.context, "make the plan again", &self.arguments, code)
         } else {
@@ -229,7 +196,7 @@ impl<'a> AdminRun<'a> {
     }
 
     fn apply(&mut self, plan: &AdminPlan, confirmed: Confirmed) -> Result<Exit, OpError> {
-        let route = self.route();
+        let admin = self.admin();
         let words = self.words();
         // Write errors are ignored: the broker continues the move either way.
         let mut on_progress = |moving_left, moved_in_s| {
@@ -242,7 +209,7 @@ impl<'a> AdminRun<'a> {
                 let _ = writeln!(output::stderr(), "Copying: {text}");
             }
         };
-        let applied = match self.live.run(route.apply(plan, confirmed, Some(&words), MoveEnd::Follow(&mut on_progress)))
+        let applied = match self.live.run(admin.apply(plan, confirmed, Some(&words), MoveEnd::Follow(&mut on_progress)))
         {
             Ok(applied) => applied,
             Err(error) => return self.fail(plan, error),
@@ -259,11 +226,7 @@ impl<'a> AdminRun<'a> {
 
     /// Returns the step that follows an applied plan. Text output gets the same.
     fn step_after(&mut self, plan: &AdminPlan, applied: &AppliedPlan) -> io::Result<NextStep> {
-        let later = if self.permanence == Permanence::Lasting && self.mark_lasting(plan) {
-            None
-        } else {
-            self.later_command(plan)
-        };
+        let later = if self.is_lasting && self.mark_lasting(plan) { None } else { self.later_command(plan) };
         let out: &mut dyn Write = if self.json { &mut io::sink() } else { self.out };
         if let Some((keeps, command)) = later {
             output::next_command(out, if keeps { KEEP_LIMIT } else { RESTORE_LATER }, &command)?;
@@ -279,10 +242,7 @@ impl<'a> AdminRun<'a> {
 
     /// Records that an applied change is meant to stay. Returns whether that has worked.
     fn mark_lasting(&self, plan: &AdminPlan) -> bool {
-        let marked = self.context.state_dir().and_then(|dir| {
-            let store = LiveStore::new(&dir.value);
-            Ok(plan.parts().iter().try_for_each(|part| store.mark_lasting(&part.hash()))?)
-        });
+        let marked = self.context.state_dir().and_then(|dir| Ok(AdminStore::new(&dir.value).mark_lasting(plan)?));
         if let Err(error) = &marked {
             output::warn(format!("the change counts as temporary: {}", error.in_one_line()));
         }
@@ -294,14 +254,12 @@ impl<'a> AdminRun<'a> {
         let parts = plan.parts();
         let restore = match parts {
             [only] => restore_command(self.context, only)?,
-            _ => ChangeRequest::restoring(parts)?
-                .command_line()
-                .apply()
-                .with(&planning_options(self.context))
-                .to_string(),
+            _ => {
+                AdminRequest::restoring(parts)?.command_line().apply().with(&planning_options(self.context)).to_string()
+            }
         };
-        if parts.iter().all(LivePlan::limits_size)
-            && let Some(keep) = ClusterRequest::keeping(parts)
+        if parts.iter().all(AdminChange::limits_size)
+            && let Some(keep) = AdminRequest::keeping(parts)
         {
             return Some((true, keep.command_line().apply().with(&planning_options(self.context)).to_string()));
         }
@@ -321,11 +279,7 @@ impl<'a> AdminRun<'a> {
 
     fn write_plan(&mut self, plan: &AdminPlan) -> Result<(), OpError> {
         if self.json {
-            let line = AdminPlanLine::of(
-                plan,
-                self.route().kafka_command(plan),
-                &client_options(self.context, &self.live.client),
-            );
+            let line = AdminPlanLine::of(plan, &client_options(self.context, &self.live.client));
             return Ok(JsonReport::new(self.out).line(&JsonLine::AdminPlan(Box::new(line)))?);
         }
         let name = output::heading(format!("Plan {}:", short_hash(&plan.hash)));
@@ -342,14 +296,14 @@ impl<'a> AdminRun<'a> {
 
     /// Writes the command that previews the plan, and the one for Kafka's own tools, if the plan has them.
     fn write_other_commands(&mut self, plan: &AdminPlan) -> io::Result<()> {
-        let Some(live) = plan.live() else {
+        let Some(change) = plan.single_change() else {
             return Ok(());
         };
-        if let Some(what_if) = admin::what_if_command(live) {
+        if let Some(what_if) = admin::what_if_command(change) {
             writeln!(self.out, "To preview each segment, on a broker's host:")?;
             writeln!(self.out, "  {}", output::command(what_if.with(&planning_options(self.context))))?;
         }
-        let (command, input) = kafka_instructions(live, &client_options(self.context, &self.live.client));
+        let (command, input) = kafka_instructions(change, &client_options(self.context, &self.live.client));
         writeln!(self.out, "The same change with Kafka's own tools:")?;
         writeln!(self.out, "  {}", output::dim(command))?;
         if let Some(text) = input {
@@ -360,7 +314,7 @@ impl<'a> AdminRun<'a> {
 
     /// Returns the step that applies the plan, or the reason why it would be refused. Text output gets the same.
     fn offer(&mut self, plan: &AdminPlan) -> io::Result<NextStep> {
-        let checked = self.live.run(self.route().gate(plan, Some(&self.words())).check(Confirmed::ByHash));
+        let checked = self.live.run(self.admin().gate(plan, Some(&self.words())).check(Confirmed::ByHash));
         let command = self.apply_command(plan);
         let out: &mut dyn Write = if self.json { &mut io::sink() } else { self.out };
         match checked {
@@ -416,7 +370,7 @@ impl<'a> AdminRun<'a> {
         code: Option<ErrorCode>,
     ) -> Result<Exit, OpError> {
         if self.json {
-            let line = LiveSummaryLine {
+            let line = AdminSummaryLine {
                 plan: plan.hash.clone(),
                 class: plan.class(),
                 exit: exit.code(),
@@ -424,7 +378,7 @@ impl<'a> AdminRun<'a> {
                 cause,
                 advice: SummaryAdvice::of(next, Some(&plan.loss)),
             };
-            JsonReport::new(self.out).line(&JsonLine::LiveSummary(Box::new(line)))?;
+            JsonReport::new(self.out).line(&JsonLine::AdminSummary(Box::new(line)))?;
         }
         Ok(exit)
     }

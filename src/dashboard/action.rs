@@ -13,7 +13,7 @@ use crate::dashboard::panes::volumes::state::items::VolumeColumn;
 use crate::dashboard::query::ReportCommand;
 use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::logs::row::LogId;
-use crate::plan::{ChangeRequest, HandOver, OnLoss, TruncationTarget};
+use crate::plan::{AdminRequest, HandOver, OnLoss, TruncationTarget};
 use crate::present::cleanup::request::RequestedCleanup;
 use crate::present::mirror::FailoverRequest;
 use crate::present::offline::request::Request;
@@ -264,7 +264,7 @@ pub enum Operation {
     /// Lists the applied plans, to undo one.
     ListKept,
     /// Opens a plan that changes the running cluster.
-    Change(ChangeRequest),
+    Change(AdminRequest),
     /// Opens the plan that sets group offsets on a flow's target cluster.
     Failover(FailoverRequest),
     /// Asks for new retention limits of this topic.

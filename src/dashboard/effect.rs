@@ -8,7 +8,8 @@ use crate::dashboard::query::Query;
 use crate::dashboard::state::logs::VerifyScope;
 use crate::dashboard::state::logs::row::LogId;
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::plan::{ChangeRequest, PlanFormat};
+use crate::engine::AdminFolder;
+use crate::plan::AdminRequest;
 use crate::present::mirror::{ChecklistRequest, FailoverRequest};
 use crate::present::offline::request::Request;
 use crate::present::recording::Fact;
@@ -99,7 +100,7 @@ pub enum Effect {
     /// Ends the program.
     Quit,
     /// Plans a change to the running cluster.
-    PlanChange(ChangeRequest),
+    PlanChange(AdminRequest),
     /// Plans the balance of a running broker. The throttle is in bytes per second.
     PlanBalance {
         broker: i32,
@@ -108,7 +109,7 @@ pub enum Effect {
     /// Applies the stored and confirmed plan with this hash to the running cluster.
     ApplyChange {
         hash: String,
-        format: PlanFormat,
+        folder: AdminFolder,
         is_lasting: bool,
     },
     MakeChecklist(ChecklistRequest),

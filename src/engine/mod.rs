@@ -97,7 +97,7 @@ pub(crate) use retention::{
 };
 pub(crate) use salvage::spec::{AcknowledgedCut, Donor, DonorError, SalvageSpec};
 pub(crate) use store::admin_store::{
-    ActiveChange, BalanceLock, ClusterStore, CommitReset, LiveStore, SavedThrottle, saved_throttles,
+    ActiveChange, AdminFolder, AdminStore, BalanceLock, Combination, CommitReset, SavedThrottle,
 };
 pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};
 pub(crate) use store::damage_store::damaged_partitions;

@@ -1,6 +1,6 @@
 //! The command that makes a plan.
 
-use super::ChangeRequest;
+use super::AdminRequest;
 
 /// A command whose trial plan has passed the gate.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -10,7 +10,7 @@ pub(crate) struct PlanCommand {
     /// The arguments after `krescue`, without `--apply`.
     pub(crate) arguments: Vec<String>,
     /// The request, if it changes the running cluster.
-    pub(crate) change: Option<Box<ChangeRequest>>,
+    pub(crate) change: Option<Box<AdminRequest>>,
     /// Whether the topic settings that it changes are meant to stay.
     pub(crate) is_lasting: bool,
 }

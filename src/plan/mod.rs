@@ -39,13 +39,13 @@ pub(crate) mod volumes;
 pub(crate) use crate::format::argument::{parse_duration_ms, parse_partition, parse_time};
 pub(crate) use crate::format::quantity::{duration_text, parse_rate, parse_size, size_text};
 pub(crate) use admin::{
-    AdminChange, AdminPlan, AdminRequest, BrokerResult, BytesByAge, CORDONED_LOG_DIRS, ChangeRequest, ClusterAction,
-    ClusterPlan, ClusterRequest, Combination, CombinedPlan, DeletionTimes, Election, FALLBACK_TIMEOUT_MS,
-    FreeingProgress, GroupBelow, GroupPosition, GroupPositions, KeyChange, LiveAction, LiveLoss, LiveMirrors, LivePlan,
-    MOVE_THROTTLE, MirrorBelow, MoveLimits, NothingFreed, PendingLimit, PlanFormat, ProducerQuotas, QUOTA_PLUGIN,
-    QuotaChange, QuotaEnforcer, QuotaLevel, QuotaLimit, Reassignment, RecordsTo, ReplicaMove, ReplicaMoves,
-    ReplicaOrder, ReplicaSize, Retained, SavedCommit, TimeKept, TopicLimits, TransactionAbort, abort_command,
-    freed_by_broker, is_cordoned, kafka_abort_command, parse_cuts, parse_topic_setting, share_of,
+    AdminAction, AdminChange, AdminLoss, AdminMirrors, AdminPlan, AdminPlanKind, AdminRequest, AdminTask,
+    AdminTaskAction, BrokerResult, BytesByAge, CORDONED_LOG_DIRS, CombinedJson, DeletionTimes, Election,
+    FALLBACK_TIMEOUT_MS, FreeingProgress, GroupBelow, GroupPosition, GroupPositions, KeyChange, MOVE_THROTTLE,
+    MirrorBelow, MoveLimits, NothingFreed, PendingLimit, ProducerQuotas, QUOTA_PLUGIN, QuotaChange, QuotaEnforcer,
+    QuotaLevel, QuotaLimit, Reassignment, RecordsTo, ReplicaMove, ReplicaMoves, ReplicaOrder, ReplicaSize, Retained,
+    SavedCommit, TimeKept, TopicLimits, TransactionAbort, abort_command, freed_by_broker, is_cordoned,
+    kafka_abort_command, parse_cuts, parse_topic_setting, share_of,
 };
 pub(crate) use backup::{BackupFit, BackupHeadroom, SpaceLimit, WayBack};
 pub(crate) use cold_start::{

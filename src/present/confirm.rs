@@ -1,6 +1,6 @@
 //! The totals of a plan, and the text that confirms it.
 
-use crate::plan::{Class, LiveAction, LivePlan, PlanKind, RecoveryPlan, StepAction, Verdict};
+use crate::plan::{AdminAction, AdminChange, Class, PlanKind, RecoveryPlan, StepAction, Verdict};
 
 use crate::plan::preflight::METADATA_LOG_DIR;
 
@@ -158,7 +158,7 @@ impl Phrase {
     }
 
     /// Returns a phrase that always confirms this change of the running cluster.
-    pub(crate) fn of_live(plan: &LivePlan, host: &str) -> Self {
+    pub(crate) fn of_admin_change(plan: &AdminChange, host: &str) -> Self {
         match plan.class() {
             Class::A => Self::Yes,
             Class::B => Self::Exactly(plan.object()),
@@ -240,18 +240,18 @@ impl Confirmation {
         Self { meaning, ..self }
     }
 
-    pub(super) fn of_live(plan: &LivePlan, loss: &LossAccount, host: &str) -> Self {
+    pub(super) fn of_admin_change(plan: &AdminChange, loss: &LossAccount, host: &str) -> Self {
         let size: u64 = loss.entries.iter().map(|entry| entry.bytes).sum();
         // The loss of a config change is estimated from bytes; that of a deletion is an exact offset range.
         let amount = match (&plan.act, Count::total(&loss.entries).number()) {
-            (LiveAction::DeleteRecords { .. }, Some(count)) => Some(records(count)),
+            (AdminAction::DeleteRecords { .. }, Some(count)) => Some(records(count)),
             _ if loss.only_compacts_sooner() => None,
             (_, Some(count)) if size > 0 || count == 0 => Some(text::bytes(size)),
             _ => None,
         };
         let text = (plan.class() == Class::C)
             .then(|| format!("{} {}", plan.object(), amount.as_deref().unwrap_or("unknown loss")));
-        let long = Self::new(text, Phrase::of_live(plan, host));
+        let long = Self::new(text, Phrase::of_admin_change(plan, host));
         match Count::total(&loss.entries).number() {
             Some(count @ 1..) if plan.class() != Class::A && plan.object().len() > MAX_TYPED_NAME => {
                 long.shortened(Phrase::Exactly(records(count)), None)

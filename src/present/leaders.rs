@@ -9,7 +9,7 @@ use super::replicas::ids;
 use super::text::{offset, plural, sentence};
 use crate::plan::follower::RankedReplica;
 use crate::plan::loss::{Count, GroupEffect, LossAccount, LossCause};
-use crate::plan::{Class, ClusterAction, ClusterPlan, ClusterRequest, Election, Reassignment};
+use crate::plan::{AdminRequest, AdminTask, AdminTaskAction, Class, Election, Reassignment};
 use crate::terms::command_line::Subcommand;
 use crate::terms::{CommandLine, GlobalOptions, Offset, Placeholder, TopicPartition, shell};
 
@@ -54,75 +54,75 @@ fn names_of<'a>(partitions: impl Iterator<Item = &'a TopicPartition>) -> String 
 }
 
 /// Returns what a plan changes: its partitions or its groups.
-fn object(plan: &ClusterPlan) -> String {
+fn object(plan: &AdminTask) -> String {
     match &plan.action {
-        ClusterAction::Elect { elections, orders } if elections.is_empty() => {
+        AdminTaskAction::Elect { elections, orders } if elections.is_empty() => {
             names_of(orders.iter().map(|order| &order.partition))
         }
-        ClusterAction::Elect { elections, .. } => names_of(elections.iter().map(|election| &election.partition)),
-        ClusterAction::CancelReassignments { reassignments } => {
+        AdminTaskAction::Elect { elections, .. } => names_of(elections.iter().map(|election| &election.partition)),
+        AdminTaskAction::CancelReassignments { reassignments } => {
             names_of(reassignments.iter().map(|reassignment| &reassignment.partition))
         }
-        ClusterAction::ResetGroups { changes } => plural(changes.len() as u64, "commit", "commits"),
-        ClusterAction::Keep { plans, .. } => plural(plans.len() as u64, "change", "changes"),
+        AdminTaskAction::ResetGroups { changes } => plural(changes.len() as u64, "commit", "commits"),
+        AdminTaskAction::Keep { plans, .. } => plural(plans.len() as u64, "change", "changes"),
     }
 }
 
 /// Returns what a plan does, as a command in lower case.
-pub(crate) fn action_text(plan: &ClusterPlan) -> String {
+pub(crate) fn action_text(plan: &AdminTask) -> String {
     let object = object(plan);
     match &plan.action {
-        ClusterAction::Elect { elections, .. } if elections.is_empty() => {
+        AdminTaskAction::Elect { elections, .. } if elections.is_empty() => {
             format!("restore the replica order of {object}, which an interrupted election has changed")
         }
-        ClusterAction::Elect { .. } => match plan.request.chosen_broker() {
+        AdminTaskAction::Elect { .. } => match plan.request.chosen_broker() {
             Some(id) => format!("elect broker {id} as the leader of {object}"),
             None => format!("elect the best running replica of {object}"),
         },
-        ClusterAction::CancelReassignments { .. } => format!("cancel the reassignment of {object}"),
-        ClusterAction::Keep { .. } => match &plan.request {
-            ClusterRequest::KeepConfigs(topic) => format!("keep {object} of topic {topic}"),
-            ClusterRequest::KeepTopics(topics) => format!("keep {object} of {} topics", topics.len()),
+        AdminTaskAction::CancelReassignments { .. } => format!("cancel the reassignment of {object}"),
+        AdminTaskAction::Keep { .. } => match &plan.request {
+            AdminRequest::KeepConfigs(topic) => format!("keep {object} of topic {topic}"),
+            AdminRequest::KeepTopics(topics) => format!("keep {object} of {} topics", topics.len()),
             _ => "keep the quota".to_owned(),
         },
-        ClusterAction::ResetGroups { .. } => {
+        AdminTaskAction::ResetGroups { .. } => {
             format!("reset {object} of consumer groups that would skip new records")
         }
     }
 }
 
 /// Says that a plan has nothing to do.
-pub(super) fn nothing_text(plan: &ClusterPlan) -> &'static str {
+pub(super) fn nothing_text(plan: &AdminTask) -> &'static str {
     match plan.action {
-        ClusterAction::Elect { .. } if !plan.notes.is_empty() => {
+        AdminTaskAction::Elect { .. } if !plan.notes.is_empty() => {
             "There is nothing to elect among the partitions that krescue can see."
         }
-        ClusterAction::Elect { .. } => "There is nothing to elect: the partitions have leaders.",
-        ClusterAction::Keep { .. } => "There is nothing to keep: this host saved no such change.",
-        ClusterAction::ResetGroups { .. } => {
+        AdminTaskAction::Elect { .. } => "There is nothing to elect: the partitions have leaders.",
+        AdminTaskAction::Keep { .. } => "There is nothing to keep: this host saved no such change.",
+        AdminTaskAction::ResetGroups { .. } => {
             "There is nothing to reset: no group is known to have committed an offset that was truncated."
         }
-        ClusterAction::CancelReassignments { .. } => {
+        AdminTaskAction::CancelReassignments { .. } => {
             "There is nothing to cancel: the partitions are not being reassigned."
         }
     }
 }
 
 /// Returns the label of a risk that its class does not describe.
-pub(super) fn risk_label(plan: &ClusterPlan) -> Option<&'static str> {
+pub(super) fn risk_label(plan: &AdminTask) -> Option<&'static str> {
     match plan.class {
         // The partition may have lost records with its last leader.
-        Class::A if matches!(plan.action, ClusterAction::Elect { .. }) => Some("Adds no loss"),
+        Class::A if matches!(plan.action, AdminTaskAction::Elect { .. }) => Some("Adds no loss"),
         Class::B => Some("Overwrites offsets"),
         _ => None,
     }
 }
 
 /// Returns the input that confirms a plan.
-pub(super) fn phrase(plan: &ClusterPlan) -> Phrase {
+pub(super) fn phrase(plan: &AdminTask) -> Phrase {
     match (&plan.action, plan.class) {
         (_, Class::A) => Phrase::Yes,
-        (ClusterAction::Elect { elections, .. }, _) => Phrase::Exactly(match elections.as_slice() {
+        (AdminTaskAction::Elect { elections, .. }, _) => Phrase::Exactly(match elections.as_slice() {
             [only] => format!("elect {}", only.partition),
             all => format!("elect {} partitions", all.len()),
         }),
@@ -131,10 +131,10 @@ pub(super) fn phrase(plan: &ClusterPlan) -> Phrase {
 }
 
 /// Returns one line for each change of a plan.
-pub(super) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
+pub(super) fn change_lines(plan: &AdminTask) -> Vec<PlanLine> {
     let row = |label, text: String| line(label, Tone::Plain, text);
     match &plan.action {
-        ClusterAction::Elect { elections, orders } => {
+        AdminTaskAction::Elect { elections, orders } => {
             let elected = elections.iter().map(|election| row("Elects", election_text(election)));
             let orders = orders.iter().map(|order| {
                 let temporary = ids(&order.temporary);
@@ -144,7 +144,7 @@ pub(super) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
             });
             elected.chain(orders).collect()
         }
-        ClusterAction::ResetGroups { changes } => {
+        AdminTaskAction::ResetGroups { changes } => {
             let changes = changes.iter().map(|change| {
                 let before = change.before.as_ref().map(|commit| offset(commit.offset));
                 let before = before.unwrap_or_default();
@@ -154,10 +154,10 @@ pub(super) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
             });
             changes.collect()
         }
-        ClusterAction::Keep { settings, .. } => {
+        AdminTaskAction::Keep { settings, .. } => {
             settings.iter().map(|setting| row("Keeps", sentence(setting))).collect()
         }
-        ClusterAction::CancelReassignments { reassignments } => (reassignments.iter())
+        AdminTaskAction::CancelReassignments { reassignments } => (reassignments.iter())
             .map(|reassignment| {
                 row("Cancels", format!("{}: {}.", reassignment.partition, reassignment_text(reassignment)))
             })
@@ -202,26 +202,9 @@ pub(crate) fn reassignment_text(reassignment: &Reassignment) -> String {
 }
 
 /// Returns a plan with all of its old and new values in one line.
-pub(crate) fn audit_text(plan: &ClusterPlan) -> String {
+pub(crate) fn audit_text(plan: &AdminTask) -> String {
     let changes = change_lines(plan).into_iter().map(|line| line.text);
     format!("{}: {}", action_text(plan), changes.collect::<Vec<_>>().join(" "))
-}
-
-/// Returns how Kafka's own tools make the same change. `options` are the connection options.
-pub(crate) fn kafka_command(plan: &ClusterPlan, options: &str) -> String {
-    match plan.action {
-        ClusterAction::Elect { .. } => format!(
-            "kafka-leader-election.sh {options} --election-type unclean --path-to-json-file FILE (after \
-             kafka-reassign-partitions.sh has put the best replica first)"
-        ),
-        ClusterAction::Keep { .. } => String::new(),
-        ClusterAction::ResetGroups { .. } => format!(
-            "kafka-consumer-groups.sh {options} --group GROUP --topic TOPIC:PARTITION --reset-offsets --to-offset N --execute"
-        ),
-        ClusterAction::CancelReassignments { .. } => format!(
-            "kafka-reassign-partitions.sh {options} --cancel --preserve-throttles --reassignment-json-file FILE"
-        ),
-    }
 }
 
 pub(crate) fn no_replica_text(replicas: &[i32]) -> String {

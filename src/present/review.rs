@@ -184,20 +184,19 @@ impl Risk {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
 
     use super::*;
-    use crate::plan::{AdminChange, ClusterAction, ClusterPlan, ClusterRequest};
+    use crate::plan::{AdminRequest, AdminTask, AdminTaskAction};
 
     fn election(class: Class) -> AdminPlan {
-        let plan = ClusterPlan {
+        let plan = AdminTask {
             cluster_id: None,
-            request: ClusterRequest::Elect(Vec::new()),
-            action: ClusterAction::Elect { elections: Vec::new(), orders: Vec::new() },
+            request: AdminRequest::Elect(Vec::new()),
+            action: AdminTaskAction::Elect { elections: Vec::new(), orders: Vec::new() },
             class,
             notes: Vec::new(),
         };
-        AdminPlan::new(AdminChange::Cluster(Arc::new(plan)), LossAccount::default())
+        AdminPlan::of_task(plan, LossAccount::default())
     }
 
     #[test]

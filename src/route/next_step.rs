@@ -8,7 +8,7 @@ use crate::log::FindingCode;
 use crate::observe::cluster::LagCause;
 use crate::plan::cleanup::{CleanerObstacle, FileInUse, Remedy};
 use crate::plan::preflight::Problem;
-use crate::plan::{ChangeRequest, PlanCommand};
+use crate::plan::{AdminRequest, PlanCommand};
 use crate::terms::command_line::Subcommand;
 use crate::terms::{CommandLine, GlobalOptions, Timestamp, TopicPartition};
 
@@ -555,7 +555,7 @@ impl NextStep {
     }
 
     /// Returns the request of a step that changes the running cluster.
-    pub(crate) fn change(&self) -> Option<&ChangeRequest> {
+    pub(crate) fn change(&self) -> Option<&AdminRequest> {
         self.plan_command()?.change.as_deref()
     }
 

@@ -5,21 +5,22 @@ use std::time::{Duration, Instant};
 
 use clap::Args as ClapArgs;
 
-use crate::cli::admin_run::{AdminRun, Permanence};
+use crate::cli::admin_run::AdminRun;
 use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::parse_whole_percent;
 use crate::cli::output;
 use crate::cli::plan_run::PlanRun;
 use crate::cli::report::balance::{end_without_moves, write_balance};
 use crate::cli::report::{JsonReport, Summary};
+use crate::engine::AdminFolder;
 use crate::host::HostBrokerState;
 use crate::ops::admin::apply_balance;
 use crate::ops::admin::move_checks::inspect_local_broker;
-use crate::ops::admin::plan::log_dirs::plan_live_balance;
+use crate::ops::admin::plan::log_dirs::survey_and_plan_balance;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::balance::DEFAULT_TOLERANCE;
-use crate::plan::{AdminPlan, AdminRequest, LiveAction, MoveLimits, PlanFormat};
+use crate::plan::{AdminAction, AdminPlan, AdminRequest, MoveLimits};
 use crate::present::offline::request::Request;
 use crate::present::text::sentence;
 use crate::settings::parse_rate;
@@ -110,28 +111,19 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
     arguments.extend(pace.at_once.iter().flat_map(|count| shell::option("--at-once", count)));
     arguments.extend(pace.throttle.iter().flat_map(|rate| shell::option("--throttle", rate)));
     apply_balance::reminders(context).into_iter().for_each(output::warn);
-    let mut run = AdminRun {
-        permanence: Permanence::Temporary,
-        context,
-        live: &live,
-        answers: &args.answers,
-        json: args.json,
-        arguments,
-        request: Some(&request),
-        out,
-        applied: None,
-    };
-    let has_pace = |act: &LiveAction| {
-        matches!(act, LiveAction::Balance(balance)
+    let mut run = AdminRun::new(context, &live, arguments, &args.answers, args.json, out);
+    run.retried = Some(&request);
+    let has_pace = |act: &AdminAction| {
+        matches!(act, AdminAction::Balance(balance)
             if pace.at_once.is_none_or(|count| balance.at_once() == usize::from(count))
                 && pace.throttle.is_none_or(|rate| balance.throttle == Some(rate)))
     };
     let is_requested =
-        |plan: &AdminPlan| plan.live().is_some_and(|live| request.is_met_by(live) && has_pace(&live.act));
-    if let Some(exit) = run.apply_stored(PlanFormat::Live, is_requested)? {
+        |plan: &AdminPlan| request.is_met_by(plan) && plan.single_change().is_some_and(|change| has_pace(&change.act));
+    if let Some(exit) = run.apply_stored(AdminFolder::Changes, is_requested)? {
         return Ok(exit);
     }
-    let (report, plan) = live.run(plan_live_balance(&live.client, broker, tolerance, pace))?;
+    let (report, plan) = live.run(survey_and_plan_balance(&live.client, broker, tolerance, pace))?;
     write_balance(run.out, &report, args.json)?;
     match plan {
         Some(plan) => {

@@ -44,5 +44,5 @@ pub(crate) struct CordonArgs {
 pub(in crate::cli) fn cordon(context: &Context, args: &CordonArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let live = BlockingClient::new(context)?;
     let request = AdminRequest::Cordon { broker: live.broker(args.broker)?, dir: args.dir.clone(), on: !args.lift };
-    Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit)
+    run_request(context, &live, &request, &args.answers, args.json, out)
 }

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use clap::Args as ClapArgs;
 
-use crate::cli::admin_run::{FreedReport, RequestOutcome, run_request};
+use crate::cli::admin_run::{AdminRun, FreedReport};
 use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::{parse_duration, parse_time};
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::{AdminRequest, ChangeRequest, RecordsTo, parse_cuts};
+use crate::plan::{AdminRequest, RecordsTo, parse_cuts};
 use crate::settings::parse_size;
 use crate::terms::{CommandLine, Offset, Timestamp};
 
@@ -60,7 +60,7 @@ pub(crate) struct DeleteRecordsArgs {
     pub answers: ApplyArgs,
 }
 
-fn request(args: &DeleteRecordsArgs) -> Result<ChangeRequest, OpError> {
+fn request(args: &DeleteRecordsArgs) -> Result<AdminRequest, OpError> {
     let limits = [
         args.to_offset.map(|offset| RecordsTo::Offset(Offset(offset))),
         args.to_time.map(RecordsTo::Time),
@@ -76,10 +76,10 @@ fn request(args: &DeleteRecordsArgs) -> Result<ChangeRequest, OpError> {
                 )
             })
         });
-        return Ok(ChangeRequest::delete_records(cuts.collect::<Result<Vec<_>, _>>()?.concat()));
+        return Ok(AdminRequest::delete_records(cuts.collect::<Result<Vec<_>, _>>()?.concat()));
     };
     let requests = args.names.iter().map(|name| AdminRequest::deletion(name, to).map_err(OpError::usage));
-    Ok(ChangeRequest::all(requests.collect::<Result<_, _>>()?))
+    Ok(AdminRequest::all(requests.collect::<Result<_, _>>()?))
 }
 
 pub(in crate::cli) fn delete_records(
@@ -88,13 +88,14 @@ pub(in crate::cli) fn delete_records(
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let request = request(args)?;
-    if args.wait_freed.is_some() && !matches!(request, ChangeRequest::Live(AdminRequest::DeleteRecords { .. })) {
+    if args.wait_freed.is_some() && !matches!(request, AdminRequest::DeleteRecords { .. }) {
         return Err(OpError::usage("--wait-freed measures a single partition")
             .hint(format!("Leave it out. To see the free space afterwards, run {}", CommandLine::volumes())));
     }
     let live = BlockingClient::new(context)?;
-    let RequestOutcome { exit, applied } = run_request(context, &live, request, &args.answers, args.json, out)?;
-    let (Some(seconds), Some(change), Exit::Ok) = (args.wait_freed, applied, exit) else {
+    let mut run = AdminRun::new(context, &live, request.arguments(), &args.answers, args.json, out);
+    let exit = run.run(&request)?;
+    let (Some(seconds), Some(change), Exit::Ok) = (args.wait_freed, run.applied, exit) else {
         return Ok(exit);
     };
     let watch = live.run(FreedWatch::begin(&live.client, &change))?;
@@ -119,7 +120,7 @@ mod tests {
         args: DeleteRecordsArgs,
     }
 
-    fn parsed(line: &str) -> Result<ChangeRequest, OpError> {
+    fn parsed(line: &str) -> Result<AdminRequest, OpError> {
         request(&Line::parse_from(line.split(' ')).args)
     }
 
@@ -127,7 +128,7 @@ mod tests {
     fn the_command_of_a_request_is_parsed_back_to_it() {
         let cuts = [("b-1", 10, 7), ("a", 2, 30), ("a", 0, 0), ("b-1", 9, 5), ("a", 2, 40)];
         let cuts = cuts.map(|(topic, number, offset)| (TopicPartition::new(topic, number), Offset(offset)));
-        let listed = ChangeRequest::delete_records(cuts.to_vec());
+        let listed = AdminRequest::delete_records(cuts.to_vec());
         assert_eq!(listed.arguments().join(" "), "delete-records a:0=0,2=30 b-1:9=5,10=7");
         assert_eq!(parsed(&listed.arguments().join(" ")).unwrap(), listed);
         for rest in ["a-0 --delete-before 5", "a --consumed", "a b-1: c-2 --consumed", "a-0 a-1 --free 1024"] {

@@ -10,7 +10,7 @@ use crate::cli::args::value::parse_topic_or_partition;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::replicas::select_for_election;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::ClusterRequest;
+use crate::plan::AdminRequest;
 
 pub(super) const HELP: &str = "\
 == elect
@@ -52,7 +52,7 @@ pub(in crate::cli) fn elect(context: &Context, args: &ElectArgs, out: &mut dyn W
         [] => Vec::new(),
         names => select_for_election(context, names, args.broker)?,
     };
-    let request = ClusterRequest::elect(partitions, args.broker);
+    let request = AdminRequest::elect(partitions, args.broker);
     let live = BlockingClient::new(context)?;
-    Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit)
+    run_request(context, &live, &request, &args.answers, args.json, out)
 }

@@ -18,7 +18,7 @@ use crate::ops::leaders::groups::{on_cluster, on_disk};
 use crate::ops::leaders::next_step::after_groups;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
-use crate::plan::ClusterRequest;
+use crate::plan::AdminRequest;
 use crate::present::groups::{CommitState, CutSource, GroupReport, GroupRow};
 use crate::present::text::{count, offset, sentence};
 use crate::route::next_step::{NextStep, StepKind};
@@ -68,9 +68,9 @@ const MAX_ROWS: usize = 40;
 
 pub(in crate::cli) fn groups(context: &Context, args: &GroupsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if args.reset {
-        let request = ClusterRequest::reset(args.group.clone(), args.only.clone());
+        let request = AdminRequest::reset_groups(args.group.clone(), args.only.clone());
         let live = BlockingClient::new(context)?;
-        return Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit);
+        return run_request(context, &live, &request, &args.answers, args.json, out);
     }
     let (report, next) = match ask_cluster(context, args) {
         Ok(answer) => answer,
@@ -105,24 +105,24 @@ pub(in crate::cli) fn groups(context: &Context, args: &GroupsArgs, out: &mut dyn
 }
 
 /// Narrows `report` to the plain arguments. Returns the reset that covers no other commits.
-fn narrow(report: &mut GroupReport, args: &GroupsArgs) -> Result<ClusterRequest, OpError> {
+fn narrow(report: &mut GroupReport, args: &GroupsArgs) -> Result<AdminRequest, OpError> {
     report.check_named(&args.group).map_err(OpError::failed)?;
     if args.only.is_empty() {
-        return Ok(ClusterRequest::ResetGroups(args.group.clone()));
+        return Ok(AdminRequest::ResetGroups(args.group.clone()));
     }
     report.narrow(&args.only).map_err(OpError::failed)?;
     let beyond = report.rows.iter().filter(|row| row.cut.is_some());
     let groups: BTreeSet<_> = beyond.clone().map(|row| row.group.clone()).collect();
     let mut only = args.only.clone();
     only.retain(|name| beyond.clone().any(|row| row.has_name(name)));
-    Ok(ClusterRequest::reset(Vec::from_iter(groups), only))
+    Ok(AdminRequest::reset_groups(Vec::from_iter(groups), only))
 }
 
 fn ask_cluster(context: &Context, args: &GroupsArgs) -> Result<(GroupReport, NextStep), OpError> {
     let live = BlockingClient::new(context)?;
     let mut report = live.run(on_cluster(context, &live.client, &args.group))?;
     let reset = narrow(&mut report, args)?;
-    let next = live.run(after_groups(live.route(context), &report, &reset));
+    let next = live.run(after_groups(live.admin(context), &report, &reset));
     if next.is_none() && !report.unknown.is_empty() && broker_login::step().is_some() {
         let step = NextStep::from(StepKind::LogIn(Subcommand::Groups)).with_code("broker_login");
         return Ok((report, step.with_options(planning_options(context))));

@@ -81,5 +81,5 @@ pub(in crate::cli) fn move_replica(context: &Context, args: &MoveArgs, out: &mut
         broker: live.broker(args.broker)?,
         to: args.to.clone(),
     };
-    Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit)
+    run_request(context, &live, &request, &args.answers, args.json, out)
 }

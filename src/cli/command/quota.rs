@@ -8,7 +8,7 @@ use crate::cli::admin_run::run_request;
 use crate::cli::args::ApplyArgs;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::{AdminRequest, ClusterRequest, QuotaLimit};
+use crate::plan::{AdminRequest, QuotaLimit};
 use crate::settings::parse_rate;
 
 pub(super) const HELP: &str = "\
@@ -54,8 +54,8 @@ pub(crate) struct QuotaArgs {
 pub(in crate::cli) fn quota(context: &Context, args: &QuotaArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let live = BlockingClient::new(context)?;
     if args.keep {
-        let request = ClusterRequest::KeepQuota(args.client_id.clone());
-        return Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit);
+        let request = AdminRequest::KeepQuota(args.client_id.clone());
+        return run_request(context, &live, &request, &args.answers, args.json, out);
     }
     let request = AdminRequest::Quota {
         client_id: args.client_id.clone(),
@@ -65,5 +65,5 @@ pub(in crate::cli) fn quota(context: &Context, args: &QuotaArgs, out: &mut dyn W
             (None, false) => QuotaLimit::None,
         },
     };
-    Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit)
+    run_request(context, &live, &request, &args.answers, args.json, out)
 }

@@ -27,7 +27,7 @@ use crate::ops::cluster::replicas::{inspect_replicas, scope_of, stored_replicas,
 use crate::ops::cluster::sampler::ReplicaScope;
 use crate::ops::diagnosis::cause_in_sample;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::{ClusterRequest, TruncationCause};
+use crate::plan::{AdminRequest, TruncationCause};
 use crate::present::next_step::NextFields;
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::present::replicas::{self, CatchUpProgress, ReplicaReport, ReplicaTotals, UNKNOWN, ids, state_text};
@@ -125,8 +125,8 @@ pub(in crate::cli) fn replicas(context: &Context, args: &ReplicasArgs, out: &mut
         }
     };
     if !args.cancel_reassignment.is_empty() {
-        let request = ClusterRequest::CancelReassignments(args.cancel_reassignment.clone());
-        return Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit);
+        let request = AdminRequest::CancelReassignments(args.cancel_reassignment.clone());
+        return run_request(context, &live, &request, &args.answers, args.json, out);
     }
     let mut scope = ReplicaScope { broker: args.broker, ..live.run(scope_of(&live.client, &args.topic)) };
     let mut report = if let Some(seconds) = args.wait_in_sync {
@@ -142,7 +142,7 @@ pub(in crate::cli) fn replicas(context: &Context, args: &ReplicasArgs, out: &mut
     } else {
         Exit::Ok
     };
-    let next = live.run(after_sample(live.route(context), &report, &scope));
+    let next = live.run(after_sample(live.admin(context), &report, &scope));
     if args.json {
         write_json(context, &live, &report, (exit, &next), out)?;
     } else {

@@ -9,13 +9,13 @@ use clap::Args as ClapArgs;
 use serde::Serialize;
 use serde_json::json;
 
-use crate::cli::admin_run::{FreedReport, run_lasting_request, run_request};
+use crate::cli::admin_run::{AdminRun, FreedReport, run_request};
 use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::{parse_duration, parse_further_topic, parse_setting, parse_topic};
 use crate::cli::output::{self, Align, Table, write_json_line};
 use crate::cli::report::JsonReport;
 use crate::cli::report::findings::{report_unreadable, write_next};
-use crate::engine::{ActiveChange, LiveStore};
+use crate::engine::{ActiveChange, AdminStore};
 use crate::host::{Host, HostAccess};
 use crate::ops::admin::facts::retention_configs;
 use crate::ops::admin::freed::FreedWatch;
@@ -24,7 +24,7 @@ use crate::ops::admin::plan::{saved_topic_changes, unreadable_changes};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, Exit, OpError, clock};
-use crate::plan::{AdminRequest, ChangeRequest, ClusterRequest, PendingLimit};
+use crate::plan::{AdminRequest, PendingLimit};
 use crate::present::admin::{changed_values, retention_summary, value_text};
 use crate::present::findings::printable;
 use crate::present::next_step::KEEP_LIMIT;
@@ -101,18 +101,15 @@ pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &m
     }
     let live = BlockingClient::new(context)?;
     if args.keep && args.set.is_empty() {
-        return Ok(
-            run_request(context, &live, ClusterRequest::keep_topics(topics), &args.answers, args.json, out)?.exit
-        );
+        return run_request(context, &live, &AdminRequest::keep_topics(topics), &args.answers, args.json, out);
     }
     let request = change_request(args, &topics)?;
     let only_shows = request.is_none();
     if let Some(request) = request {
-        let exit = if args.keep {
-            run_lasting_request(context, &live, &request, &args.answers, args.json, out)?.exit
-        } else {
-            run_request(context, &live, request, &args.answers, args.json, out)?.exit
-        };
+        let arguments = request.command_line().lasting(args.keep).arguments();
+        let mut run = AdminRun::new(context, &live, arguments, &args.answers, args.json, out);
+        run.is_lasting = args.keep;
+        let exit = run.run(&request)?;
         if args.wait_freed.is_none() || exit != Exit::Ok {
             return Ok(exit);
         }
@@ -130,7 +127,7 @@ pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &m
         let saved = saved_topic_changes(context, topic);
         let mut temporary = saved.clone();
         if let Some(dir) = &context.settings.state_dir {
-            temporary.retain(|change| !LiveStore::new(&dir.value).is_lasting(&change.hash));
+            temporary.retain(|change| !AdminStore::new(&dir.value).is_lasting(&change.hash));
         }
         if !args.json {
             write_changes(&temporary, out)?;
@@ -168,7 +165,7 @@ pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &m
 }
 
 /// Returns the requested change, or `None` if the command only shows the config.
-fn change_request(args: &RetentionArgs, topics: &[String]) -> Result<Option<ChangeRequest>, OpError> {
+fn change_request(args: &RetentionArgs, topics: &[String]) -> Result<Option<AdminRequest>, OpError> {
     let has_values = !args.set.is_empty() || !args.reset.is_empty();
     if !has_values && !args.restore && args.answers.stored().is_none() {
         return Ok(None);
@@ -189,7 +186,7 @@ fn change_request(args: &RetentionArgs, topics: &[String]) -> Result<Option<Chan
         }
         Ok(AdminRequest::Configs { topic, set, reset: args.reset.clone() })
     };
-    Ok(Some(ChangeRequest::all(topics.iter().cloned().map(request).collect::<Result<_, _>>()?)))
+    Ok(Some(AdminRequest::all(topics.iter().cloned().map(request).collect::<Result<_, _>>()?)))
 }
 
 /// Returns the settings for `topic`. Its own value of a key replaces the one for all topics.
@@ -245,7 +242,7 @@ fn write_changes(changes: &[ActiveChange], out: &mut dyn Write) -> io::Result<()
 fn after_start(
     context: &Context,
     topics: &[String],
-    request: Option<&ChangeRequest>,
+    request: Option<&AdminRequest>,
     is_json: bool,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
@@ -281,7 +278,7 @@ fn after_start(
     Ok(Exit::Ok)
 }
 
-fn checked_limits(host: &Host, request: &ChangeRequest) -> Result<Vec<PendingLimit>, OpError> {
+fn checked_limits(host: &Host, request: &AdminRequest) -> Result<Vec<PendingLimit>, OpError> {
     let limits = PendingLimit::of(request, false);
     for limit in &limits {
         if host.topics().image.as_ref().is_some_and(|image| image.topic(&limit.topic).is_none()) {

@@ -66,7 +66,7 @@ pub(in crate::cli) fn transactions(
     let live = BlockingClient::new(context)?;
     if let Some((partition, start_offset)) = args.abort.clone().zip(args.start_offset) {
         let request = AdminRequest::AbortTransaction { partition, start_offset: Offset(start_offset) };
-        return Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit);
+        return run_request(context, &live, &request, &args.answers, args.json, out);
     }
     let report = live.run(inspect_transactions(&live.client, &args.topic))?;
     let exit = if report.has_findings() { Exit::Findings } else { Exit::Ok };

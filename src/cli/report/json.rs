@@ -6,7 +6,7 @@ use std::path::Path;
 use serde::Serialize;
 
 use super::line::{
-    AdminPlanLine, FindingLine, FreedLine, LiveSummaryLine, LogDirLine, MovingLine, PartitionLine, PlanTotals,
+    AdminPlanLine, AdminSummaryLine, FindingLine, FreedLine, LogDirLine, MovingLine, PartitionLine, PlanTotals,
     ProblemLine, ProgressLine, RangeLine, RunLine, SegmentLine, StartupFindingLine, StepLine, SummaryAdvice,
     SummaryLine, path, range_lines, time,
 };
@@ -55,7 +55,7 @@ pub(crate) enum JsonLine<'a> {
     Freed(FreedLine),
     /// The last line of a change to the running cluster.
     #[serde(rename = "summary")]
-    LiveSummary(Box<LiveSummaryLine>),
+    AdminSummary(Box<AdminSummaryLine>),
 }
 
 pub(crate) struct JsonReport<'a> {

@@ -18,8 +18,8 @@ use crate::plan::preflight::{ProblemKind, StartupEffect};
 use crate::plan::salvage::{RangeRepair, RestoredMarker, SalvagedRange};
 use crate::plan::saved_scan::SavedScanUse;
 use crate::plan::{
-    AdminChange, AdminPlan, Class, ClusterAction, ClusterPlan, GroupBelow, HandOver, LiveAction, LivePlan, LogDirPlan,
-    MirrorBelow, NothingFreed, OnLoss, PartitionPlan, QuotaChange, Retained, StopState,
+    AdminAction, AdminChange, AdminPlan, AdminPlanKind, AdminTask, AdminTaskAction, Class, GroupBelow, HandOver,
+    LogDirPlan, MirrorBelow, NothingFreed, OnLoss, PartitionPlan, QuotaChange, Retained, StopState,
 };
 use crate::present::admin::review::action_text;
 use crate::present::broker_verdict::{health_headline, start_headline};
@@ -386,16 +386,16 @@ pub(crate) struct MovingLine {
     pub(crate) text: String,
 }
 
-/// A plan for the running cluster. Its fields depend on its format.
+/// A plan for the running cluster. Its fields depend on its kind.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub(crate) enum AdminPlanLine<'a> {
-    Live(LivePlanLine<'a>),
-    Cluster(ClusterPlanLine<'a>),
+    Single(AdminChangeLine<'a>),
+    Task(AdminTaskLine<'a>),
     /// A quota that changes on further levels.
     Quota {
         #[serde(flatten)]
-        line: LivePlanLine<'a>,
+        line: AdminChangeLine<'a>,
         levels: &'a [QuotaChange],
     },
     Topics {
@@ -403,7 +403,7 @@ pub(crate) enum AdminPlanLine<'a> {
         class: Class,
         cluster_id: Option<&'a str>,
         act: &'static str,
-        topics: Vec<LivePlanLine<'a>>,
+        topics: Vec<AdminChangeLine<'a>>,
         skipped: &'a [String],
         text: String,
         notes: &'a [String],
@@ -413,40 +413,39 @@ pub(crate) enum AdminPlanLine<'a> {
 
 impl<'a> AdminPlanLine<'a> {
     /// `options` connect Kafka's own tools.
-    pub(crate) fn of(plan: &'a AdminPlan, kafka_line: String, options: &str) -> Self {
-        let line = |part: &'a LivePlan, command: String| LivePlanLine {
+    pub(crate) fn of(plan: &'a AdminPlan, options: &str) -> Self {
+        let kafka_line = plan.kafka_command(options);
+        let line = |part: &'a AdminChange, command: String| AdminChangeLine {
             retained: plan.retained.iter().find(|retained| part.topic() == Some(retained.topic.as_str())),
-            ..LivePlanLine::of(&plan.hash, part, command)
+            ..AdminChangeLine::of(&plan.hash, part, command)
         };
-        match &plan.change {
-            AdminChange::Live(only) => Self::Live(line(only, kafka_line)),
-            AdminChange::Combined(all) => match all.quota() {
-                Some(quota) => Self::Quota { line: line(quota, kafka_line), levels: &all.quotas },
-                None => Self::Topics {
-                    plan: &plan.hash,
-                    class: plan.class(),
-                    cluster_id: plan.cluster_id(),
-                    act: "topics",
-                    topics: all.parts.iter().map(|part| line(part, part.kafka_command(options))).collect(),
-                    skipped: &all.skipped,
-                    text: action_text(plan),
-                    notes: plan.notes(),
-                    kafka_line,
-                },
+        match &plan.kind {
+            AdminPlanKind::Single(change) => Self::Single(line(change, kafka_line)),
+            AdminPlanKind::Quota { change, levels } => Self::Quota { line: line(change, kafka_line), levels },
+            AdminPlanKind::Topics { parts, skipped } | AdminPlanKind::Deletions { parts, skipped } => Self::Topics {
+                plan: &plan.hash,
+                class: plan.class(),
+                cluster_id: plan.cluster_id(),
+                act: "topics",
+                topics: parts.iter().map(|part| line(part, part.kafka_command(options))).collect(),
+                skipped,
+                text: action_text(plan),
+                notes: plan.notes(),
+                kafka_line,
             },
-            AdminChange::Cluster(cluster) => Self::Cluster(ClusterPlanLine::of(&plan.hash, cluster, kafka_line)),
+            AdminPlanKind::Task(task) => Self::Task(AdminTaskLine::of(&plan.hash, task, kafka_line)),
         }
     }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[expect(clippy::struct_excessive_bools, reason = "unrelated facts")]
-pub(crate) struct LivePlanLine<'a> {
+pub(crate) struct AdminChangeLine<'a> {
     pub(crate) plan: &'a str,
     pub(crate) class: Class,
     pub(crate) cluster_id: Option<&'a str>,
     #[serde(flatten)]
-    pub(crate) act: &'a LiveAction,
+    pub(crate) act: &'a AdminAction,
     /// The id of the affected topic; `null` if there is none or the brokers do not report it.
     pub(crate) topic_id: Option<&'a str>,
     /// Whether the topic was deleted and created again since the change that this plan restores.
@@ -472,8 +471,8 @@ pub(crate) struct LivePlanLine<'a> {
     pub(crate) kafka_line: String,
 }
 
-impl<'a> LivePlanLine<'a> {
-    pub(crate) fn of(hash: &'a str, plan: &'a LivePlan, kafka_line: String) -> Self {
+impl<'a> AdminChangeLine<'a> {
+    pub(crate) fn of(hash: &'a str, plan: &'a AdminChange, kafka_line: String) -> Self {
         Self {
             plan: hash,
             retained: None,
@@ -498,19 +497,19 @@ impl<'a> LivePlanLine<'a> {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct ClusterPlanLine<'a> {
+pub(crate) struct AdminTaskLine<'a> {
     plan: &'a str,
     class: Class,
     cluster_id: Option<&'a str>,
     #[serde(flatten)]
-    action: &'a ClusterAction,
+    action: &'a AdminTaskAction,
     text: String,
     notes: &'a [String],
     kafka_line: String,
 }
 
-impl<'a> ClusterPlanLine<'a> {
-    pub(crate) fn of(hash: &'a str, plan: &'a ClusterPlan, kafka_line: String) -> Self {
+impl<'a> AdminTaskLine<'a> {
+    pub(crate) fn of(hash: &'a str, plan: &'a AdminTask, kafka_line: String) -> Self {
         Self {
             plan: hash,
             class: plan.class,
@@ -547,7 +546,7 @@ pub(crate) struct FreedLine {
 
 /// The last line of a change to the running cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct LiveSummaryLine {
+pub(crate) struct AdminSummaryLine {
     pub(crate) plan: String,
     pub(crate) class: Class,
     pub(crate) exit: u8,

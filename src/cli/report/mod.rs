@@ -16,7 +16,7 @@ use crate::ops::OpError;
 pub(super) use crate::present::offline::PartitionPlanState;
 pub(super) use json::{JsonLine, JsonReport};
 pub(super) use line::{
-    AdminPlanLine, FreedLine, LiveSummaryLine, MovingLine, ProgressLine, RunLine, StartupFindingLine, SummaryAdvice,
+    AdminPlanLine, AdminSummaryLine, FreedLine, MovingLine, ProgressLine, RunLine, StartupFindingLine, SummaryAdvice,
     path, time,
 };
 pub(super) use parts::{PartitionContents, Parts, Report, Summary};

@@ -17,7 +17,7 @@ use crate::dashboard::selection::{selected_partition, selected_topic, selected_v
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::logs::row::PartitionRow;
-use crate::plan::{AdminRequest, ChangeRequest, Class, OnLoss};
+use crate::plan::{AdminRequest, Class, OnLoss};
 use crate::present::cleanup::request::{BackupChoice, RequestedCleanup};
 use crate::present::confirm::class_label;
 use crate::present::facts::BrokerRunState;
@@ -62,7 +62,7 @@ fn can_apply(state: &State, act: &Operation) -> bool {
     let is_replica = state.view.pane == PaneId::Replicas;
     match act {
         Operation::Balance => has_other_dir,
-        Operation::Change(ChangeRequest::Live(AdminRequest::Move { .. })) => is_replica,
+        Operation::Change(AdminRequest::Move { .. }) => is_replica,
         Operation::AskMove(_) => is_replica || has_other_dir,
         Operation::Report(ReportCommand { kind: ReportKind::SafeToStop, .. }) => !is_stopped,
         _ => true,
@@ -179,7 +179,7 @@ fn cluster_volumes_menu(state: &State) -> Vec<MenuItem> {
         let volume = cluster_volumes::rows::selected(state)?;
         let broker = volume.broker;
         let dir = volume.dir.clone();
-        let act = Operation::Change(AdminRequest::Cordon { broker, dir, on }.into());
+        let act = Operation::Change(AdminRequest::Cordon { broker, dir, on });
         Some(MenuItem { class: class_label(Some(Class::A)), ..item(state, letter, act) })
     };
     [('C', true), ('u', false)].into_iter().filter_map(cordon).collect()

@@ -119,7 +119,7 @@ pub(crate) fn on_action(state: &mut State, mut form: MoveForm, action: &Action, 
     } else {
         let wanted = AdminRequest::Move { partition, broker: form.broker, to: Some(to) };
         stack::close(state);
-        state.follow_with(Action::Do(Operation::Change(wanted.into())));
+        state.follow_with(Action::Do(Operation::Change(wanted)));
     }
     stack::leave(state, Overlay::Move(form));
 }

@@ -8,7 +8,7 @@ use super::plan::state::{CheckedChange, Review};
 use super::submission::Submission;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::dashboard::state::world::ShownPlan;
-use crate::plan::{BrokerResult, ChangeRequest};
+use crate::plan::{AdminRequest, BrokerResult};
 use crate::route::next_step::NextStep;
 
 /// The state that the action dialogs share.
@@ -33,7 +33,7 @@ pub struct DialogsView {
     /// Whether the open plan for the running cluster will be applied as a lasting change.
     pub(crate) is_lasting: bool,
     /// The requested limit with which a volume fits for good. Its plan opens as a lasting change.
-    pub(crate) lasting_request: Option<ChangeRequest>,
+    pub(crate) lasting_request: Option<AdminRequest>,
     /// What the applied changes have freed, by hash.
     pub(crate) broker_results: HashMap<String, Vec<BrokerResult>>,
     /// The form that led to the open plan, to which Esc returns.

@@ -15,7 +15,7 @@ use crate::dashboard::state::State;
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::view::Pending;
 use crate::dashboard::update::common::notify;
-use crate::plan::{ChangeRequest, LivePlan};
+use crate::plan::{AdminChange, AdminRequest};
 use crate::present::admin::{self, readable_description};
 use crate::present::command_line::short_hash;
 use crate::present::facts::BackupFacts;
@@ -61,10 +61,9 @@ pub(crate) fn choose_undo(state: &mut State, effects: &mut Effects) {
         return;
     }
     let change = change_of(state, item);
-    let whole = change.and_then(|change| ChangeRequest::restoring(state.made_with(&change.plan)));
+    let whole = change.and_then(|change| AdminRequest::restoring(state.made_with(&change.plan)));
     let restore = change.and_then(|change| change.plan.restore_request());
-    let act = restore
-        .map_or_else(|| Operation::plan(Request::Undo(item.plan.clone())), |request| Operation::Change(request.into()));
+    let act = restore.map_or_else(|| Operation::plan(Request::Undo(item.plan.clone())), Operation::Change);
     let why = operation::rules::refusal(state, &act);
     if why.is_none() {
         match whole {
@@ -102,7 +101,7 @@ pub(crate) fn applied_plans(
         };
         let (title, backup) = match change_of(state, item) {
             Some(change) if let parts @ [_, _, ..] = state.made_with(&change.plan) => {
-                let names = text::topic_list(parts.iter().filter_map(LivePlan::topic));
+                let names = text::topic_list(parts.iter().filter_map(AdminChange::topic));
                 (format!("{} topics: {names}", parts.len()), "settings".to_owned())
             }
             Some(change) => (text::capitalized(&readable_description(&change.plan)), "settings".to_owned()),

@@ -11,8 +11,8 @@ use crate::dashboard::selection;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::observe::cluster::BrokerVolume;
 use crate::plan::{
-    AdminRequest, ChangeRequest, Class, ClusterRequest, LiveAction, QuotaLimit, RecordsTo, parse_partition, parse_rate,
-    parse_size, parse_time, parse_topic_setting,
+    AdminAction, AdminRequest, Class, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size, parse_time,
+    parse_topic_setting,
 };
 use crate::present::admin::restoring;
 use crate::present::confirm::class_label;
@@ -25,7 +25,7 @@ use crate::terms::{CommandLine, Offset, Placeholder, TopicPartition, shell};
 
 /// The selection, in the terms of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-struct LiveSubject {
+struct AdminSubject {
     topic: Option<String>,
     partition: Option<TopicPartition>,
     /// The broker that holds the selected replica.
@@ -35,9 +35,9 @@ struct LiveSubject {
 }
 
 /// Returns the selection of the pane in front.
-fn subject(state: &State) -> LiveSubject {
+fn subject(state: &State) -> AdminSubject {
     let here = state.shown().broker.as_ref().and_then(|broker| broker.node_id);
-    let of_partition = |partition: TopicPartition| LiveSubject {
+    let of_partition = |partition: TopicPartition| AdminSubject {
         topic: Some(partition.topic.clone()),
         partition: Some(partition),
         broker: here,
@@ -45,7 +45,7 @@ fn subject(state: &State) -> LiveSubject {
     };
     match state.view.pane {
         PaneId::Volumes if let Some(volume) = cluster_volumes::rows::selected(state) => {
-            LiveSubject { broker: Some(volume.broker), ..LiveSubject::default() }
+            AdminSubject { broker: Some(volume.broker), ..AdminSubject::default() }
         }
         PaneId::Replicas => {
             let facts = state.shown().cluster.facts.as_ref();
@@ -53,23 +53,23 @@ fn subject(state: &State) -> LiveSubject {
                 let (_, index) = state.view.replicas.cursor(facts)?;
                 facts.rows.get(index)
             });
-            row.map_or_else(LiveSubject::default, |row| LiveSubject {
+            row.map_or_else(AdminSubject::default, |row| AdminSubject {
                 broker: Some(row.broker),
                 moves: Some(row.moving.is_some()),
                 ..of_partition(row.partition.clone())
             })
         }
         _ if let Some(topic) = selection::selected_topic(state) => {
-            LiveSubject { topic: Some(topic), broker: here, ..LiveSubject::default() }
+            AdminSubject { topic: Some(topic), broker: here, ..AdminSubject::default() }
         }
         PaneId::Segments => {
             let facts = state.shown().retention.as_ref();
             let log = facts.and_then(|facts| state.view.segments.selected_log(facts));
-            log.map_or_else(LiveSubject::default, |log| of_partition(log.facts.topic_partition.clone()))
+            log.map_or_else(AdminSubject::default, |log| of_partition(log.facts.topic_partition.clone()))
         }
         _ => selection::selected_partition(state)
             .and_then(|row| parse_partition(&row.dir_name).ok())
-            .map_or_else(|| LiveSubject { broker: here, ..LiveSubject::default() }, of_partition),
+            .map_or_else(|| AdminSubject { broker: here, ..AdminSubject::default() }, of_partition),
     }
 }
 
@@ -88,28 +88,28 @@ pub(crate) fn parse(name: &str, words: &[&str], state: &State) -> Option<Result<
 }
 
 /// Parses a command that keeps a temporary change. Returns `None` for any other command.
-pub(crate) fn parse_keep(name: &str, words: &[String], state: &State) -> Option<ClusterRequest> {
+pub(crate) fn parse_keep(name: &str, words: &[String], state: &State) -> Option<AdminRequest> {
     let words: Vec<&str> = words.iter().map(String::as_str).filter(|word| *word != "--apply").collect();
     Some(match (name, words.as_slice()) {
-        ("retention", ["keep"]) => ClusterRequest::KeepConfigs(match &*state.world.changes.all {
+        ("retention", ["keep"]) => AdminRequest::KeepConfigs(match &*state.world.changes.all {
             [only] => only.topic().cloned().or(subject(state).topic)?,
             all if let [parts] = state.world.changes.combined.as_slice()
                 && parts.len() == all.len() =>
             {
-                return ClusterRequest::keeping(parts);
+                return AdminRequest::keeping(parts);
             }
             _ => subject(state).topic?,
         }),
         ("retention", [topics @ .., "keep" | "--keep"]) if !topics.is_empty() => {
-            ClusterRequest::keep_topics(topics.iter().map(|topic| (*topic).to_owned()).collect())
+            AdminRequest::keep_topics(topics.iter().map(|topic| (*topic).to_owned()).collect())
         }
-        ("quota", ["keep" | "--keep"]) => ClusterRequest::KeepQuota(None),
-        ("quota", ["keep", id] | ["--client-id", id, "--keep"]) => ClusterRequest::KeepQuota(Some((*id).to_owned())),
+        ("quota", ["keep" | "--keep"]) => AdminRequest::KeepQuota(None),
+        ("quota", ["keep", id] | ["--client-id", id, "--keep"]) => AdminRequest::KeepQuota(Some((*id).to_owned())),
         _ => return None,
     })
 }
 
-fn retention(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, String> {
+fn retention(words: &[&str], subject: AdminSubject) -> Result<AdminRequest, String> {
     const VERBS: [&str; 4] = ["set", "reset", "restore", "keep"];
     let (topic, words) = match words {
         [verb, ..] if VERBS.contains(verb) => (subject.topic, words),
@@ -133,7 +133,7 @@ fn retention(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, Strin
     }
 }
 
-fn delete_records(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, String> {
+fn delete_records(words: &[&str], subject: AdminSubject) -> Result<AdminRequest, String> {
     const VERBS: [&str; 4] = ["delete-before", "delete-before-time", "free", "consumed"];
     let (name, words) = match words {
         [name, rest @ ..] if !VERBS.contains(name) => ((*name).to_owned(), rest),
@@ -178,7 +178,7 @@ pub(crate) fn is_stopped_here(state: &State) -> bool {
         .is_some_and(|here| here.presence == BrokerRunState::Down && here.node_id == subject(state).broker)
 }
 
-fn move_replica(words: &[&str], subject: LiveSubject, volumes: &[BrokerVolume]) -> Result<AdminRequest, String> {
+fn move_replica(words: &[&str], subject: AdminSubject, volumes: &[BrokerVolume]) -> Result<AdminRequest, String> {
     let broker = subject.broker;
     let (partition, words) = named(words, &["to", "cancel"], subject)?;
     let broker = broker.ok_or("No replica is selected. Select one in the Replicas pane.")?;
@@ -205,7 +205,7 @@ fn quota(words: &[&str]) -> Result<AdminRequest, String> {
     Ok(AdminRequest::Quota { client_id, cap })
 }
 
-fn cordon(words: &[&str], subject: &LiveSubject, volumes: &[BrokerVolume]) -> Result<AdminRequest, String> {
+fn cordon(words: &[&str], subject: &AdminSubject, volumes: &[BrokerVolume]) -> Result<AdminRequest, String> {
     let broker = subject.broker.ok_or("No broker is selected. Select one of its replicas or log dirs.")?;
     let (dir, on) = match words {
         [dir] => (*dir, true),
@@ -229,7 +229,7 @@ fn whole_path(name: &str, broker: i32, volumes: &[BrokerVolume]) -> String {
 fn named<'a>(
     words: &'a [&'a str],
     verbs: &[&str],
-    subject: LiveSubject,
+    subject: AdminSubject,
 ) -> Result<(TopicPartition, &'a [&'a str]), String> {
     match words {
         [name, rest @ ..] if !verbs.contains(name) => {
@@ -257,12 +257,12 @@ pub(crate) fn items(state: &State) -> Vec<MenuItem> {
         if let Some(tried) = previewed_configs(state) {
             let request = AdminRequest::Configs { topic: topic.clone(), set: tried, reset: Vec::new() };
             let text = format!("Set the previewed retention on {topic}");
-            add('P', Operation::Change(request.into()), text, RISK_IN_PLAN);
+            add('P', Operation::Change(request), text, RISK_IN_PLAN);
         }
         add('i', Operation::AskRetention(topic.clone()), format!("Change the retention of {topic}"), RISK_IN_PLAN);
         let request = AdminRequest::Restore { topic: topic.clone() };
         let text = format!("Restore the old retention of {topic}");
-        add('O', Operation::Change(request.into()), text, RISK_IN_PLAN);
+        add('O', Operation::Change(request), text, RISK_IN_PLAN);
     }
     if let Some(partition) = &subject.partition {
         let line = format!("delete-records {partition} delete-before ");
@@ -280,16 +280,16 @@ pub(crate) fn items(state: &State) -> Vec<MenuItem> {
             }
             let request = AdminRequest::Move { partition: partition.clone(), broker, to: None };
             let text = format!("Cancel the move of {partition} on broker {broker}");
-            add('N', Operation::Change(request.into()), text, class_label(Some(Class::A)));
+            add('N', Operation::Change(request), text, class_label(Some(Class::A)));
         }
     }
     if let Some(partition) = leaderless(state) {
         let text = format!("Elect the best replica of {partition}");
-        add('E', Operation::Change(ClusterRequest::Elect(vec![partition]).into()), text, RISK_IN_PLAN);
+        add('E', Operation::Change(AdminRequest::Elect(vec![partition])), text, RISK_IN_PLAN);
     }
     if let Some(request) = abort_request(state) {
         let text = "Abort the open transaction, if it hangs".to_owned();
-        add('A', Operation::Change(request.into()), text, class_label(Some(Class::C)));
+        add('A', Operation::Change(request), text, class_label(Some(Class::C)));
     }
     if subject.topic.is_none()
         && let Some(broker) = subject.broker
@@ -380,7 +380,7 @@ pub(crate) fn change_of<'a>(state: &'a State, row: &BackupFacts) -> Option<&'a T
 
 /// Returns a refusal while another request to the cluster is in progress.
 pub(crate) fn busy(state: &State) -> Option<String> {
-    let work = state.world.live_work.as_ref()?;
+    let work = state.world.admin_work.as_ref()?;
     Some(format!("Wait for the brokers to answer ({}).", work.what))
 }
 
@@ -395,8 +395,7 @@ pub(super) fn refusal(state: &State, act: &Operation) -> Option<String> {
     if matches!(act, Operation::AskRetention(_)) && has_retention_form(state) {
         return None;
     }
-    if state.setup.subject == ScreenSource::Recording
-        && matches!(act, Operation::Change(ChangeRequest::Live(_) | ChangeRequest::Topics(_)))
+    if state.setup.subject == ScreenSource::Recording && matches!(act, Operation::Change(request) if !request.is_task())
     {
         return Some("Preview only: a recorded broker cannot be changed.".to_owned());
     }
@@ -410,13 +409,11 @@ pub(super) fn refusal(state: &State, act: &Operation) -> Option<String> {
         return Some(with_period(&format!("No broker answers: {cause}")));
     }
     match act {
-        Operation::Change(ChangeRequest::Live(AdminRequest::Restore { topic })) => {
+        Operation::Change(AdminRequest::Restore { topic }) => {
             let known = world.changes.all.iter().any(|kept| kept.topic() == Some(topic));
             (!known).then(|| format!("krescue has no saved retention of {topic} to restore."))
         }
-        Operation::Change(ChangeRequest::Live(AdminRequest::Move { to: None, .. }))
-            if subject(state).moves == Some(false) =>
-        {
+        Operation::Change(AdminRequest::Move { to: None, .. }) if subject(state).moves == Some(false) => {
             Some("The replica is not being moved.".to_owned())
         }
         _ => None,
@@ -456,7 +453,7 @@ pub(crate) fn failover_requests(state: &State) -> Vec<(char, FailoverRequest)> {
 pub(super) fn failover_refusal(state: &State, request: &FailoverRequest) -> Option<String> {
     let world = &state.world;
     let target = &request.flow.target;
-    if let Some(work) = &world.live_work {
+    if let Some(work) = &world.admin_work {
         return Some(format!("{} is in progress", work.what));
     }
     if !matches!(&world.mirror, Some(Ok(mirror)) if mirror.living.contains(target)) {
@@ -467,7 +464,7 @@ pub(super) fn failover_refusal(state: &State, request: &FailoverRequest) -> Opti
         ));
     }
     let flow = request.flow.to_string();
-    let of_flow = |kept: &TemporaryChange| matches!(&kept.plan.act, LiveAction::GroupPositions(positions) if positions.flow == flow);
+    let of_flow = |kept: &TemporaryChange| matches!(&kept.plan.act, AdminAction::GroupPositions(positions) if positions.flow == flow);
     (request.act == FailoverAction::Restore && !world.changes.all.iter().any(of_flow))
         .then(|| "no previous offsets are saved on this host".to_owned())
 }
@@ -476,8 +473,8 @@ pub(super) fn failover_refusal(state: &State, request: &FailoverRequest) -> Opti
 mod tests {
     use super::*;
 
-    fn subject() -> LiveSubject {
-        LiveSubject {
+    fn subject() -> AdminSubject {
+        AdminSubject {
             topic: Some("orders".to_owned()),
             partition: Some(TopicPartition::new("orders", 7)),
             broker: Some(3),
@@ -506,6 +503,6 @@ mod tests {
         let move_it = |words: &[&str]| move_replica(words, subject(), &[]).map(|request| request.command_text());
         assert_eq!(move_it(&["to", "/d2"]), Ok("move orders-7 --to /d2 --broker 3".to_owned()));
         assert_eq!(move_it(&["cancel"]), Ok("move orders-7 --cancel --broker 3".to_owned()));
-        assert!(retention(&["set", "a.ms=1"], LiveSubject::default()).is_err());
+        assert!(retention(&["set", "a.ms=1"], AdminSubject::default()).is_err());
     }
 }

@@ -6,7 +6,7 @@ use crate::dashboard::selection::selected_volume;
 use crate::dashboard::state::logs::row::{LogId, PartitionRow};
 use crate::dashboard::state::{ScreenSource, State};
 use crate::plan::retention::WhatIfScope;
-use crate::plan::{AdminRequest, ChangeRequest, Class, ClusterRequest, OnLoss, Verdict};
+use crate::plan::{AdminRequest, Class, OnLoss, Verdict};
 use crate::present::cleanup::request::{BackupChoice, RequestedCleanup, Shorten};
 use crate::present::confirm::class_label;
 use crate::present::facts::BrokerRunState;
@@ -86,7 +86,7 @@ fn describe(state: &State, act: &Operation) -> String {
         Operation::AskFree => "Free disk space".to_owned(),
         Operation::CleanUp(ask) => describe_cleanup(state, ask),
         Operation::ListKept => "Undo an applied plan".to_owned(),
-        Operation::Change(ChangeRequest::Live(AdminRequest::Cordon { broker, dir, on })) => {
+        Operation::Change(AdminRequest::Cordon { broker, dir, on }) => {
             let verb = if *on { "Cordon" } else { "Uncordon" };
             format!("{verb} {dir} on broker {broker}")
         }
@@ -197,7 +197,7 @@ pub(crate) fn refusal(state: &State, act: &Operation) -> Option<String> {
         | Operation::Export(..)
         | Operation::Report(_)
         | Operation::SaveDeleted(_)
-        | Operation::Change(ChangeRequest::Cluster(ClusterRequest::ResetGroups(_))) => {
+        | Operation::Change(AdminRequest::ResetGroups(_)) => {
             (state.setup.subject == ScreenSource::Recording).then(|| "A recording does not hold this.".to_owned())
         }
         Operation::Change(_) | Operation::AskRetention(_) | Operation::AskMove(_) | Operation::AskCommand(_) => {

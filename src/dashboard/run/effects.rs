@@ -122,8 +122,8 @@ impl Dashboard {
             }
             Effect::PlanChange(request) => plan_change(context, candidate(), request, messages),
             Effect::PlanFailover(request) => plan_failover(context, request, messages),
-            Effect::ApplyChange { hash, format, is_lasting } => {
-                apply_change(context, candidate(), hash, format, is_lasting, messages);
+            Effect::ApplyChange { hash, folder, is_lasting } => {
+                apply_change(context, candidate(), hash, folder, is_lasting, messages);
             }
             Effect::MakeChecklist(request) => {
                 make_checklist(context, self.host.as_deref(), request, messages);

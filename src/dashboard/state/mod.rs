@@ -23,7 +23,7 @@ use self::world::World;
 use crate::check::health::startup::Hazard;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::forms::route::state::{ActiveRun, RouteView};
-use crate::plan::LiveAction;
+use crate::plan::AdminAction;
 use crate::present::admin::freeing::Freeing;
 use crate::present::facts::BrokerRunState;
 use crate::terms::Timestamp;
@@ -160,7 +160,7 @@ impl State {
     pub(crate) fn has_temporary_quota(&self) -> bool {
         let mut changes = self.world.changes.all.iter().filter(|change| !self.world.is_of_another_cluster(change));
         changes.any(|change| {
-            matches!(change.plan.act, LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. })
+            matches!(change.plan.act, AdminAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. })
         })
     }
 

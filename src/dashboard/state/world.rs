@@ -8,7 +8,7 @@ use super::logs::row::PartitionRow;
 use super::startup::WatchedStartup;
 use super::work::RunningWork;
 use crate::check::health::facts::ClusterHealth;
-use crate::dashboard::forms::plan::state::{ActiveChanges, LiveWork, TemporaryChange};
+use crate::dashboard::forms::plan::state::{ActiveChanges, AdminWork, TemporaryChange};
 use crate::dashboard::panes::replicas::state::ClusterView;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::dashboard::panes::volumes;
@@ -144,7 +144,7 @@ pub struct World {
     pub past_boots: Option<StartupHistory>,
     pub cluster: ClusterView,
     /// The request to the cluster that is in progress.
-    pub live_work: Option<LiveWork>,
+    pub admin_work: Option<AdminWork>,
     pub(crate) changes: ActiveChanges,
     /// The live changes of this session that make Kafka delete segments, oldest first.
     pub freeing: Vec<Freeing>,

@@ -22,10 +22,7 @@ use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::{operation, selection};
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::preflight::METADATA_LOG_DIR;
-use crate::plan::{
-    AdminRequest, ChangeRequest, ClusterRequest, HandOver, OnLoss, PlanKind, StopState, TruncationTarget,
-    parse_partition,
-};
+use crate::plan::{AdminRequest, HandOver, OnLoss, PlanKind, StopState, TruncationTarget, parse_partition};
 use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup};
 use crate::present::facts::BrokerRunState;
 use crate::present::offline::effect::startup_text;
@@ -120,11 +117,11 @@ fn balance(state: &mut State, effects: &mut Effects) {
     };
     let tolerance = DEFAULT_TOLERANCE;
     let request = AdminRequest::Balance { broker, tolerance };
-    on_operation(state, Operation::Change(request.into()), effects);
+    on_operation(state, Operation::Change(request), effects);
 }
 
-fn plan_change(state: &mut State, request: ChangeRequest, effects: &mut Effects) {
-    if matches!(request, ChangeRequest::Cluster(ClusterRequest::ResetGroups(_))) {
+fn plan_change(state: &mut State, request: AdminRequest, effects: &mut Effects) {
+    if matches!(request, AdminRequest::ResetGroups(_)) {
         state.view.due_reports.remove("groups");
     }
     open::plan_change(state, request, effects);

@@ -212,7 +212,7 @@ pub(super) fn after_event(state: &mut State, effects: &mut Effects) {
     if is_waiting && state.view.pending != Pending::ShowPlan {
         close(state);
     }
-    let is_planning = state.view.pending == Pending::ShowPlan || state.world.live_work.is_some();
+    let is_planning = state.view.pending == Pending::ShowPlan || state.world.admin_work.is_some();
     if !is_planning && state.view.all_overlays().next().is_none() {
         state.view.dialogs.origin = None;
     }

@@ -124,7 +124,7 @@ fn on_planned(state: &mut State, shown: ShownPlan, effects: &mut Effects) {
         level: NoticeLevel::Note,
         text: planned_text(short_hash(&shown.hash), &shown.sum),
     });
-    let is_other_plan = |overlay: &Overlay| matches!(overlay, Overlay::Plan(dialog) if dialog.hash != shown.hash && dialog.live().is_none());
+    let is_other_plan = |overlay: &Overlay| matches!(overlay, Overlay::Plan(dialog) if dialog.hash != shown.hash && dialog.single_change().is_none());
     state.view.overlays.retain(|overlay| !is_other_plan(overlay));
     state.world.plan = Some(shown);
     state.view.table.touch();

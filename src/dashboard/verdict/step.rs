@@ -5,7 +5,7 @@ use crate::check::verdict::StartVerdict;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
 use crate::dashboard::state::{ScreenSource, State};
-use crate::plan::ClusterRequest;
+use crate::plan::AdminRequest;
 use crate::plan::loss::Unchecked;
 use crate::present::next_step::{consumers_text, replica_purpose, replica_task, startup_task, stop_now};
 use crate::present::startup::last_stop::remedy_then_start;
@@ -171,7 +171,7 @@ fn press_after(first: &str, key: char, purpose: &str) -> Words {
 /// Words the step for the newest temporary change. Restoring a size limit would fill the volume again.
 fn settle_setting(state: &State) -> Words {
     let plan = state.emergency_settings().last().map(|setting| &setting.plan);
-    let Some((plan, keep)) = plan.and_then(|plan| Some((plan, ClusterRequest::keeping(state.made_with(plan))?))) else {
+    let Some((plan, keep)) = plan.and_then(|plan| Some((plan, AdminRequest::keeping(state.made_with(plan))?))) else {
         return press('U', "to restore the old value.");
     };
     let keep = match &*state.shown().changes.all {

@@ -1,29 +1,16 @@
 //! Stores the plans for a running cluster, and what their changes leave for later runs.
 //!
-//! [`LiveStore`] has the plans, and the old values of the changes that are still active:
-//!
-//! | File | Lifetime |
+//! | File in `STATE/live` | Lifetime |
 //! |---|---|
-//! | `STATE/live/plans/HASH.json` | from when the plan is shown until it is applied or pruned |
-//! | `STATE/live/losses/HASH.json` | the same; it holds the loss account that was shown with the plan |
-//! | `STATE/live/in-force/HASH.json` | from just before it is sent until it is rejected or its old values are back |
-//!
-//! [`ClusterStore`] has the plans for leaders, reassignments and consumer groups:
-//!
-//! | File | Lifetime |
-//! |---|---|
-//! | `STATE/live/cluster-plans/HASH.json` | from when the plan is shown until it is applied; it has the loss account |
-//! | `STATE/live/combined-plans/HASH.json` | the same, for a plan of several topics or quota levels |
-//! | `STATE/live/orders/CLUSTER.json` | from before an election changes the order of replicas until that is restored |
-//! | `STATE/live/resets/CLUSTER.json` | for ever; it holds when each commit was last reset |
-//!
-//! A [`SavedThrottle`] lets krescue remove the throttle that a balance has set on a broker, whatever happens to the
-//! balance:
-//!
-//! | File | Lifetime |
-//! |---|---|
-//! | `STATE/live/throttles/KEY.json` | from just before the throttle is set until it is removed |
-//! | `STATE/live/throttles/KEY.lock` | locked while a balance of that broker runs |
+//! | `plans/HASH.json` | from when the plan of a single change is shown until it is applied or pruned |
+//! | `losses/HASH.json` | the same; it holds the loss account that was shown with that plan |
+//! | `cluster-plans/HASH.json` | the same, for a task; it has the loss account |
+//! | `combined-plans/HASH.json` | the same, for a plan of several topics, partitions or quota levels |
+//! | `in-force/HASH.json` | from just before a change is sent until it is rejected or its old values are back |
+//! | `orders/CLUSTER.json` | from before an election changes the order of replicas until that is restored |
+//! | `resets/CLUSTER.json` | for ever; it holds when each commit was last reset |
+//! | `throttles/KEY.json` | from just before a balance sets a throttle until that is removed, whatever happens to the balance |
+//! | `throttles/KEY.lock` | locked while a balance of that broker runs |
 
 use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
@@ -37,16 +24,37 @@ use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::{EngineError, Who};
 use crate::plan::loss::LossAccount;
 use crate::plan::{
-    AdminChange, AdminPlan, ClusterPlan, Combination, CombinedPlan, LivePlan, ReplicaOrder, ReplicaSize, sha256,
+    AdminChange, AdminPlan, AdminPlanKind, AdminRequest, CombinedJson, QuotaChange, ReplicaOrder, ReplicaSize, sha256,
 };
 use crate::terms::{CommandLine, Order, Timestamp, TopicPartition, limits};
 
 const MIN_PREFIX: usize = 8;
 
-const CLUSTER_PLANS: &str = "cluster-plans";
+const PLANS: &str = "plans";
+const LOSSES: &str = "losses";
+const TASK_PLANS: &str = "cluster-plans";
 const COMBINED_PLANS: &str = "combined-plans";
+const ACTIVE: &str = "in-force";
 const ORDERS: &str = "orders";
 const RESETS: &str = "resets";
+const THROTTLES: &str = "throttles";
+
+/// The folder in which [`AdminStore::find`] looks for a plan that is not a combined one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AdminFolder {
+    Changes,
+    Tasks,
+}
+
+impl AdminFolder {
+    pub(crate) fn of_request(request: &AdminRequest) -> Self {
+        if request.is_task() { Self::Tasks } else { Self::Changes }
+    }
+
+    pub(crate) fn of_plan(plan: &AdminPlan) -> Self {
+        if plan.single_change().is_some() { Self::Changes } else { Self::Tasks }
+    }
+}
 
 /// An active change to a running cluster, whose old values can be restored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,7 +65,7 @@ pub struct ActiveChange {
     /// The name of the user who applied it.
     pub who: String,
     /// The plan, with the old values.
-    pub plan: LivePlan,
+    pub plan: AdminChange,
     /// The topic's replica sizes just before the change; empty for other kinds of plan.
     #[serde(default)]
     pub before: Vec<ReplicaSize>,
@@ -75,95 +83,135 @@ struct SavedChange {
     combination: Option<Combination>,
 }
 
-/// The plans for a running cluster in one state dir.
-#[derive(Debug, Clone)]
-pub struct LiveStore {
-    state_dir: PathBuf,
+/// What is saved with each part, so that all are restored together.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Combination {
+    /// The hash of the combined plan.
+    pub(crate) plan: String,
+    pub(crate) topics: Vec<String>,
+    pub(crate) quotas: Vec<QuotaChange>,
 }
 
-impl LiveStore {
+/// The reset of a commit. It settles every cut before it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CommitReset {
+    pub(crate) group: String,
+    pub(crate) partition: TopicPartition,
+    /// The time in the form of the audit log, which sorts as text.
+    pub(crate) at: String,
+}
+
+/// The plans for a running cluster in one state dir, and the old values of the changes that are still active.
+#[derive(Debug, Clone)]
+pub struct AdminStore {
+    dir: PathBuf,
+}
+
+impl AdminStore {
     /// Returns the store of a state dir; nothing is created yet.
     pub fn new(state_dir: &Path) -> Self {
-        Self { state_dir: state_dir.to_owned() }
+        Self { dir: state_dir.join("live") }
     }
 
-    /// Stores a plan and returns its hash.
-    ///
-    /// # Errors
-    ///
-    /// The state dir cannot be written.
-    pub fn keep(&self, plan: &LivePlan) -> Result<String, EngineError> {
-        let hash = plan.hash();
-        prune_admin_plans(&self.plans());
-        prune_admin_plans(&self.losses());
-        write(&self.plans(), &hash, plan)?;
-        Ok(hash)
+    /// Stores a plan with the loss account that is shown with it.
+    pub(crate) fn save(&self, plan: &AdminPlan) -> Result<(), EngineError> {
+        let AdminPlan { hash, kind, loss, retained, .. } = plan;
+        let pruned = |folder| {
+            let dir = self.dir.join(folder);
+            prune_admin_plans(&dir);
+            dir
+        };
+        match kind {
+            AdminPlanKind::Single(_) => {
+                let plans = pruned(PLANS);
+                let losses = pruned(LOSSES);
+                write(&plans, hash, kind)?;
+                write(&losses, hash, loss)
+            }
+            AdminPlanKind::Task(_) => write(&pruned(TASK_PLANS), hash, &(kind, loss)),
+            AdminPlanKind::Quota { .. } | AdminPlanKind::Topics { .. } | AdminPlanKind::Deletions { .. } => {
+                write(&pruned(COMBINED_PLANS), hash, &(kind, loss, retained))
+            }
+        }
     }
 
-    /// Stores the loss account that was shown with a plan.
-    pub(crate) fn save_loss(&self, hash: &str, loss: &LossAccount) -> Result<(), EngineError> {
-        write(&self.losses(), hash, loss)
+    /// Returns the plan whose hash starts with `prefix`, which needs at least 8 digits.
+    pub(crate) fn find(&self, prefix: &str, folder: AdminFolder) -> Result<AdminPlan, EngineError> {
+        match find_hash(&self.dir.join(COMBINED_PLANS), prefix) {
+            Ok(hash) => {
+                let path = self.file(COMBINED_PLANS, &hash);
+                let (combined, loss, retained): (CombinedJson, _, _) = read(&path)?;
+                return verified(AdminPlan { retained, ..AdminPlan::new(combined.into(), loss) }, &hash, &path);
+            }
+            Err(EngineError::NoSuchPlan { .. }) => {}
+            Err(error) => return Err(error),
+        }
+        match folder {
+            AdminFolder::Changes => {
+                let (hash, change) = self.find_change(prefix)?;
+                // A plan that was stored without its account has the losses that it shows by itself.
+                let loss = read(&self.file(LOSSES, &hash)).unwrap_or_else(|_| LossAccount::of_admin_change(&change));
+                Ok(AdminPlan::of_change(change, loss))
+            }
+            AdminFolder::Tasks => {
+                let hash = find_hash(&self.dir.join(TASK_PLANS), prefix)?;
+                let path = self.file(TASK_PLANS, &hash);
+                let (task, loss) = read(&path)?;
+                verified(AdminPlan::of_task(task, loss), &hash, &path)
+            }
+        }
     }
 
-    /// Returns the loss account of a plan. For one that was stored without it, that is what the plan alone shows.
-    pub(crate) fn loss_of(&self, hash: &str, plan: &LivePlan) -> LossAccount {
-        read(&self.losses().join(format!("{hash}.json"))).unwrap_or_else(|_| LossAccount::of_admin_plan(plan))
-    }
-
-    /// Returns the full hash and the plan whose hash starts with `prefix`, which needs at least 8 digits.
+    /// Returns the full hash and the single change whose hash starts with `prefix`.
     ///
     /// # Errors
     ///
     /// No plan or several plans match, or the plan is damaged.
-    pub fn find(&self, prefix: &str) -> Result<(String, LivePlan), EngineError> {
-        let hash = find_hash(&self.plans(), prefix)?;
-        let plan: LivePlan = read(&self.plans().join(format!("{hash}.json")))?;
+    pub fn find_change(&self, prefix: &str) -> Result<(String, AdminChange), EngineError> {
+        let hash = find_hash(&self.dir.join(PLANS), prefix)?;
+        let plan: AdminChange = read(&self.file(PLANS, &hash))?;
         if plan.hash() != hash {
             return Err(EngineError::damaged("a plan for the running cluster", &"it does not match its hash"));
         }
         Ok((hash, plan))
     }
 
-    /// Saves a plan's old values, if it has any. Call this before sending the plan, so that they can be restored even
-    /// if krescue is killed.
-    ///
-    /// # Errors
-    ///
-    /// The state dir cannot be written.
+    /// Saves the old values of a change, if it has any. Call this before sending the change, so that they can be
+    /// restored even if krescue is killed.
     pub(crate) fn keep_old_values(
         &self,
-        (hash, plan): (&str, &LivePlan),
+        change: &AdminChange,
         before: &[ReplicaSize],
         who: &Who,
         at: Timestamp,
     ) -> Result<(), EngineError> {
-        if !plan.can_be_restored() {
+        if !change.can_be_restored() {
             return Ok(());
         }
-        let kept = ActiveChange {
-            hash: hash.to_owned(),
+        let active = ActiveChange {
+            hash: change.hash(),
             since: at.0,
             who: who.user.clone(),
-            plan: plan.clone(),
+            plan: change.clone(),
             before: before.to_vec(),
         };
-        write(&self.active_dir(), hash, &kept)
+        write(&self.dir.join(ACTIVE), &active.hash, &active)
     }
 
     /// Like [`Self::keep_old_values`], for a part of a combined plan.
     pub(crate) fn keep_part(&self, change: ActiveChange, combination: &Combination) -> Result<(), EngineError> {
         let saved = SavedChange { change, lasting: false, combination: Some(combination.clone()) };
-        write(&self.active_dir(), &saved.change.hash, &saved)
+        write(&self.dir.join(ACTIVE), &saved.change.hash, &saved)
     }
 
     /// Returns what else the plan has changed that the active change `hash` was a part of.
     pub(crate) fn combination(&self, hash: &str) -> Option<Combination> {
-        read::<SavedChange>(&self.active_dir().join(format!("{hash}.json"))).ok()?.combination
+        read::<SavedChange>(&self.file(ACTIVE, hash)).ok()?.combination
     }
 
     /// Groups `changes` by the plan that made them, in their order.
-    pub(crate) fn by_plan(&self, changes: &[ActiveChange]) -> Vec<Vec<LivePlan>> {
-        let mut groups: Vec<(String, Vec<LivePlan>)> = Vec::new();
+    pub(crate) fn by_plan(&self, changes: &[ActiveChange]) -> Vec<Vec<AdminChange>> {
+        let mut groups: Vec<(String, Vec<AdminChange>)> = Vec::new();
         for change in changes {
             let hash =
                 self.combination(&change.hash).map_or_else(|| change.hash.clone(), |combination| combination.plan);
@@ -181,7 +229,7 @@ impl LiveStore {
     ///
     /// The state dir cannot be written.
     pub(crate) fn drop_old_values(&self, hash: &str) -> Result<(), EngineError> {
-        remove(&self.active_dir().join(format!("{hash}.json")))
+        remove(&self.file(ACTIVE, hash))
     }
 
     /// Records that a plan was applied at `at`, so that it cannot be applied again. If it is a restore, the change that
@@ -192,24 +240,28 @@ impl LiveStore {
     /// The state dir cannot be written.
     pub(crate) fn mark_applied(
         &self,
-        (hash, plan): (&str, &LivePlan),
+        plan: &AdminPlan,
         before: &[ReplicaSize],
         who: &Who,
         at: Timestamp,
     ) -> Result<(), EngineError> {
-        if let Some(restored) = &plan.restores {
+        let Some(change) = plan.single_change() else {
+            remove(&self.file(COMBINED_PLANS, &plan.hash))?;
+            return remove(&self.file(TASK_PLANS, &plan.hash));
+        };
+        if let Some(restored) = &change.restores {
             self.drop_old_values(restored)?;
         }
-        remove(&self.plans().join(format!("{hash}.json")))?;
-        remove(&self.losses().join(format!("{hash}.json")))?;
-        self.keep_old_values((hash, plan), before, who, at)
+        remove(&self.file(PLANS, &plan.hash))?;
+        remove(&self.file(LOSSES, &plan.hash))?;
+        self.keep_old_values(change, before, who, at)
     }
 
     /// Returns the active changes, oldest first. Damaged files are left out.
     pub fn active_changes(&self) -> Vec<ActiveChange> {
-        let dir = self.active_dir();
+        let dir = self.dir.join(ACTIVE);
         let mut all: Vec<ActiveChange> =
-            names(&dir).iter().filter_map(|hash| read(&dir.join(format!("{hash}.json"))).ok()).collect();
+            names(&dir).iter().filter_map(|hash| read(&self.file(ACTIVE, hash)).ok()).collect();
         all.order_by_key(|kept| kept.since);
         all
     }
@@ -221,21 +273,23 @@ impl LiveStore {
         all
     }
 
-    /// Records that an active change is meant to stay. Its old values remain, for an undo.
-    pub(crate) fn mark_lasting(&self, hash: &str) -> Result<(), EngineError> {
-        let dir = self.active_dir();
-        let mut saved: SavedChange = read(&dir.join(format!("{hash}.json")))?;
-        saved.lasting = true;
-        write(&dir, hash, &saved)
+    /// Records that the changes of an applied plan are meant to stay. Their old values remain, for an undo.
+    pub(crate) fn mark_lasting(&self, plan: &AdminPlan) -> Result<(), EngineError> {
+        for hash in plan.parts().iter().map(AdminChange::hash) {
+            let mut saved: SavedChange = read(&self.file(ACTIVE, &hash))?;
+            saved.lasting = true;
+            write(&self.dir.join(ACTIVE), &hash, &saved)?;
+        }
+        Ok(())
     }
 
     pub(crate) fn is_lasting(&self, hash: &str) -> bool {
-        read::<SavedChange>(&self.active_dir().join(format!("{hash}.json"))).is_ok_and(|change| change.lasting)
+        read::<SavedChange>(&self.file(ACTIVE, hash)).is_ok_and(|change| change.lasting)
     }
 
     /// Returns a message for each record that [`Self::active_changes`] leaves out because it cannot be read.
     pub(crate) fn unreadable(&self) -> Vec<String> {
-        let dir = self.active_dir();
+        let dir = self.dir.join(ACTIVE);
         if let Err(error) = std::fs::read_dir(&dir)
             && error.kind() != std::io::ErrorKind::NotFound
         {
@@ -244,7 +298,7 @@ impl LiveStore {
         }
         let mut hashes = names(&dir);
         hashes.sort();
-        let message = |hash: &String| match read::<ActiveChange>(&dir.join(format!("{hash}.json"))) {
+        let message = |hash: &String| match read::<ActiveChange>(&self.file(ACTIVE, hash)) {
             Ok(_) => None,
             // Another process restored the change after the directory was listed.
             Err(EngineError::Disk(error)) if error.is_not_found() => None,
@@ -258,17 +312,52 @@ impl LiveStore {
         hashes.iter().filter_map(message).collect()
     }
 
-    fn plans(&self) -> PathBuf {
-        self.state_dir.join("live").join("plans")
+    /// Returns the replica orders that an election may have left changed.
+    pub(crate) fn orders(&self, cluster: Option<&str>) -> Result<Vec<ReplicaOrder>, EngineError> {
+        self.list(ORDERS, cluster)
     }
 
-    fn losses(&self) -> PathBuf {
-        self.state_dir.join("live").join("losses")
+    pub(crate) fn set_orders(&self, cluster: Option<&str>, orders: &[ReplicaOrder]) -> Result<(), EngineError> {
+        if orders.is_empty() {
+            return remove(&self.file(ORDERS, &cluster_key(cluster)));
+        }
+        write(&self.dir.join(ORDERS), &cluster_key(cluster), &orders)
     }
 
-    fn active_dir(&self) -> PathBuf {
-        self.state_dir.join("live").join("in-force")
+    pub(crate) fn resets(&self, cluster: Option<&str>) -> Result<Vec<CommitReset>, EngineError> {
+        self.list(RESETS, cluster)
     }
+
+    pub(crate) fn add_resets(&self, cluster: Option<&str>, mut resets: Vec<CommitReset>) -> Result<(), EngineError> {
+        resets.extend(self.resets(cluster)?);
+        resets.order_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
+        resets.dedup_by(|a, b| (&a.group, &a.partition) == (&b.group, &b.partition));
+        write(&self.dir.join(RESETS), &cluster_key(cluster), &resets)
+    }
+
+    /// Returns the throttles that were not removed yet.
+    pub(crate) fn saved_throttles(&self) -> Vec<Result<SavedThrottle, EngineError>> {
+        names(&self.dir.join(THROTTLES)).iter().map(|key| read(&self.file(THROTTLES, key))).collect()
+    }
+
+    fn list<T: DeserializeOwned>(&self, folder: &str, cluster: Option<&str>) -> Result<Vec<T>, EngineError> {
+        match read(&self.file(folder, &cluster_key(cluster))) {
+            Err(EngineError::Disk(error)) if error.is_not_found() => Ok(Vec::new()),
+            other => other,
+        }
+    }
+
+    fn file(&self, folder: &str, name: &str) -> PathBuf {
+        self.dir.join(folder).join(format!("{name}.json"))
+    }
+}
+
+/// Returns the plan that was read from `path`, if it has the `hash` under which it was stored.
+fn verified(plan: AdminPlan, hash: &str, path: &Path) -> Result<AdminPlan, EngineError> {
+    if plan.hash != hash {
+        return Err(EngineError::damaged(path, &"it does not match its hash"));
+    }
+    Ok(plan)
 }
 
 /// Returns the full hash of the one plan in `plans` that starts with `prefix`.
@@ -316,108 +405,6 @@ pub(super) fn remove(path: &Path) -> Result<(), EngineError> {
     Ok(remove_if_there(path)?)
 }
 
-/// The reset of a commit. It settles every cut before it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct CommitReset {
-    pub(crate) group: String,
-    pub(crate) partition: TopicPartition,
-    /// The time in the form of the audit log, which sorts as text.
-    pub(crate) at: String,
-}
-
-/// The plans for leaders, reassignments and consumer groups in one state dir.
-#[derive(Debug, Clone)]
-pub(crate) struct ClusterStore {
-    dir: PathBuf,
-}
-
-impl ClusterStore {
-    pub(crate) fn new(state_dir: &Path) -> Self {
-        let dir = state_dir.join("live");
-        Self { dir }
-    }
-
-    pub(crate) fn keep(&self, plan: &ClusterPlan, loss: &LossAccount) -> Result<(), EngineError> {
-        prune_admin_plans(&self.dir.join(CLUSTER_PLANS));
-        write(&self.dir.join(CLUSTER_PLANS), &plan.hash(), &(plan, loss))
-    }
-
-    /// Returns the plan whose hash starts with `prefix`, with its account.
-    pub(crate) fn find(&self, prefix: &str) -> Result<(ClusterPlan, LossAccount), EngineError> {
-        let hash = find_hash(&self.dir.join(CLUSTER_PLANS), prefix)?;
-        let path = self.file(CLUSTER_PLANS, &hash);
-        let found: (ClusterPlan, LossAccount) = read(&path)?;
-        if found.0.hash() != hash {
-            return Err(EngineError::damaged(&*path, &"it does not match its hash"));
-        }
-        Ok(found)
-    }
-
-    pub(crate) fn keep_combined(&self, combined: &CombinedPlan, plan: &AdminPlan) -> Result<(), EngineError> {
-        prune_admin_plans(&self.dir.join(COMBINED_PLANS));
-        write(&self.dir.join(COMBINED_PLANS), &plan.hash, &(combined, &plan.loss, &plan.retained))
-    }
-
-    /// Returns the combined plan whose hash starts with `prefix`, if there is one.
-    pub(crate) fn find_combined(&self, prefix: &str) -> Result<Option<AdminPlan>, EngineError> {
-        let hash = match find_hash(&self.dir.join(COMBINED_PLANS), prefix) {
-            Err(EngineError::NoSuchPlan { .. }) => return Ok(None),
-            other => other?,
-        };
-        let path = self.file(COMBINED_PLANS, &hash);
-        let (plan, loss, retained): (CombinedPlan, _, _) = read(&path)?;
-        if plan.hash() != hash {
-            return Err(EngineError::damaged(&*path, &"it does not match its hash"));
-        }
-        Ok(Some(AdminPlan {
-            hash,
-            change: AdminChange::Combined(plan.into()),
-            loss,
-            retained,
-            operator_commands: Vec::new(),
-        }))
-    }
-
-    pub(crate) fn mark_applied(&self, hash: &str) -> Result<(), EngineError> {
-        remove(&self.file(COMBINED_PLANS, hash))?;
-        remove(&self.file(CLUSTER_PLANS, hash))
-    }
-
-    /// Returns the replica orders that an election may have left changed.
-    pub(crate) fn orders(&self, cluster: Option<&str>) -> Result<Vec<ReplicaOrder>, EngineError> {
-        self.list(ORDERS, cluster)
-    }
-
-    pub(crate) fn set_orders(&self, cluster: Option<&str>, orders: &[ReplicaOrder]) -> Result<(), EngineError> {
-        if orders.is_empty() {
-            return remove(&self.file(ORDERS, &cluster_key(cluster)));
-        }
-        write(&self.dir.join(ORDERS), &cluster_key(cluster), &orders)
-    }
-
-    pub(crate) fn resets(&self, cluster: Option<&str>) -> Result<Vec<CommitReset>, EngineError> {
-        self.list(RESETS, cluster)
-    }
-
-    pub(crate) fn add_resets(&self, cluster: Option<&str>, mut resets: Vec<CommitReset>) -> Result<(), EngineError> {
-        resets.extend(self.resets(cluster)?);
-        resets.order_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
-        resets.dedup_by(|a, b| (&a.group, &a.partition) == (&b.group, &b.partition));
-        write(&self.dir.join(RESETS), &cluster_key(cluster), &resets)
-    }
-
-    fn list<T: DeserializeOwned>(&self, kind: &str, cluster: Option<&str>) -> Result<Vec<T>, EngineError> {
-        match read(&self.file(kind, &cluster_key(cluster))) {
-            Err(EngineError::Disk(error)) if error.is_not_found() => Ok(Vec::new()),
-            other => other,
-        }
-    }
-
-    fn file(&self, kind: &str, name: &str) -> PathBuf {
-        self.dir.join(kind).join(format!("{name}.json"))
-    }
-}
-
 /// A cluster id is any text that a broker sends, so it cannot be a file name itself.
 fn cluster_key(cluster: Option<&str>) -> String {
     sha256(cluster.unwrap_or_default().as_bytes())
@@ -426,7 +413,7 @@ fn cluster_key(cluster: Option<&str>) -> String {
 /// A throttle that may be set on a broker.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct SavedThrottle {
-    pub(crate) plan: LivePlan,
+    pub(crate) plan: AdminChange,
     pub(crate) broker: i32,
     pub(crate) bytes_per_s: u64,
     /// The broker's own dynamic value from before.
@@ -441,21 +428,10 @@ pub(crate) struct BalanceLock {
     _file: File,
 }
 
-fn throttles_dir(state_dir: &Path) -> PathBuf {
-    state_dir.join("live").join("throttles")
-}
-
-/// Returns the throttles that were not removed yet.
-pub(crate) fn saved_throttles(state_dir: &Path) -> Vec<Result<SavedThrottle, EngineError>> {
-    let dir = throttles_dir(state_dir);
-    let keys = names(&dir).into_iter();
-    keys.map(|key| read(&dir.join(format!("{key}.json")))).collect()
-}
-
 impl BalanceLock {
     /// Takes the lock, or returns `None` if a balance of the broker is running.
     pub(crate) fn take(state_dir: &Path, cluster_id: Option<&str>, broker: i32) -> Result<Option<Self>, EngineError> {
-        let dir = throttles_dir(state_dir);
+        let dir = AdminStore::new(state_dir).dir.join(THROTTLES);
         create_dirs(&dir)?;
         let cluster = cluster_key(cluster_id);
         let key = format!("{cluster:.16}-{broker}");

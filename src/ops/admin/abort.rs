@@ -7,7 +7,7 @@ use crate::client::{Client, ClientError, KafkaError};
 use crate::ops::cluster::transactions::transactions_of;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, OpError, clock};
-use crate::plan::{LiveAction, LiveLoss, LivePlan, TransactionAbort, abort_command};
+use crate::plan::{AdminAction, AdminChange, AdminLoss, TransactionAbort, abort_command};
 use crate::present::text::sentence;
 use crate::present::transactions::{TransactionRow, TransactionState, idle_time};
 use crate::terms::{CommandLine, Offset, TopicPartition};
@@ -28,7 +28,7 @@ pub(super) async fn plan(
     client: &Client,
     partition: &TopicPartition,
     start_offset: Offset,
-) -> Result<LivePlan, OpError> {
+) -> Result<AdminChange, OpError> {
     let (cluster_id, row) = hanging(client, partition, start_offset).await?;
     let abort = TransactionAbort {
         partition: partition.clone(),
@@ -36,8 +36,8 @@ pub(super) async fn plan(
         producer_id: row.producer_id,
         producer_epoch: row.producer_epoch,
     };
-    let mut plan = lossless_plan(cluster_id, LiveAction::AbortTransaction(abort), None);
-    plan.loss = LiveLoss::default();
+    let mut plan = lossless_plan(cluster_id, AdminAction::AbortTransaction(abort), None);
+    plan.loss = AdminLoss::default();
     let age = idle_time(row.last_timestamp, clock::now());
     plan.notes = vec![
         sentence(&format!("the transaction hangs: {}", row.reason)),

@@ -16,7 +16,7 @@ use super::{abort, pending_limits};
 use crate::client::{
     Alter, Client, ClientError, Committed, ConfigChange, ConfigOrigin, ConfigResource, Deleted, Deletions, Recipient,
 };
-use crate::engine::{ActiveChange, AuditAction, ClusterStore, Confirmed, EngineError, LiveStore, Who, audit_change};
+use crate::engine::{ActiveChange, AdminStore, AuditAction, Combination, Confirmed, EngineError, Who, audit_change};
 use crate::format::quantity::counted;
 use crate::ops::admin::keep;
 use crate::ops::leaders::next_step::reports_after;
@@ -25,11 +25,11 @@ use crate::ops::offline::planning_options;
 use crate::ops::{Context, OpError, clock};
 use crate::plan::loss::LossAccount;
 use crate::plan::{
-    AdminChange, AdminPlan, CORDONED_LOG_DIRS, ChangeRequest, ClusterAction, ClusterPlan, Combination, CombinedPlan,
-    GroupPosition, KeyChange, LiveAction, LivePlan, QuotaChange, ReplicaSize, SavedCommit,
+    AdminAction, AdminChange, AdminPlan, AdminPlanKind, AdminRequest, AdminTask, AdminTaskAction, CORDONED_LOG_DIRS,
+    GroupPosition, KeyChange, QuotaChange, ReplicaSize, SavedCommit,
 };
 use crate::present::admin::{self, ResultLine};
-use crate::present::leaders::{self, ClientReport};
+use crate::present::leaders::ClientReport;
 use crate::present::text::topic_list;
 use crate::terms::{Timestamp, TopicPartition};
 
@@ -102,12 +102,14 @@ pub(crate) async fn run(
     gate.pass(confirmed).await?;
     let context = gate.context;
     let plan = gate.plan;
-    let apply = Apply { gate, confirmed, kafka_command, who: context.who(), state_dir: &context.state_dir()?.value };
-    let mut applied = match &plan.change {
-        AdminChange::Live(live) => apply.change_live(live, end).await?,
-        AdminChange::Cluster(cluster) => apply.change_cluster(cluster).await?,
-        AdminChange::Combined(combined) if combined.deletes_records() => apply.delete_records(combined).await?,
-        AdminChange::Combined(combined) => apply.change_combined(combined).await?,
+    let state_dir = &context.state_dir()?.value;
+    let apply =
+        Apply { gate, confirmed, kafka_command, who: context.who(), state_dir, store: AdminStore::new(state_dir) };
+    let mut applied = match &plan.kind {
+        AdminPlanKind::Single(change) => apply.change_single(change, end).await?,
+        AdminPlanKind::Quota { .. } | AdminPlanKind::Topics { .. } => apply.change_parts().await?,
+        AdminPlanKind::Deletions { .. } => apply.delete_records().await?,
+        AdminPlanKind::Task(task) => apply.run_task(task).await?,
     };
     if let Err(error) = pending_limits::forget_replaced(context, plan) {
         applied.result.left.push(format!("a limit still counts as waiting: {}", error.in_one_line()));
@@ -127,16 +129,14 @@ struct Apply<'a> {
     kafka_command: &'a str,
     who: Who,
     state_dir: &'a Path,
+    store: AdminStore,
 }
 
 impl Apply<'_> {
     fn audit(&self, outcome: String, loss: Option<&LossAccount>) -> Result<(), EngineError> {
         let plan = self.gate.plan;
-        let (what, undoes) = match &plan.change {
-            AdminChange::Live(live) => (live.description(), live.restores.clone()),
-            AdminChange::Cluster(cluster) => (leaders::audit_text(cluster), None),
-            AdminChange::Combined(combined) => (admin::review::combined_audit_text(combined), None),
-        };
+        let what = admin::review::audit_text(plan);
+        let undoes = plan.single_change().and_then(|change| change.restores.clone());
         let cluster_id = plan.cluster_id().map(str::to_owned);
         let action = AuditAction::Live { cluster_id, what, line: self.kafka_command.to_owned(), outcome };
         let authority = (self.confirmed, self.gate.client.broker_login());
@@ -150,53 +150,55 @@ impl Apply<'_> {
 
     /// Keeps the plan from being applied again.
     fn mark_applied(&self, done: &ApplyResult) -> Result<(), EngineError> {
-        let hash = &self.gate.plan.hash;
-        let Some(plan) = self.gate.plan.live() else {
-            return ClusterStore::new(self.state_dir).mark_applied(hash);
-        };
+        let plan = self.gate.plan;
+        let restores_groups = plan
+            .single_change()
+            .is_some_and(|change| matches!(change.act, AdminAction::GroupPositions(_)) && change.restores.is_some());
         // Groups are restored one by one, so their old offsets stay saved until all are restored.
-        if matches!(plan.act, LiveAction::GroupPositions(_)) && plan.restores.is_some() && !done.left.is_empty() {
+        if restores_groups && !done.left.is_empty() {
             return Ok(());
         }
-        LiveStore::new(self.state_dir).mark_applied((hash, plan), &done.before, &self.who, clock::now())
+        self.store.mark_applied(plan, &done.before, &self.who, clock::now())
     }
 
-    async fn change_cluster(&self, plan: &ClusterPlan) -> Result<AppliedPlan, OpError> {
+    async fn run_task(&self, task: &AdminTask) -> Result<AppliedPlan, OpError> {
         let client = self.gate.client;
         let mut loss = self.gate.plan.loss.clone();
         // krescue may be killed, and the account is the only record of where the logs were cut.
         self.audit("begun".to_owned(), Some(&loss).filter(|loss| !loss.is_empty()))?;
-        let saved = (&ClusterStore::new(self.state_dir), plan.cluster_id.as_deref());
-        let sent = match &plan.action {
-            ClusterAction::Elect { elections, orders } => {
+        let saved = (&self.store, task.cluster_id.as_deref());
+        let sent = match &task.action {
+            AdminTaskAction::Elect { elections, orders } => {
                 elect::apply(ClusterAdmin::new(self.gate.context, client), saved, (elections, orders), &mut loss).await
             }
-            ClusterAction::ResetGroups { changes } => Ok(reset::apply(client, saved, changes).await),
-            ClusterAction::Keep { plans, settings } => keep::apply(self.state_dir, plans, settings),
-            ClusterAction::CancelReassignments { reassignments } => reassignments::cancel(client, reassignments).await,
+            AdminTaskAction::ResetGroups { changes } => Ok(reset::apply(client, saved, changes).await),
+            AdminTaskAction::Keep { plans, settings } => keep::apply(self.state_dir, plans, settings),
+            AdminTaskAction::CancelReassignments { reassignments } => {
+                reassignments::cancel(client, reassignments).await
+            }
         };
         let result = sent.inspect_err(|error| self.audit_failure(&error.in_one_line(), None))?;
         Ok(AppliedPlan { result, reports: reports_after(&loss), loss, change: None })
     }
 
-    async fn change_live(&self, plan: &LivePlan, end: MoveEnd<'_>) -> Result<AppliedPlan, OpError> {
-        let Gate { context, client, plan: AdminPlan { hash, loss, .. }, .. } = self.gate;
+    async fn change_single(&self, plan: &AdminChange, end: MoveEnd<'_>) -> Result<AppliedPlan, OpError> {
+        let Gate { context, client, plan: AdminPlan { loss, .. }, .. } = self.gate;
         let mut before = match &plan.act {
-            LiveAction::TopicConfigs { topic, .. } => replica_sizes(client, topic).await,
-            LiveAction::DeleteRecords { partition, .. } => replica_sizes(client, &partition.topic).await,
+            AdminAction::TopicConfigs { topic, .. } => replica_sizes(client, topic).await,
+            AdminAction::DeleteRecords { partition, .. } => replica_sizes(client, &partition.topic).await,
             _ => Vec::new(),
         };
-        if let LiveAction::DeleteRecords { partition, .. } = &plan.act {
+        if let AdminAction::DeleteRecords { partition, .. } = &plan.act {
             before.retain(|of| of.partition == partition.partition);
         }
         let balancing = match &plan.act {
-            LiveAction::Balance(moves) => Some((Balancing::prepare(context, client, plan, moves).await?, moves)),
+            AdminAction::Balance(moves) => Some((Balancing::prepare(context, client, plan, moves).await?, moves)),
             _ => None,
         };
         // The audit entry and the old values are written first, because the answer may never come or krescue may be
         // killed.
         self.audit("begun".to_owned(), None)?;
-        LiveStore::new(self.state_dir).keep_old_values((hash, plan), &before, &self.who, clock::now())?;
+        self.store.keep_old_values(plan, &before, &self.who, clock::now())?;
         let sent = match balancing {
             Some((balancing, moves)) => balancing.run(client, moves, end).await,
             None => send_change(client, &plan.act, end).await,
@@ -209,9 +211,10 @@ impl Apply<'_> {
         Ok(AppliedPlan { result, loss: loss.clone(), change, reports: Vec::new() })
     }
 
-    async fn delete_records(&self, plan: &CombinedPlan) -> Result<AppliedPlan, OpError> {
+    async fn delete_records(&self) -> Result<AppliedPlan, OpError> {
+        let plan = self.gate.plan;
         let cuts = plan.cuts();
-        let mut loss = self.gate.plan.loss.clone();
+        let mut loss = plan.loss.clone();
         // krescue may be killed, and the account is the only record of what each partition has lost.
         self.audit("begun".to_owned(), Some(&loss))?;
         let Deletions { done, error } = self.gate.client.delete_records(&cuts).await;
@@ -235,30 +238,31 @@ impl Apply<'_> {
     }
 
     /// Changes one part after the other. After a failure, exactly those that may have changed have saved values.
-    async fn change_combined(&self, plan: &CombinedPlan) -> Result<AppliedPlan, OpError> {
-        let Gate { client, plan: AdminPlan { hash, loss, .. }, .. } = self.gate;
-        let combination = Combination { plan: hash.clone(), topics: plan.topics(), quotas: plan.quotas.clone() };
+    async fn change_parts(&self) -> Result<AppliedPlan, OpError> {
+        let Gate { client, plan, .. } = self.gate;
+        let topics = plan.parts().iter().filter_map(AdminChange::topic).map(str::to_owned).collect();
+        let combination = Combination { plan: plan.hash.clone(), topics, quotas: plan.quota_levels().to_vec() };
         self.audit("begun".to_owned(), None)?;
         let mut lines = Vec::new();
-        for (done, part) in plan.parts.iter().enumerate() {
+        for (done, part) in plan.parts().iter().enumerate() {
             let sent = self.change_part(part, &combination).await;
-            lines.extend(sent.map_err(|error| self.part_failed(plan, done, error))?);
+            lines.extend(sent.map_err(|error| self.part_failed(done, error))?);
         }
         let mut next_check = None;
-        if plan.quota().is_none() {
-            let configs: Vec<_> = plan.parts.iter().filter_map(|part| config_changes_of(&part.act)).collect();
+        if matches!(plan.kind, AdminPlanKind::Topics { .. }) {
+            let configs: Vec<_> = plan.parts().iter().filter_map(|part| config_changes_of(&part.act)).collect();
             lines.extend(read_back(client, &configs).await);
             next_check = Some(next_check_line(client).await);
         }
         let mut result = ApplyResult::all(lines);
         result.lines.extend(next_check);
-        Ok(AppliedPlan { result, loss: loss.clone(), change: None, reports: Vec::new() })
+        Ok(AppliedPlan { result, loss: plan.loss.clone(), change: None, reports: Vec::new() })
     }
 
     /// Returns the result of a quota. The topics are read back together.
-    async fn change_part(&self, part: &LivePlan, combination: &Combination) -> Result<Option<String>, OpError> {
+    async fn change_part(&self, part: &AdminChange, combination: &Combination) -> Result<Option<String>, OpError> {
         let client = self.gate.client;
-        let store = LiveStore::new(self.state_dir);
+        let store = &self.store;
         if part.can_be_restored() {
             let before = match part.topic() {
                 Some(topic) => replica_sizes(client, topic).await,
@@ -276,7 +280,7 @@ impl Apply<'_> {
             (Ok(_), Some(restored)) => store.drop_old_values(restored)?,
             // A quota takes several requests, so a refusal does not prove that nothing has changed.
             (Err(error), None)
-                if error.is_definite() && part.topic().is_some() && self.gate.check_live_values(part).await.is_ok() =>
+                if error.is_definite() && part.topic().is_some() && self.gate.check_values(part).await.is_ok() =>
             {
                 // If this fails, a later restore only sets the current values again.
                 let _ = store.drop_old_values(&part.hash());
@@ -287,17 +291,18 @@ impl Apply<'_> {
     }
 
     /// Audits the failure of the part after the first `done`, and says how to get the old values back.
-    fn part_failed(&self, plan: &CombinedPlan, done: usize, error: OpError) -> OpError {
-        let progress = match plan.quota() {
-            Some(_) => "Some of the quotas may have changed.".to_owned(),
-            None => format!("The brokers have confirmed {done} of {} topics.", plan.parts.len()),
+    fn part_failed(&self, done: usize, error: OpError) -> OpError {
+        let plan = self.gate.plan;
+        let progress = match plan.kind {
+            AdminPlanKind::Quota { .. } => "Some of the quotas may have changed.".to_owned(),
+            _ => format!("The brokers have confirmed {done} of {} topics.", plan.parts().len()),
         };
         self.audit_failure(&format!("{}. {progress}", error.in_one_line()), Some(&self.gate.plan.loss));
         let hashes: Vec<_> =
-            plan.parts.iter().map(|part| part.restores.clone().unwrap_or_else(|| part.hash())).collect();
-        let saved = LiveStore::new(self.state_dir).active_changes().into_iter();
+            plan.parts().iter().map(|part| part.restores.clone().unwrap_or_else(|| part.hash())).collect();
+        let saved = self.store.active_changes().into_iter();
         let saved: Vec<_> = saved.filter(|change| hashes.contains(&change.hash)).map(|change| change.plan).collect();
-        let Some(restore) = ChangeRequest::restoring(&saved) else {
+        let Some(restore) = AdminRequest::restoring(&saved) else {
             return error;
         };
         let command = restore.command_line().apply().with(&planning_options(self.gate.context));
@@ -306,14 +311,14 @@ impl Apply<'_> {
 
     /// Deletes the saved values if it is certain that nothing changed. Otherwise warns that the change may be in
     /// effect.
-    async fn handle_failure(&self, plan: &LivePlan, error: ClientError) -> OpError {
+    async fn handle_failure(&self, plan: &AdminChange, error: ClientError) -> OpError {
         let AdminPlan { hash, loss, .. } = self.gate.plan;
         // A refusal may be the answer to a retry whose first attempt succeeded.
         let is_unchanged = error.is_definite() && self.gate.check_unchanged().await.is_ok();
         self.audit_failure(&error.in_one_line(), (!is_unchanged).then_some(loss));
         if is_unchanged {
             // If this fails, a later restore only sets the current values again.
-            let _ = LiveStore::new(self.state_dir).drop_old_values(hash);
+            let _ = self.store.drop_old_values(hash);
             return error.into();
         }
         let error = OpError::from(error).hint("The brokers may have applied the change anyway.");
@@ -325,13 +330,13 @@ impl Apply<'_> {
 }
 
 /// Returns the command that restores the values from before `plan`, if it saves any.
-pub(crate) fn restore_command(context: &Context, plan: &LivePlan) -> Option<String> {
+pub(crate) fn restore_command(context: &Context, plan: &AdminChange) -> Option<String> {
     Some(admin::restoring_saved(plan)?.apply().with(&planning_options(context)).to_string())
 }
 
 /// Sets the quota of `act` and the `others` levels, and says which quota applies now. It skips any other action.
-async fn send_quota(client: &Client, act: &LiveAction, others: &[QuotaChange]) -> Result<Option<String>, ClientError> {
-    let LiveAction::ProducerQuota { client_id, bytes_per_s, .. } = act else {
+async fn send_quota(client: &Client, act: &AdminAction, others: &[QuotaChange]) -> Result<Option<String>, ClientError> {
+    let AdminAction::ProducerQuota { client_id, bytes_per_s, .. } = act else {
         return Ok(None);
     };
     client.set_producer_quota(client_id.as_deref(), *bytes_per_s).await?;
@@ -351,21 +356,21 @@ async fn next_check_line(client: &Client) -> ResultLine {
     ResultLine::NextCheck(admin::next_check_text(retention_check_interval(client).await))
 }
 
-async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Result<ApplyResult, ClientError> {
+async fn send_change(client: &Client, act: &AdminAction, end: MoveEnd<'_>) -> Result<ApplyResult, ClientError> {
     if let Some((resource, changes)) = config_changes_of(act) {
         client.alter_configs(&resource, &changes, Alter::Commit).await?;
         let mut result = ApplyResult::all(read_back(client, &[(resource, changes)]).await);
-        if matches!(act, LiveAction::TopicConfigs { .. }) && act.cleaner_wait_ms().is_none() {
+        if matches!(act, AdminAction::TopicConfigs { .. }) && act.cleaner_wait_ms().is_none() {
             result.lines.push(next_check_line(client).await);
         }
         return Ok(result);
     }
     let text = match act {
-        LiveAction::DeleteRecords { partition, before, .. } => {
+        AdminAction::DeleteRecords { partition, before, .. } => {
             let Deletions { done, error } = client.delete_records(&[(partition.clone(), *before)].into()).await;
             return error.map_or_else(|| Ok(deletion_result(&done)), Err);
         }
-        LiveAction::MoveReplica { partition, broker, from, to } => {
+        AdminAction::MoveReplica { partition, broker, from, to } => {
             client.move_replica(*broker, partition, Path::new(to)).await?;
             match end {
                 _ if from == to => "the move was canceled".to_owned(),
@@ -381,12 +386,12 @@ async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Res
                 ),
             }
         }
-        LiveAction::ProducerQuota { .. } => send_quota(client, act, &[]).await?.unwrap_or_default(),
-        LiveAction::GroupPositions(positions) => {
+        AdminAction::ProducerQuota { .. } => send_quota(client, act, &[]).await?.unwrap_or_default(),
+        AdminAction::GroupPositions(positions) => {
             return Ok(set_group_offsets(client, &positions.changes).await.0);
         }
-        LiveAction::AbortTransaction(abort) => return abort::send(client, abort).await,
-        LiveAction::TopicConfigs { .. } | LiveAction::Cordon { .. } | LiveAction::Balance(_) => String::new(),
+        AdminAction::AbortTransaction(abort) => return abort::send(client, abort).await,
+        AdminAction::TopicConfigs { .. } | AdminAction::Cordon { .. } | AdminAction::Balance(_) => String::new(),
     };
     Ok(ApplyResult::all(vec![text]))
 }
@@ -409,14 +414,14 @@ fn deletion_result(done: &BTreeMap<TopicPartition, Deleted>) -> ApplyResult {
 }
 
 /// Returns the resource and the config changes of an action, or `None` if it changes no config.
-pub(crate) fn config_changes_of(act: &LiveAction) -> Option<(ConfigResource, Vec<ConfigChange>)> {
+pub(crate) fn config_changes_of(act: &AdminAction) -> Option<(ConfigResource, Vec<ConfigChange>)> {
     match act {
-        LiveAction::TopicConfigs { topic, changes } => {
+        AdminAction::TopicConfigs { topic, changes } => {
             let change = |change: &KeyChange| ConfigChange { key: change.key.clone(), value: change.value.clone() };
             let changes = changes.iter().map(change).collect();
             Some((ConfigResource::Topic(topic.clone()), changes))
         }
-        LiveAction::Cordon { broker, value, .. } => {
+        AdminAction::Cordon { broker, value, .. } => {
             let change = ConfigChange { key: CORDONED_LOG_DIRS.to_owned(), value: value.clone() };
             Some((ConfigResource::Broker(*broker), vec![change]))
         }

@@ -21,13 +21,13 @@ use crate::client::{
     Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, KafkaError, LogDirReport, Recipient,
 };
 use crate::context::clock;
-use crate::engine::{AuditAction, BalanceLock, Confirmed, SavedThrottle, audit_change, saved_throttles};
+use crate::engine::{AdminStore, AuditAction, BalanceLock, Confirmed, SavedThrottle, audit_change};
 use crate::host::chosen_node;
 use crate::observe::cluster::MoveMeter;
 use crate::ops::cluster::connection::bootstrap_list;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::{LivePlan, MOVE_THROTTLE, ReplicaMove, ReplicaMoves};
+use crate::plan::{AdminChange, MOVE_THROTTLE, ReplicaMove, ReplicaMoves};
 use crate::present::admin::ResultLine;
 use crate::present::text::{plural, rate};
 use crate::terms::CommandLine;
@@ -51,7 +51,7 @@ impl Balancing {
     pub(super) async fn prepare(
         context: &Context,
         client: &Client,
-        plan: &LivePlan,
+        plan: &AdminChange,
         planned: &ReplicaMoves,
     ) -> Result<Self, OpError> {
         let broker = planned.broker;
@@ -135,7 +135,7 @@ pub(crate) async fn remove_saved(context: &Context, client: &Client, broker: i32
 /// Returns a sentence for each throttle that a balance from this host has set and not removed.
 pub(crate) fn reminders(context: &Context) -> Vec<String> {
     let dirs = context.settings.state_dir.iter();
-    let saved = dirs.flat_map(|dir| saved_throttles(&dir.value));
+    let saved = dirs.flat_map(|dir| AdminStore::new(&dir.value).saved_throttles());
     let reminder = saved.map(|saved| match saved {
         Ok(saved) => format!(
             "A balance has throttled the moves on broker {} to {}. If it no longer runs: {}",

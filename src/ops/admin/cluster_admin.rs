@@ -6,36 +6,26 @@
 //!
 //! A change that krescue proposes as a next step has passed the gate, and keeps to Kafka's rules.
 
-use std::sync::Arc;
-
 use serde_json::{Map, json};
 
 use super::apply::{self, AppliedPlan, MoveEnd};
 use super::commands::{client_options, krescue_command};
 use super::gate::{Gate, broken_rules};
-use super::loss::LiveDraft;
-use super::plan::{plan_deletions, plan_quota, plan_request, plan_topics};
+use super::plan::plan_request;
 use super::topic_limits::retained;
 use crate::client::{Client, ClusterMetadata};
-use crate::engine::{ClusterStore, Confirmed, LiveStore};
+use crate::engine::{AdminFolder, AdminStore, Confirmed};
 use crate::host::launch::entered;
 use crate::host::pod::Pod;
 use crate::host::pod::spec::STRIMZI_CLUSTER;
-use crate::ops::admin::keep;
 use crate::ops::cluster::HostBroker;
 use crate::ops::cluster::connection::{BlockingClient, LiveClient};
-use crate::ops::leaders::{elect, reassignments, reset};
 use crate::ops::offline::{planning_options, writable_state_dir};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::PlanCommand;
-use crate::plan::loss::LossAccount;
-use crate::plan::{
-    AdminChange, AdminPlan, AdminRequest, ChangeRequest, ClusterPlan, ClusterRequest, LiveAction, PendingLimit,
-    PlanFormat,
-};
+use crate::plan::{AdminAction, AdminPlan, AdminRequest, PendingLimit};
 use crate::present::admin::review::action_text;
 use crate::present::command_line::short_hash;
-use crate::present::leaders;
 use crate::route::next_step::{NextStep, StepKind};
 use crate::terms::shell;
 
@@ -54,7 +44,7 @@ impl<'a> ClusterAdmin<'a> {
         Self { context, client, host: None }
     }
 
-    pub(crate) async fn plan(self, request: &ChangeRequest) -> Result<AdminPlan, OpError> {
+    pub(crate) async fn plan(self, request: &AdminRequest) -> Result<AdminPlan, OpError> {
         let plan = self.draft(request).await?;
         let mut all = Vec::new();
         for part in plan.parts() {
@@ -64,52 +54,8 @@ impl<'a> ClusterAdmin<'a> {
     }
 
     /// Returns the plan without the figures that only its review needs.
-    pub(crate) async fn draft(self, request: &ChangeRequest) -> Result<AdminPlan, OpError> {
-        Ok(match &in_broker_paths(request) {
-            ChangeRequest::Live(request) if request.deletion_parts().is_some() => {
-                plan_deletions(self.client, std::slice::from_ref(request)).await?
-            }
-            ChangeRequest::Topics(requests)
-                if requests.first().is_some_and(|request| request.deletion_parts().is_some()) =>
-            {
-                plan_deletions(self.client, requests).await?
-            }
-            ChangeRequest::Topics(requests) => plan_topics(self.context, self.client, requests).await?,
-            ChangeRequest::Live(AdminRequest::Quota { client_id, cap }) => {
-                plan_quota(self.context, self.client, client_id.as_deref(), *cap).await?
-            }
-            ChangeRequest::Live(request) => {
-                let LiveDraft { plan, loss } = plan_request(self.context, self.client, request).await?;
-                AdminPlan::new(AdminChange::Live(Arc::new(plan)), loss)
-            }
-            ChangeRequest::Cluster(request) => {
-                let (plan, loss) = self.plan_cluster(request).await?;
-                AdminPlan::new(AdminChange::Cluster(Arc::new(plan)), loss)
-            }
-        })
-    }
-
-    pub(crate) async fn plan_cluster(self, request: &ClusterRequest) -> Result<(ClusterPlan, LossAccount), OpError> {
-        let metadata = self.client.metadata(None).await?;
-        let draft = match request {
-            ClusterRequest::Elect(named) | ClusterRequest::ElectBroker(_, named) => {
-                elect::plan(self, &metadata, named, request.chosen_broker()).await?
-            }
-            ClusterRequest::KeepConfigs(_) | ClusterRequest::KeepTopics(_) | ClusterRequest::KeepQuota(_) => {
-                keep::plan(self, &metadata, request).await?
-            }
-            ClusterRequest::ResetGroups(named) => reset::plan(self, named, &[]).await?,
-            ClusterRequest::ResetCommits { groups, only } => reset::plan(self, groups, only).await?,
-            ClusterRequest::CancelReassignments(named) => reassignments::plan(self.client, &metadata, named).await?,
-        };
-        let plan = ClusterPlan {
-            cluster_id: metadata.cluster_id,
-            request: request.clone(),
-            action: draft.action,
-            class: draft.class,
-            notes: draft.notes,
-        };
-        Ok((plan, draft.loss))
+    pub(crate) async fn draft(self, request: &AdminRequest) -> Result<AdminPlan, OpError> {
+        plan_request(self, &in_broker_paths(request)).await
     }
 
     /// `words` are the arguments of the command that makes the plan again; `None` in the dashboard.
@@ -130,12 +76,7 @@ impl<'a> ClusterAdmin<'a> {
 
     /// Returns the command of Kafka's own tools that makes the same change as `plan`.
     pub(crate) fn kafka_command(self, plan: &AdminPlan) -> String {
-        let options = client_options(self.context, self.client);
-        match &plan.change {
-            AdminChange::Live(plan) => plan.kafka_command(&options),
-            AdminChange::Cluster(plan) => leaders::kafka_command(plan, &options),
-            AdminChange::Combined(plan) => plan.kafka_command(&options),
-        }
+        plan.kafka_command(&client_options(self.context, self.client))
     }
 
     /// Returns this host's broker if it belongs to the cluster and is not running.
@@ -148,19 +89,19 @@ impl<'a> ClusterAdmin<'a> {
     }
 
     /// Returns the plan of `request` if it changes something and passes the gate. Nothing is stored.
-    pub(crate) async fn passing_plan(self, request: ChangeRequest) -> Option<AdminPlan> {
+    pub(crate) async fn passing_plan(self, request: &AdminRequest) -> Option<AdminPlan> {
         writable_state_dir(self.context)?;
-        let plan = self.draft(&request).await.ok()?;
+        let plan = self.draft(request).await.ok()?;
         let words = shell::join(request.arguments());
         self.gate(&plan, Some(&words)).check(Confirmed::ByHash).await.ok()?;
         (!plan.changes_nothing()).then_some(plan)
     }
 
     /// Works like [`Self::passing_plan`], for a request of krescue's own. It may break none of Kafka's rules.
-    async fn trial(self, request: ChangeRequest) -> Option<AdminPlan> {
+    async fn trial(self, request: &AdminRequest) -> Option<AdminPlan> {
         let plan = self.passing_plan(request).await?;
         // The gate has checked the other actions.
-        for part in plan.parts().iter().filter(|part| matches!(part.act, LiveAction::TopicConfigs { .. })) {
+        for part in plan.parts().iter().filter(|part| matches!(part.act, AdminAction::TopicConfigs { .. })) {
             if !broken_rules(self.client, part).await.is_empty() {
                 return None;
             }
@@ -169,32 +110,30 @@ impl<'a> ClusterAdmin<'a> {
     }
 
     /// Returns the step of `request` if it passes its trial.
-    pub(crate) async fn propose(self, request: &ClusterRequest, code: &str) -> Option<NextStep> {
-        let plan = self.trial(request.clone().into()).await?;
+    pub(crate) async fn propose(self, request: &AdminRequest, code: &str) -> Option<NextStep> {
+        let plan = self.trial(request).await?;
         Some(change_step(self.context, &action_text(&plan), request.clone(), code))
     }
 }
 
 impl LiveClient {
     /// Returns the admin that changes this cluster.
-    pub(crate) fn route<'a>(&'a self, context: &'a Context) -> ClusterAdmin<'a> {
+    pub(crate) fn admin<'a>(&'a self, context: &'a Context) -> ClusterAdmin<'a> {
         ClusterAdmin { context, client: &self.client, host: self.host.as_ref() }
     }
 }
 
 impl BlockingClient {
     /// Returns the admin that changes this cluster.
-    pub(crate) fn route<'a>(&'a self, context: &'a Context) -> ClusterAdmin<'a> {
+    pub(crate) fn admin<'a>(&'a self, context: &'a Context) -> ClusterAdmin<'a> {
         ClusterAdmin { context, client: &self.client, host: self.host.as_ref() }
     }
 }
 
 /// Returns `request` with a log dir of this host under the path that the broker's container has for it.
-pub(crate) fn in_broker_paths(request: &ChangeRequest) -> ChangeRequest {
+pub(crate) fn in_broker_paths(request: &AdminRequest) -> AdminRequest {
     let mut request = request.clone();
-    if let ChangeRequest::Live(AdminRequest::Move { to: Some(dir), .. } | AdminRequest::Cordon { dir, .. }) =
-        &mut request
-    {
+    if let AdminRequest::Move { to: Some(dir), .. } | AdminRequest::Cordon { dir, .. } = &mut request {
         *dir = entered().as_seen_by_broker(dir.as_ref()).display().to_string();
     }
     request
@@ -205,37 +144,12 @@ pub(crate) fn store_plan(context: &Context, plan: &AdminPlan) -> Result<(), OpEr
     if context.forbidden().is_some() {
         return Ok(());
     }
-    let state_dir = &context.state_dir()?.value;
-    match &plan.change {
-        AdminChange::Live(live) => {
-            let store = LiveStore::new(state_dir);
-            store.keep(live)?;
-            store.save_loss(&plan.hash, &plan.loss)?;
-        }
-        AdminChange::Cluster(cluster) => ClusterStore::new(state_dir).keep(cluster, &plan.loss)?,
-        AdminChange::Combined(combined) => ClusterStore::new(state_dir).keep_combined(combined, plan)?,
-    }
-    Ok(())
+    Ok(AdminStore::new(&context.state_dir()?.value).save(plan)?)
 }
 
 /// Returns the stored plan whose hash starts with `prefix`.
-pub(crate) fn find_plan(context: &Context, format: PlanFormat, prefix: &str) -> Result<AdminPlan, OpError> {
-    let state_dir = &context.state_dir()?.value;
-    if let Some(plan) = ClusterStore::new(state_dir).find_combined(prefix)? {
-        return Ok(plan);
-    }
-    Ok(match format {
-        PlanFormat::Live => {
-            let store = LiveStore::new(state_dir);
-            let (hash, plan) = store.find(prefix)?;
-            let loss = store.loss_of(&hash, &plan);
-            AdminPlan::new(AdminChange::Live(Arc::new(plan)), loss)
-        }
-        PlanFormat::Cluster => {
-            let (plan, loss) = ClusterStore::new(state_dir).find(prefix)?;
-            AdminPlan::new(AdminChange::Cluster(Arc::new(plan)), loss)
-        }
-    })
+pub(crate) fn find_plan(context: &Context, folder: AdminFolder, prefix: &str) -> Result<AdminPlan, OpError> {
+    Ok(AdminStore::new(&context.state_dir()?.value).find(prefix, folder)?)
 }
 
 /// Returns the error for a stored plan that does something other than the command with these `words`.
@@ -254,28 +168,24 @@ pub(crate) fn subcommand_step(context: &Context, action: &str, arguments: &[Stri
 }
 
 /// Works like [`subcommand_step`], for a `request` that the dashboard can open too.
-pub(crate) fn change_step(context: &Context, action: &str, request: impl Into<ChangeRequest>, code: &str) -> NextStep {
-    request_step(context, action, request.into(), false).with_code(code)
+pub(crate) fn change_step(context: &Context, action: &str, request: AdminRequest, code: &str) -> NextStep {
+    request_step(context, action, request, false).with_code(code)
 }
 
 /// Works like [`change_step`], for topic settings that are meant to stay.
-pub(crate) fn lasting_step(context: &Context, action: &str, request: ChangeRequest, code: &str) -> NextStep {
+pub(crate) fn lasting_step(context: &Context, action: &str, request: AdminRequest, code: &str) -> NextStep {
     request_step(context, action, request, true).with_code(code)
 }
 
-fn request_step(context: &Context, action: &str, request: ChangeRequest, is_lasting: bool) -> NextStep {
+fn request_step(context: &Context, action: &str, request: AdminRequest, is_lasting: bool) -> NextStep {
     let arguments = request.command_line().lasting(is_lasting).with(&planning_options(context)).arguments();
     StepKind::Plan(PlanCommand { action: action.to_owned(), arguments, change: Some(Box::new(request)), is_lasting })
         .into()
 }
 
 /// Returns the plan of `request` if it passes its trial, for a caller that describes the step itself.
-pub(crate) async fn trial_plan(
-    context: &Context,
-    client: &Client,
-    request: &(impl Clone + Into<ChangeRequest>),
-) -> Option<AdminPlan> {
-    ClusterAdmin::new(context, client).trial(request.clone().into()).await
+pub(crate) async fn trial_plan(context: &Context, client: &Client, request: &AdminRequest) -> Option<AdminPlan> {
+    ClusterAdmin::new(context, client).trial(request).await
 }
 
 /// Works like [`trial_plan`], for the limits that have waited for a broker. Those of the operator may break a rule.
@@ -283,9 +193,9 @@ pub(crate) async fn trial_of_pending(context: &Context, client: &Client, limits:
     let admin = ClusterAdmin::new(context, client);
     let request = PendingLimit::request(limits);
     if limits.iter().any(|limit| limit.is_proposed) {
-        return admin.trial(request).await;
+        return admin.trial(&request).await;
     }
-    admin.passing_plan(request).await
+    admin.passing_plan(&request).await
 }
 
 /// Returns the commands that make the changes of `plan` in the `KafkaTopic` resources too, if Strimzi runs the broker.
@@ -296,8 +206,8 @@ fn topic_operator_commands(host: Option<&HostBroker>, plan: &AdminPlan) -> Vec<S
         return Vec::new();
     }
     let options = pod.map_or_default(Pod::kubectl_options);
-    let patch = |action: &LiveAction| {
-        let LiveAction::TopicConfigs { topic, changes } = action else {
+    let patch = |action: &AdminAction| {
+        let AdminAction::TopicConfigs { topic, changes } = action else {
             return None;
         };
         let config: Map<_, _> =

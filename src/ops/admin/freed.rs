@@ -12,7 +12,7 @@ use crate::ops::retention::host_logs::{Extent, read_logs};
 use crate::ops::{Context, OpError, clock};
 use crate::plan::retention::{LogRetention, RetainedLog, RetentionReason, RetentionVerdict, WhatIf, WhatIfScope};
 use crate::plan::{
-    BrokerResult, DeletionTimes, FALLBACK_TIMEOUT_MS, FreeingProgress, LivePlan, NothingFreed, ReplicaSize,
+    AdminChange, BrokerResult, DeletionTimes, FALLBACK_TIMEOUT_MS, FreeingProgress, NothingFreed, ReplicaSize,
     freed_by_broker,
 };
 use crate::present::retention;
@@ -22,14 +22,14 @@ use crate::terms::{CommandLine, Timestamp, TopicPartition};
 /// A plan that was applied to the running cluster.
 #[derive(Debug, Clone)]
 pub(crate) struct AppliedChange {
-    pub(crate) plan: LivePlan,
+    pub(crate) plan: AdminChange,
     pub(crate) at: Timestamp,
     /// The sizes of the affected replicas just before the change.
     pub(crate) before: Vec<ReplicaSize>,
 }
 
 impl AppliedChange {
-    pub(crate) fn of(plan: &LivePlan, done: &ApplyResult) -> Self {
+    pub(crate) fn of(plan: &AdminChange, done: &ApplyResult) -> Self {
         Self { plan: plan.clone(), at: done.at, before: done.before.clone() }
     }
 

@@ -32,8 +32,8 @@ use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::cleanup::missing_for_begun_runs;
 use crate::plan::retention::RetainedLog;
 use crate::plan::{
-    AdminChange, AdminPlan, CORDONED_LOG_DIRS, ClusterAction, ClusterPlan, ClusterRequest, KeyChange, LiveAction,
-    LivePlan, RecordsTo, is_cordoned,
+    AdminAction, AdminChange, AdminPlan, AdminRequest, AdminTask, AdminTaskAction, CORDONED_LOG_DIRS, KeyChange,
+    RecordsTo, is_cordoned,
 };
 use crate::present::text::bytes;
 use crate::terms::{CommandLine, Offset, TopicPartition};
@@ -60,7 +60,7 @@ impl Gate<'_> {
         for part in self.plan.part_of_each_topic() {
             check_cleaner_space(self.context, self.client, part).await?;
             // Kafka accepts any settings, and so does the gate.
-            if !matches!(part.act, LiveAction::TopicConfigs { .. })
+            if !matches!(part.act, AdminAction::TopicConfigs { .. })
                 && let Some(rule) = broken_rules(self.client, part).await.into_iter().next()
             {
                 return Err(OpError::refused(rule).code(ErrorCode::RequestRejected).hint("Nothing was changed."));
@@ -103,28 +103,25 @@ impl Gate<'_> {
         let client = self.client;
         let metadata = client.metadata(Some(&[])).await?;
         confirm_cluster(client, self.plan.cluster_id(), metadata.cluster_id.as_deref())?;
-        match &self.plan.change {
-            AdminChange::Live(plan) => self.check_live_values(plan).await,
-            AdminChange::Cluster(plan) => self.check_cluster_state(plan).await,
-            AdminChange::Combined(plan) => {
-                for part in self.plan.part_of_each_topic() {
-                    self.check_live_values(part).await?;
-                }
-                for change in &plan.quotas {
-                    if producer_quotas(client).await?.get(&change.level) != change.before {
-                        return Err(self.stale("the quota"));
-                    }
-                }
-                Ok(())
+        if let Some(task) = self.plan.task() {
+            return self.check_task(task).await;
+        }
+        for part in self.plan.part_of_each_topic() {
+            self.check_values(part).await?;
+        }
+        for change in self.plan.quota_levels() {
+            if producer_quotas(client).await?.get(&change.level) != change.before {
+                return Err(self.stale("the quota"));
             }
         }
+        Ok(())
     }
 
     /// Refuses to delete the consumed records if a group has since gone back to them, or has begun to read the topic.
     async fn check_still_consumed(&self) -> Result<(), OpError> {
         let losing = self.plan.parts().iter().filter(|part| !part.changes_nothing());
         let cuts = losing.filter_map(|part| match &part.act {
-            LiveAction::DeleteRecords { partition, before, found_by: Some(RecordsTo::Consumed), .. } => {
+            AdminAction::DeleteRecords { partition, before, found_by: Some(RecordsTo::Consumed), .. } => {
                 Some((partition, *before))
             }
             _ => None,
@@ -150,7 +147,7 @@ impl Gate<'_> {
             .hint(self.replan_hint())
     }
 
-    pub(super) async fn check_live_values(&self, plan: &LivePlan) -> Result<(), OpError> {
+    pub(super) async fn check_values(&self, plan: &AdminChange) -> Result<(), OpError> {
         let client = self.client;
         let changed = |what: &str| Err(self.stale(what));
         if let Some(topic) = plan.topic() {
@@ -166,7 +163,7 @@ impl Gate<'_> {
             }
         }
         match &plan.act {
-            LiveAction::TopicConfigs { topic, changes } => {
+            AdminAction::TopicConfigs { topic, changes } => {
                 let now = topic_values(client, topic).await?;
                 for change in changes {
                     if own_value(&now, &change.key) != change.before {
@@ -174,58 +171,58 @@ impl Gate<'_> {
                     }
                 }
             }
-            LiveAction::ProducerQuota { client_id, before, .. } => {
+            AdminAction::ProducerQuota { client_id, before, .. } => {
                 let now = client.producer_quota(client_id.as_deref()).await?;
                 if now != *before {
                     return changed("the quota");
                 }
             }
-            LiveAction::Cordon { broker, before, .. } => {
+            AdminAction::Cordon { broker, before, .. } => {
                 if cordoned(client, *broker).await? != *before {
                     return changed(CORDONED_LOG_DIRS);
                 }
             }
-            LiveAction::GroupPositions(positions) => {
+            AdminAction::GroupPositions(positions) => {
                 if let Some(what) = first_difference(client, &positions.changes).await? {
                     return changed(&what);
                 }
             }
-            LiveAction::AbortTransaction(abort) => abort::check(client, abort).await?,
-            LiveAction::Balance(moves) => check_balance(client, moves).await?,
-            LiveAction::DeleteRecords { .. } | LiveAction::MoveReplica { .. } => {}
+            AdminAction::AbortTransaction(abort) => abort::check(client, abort).await?,
+            AdminAction::Balance(moves) => check_balance(client, moves).await?,
+            AdminAction::DeleteRecords { .. } | AdminAction::MoveReplica { .. } => {}
         }
         Ok(())
     }
 
-    async fn check_cluster_state(&self, plan: &ClusterPlan) -> Result<(), OpError> {
-        let request = match &plan.action {
+    async fn check_task(&self, task: &AdminTask) -> Result<(), OpError> {
+        let request = match &task.action {
             // The log may grow meanwhile, which changes nothing about a reset.
-            ClusterAction::ResetGroups { changes } => {
+            AdminTaskAction::ResetGroups { changes } => {
                 let difference = first_difference(self.client, changes).await?;
                 return difference.map_or(Ok(()), |what| Err(self.stale(&what)));
             }
             // The plan may have left out partitions because of this host's files, which the gate does not have.
-            ClusterAction::Elect { elections, orders } => {
+            AdminTaskAction::Elect { elections, orders } => {
                 let elected = elections.iter().map(|election| &election.partition);
                 let all = elected.chain(orders.iter().map(|order| &order.partition));
-                ClusterRequest::elect(all.cloned().collect(), plan.request.chosen_broker())
+                AdminRequest::elect(all.cloned().collect(), task.request.chosen_broker())
             }
-            ClusterAction::CancelReassignments { .. } | ClusterAction::Keep { .. } => plan.request.clone(),
+            AdminTaskAction::CancelReassignments { .. } | AdminTaskAction::Keep { .. } => task.request.clone(),
         };
-        let (current, _) = ClusterAdmin::new(self.context, self.client).plan_cluster(&request).await?;
-        if current.action == plan.action {
+        let current = Box::pin(ClusterAdmin::new(self.context, self.client).draft(&request)).await?;
+        if current.task().is_some_and(|current| current.action == task.action) {
             return Ok(());
         }
-        Err(self.stale(match plan.action {
-            ClusterAction::Keep { .. } => "the list of temporary changes",
+        Err(self.stale(match task.action {
+            AdminTaskAction::Keep { .. } => "the list of temporary changes",
             _ => "the state of the replicas",
         }))
     }
 }
 
 /// Refuses if `plan` restores the delay of a topic whose cleaner would then fill a volume of this host.
-async fn check_cleaner_space(context: &Context, client: &Client, plan: &LivePlan) -> Result<(), OpError> {
-    let LiveAction::TopicConfigs { topic, changes } = &plan.act else {
+async fn check_cleaner_space(context: &Context, client: &Client, plan: &AdminChange) -> Result<(), OpError> {
+    let AdminAction::TopicConfigs { topic, changes } = &plan.act else {
         return Ok(());
     };
     let ends_zero_delay = |change: &KeyChange| change.key == FILE_DELETE_DELAY && change.before.as_deref() == Some("0");
@@ -281,9 +278,9 @@ fn missing_on_this_host(
 /// Returns a phrase for each rule that `plan` breaks, judged by what the brokers report.
 ///
 /// A restore breaks none, because it sets what the topic had before.
-pub(super) async fn broken_rules(client: &Client, plan: &LivePlan) -> Vec<String> {
+pub(super) async fn broken_rules(client: &Client, plan: &AdminChange) -> Vec<String> {
     match &plan.act {
-        LiveAction::TopicConfigs { topic, changes } if plan.restores.is_none() => {
+        AdminAction::TopicConfigs { topic, changes } if plan.restores.is_none() => {
             let values = topic_values(client, topic).await.unwrap_or_default();
             let settings = ChangedSettings { values: &values, changes };
             let mut broken: Vec<_> = ignored_by_policy(&settings).into_iter().collect();
@@ -292,7 +289,7 @@ pub(super) async fn broken_rules(client: &Client, plan: &LivePlan) -> Vec<String
             }
             broken
         }
-        LiveAction::DeleteRecords { partition, .. } => {
+        AdminAction::DeleteRecords { partition, .. } => {
             let values = topic_values(client, &partition.topic).await.unwrap_or_default();
             let policy = values.get("cleanup.policy").and_then(|setting| setting.value.as_deref());
             if policy.map(str::trim) != Some("compact") {
@@ -300,8 +297,8 @@ pub(super) async fn broken_rules(client: &Client, plan: &LivePlan) -> Vec<String
             }
             vec![format!("Kafka deletes no records of topic {}, whose cleanup.policy is \"compact\"", partition.topic)]
         }
-        LiveAction::MoveReplica { broker, from, to, .. } if from != to => cordoned_among(client, *broker, [to]).await,
-        LiveAction::Balance(planned) => {
+        AdminAction::MoveReplica { broker, from, to, .. } if from != to => cordoned_among(client, *broker, [to]).await,
+        AdminAction::Balance(planned) => {
             cordoned_among(client, planned.broker, planned.moves.iter().map(|replica_move| &replica_move.to)).await
         }
         _ => Vec::new(),

@@ -4,29 +4,25 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::client::ClusterMetadata;
-use crate::engine::LiveStore;
+use crate::engine::AdminStore;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::cluster_admin::ClusterAdmin;
 use crate::ops::admin::facts::{own_value, producer_quotas, topic_values};
-use crate::ops::admin::loss::ClusterDraft;
 use crate::ops::admin::plan::{is_recreated, unreadable_changes};
 use crate::ops::offline::planning_options;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::loss::LossAccount;
-use crate::plan::{Class, ClusterAction, ClusterRequest, LiveAction, LivePlan, QuotaLevel};
+use crate::plan::{AdminAction, AdminChange, AdminPlan, AdminRequest, AdminTask, AdminTaskAction, Class, QuotaLevel};
 use crate::present::admin::{readable_description, restoring, value_text};
 use crate::present::text::rate;
 use crate::terms::{CommandLine, shell};
 
 /// The plan covers the older changes too, because restoring one of them would undo the newest.
-pub(crate) async fn plan(
-    admin: ClusterAdmin<'_>,
-    metadata: &ClusterMetadata,
-    request: &ClusterRequest,
-) -> Result<ClusterDraft, OpError> {
-    let mut changes = LiveStore::new(&admin.context.state_dir()?.value).active_changes();
+pub(crate) async fn plan(admin: ClusterAdmin<'_>, request: &AdminRequest) -> Result<AdminPlan, OpError> {
+    let metadata = &admin.client.metadata(None).await?;
+    let mut changes = AdminStore::new(&admin.context.state_dir()?.value).active_changes();
     let requests = match request {
-        ClusterRequest::KeepTopics(topics) => topics.iter().cloned().map(ClusterRequest::KeepConfigs).collect(),
+        AdminRequest::KeepTopics(topics) => topics.iter().cloned().map(AdminRequest::KeepConfigs).collect(),
         one => vec![one.clone()],
     };
     changes.retain(|change| {
@@ -46,16 +42,18 @@ pub(crate) async fn plan(
         )
     }));
     let settings = held.into_iter().map(readable_description).collect();
-    Ok(ClusterDraft {
-        action: ClusterAction::Keep { plans: changes.into_iter().map(|change| change.hash).collect(), settings },
+    let task = AdminTask {
+        cluster_id: metadata.cluster_id.clone(),
+        request: request.clone(),
+        action: AdminTaskAction::Keep { plans: changes.into_iter().map(|change| change.hash).collect(), settings },
         class: Class::A,
-        loss: LossAccount::default(),
         notes,
-    })
+    };
+    Ok(AdminPlan::of_task(task, LossAccount::default()))
 }
 
 /// Checks that the topic that `plan` has changed was not deleted since. A quota has no topic.
-fn has_its_topic(plan: &LivePlan, metadata: &ClusterMetadata) -> bool {
+fn has_its_topic(plan: &AdminChange, metadata: &ClusterMetadata) -> bool {
     plan.topic().is_none_or(|topic| {
         let id = metadata.topic_ids.get(topic).map(ToString::to_string);
         metadata.partitions.keys().any(|partition| partition.topic == topic) && !is_recreated(plan, id.as_ref())
@@ -63,15 +61,15 @@ fn has_its_topic(plan: &LivePlan, metadata: &ClusterMetadata) -> bool {
 }
 
 /// Refuses if the cluster no longer has a value that `plans` have set. They are of one topic or quota, oldest first.
-async fn check_still_set(admin: ClusterAdmin<'_>, plans: &[&LivePlan]) -> Result<(), OpError> {
+async fn check_still_set(admin: ClusterAdmin<'_>, plans: &[&AdminChange]) -> Result<(), OpError> {
     let Some(newest) = plans.last() else {
         return Ok(());
     };
     let difference = match &newest.act {
-        LiveAction::TopicConfigs { topic, .. } => config_difference(admin, topic, plans).await?,
-        LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
+        AdminAction::TopicConfigs { topic, .. } => config_difference(admin, topic, plans).await?,
+        AdminAction::ProducerQuota { client_id, bytes_per_s, .. } => {
             let quotas = producer_quotas(admin.client).await?;
-            let others = LiveStore::new(&admin.context.state_dir()?.value).combination(&newest.hash());
+            let others = AdminStore::new(&admin.context.state_dir()?.value).combination(&newest.hash());
             let reverted = others
                 .into_iter()
                 .flat_map(|combination| combination.quotas)
@@ -106,10 +104,10 @@ async fn check_still_set(admin: ClusterAdmin<'_>, plans: &[&LivePlan]) -> Result
 async fn config_difference(
     admin: ClusterAdmin<'_>,
     topic: &str,
-    plans: &[&LivePlan],
+    plans: &[&AdminChange],
 ) -> Result<Option<(String, Option<CommandLine>)>, OpError> {
     let changes = plans.iter().flat_map(|plan| match &plan.act {
-        LiveAction::TopicConfigs { changes, .. } => changes.as_slice(),
+        AdminAction::TopicConfigs { changes, .. } => changes.as_slice(),
         _ => &[],
     });
     let expected: BTreeMap<&str, Option<&String>> =
@@ -143,7 +141,7 @@ fn normalized(value: &str) -> Vec<String> {
 
 pub(crate) fn apply(state_dir: &Path, plans: &[String], settings: &[String]) -> Result<ApplyResult, OpError> {
     for hash in plans {
-        LiveStore::new(state_dir).drop_old_values(hash)?;
+        AdminStore::new(state_dir).drop_old_values(hash)?;
     }
     let line = match settings {
         [] => "the old values remain only in the audit log",

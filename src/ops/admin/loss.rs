@@ -9,7 +9,7 @@ use super::facts::sizes;
 use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, LogDirReport, OffsetResult, OffsetSpec};
 use crate::ops::cluster::transactions::PARTITIONS_PER_REQUEST;
 use crate::plan::loss::{DeletedHead, LossAccount, OfflineReplica, SplitTransaction, Unchecked};
-use crate::plan::{Class, ClusterAction, KeyChange, LiveLoss, LivePlan, share_of};
+use crate::plan::{AdminLoss, KeyChange, share_of};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 const POLICY: &str = "cleanup.policy";
@@ -31,26 +31,6 @@ const HARMLESS: [&str; 11] = [
     "min.insync.replicas",
     "preallocate",
 ];
-
-/// What the planner of a [`LivePlan`] returns.
-pub(crate) struct LiveDraft {
-    pub(crate) plan: LivePlan,
-    pub(crate) loss: LossAccount,
-}
-
-impl From<LivePlan> for LiveDraft {
-    fn from(plan: LivePlan) -> Self {
-        Self { loss: LossAccount::of_admin_plan(&plan), plan }
-    }
-}
-
-/// What the planner of a [`ClusterAction`] returns.
-pub(crate) struct ClusterDraft {
-    pub(crate) action: ClusterAction,
-    pub(crate) class: Class,
-    pub(crate) loss: LossAccount,
-    pub(crate) notes: Vec<String>,
-}
 
 /// Names in each entry the replicas that keep their segments, because their broker is down or their log dir is offline.
 pub(super) async fn name_offline_replicas(client: &Client, metadata: &ClusterMetadata, loss: &mut LossAccount) {
@@ -116,7 +96,7 @@ pub(crate) type DeletedRanges = BTreeMap<TopicPartition, (Offset, Offset)>;
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ConfigChangeLoss {
     /// The most that each replica loses.
-    pub(crate) amount: LiveLoss,
+    pub(crate) amount: AdminLoss,
     /// The deleted offset ranges, or `None` if they are unknown.
     pub(crate) ranges: Option<DeletedRanges>,
     /// What each partition loses. Some can be known even if `ranges` is not.
@@ -344,7 +324,7 @@ pub(crate) async fn loss_of(
         let add = |sum: u64, more: Option<u64>| Some(sum.saturating_add(more?));
         let each = || all.iter().map(|(_, deletion)| deletion);
         if deletes_records || !compacts_sooner {
-            found.amount = LiveLoss {
+            found.amount = AdminLoss {
                 bytes: each().map(|deletion| deletion.bytes).try_fold(0, add),
                 records: each().map(|deletion| Some(deletion.records)).try_fold(0, add),
             };

@@ -10,7 +10,7 @@ use crate::host::pod::Pod;
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::offline::repeated_options;
 use crate::ops::{Context, OpError};
-use crate::plan::{AdminPlan, LiveAction, PendingLimit};
+use crate::plan::{AdminAction, AdminPlan, PendingLimit};
 use crate::present::route::limit_settings;
 use crate::terms::CommandLine;
 
@@ -47,7 +47,7 @@ pub(super) fn forget_replaced(context: &Context, plan: &AdminPlan) -> Result<(),
     let store = store(context)?;
     let waiting = store.limits(plan.cluster_id()).unwrap_or_default();
     for part in plan.parts() {
-        if let LiveAction::TopicConfigs { topic, changes, .. } = &part.act
+        if let AdminAction::TopicConfigs { topic, changes, .. } = &part.act
             && waiting
                 .iter()
                 .any(|limit| limit.topic == *topic && changes.iter().any(|change| limit.value(&change.key).is_some()))

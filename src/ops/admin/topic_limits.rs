@@ -16,7 +16,7 @@ use crate::metadata::{ConfigKey, ConfigLevels, ConfigPhase, ConfigSource, Settin
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{DeletionStart, GroupLag, LowerLimit};
 use crate::plan::preflight::agreed;
-use crate::plan::{BytesByAge, KeyChange, LiveAction, LivePlan, Retained, TopicLimits, share_of};
+use crate::plan::{AdminAction, AdminChange, BytesByAge, KeyChange, Retained, TopicLimits, share_of};
 use crate::terms::{Offset, Order, Timestamp, TopicPartition};
 
 const TIME: &str = "retention.ms";
@@ -36,8 +36,8 @@ struct LeaderExtent {
 type LeaderExtents = BTreeMap<TopicPartition, LeaderExtent>;
 
 /// Returns what the topic of `plan` keeps, if the plan changes a limit that applies to it.
-pub(super) async fn retained(client: &Client, plan: &LivePlan) -> Option<Retained> {
-    let LiveAction::TopicConfigs { topic, changes } = &plan.act else {
+pub(super) async fn retained(client: &Client, plan: &AdminChange) -> Option<Retained> {
+    let AdminAction::TopicConfigs { topic, changes } = &plan.act else {
         return None;
     };
     changes.iter().find(|change| change.key == TIME || change.key == SIZE)?;

@@ -8,7 +8,7 @@ use crate::context::clock;
 use crate::mirror::{CopiedTo, MirrorClusterFacts, copied_to, hidden_mirrors, may_be_mirrored, unread_syncs};
 use crate::observe::mirror::read_copied;
 use crate::plan::cleanup::GroupCommits;
-use crate::plan::{GroupBelow, LiveMirrors, MirrorBelow};
+use crate::plan::{AdminMirrors, GroupBelow, MirrorBelow};
 use crate::terms::{Offset, TopicPartition};
 
 /// The most groups that are checked on one broker.
@@ -209,9 +209,9 @@ pub(crate) async fn mirrors_below(
     client: &Client,
     topic: &str,
     cuts: Option<&DeletedRanges>,
-) -> Result<LiveMirrors, ClientError> {
+) -> Result<AdminMirrors, ClientError> {
     if cuts.is_some_and(|cuts| cuts.values().all(|(start, cut)| cut <= start)) {
-        return Ok(LiveMirrors::default());
+        return Ok(AdminMirrors::default());
     }
     Ok(Mirrors::read(client, may_be_mirrored(topic)).await?.below(topic, cuts))
 }
@@ -232,7 +232,7 @@ impl Mirrors {
     }
 
     /// Works like [`mirrors_below`].
-    pub(super) fn below(&self, topic: &str, cuts: Option<&DeletedRanges>) -> LiveMirrors {
+    pub(super) fn below(&self, topic: &str, cuts: Option<&DeletedRanges>) -> AdminMirrors {
         let mirrors = self.copied.iter().filter(|mirror| mirror.partitions.contains_key(topic));
         let mut unread = unreadable_mirrors(&self.facts, topic);
         if may_be_mirrored(topic) && self.may_be_hidden {
@@ -247,7 +247,7 @@ impl Mirrors {
                      whether they were copied"
                 )
             }));
-            return LiveMirrors { below: Vec::new(), unread };
+            return AdminMirrors { below: Vec::new(), unread };
         };
         let mut below = Vec::new();
         for mirror in mirrors {
@@ -267,7 +267,7 @@ impl Mirrors {
             }
         }
         below.sort();
-        LiveMirrors { below, unread }
+        AdminMirrors { below, unread }
     }
 }
 

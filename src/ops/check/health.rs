@@ -12,7 +12,7 @@ use crate::check::health::{
     ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, OngoingStartup, ProcessPhase,
 };
 use crate::disk::Volume;
-use crate::engine::LiveStore;
+use crate::engine::AdminStore;
 use crate::host::Host;
 use crate::host::ports::is_dedicated_controller;
 use crate::observe::{CatchUp, ProcessIdentity, StartupHistory};
@@ -24,7 +24,7 @@ use crate::ops::quorum::{ControllerSampler, MetadataView};
 use crate::ops::startup::catch_up::of_image;
 use crate::ops::startup::probe::{ShutdownWatch, StartupProbe, locking_krescue, process_age_ms};
 use crate::ops::{OpError, clock};
-use crate::plan::LiveAction;
+use crate::plan::AdminAction;
 use crate::plan::preflight::{self, LogDirFacts};
 use crate::plan::volumes::{LogDirState, Pressure};
 use crate::present::admin::readable_description;
@@ -63,14 +63,14 @@ impl ProcessSample {
     pub(super) fn take(host: &Host, probe: &StartupProbe, check: Option<StartupCheck>, pressure: &[Pressure]) -> Self {
         let cluster_id = host.identity.cluster_id.as_deref();
         let changes =
-            host.context().settings.state_dir.iter().flat_map(|dir| LiveStore::new(&dir.value).temporary_changes());
+            host.context().settings.state_dir.iter().flat_map(|dir| AdminStore::new(&dir.value).temporary_changes());
         let mut settings: Vec<_> = changes
             .filter(|change| change.plan.restore_request().is_none() || !change.plan.is_for_another(cluster_id))
             .collect();
         // A quota that was lowered is one setting, with its newest rate.
         settings.reverse();
         settings.dedup_by(|older, newer| {
-            let is_quota = matches!(newer.plan.act, LiveAction::ProducerQuota { .. });
+            let is_quota = matches!(newer.plan.act, AdminAction::ProducerQuota { .. });
             is_quota && older.plan.restore_request() == newer.plan.restore_request()
         });
         let startup = host.startup();

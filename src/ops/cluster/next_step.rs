@@ -2,7 +2,7 @@
 
 use super::sampler::ReplicaScope;
 use crate::client::{Client, FirstSince};
-use crate::engine::{ActiveChange, LiveStore};
+use crate::engine::{ActiveChange, AdminStore};
 use crate::observe::cluster::{BrokerVolume, LagCause, ReplicaRow};
 use crate::ops::admin::cluster_admin::{ClusterAdmin, subcommand_step, trial_plan};
 use crate::ops::admin::facts::topic_values;
@@ -11,7 +11,7 @@ use crate::ops::cluster::connection::bootstrap_list;
 use crate::ops::diagnosis::followers;
 use crate::ops::leaders;
 use crate::ops::offline::planning_options;
-use crate::plan::{AdminRequest, ChangeRequest, DeletionTimes};
+use crate::plan::{AdminRequest, DeletionTimes};
 use crate::present::replicas::{ReplicaReport, leader_repair, missing_fact};
 use crate::route::next_step::{NextStep, RestoreCondition, StepKind};
 use crate::terms::command_line::Subcommand;
@@ -129,12 +129,12 @@ fn code_of(cause: &LagCause) -> Option<&'static str> {
 async fn for_temporary_change(admin: ClusterAdmin<'_>, report: &ReplicaReport) -> Option<NextStep> {
     let context = admin.context;
     let client = admin.client;
-    let store = LiveStore::new(&context.settings.state_dir.as_ref()?.value);
+    let store = AdminStore::new(&context.settings.state_dir.as_ref()?.value);
     let mut ours = store.temporary_changes();
     ours.retain(|change| change.plan.cluster_id == report.sample.metadata.cluster_id);
     let change = ours.iter().rfind(|change| change.plan.keep_request().is_some())?.clone();
     if let Some(parts) = store.by_plan(&ours).iter().find(|parts| parts.len() > 1 && parts.contains(&change.plan)) {
-        let restore = ChangeRequest::restoring(parts)?.command_line().with(&planning_options(context));
+        let restore = AdminRequest::restoring(parts)?.command_line().with(&planning_options(context));
         let step = StepKind::RestoreTopics { count: parts.len(), restore };
         return Some(NextStep::from(step).with_code(TEMPORARY_CHANGE));
     }

@@ -14,7 +14,7 @@ use crate::observe::cluster::{CATCH_UP_PAUSE, ReplicaRow};
 use crate::ops::leaders::reassignments::running;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::{ClusterAction, ClusterRequest};
+use crate::plan::{AdminRequest, AdminTask, AdminTaskAction};
 use crate::present::replicas::ReplicaReport;
 use crate::terms::{CommandLine, TopicPartition, broker_login};
 
@@ -188,12 +188,12 @@ fn electable(
     topic: &str,
     broker: Option<i32>,
 ) -> Result<Vec<TopicPartition>, OpError> {
-    let request = ClusterRequest::elect(Vec::new(), broker);
+    let request = AdminRequest::elect(Vec::new(), broker);
     let mut partitions = Vec::new();
-    if let ClusterAction::Elect { elections, .. } = live.run(live.route(context).plan_cluster(&request))?.0.action {
-        partitions.extend(
-            elections.into_iter().map(|election| election.partition).filter(|partition| partition.topic == topic),
-        );
+    let plan = live.run(live.admin(context).draft(&request))?;
+    if let Some(AdminTask { action: AdminTaskAction::Elect { elections, .. }, .. }) = plan.task() {
+        let elected = elections.iter().map(|election| &election.partition);
+        partitions.extend(elected.filter(|partition| partition.topic == topic).cloned());
     }
     if partitions.is_empty() {
         return Err(OpError::refused(format!("no partition of {topic} can be elected now"))

@@ -13,7 +13,7 @@ use super::offline::location_options;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::context::clock;
 use crate::disk::{DeletedSegment, FileStat, LogDirListing, Storage};
-use crate::engine::{LiveStore, Save};
+use crate::engine::{AdminStore, Save};
 use crate::format::file_name::{DirName, PARTITION_METADATA, PartitionFile};
 use crate::format::partition_metadata::PartitionMetadataFile;
 use crate::host::Host;
@@ -233,7 +233,7 @@ fn is_own_change(context: &Context, topic: &str) -> bool {
     let Some(state_dir) = &context.settings.state_dir else {
         return false;
     };
-    let store = LiveStore::new(&state_dir.value);
+    let store = AdminStore::new(&state_dir.value);
     // A lasting change stays saved, and must not hide someone else's later one.
     store
         .active_changes()

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use super::RunningFacts;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
-use crate::engine::{Confirmed, JobOutcome, JobState, LiveStore, PlanStore};
+use crate::engine::{AdminStore, Confirmed, JobOutcome, JobState, PlanStore};
 use crate::host::Host;
 use crate::metadata::MetadataImage;
 use crate::ops::clock;
 use crate::ops::offline::planning_options;
 use crate::plan::loss::LossCause;
-use crate::plan::{LiveAction, LivePlan, PlanKind, ProducerQuotas, QUOTA_PLUGIN, QuotaLevel};
+use crate::plan::{AdminAction, AdminChange, PlanKind, ProducerQuotas, QUOTA_PLUGIN, QuotaLevel};
 use crate::present::account::entries_text;
 use crate::present::admin::readable_description;
 use crate::present::replicas::rounded;
@@ -62,7 +62,7 @@ pub(super) fn settings(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
     }
     let options = planning_options(facts.context);
     let state_dir = facts.context.settings.state_dir.iter();
-    let mut changes: Vec<_> = state_dir.flat_map(|dir| LiveStore::new(&dir.value).temporary_changes()).collect();
+    let mut changes: Vec<_> = state_dir.flat_map(|dir| AdminStore::new(&dir.value).temporary_changes()).collect();
     changes.retain(|change| !change.plan.is_for_another(facts.host.identity.cluster_id.as_deref()));
     // A later change of the same topic or client holds the way back to an earlier one.
     let (active, replaced): (Vec<_>, Vec<_>) = changes.iter().partition(|change| {
@@ -82,7 +82,7 @@ pub(super) fn settings(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
     });
     // krescue on another host may have set it, or the operator has kept it.
     let is_listed =
-        active.iter().any(|change| matches!(change.plan.act, LiveAction::ProducerQuota { client_id: None, .. }));
+        active.iter().any(|change| matches!(change.plan.act, AdminAction::ProducerQuota { client_id: None, .. }));
     let quotas = producer_quotas(image);
     let is_set = quotas.get(&QuotaLevel::of_client(None)).is_some();
     let unlisted = if is_set && !is_listed { quotas.winner(None, None) } else { None };
@@ -101,12 +101,12 @@ pub(super) fn settings(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
     replaced.chain(quota).collect()
 }
 
-fn holds(plan: &LivePlan, image: &MetadataImage) -> bool {
+fn holds(plan: &AdminChange, image: &MetadataImage) -> bool {
     match &plan.act {
-        LiveAction::TopicConfigs { topic, changes } => {
+        AdminAction::TopicConfigs { topic, changes } => {
             changes.iter().any(|change| image.topic_config(topic, &change.key) == change.value.as_deref())
         }
-        LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
+        AdminAction::ProducerQuota { client_id, bytes_per_s, .. } => {
             producer_quotas(image).get(&QuotaLevel::of_client(client_id.as_deref())) == *bytes_per_s
         }
         _ => true,

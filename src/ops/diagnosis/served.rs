@@ -30,7 +30,7 @@ use crate::ops::offline::{planning_options, repeated_options};
 use crate::ops::prescan::list_segments;
 use crate::ops::{DataOrigin, clock};
 use crate::plan::preflight::SourceState;
-use crate::plan::{AdminRequest, ClusterRequest, abort_command};
+use crate::plan::{AdminRequest, abort_command};
 use crate::present::groups::{GroupReport, GroupRow};
 use crate::present::text::{offset, plural, topic_list};
 use crate::present::transactions::{TransactionRow, TransactionState};
@@ -392,7 +392,7 @@ fn describe_beyond(facts: &RunningFacts<'_>, rows: Vec<GroupRow>) -> Option<Diag
         offset(first.commit.offset),
         offset(first.cut?.offset)
     );
-    let request = ClusterRequest::ResetGroups(Vec::new());
+    let request = AdminRequest::ResetGroups(Vec::new());
     let plan = request.command_line().with(&planning_options(facts.context));
     let found = Diagnosis::new(NextStep::BEYOND_CUT, Harm::Risk, reason, format!("Plan its reset: {plan}"));
     let report = GroupReport { rows, unknown: Vec::new(), share_groups: Vec::new(), is_from_disk: false };

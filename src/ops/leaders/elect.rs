@@ -12,19 +12,18 @@ use super::logs::{Replicas, replica_logs};
 use super::startup::StoppedReplicas;
 use crate::client::{Client, ClientError, ClusterMetadata, KafkaError, PartitionMetadata, topic_names};
 use crate::disk::RealStorage;
-use crate::engine::ClusterStore;
+use crate::engine::AdminStore;
 use crate::mirror::GROUPS_TOPIC;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::cluster_admin::ClusterAdmin;
 use crate::ops::admin::facts::unknown_partition;
-use crate::ops::admin::loss::ClusterDraft;
 use crate::ops::admin::unread_records::group_commits;
 use crate::ops::cluster::transactions::PARTITIONS_PER_REQUEST;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, OpError};
 use crate::plan::follower::rank;
 use crate::plan::loss::{LossAccount, LossCause, LossEntry, OtherCopies, RecordState, Unchecked};
-use crate::plan::{Class, ClusterAction, Election, FollowerLog, ReplicaOrder};
+use crate::plan::{AdminPlan, AdminRequest, AdminTask, AdminTaskAction, Class, Election, FollowerLog, ReplicaOrder};
 use crate::present::admin::ResultLine;
 use crate::present::leaders;
 use crate::present::partition_text::partition_count;
@@ -36,14 +35,15 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How many brokers an election is sent to, if they do not answer.
 const MAX_ATTEMPTS: usize = 3;
 
-/// Plans the election for `named`, or for every partition without a leader. `chosen` is the operator's choice of leader.
+/// Plans the election for `named`, or for every partition without a leader.
 pub(crate) async fn plan(
     admin: ClusterAdmin<'_>,
-    metadata: &ClusterMetadata,
+    request: &AdminRequest,
     named: &[TopicPartition],
-    chosen: Option<i32>,
-) -> Result<ClusterDraft, OpError> {
+) -> Result<AdminPlan, OpError> {
     let client = admin.client;
+    let metadata = &client.metadata(None).await?;
+    let chosen = request.chosen_broker();
     let mut partitions = named.iter();
     if let Some(unknown) = partitions.find(|partition| !metadata.partitions.contains_key(*partition)) {
         return Err(unknown_partition(unknown));
@@ -123,12 +123,14 @@ pub(crate) async fn plan(
     let loss = losses.into_account(client, &elections).await;
     let is_lossy = loss.deleted_by_plan().next().is_some();
     notes.extend(leaders::loss_notes(&elections, &loss));
-    Ok(ClusterDraft {
-        action: ClusterAction::Elect { elections, orders },
+    let task = AdminTask {
+        cluster_id: metadata.cluster_id.clone(),
+        request: request.clone(),
+        action: AdminTaskAction::Elect { elections, orders },
         class: if is_lossy { Class::C } else { Class::A },
-        loss,
         notes: [uncompared, waiting, notes].concat(),
-    })
+    };
+    Ok(AdminPlan::of_task(task, loss))
 }
 
 async fn require_kraft(client: &Client) -> Result<(), OpError> {
@@ -216,7 +218,7 @@ pub(super) fn changed_orders(context: &Context, metadata: &ClusterMetadata) -> R
     let Some(dir) = &context.settings.state_dir else {
         return Ok(Vec::new());
     };
-    let mut orders = ClusterStore::new(&dir.value).orders(metadata.cluster_id.as_deref())?;
+    let mut orders = AdminStore::new(&dir.value).orders(metadata.cluster_id.as_deref())?;
     orders.retain(|order| order.original != order.temporary && has_order(metadata, order, &order.temporary));
     Ok(orders)
 }
@@ -229,7 +231,7 @@ fn has_order(metadata: &ClusterMetadata, order: &ReplicaOrder, replicas: &[i32])
 /// Elects the leaders, and restores the orders even if that fails.
 pub(crate) async fn apply(
     admin: ClusterAdmin<'_>,
-    (store, cluster): (&ClusterStore, Option<&str>),
+    (store, cluster): (&AdminStore, Option<&str>),
     (elections, orders): (&[Election], &[ReplicaOrder]),
     loss: &mut LossAccount,
 ) -> Result<ApplyResult, OpError> {

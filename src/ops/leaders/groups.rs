@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::logs::{offsets_on, with_epochs};
 use crate::client::{Client, ClusterMetadata, Committed, EpochRequest, ListedGroup, OffsetSpec, topic_names};
-use crate::engine::{AuditAction, ClusterStore, CommitReach, CommitReset, read_follower_logs, read_standing_records};
+use crate::engine::{AdminStore, AuditAction, CommitReach, CommitReset, read_follower_logs, read_standing_records};
 use crate::format::file_name::DirName;
 use crate::host::Host;
 use crate::ops::admin::unread_records::all_commits;
@@ -237,7 +237,7 @@ impl SavedCuts {
                 }
             }
         }
-        let resets = ClusterStore::new(&dir.value).resets(cluster)?;
+        let resets = AdminStore::new(&dir.value).resets(cluster)?;
         let expired_before = Timestamp(context.now.0.saturating_sub(COMMIT_RETENTION_MS)).rfc3339();
         Ok(Self { losses, resets, expired_before })
     }

@@ -12,8 +12,8 @@ use crate::ops::admin::abort::export_first;
 use crate::ops::admin::cluster_admin::{ClusterAdmin, subcommand_step, trial_plan};
 use crate::ops::cluster::transactions::{STATE_TOPIC, transactions_of};
 use crate::ops::offline::planning_options;
+use crate::plan::AdminRequest;
 use crate::plan::loss::{GroupEffect, LossAccount, LossEntry, Unchecked};
-use crate::plan::{AdminRequest, ClusterRequest};
 use crate::present::groups::GroupReport;
 use crate::present::leaders::ClientReport;
 use crate::present::replicas::ReplicaReport;
@@ -64,14 +64,14 @@ pub(crate) async fn after_sample(admin: ClusterAdmin<'_>, report: &ReplicaReport
     let stuck = report.reassignments.iter().filter(|reassignment| !reassignment.down.is_empty());
     let stuck: Vec<_> = stuck.map(|reassignment| reassignment.partition.clone()).collect();
     if !stuck.is_empty() {
-        let request = ClusterRequest::CancelReassignments(stuck);
+        let request = AdminRequest::CancelReassignments(stuck);
         if let Some(step) = admin.propose(&request, "reassignment_stuck").await {
             return Some(step);
         }
     }
     let orders = changed_orders(admin.context, &report.sample.metadata).unwrap_or_default();
     if !orders.is_empty() {
-        let request = ClusterRequest::Elect(orders.into_iter().map(|order| order.partition).collect());
+        let request = AdminRequest::Elect(orders.into_iter().map(|order| order.partition).collect());
         return admin.propose(&request, "replica_order").await;
     }
     let mut brokers = report.sample.brokers.values();
@@ -84,7 +84,7 @@ pub(crate) async fn after_sample(admin: ClusterAdmin<'_>, report: &ReplicaReport
     }
     let groups = on_cluster(admin.context, admin.client, &[]);
     let groups = tokio::time::timeout(CLIENTS_TIMEOUT, groups).await;
-    after_groups(admin, &groups.ok()?.ok()?, &ClusterRequest::ResetGroups(Vec::new())).await
+    after_groups(admin, &groups.ok()?.ok()?, &AdminRequest::ResetGroups(Vec::new())).await
 }
 
 /// Returns the step for a transaction that hangs in a log which a plan of this host has cut.
@@ -136,7 +136,7 @@ async fn for_leaderless(admin: ClusterAdmin<'_>, report: &ReplicaReport, is_whol
     }
     // Without names, an election leaves out the partitions in which this host's stopped broker is best.
     let needs_names = !is_whole || report.node_id.is_some_and(|id| away.contains(&id));
-    let request = ClusterRequest::Elect(if needs_names { partitions } else { Vec::new() });
+    let request = AdminRequest::Elect(if needs_names { partitions } else { Vec::new() });
     let step = admin.propose(&request, NO_LEADER).await?;
     if away.is_empty() {
         return Some(step);
@@ -148,7 +148,7 @@ async fn for_leaderless(admin: ClusterAdmin<'_>, report: &ReplicaReport, is_whol
 pub(crate) async fn after_groups(
     admin: ClusterAdmin<'_>,
     report: &GroupReport,
-    request: &ClusterRequest,
+    request: &AdminRequest,
 ) -> Option<NextStep> {
     let beyond = report.rows.iter().filter(|row| row.cut.is_some());
     beyond.clone().next()?;

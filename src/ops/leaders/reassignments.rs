@@ -5,9 +5,8 @@ use crate::client::{Client, ClientError, ClusterMetadata, topic_names};
 use crate::ops::OpError;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::facts::unknown_partition;
-use crate::ops::admin::loss::ClusterDraft;
 use crate::plan::loss::LossAccount;
-use crate::plan::{Class, ClusterAction, Reassignment};
+use crate::plan::{AdminPlan, AdminRequest, AdminTask, AdminTaskAction, Class, Reassignment};
 use crate::present::partition_text::partition_count;
 use crate::terms::{CommandLine, TopicPartition};
 
@@ -27,9 +26,10 @@ pub(crate) async fn running(client: &Client, metadata: &ClusterMetadata) -> Resu
 
 pub(crate) async fn plan(
     client: &Client,
-    metadata: &ClusterMetadata,
+    request: &AdminRequest,
     named: &[TopicPartition],
-) -> Result<ClusterDraft, OpError> {
+) -> Result<AdminPlan, OpError> {
+    let metadata = &client.metadata(None).await?;
     let mut reassignments = running(client, metadata).await?;
     reassignments.retain(|reassignment| named.contains(&reassignment.partition));
     for partition in named {
@@ -47,12 +47,14 @@ pub(crate) async fn plan(
         }
     }
     let note = "The new brokers delete what they have copied. A replication throttle stays in effect.";
-    Ok(ClusterDraft {
+    let task = AdminTask {
+        cluster_id: metadata.cluster_id.clone(),
+        request: request.clone(),
         notes: Vec::from_iter(reassignments.first().map(|_| note.to_owned())),
-        action: ClusterAction::CancelReassignments { reassignments },
+        action: AdminTaskAction::CancelReassignments { reassignments },
         class: Class::A,
-        loss: LossAccount::default(),
-    })
+    };
+    Ok(AdminPlan::of_task(task, LossAccount::default()))
 }
 
 pub(crate) async fn cancel(client: &Client, reassignments: &[Reassignment]) -> Result<ApplyResult, OpError> {

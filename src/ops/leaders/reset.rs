@@ -4,19 +4,24 @@ use std::collections::BTreeSet;
 
 use super::groups::on_cluster;
 use crate::client::Client;
-use crate::engine::{ClusterStore, CommitReset};
+use crate::engine::{AdminStore, CommitReset};
 use crate::ops::admin::apply::{ApplyResult, set_group_offsets};
 use crate::ops::admin::cluster_admin::ClusterAdmin;
-use crate::ops::admin::loss::ClusterDraft;
 use crate::ops::{OpError, clock};
 use crate::plan::loss::LossAccount;
-use crate::plan::{Class, ClusterAction, GroupPosition, SavedCommit};
+use crate::plan::{AdminPlan, AdminRequest, AdminTask, AdminTaskAction, Class, GroupPosition, SavedCommit};
 use crate::present::groups::{CommitState, CutSource, EPOCH_NOTE, LOG_END_NOTE, members_text};
 use crate::present::text::{plural, sentence};
 use crate::terms::CommandLine;
 
 /// Plans the reset for the `named` groups, or for all. `only` narrows it as it does the list of commits.
-pub(crate) async fn plan(admin: ClusterAdmin<'_>, named: &[String], only: &[String]) -> Result<ClusterDraft, OpError> {
+pub(crate) async fn plan(
+    admin: ClusterAdmin<'_>,
+    request: &AdminRequest,
+    named: &[String],
+    only: &[String],
+) -> Result<AdminPlan, OpError> {
+    let cluster_id = admin.client.metadata(None).await?.cluster_id;
     let mut report = on_cluster(admin.context, admin.client, named).await?;
     report.check_named(named).map_err(OpError::failed)?;
     if !only.is_empty() {
@@ -58,18 +63,20 @@ pub(crate) async fn plan(admin: ClusterAdmin<'_>, named: &[String], only: &[Stri
     }
     let unknown = report.unknown.iter().chain(&report.share_groups);
     let unknown = unknown.map(|why| sentence(&format!("not checked: {why}")));
-    Ok(ClusterDraft {
-        action: ClusterAction::ResetGroups { changes },
+    let task = AdminTask {
+        cluster_id,
+        request: request.clone(),
+        action: AdminTaskAction::ResetGroups { changes },
         class: Class::B,
-        loss: LossAccount::default(),
         notes: busy.into_iter().chain(notes).chain(unknown).collect(),
-    })
+    };
+    Ok(AdminPlan::of_task(task, LossAccount::default()))
 }
 
 /// Sets the commits, and records them so that the same cut never resets a group twice.
 pub(crate) async fn apply(
     client: &Client,
-    (store, cluster): (&ClusterStore, Option<&str>),
+    (store, cluster): (&AdminStore, Option<&str>),
     changes: &[GroupPosition],
 ) -> ApplyResult {
     let (mut done, set) = set_group_offsets(client, changes).await;

@@ -31,7 +31,7 @@ use crate::ops::offline::repeated_options;
 use crate::plan::follower::rank;
 use crate::plan::loss::{LossAccount, LossCause, LossEntry, OtherCopies, RecordState};
 use crate::plan::preflight::{DirListing, Problem, ProblemKind, StartupEffect, StartupFacts};
-use crate::plan::{ClusterRequest, FollowerLog, PartitionPlan, RecoveryPlan, Verdict};
+use crate::plan::{AdminRequest, FollowerLog, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::leaders;
 use crate::route::next_step::NextStep;
 use crate::terms::{Offset, TopicPartition};
@@ -416,11 +416,11 @@ impl Broker<'_> {
 }
 
 /// Returns the election for the partitions in which a running replica is better than this broker's, if there are any.
-pub(crate) fn election_for(problems: &[Problem]) -> Option<ClusterRequest> {
+pub(crate) fn election_for(problems: &[Problem]) -> Option<AdminRequest> {
     let outranked = problems.iter().filter(|problem| problem.kind == ProblemKind::Outranked);
     let partitions = outranked.filter_map(|problem| parse_partition(problem.partition.as_ref()?).ok());
     let partitions: Vec<_> = partitions.collect();
-    (!partitions.is_empty()).then_some(ClusterRequest::Elect(partitions))
+    (!partitions.is_empty()).then_some(AdminRequest::Elect(partitions))
 }
 
 /// Returns the step of that election, if it passes the gate.

@@ -4,13 +4,13 @@ use super::connection::connect;
 use super::failover::Failover;
 use super::left_out::LeftOut;
 use super::sources::{mm2_file, read};
-use crate::engine::LiveStore;
+use crate::engine::AdminStore;
 use crate::mirror::{FailoverPosition, Flow, GroupFacts, MirrorClusterFacts};
 use crate::ops::admin::plan::{nothing_to_restore, unreadable_changes};
 use crate::ops::cluster::LiveClient;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::{GroupPosition, GroupPositions, LiveAction, LiveLoss, LiveMirrors, LivePlan, SavedCommit};
+use crate::plan::{AdminAction, AdminChange, AdminLoss, AdminMirrors, GroupPosition, GroupPositions, SavedCommit};
 use crate::present::mirror::{FailoverAction, FailoverRequest};
 use crate::terms::{TopicPartition, shell};
 
@@ -23,7 +23,7 @@ pub(crate) const NOTHING_TO_SET: &str =
 /// # Errors
 ///
 /// The target has no address or does not respond, a group is unknown, or there is nothing to change.
-pub(crate) fn make_failover_plan(context: &Context, request: &FailoverRequest) -> Result<LivePlan, OpError> {
+pub(crate) fn make_failover_plan(context: &Context, request: &FailoverRequest) -> Result<AdminChange, OpError> {
     let sources = &context.mirror;
     let known = read(context, sources)?;
     let groups: &[String] = match &request.act {
@@ -62,8 +62,13 @@ pub(crate) fn failover_client(context: &Context, positions: &GroupPositions) -> 
 /// Checks whether a stored plan belongs to this flow and has the requested direction and groups.
 ///
 /// Without a `request`, a plan in either direction matches.
-pub(crate) fn plan_matches(plan: &LivePlan, flow: &Flow, request: Option<&FailoverAction>, groups: &[String]) -> bool {
-    let LiveAction::GroupPositions(act) = &plan.act else {
+pub(crate) fn plan_matches(
+    plan: &AdminChange,
+    flow: &Flow,
+    request: Option<&FailoverAction>,
+    groups: &[String],
+) -> bool {
+    let AdminAction::GroupPositions(act) = &plan.act else {
         return false;
     };
     let is_requested = if plan.restores.is_some() {
@@ -85,14 +90,14 @@ impl Failover<'_> {
     }
 
     /// Plans to commit the resume offsets. Returns `None` if they are already committed.
-    pub(crate) fn plan_set(&self) -> Result<Option<LivePlan>, OpError> {
+    pub(crate) fn plan_set(&self) -> Result<Option<AdminChange>, OpError> {
         let address = self.running_target()?;
         let changes = changes(self.target_facts(), &self.positions);
         Ok(self.plan(address, changes, None, self.left_out()))
     }
 
     /// Plans to restore the offsets that the last applied plan replaced. Returns `None` if it replaced none.
-    pub(crate) fn plan_restore(&self) -> Result<Option<LivePlan>, OpError> {
+    pub(crate) fn plan_restore(&self) -> Result<Option<AdminChange>, OpError> {
         let address = self.running_target()?;
         let facts = self.target_facts();
         let cluster_id = facts.and_then(|facts| facts.cluster_id.as_ref());
@@ -115,24 +120,24 @@ impl Failover<'_> {
         changes: Vec<GroupPosition>,
         restores: Option<String>,
         notes: Vec<String>,
-    ) -> Option<LivePlan> {
-        (!changes.is_empty()).then(|| LivePlan {
+    ) -> Option<AdminChange> {
+        (!changes.is_empty()).then(|| AdminChange {
             schema: 1,
             topic_id: None,
             made_anew: false,
             cluster_id: self.target_facts().and_then(|target| target.cluster_id.clone()),
-            act: LiveAction::GroupPositions(GroupPositions {
+            act: AdminAction::GroupPositions(GroupPositions {
                 flow: self.flow.name.to_string(),
                 target: format!("{}={address}", self.flow.name.target),
                 changes,
             }),
             restores,
-            loss: LiveLoss { bytes: Some(0), records: Some(0) },
+            loss: AdminLoss { bytes: Some(0), records: Some(0) },
             groups: vec![],
             groups_unasked: vec![],
             notes,
             deletes_later: false,
-            mirrors: LiveMirrors::default(),
+            mirrors: AdminMirrors::default(),
         })
     }
 
@@ -203,12 +208,12 @@ fn last_change(
     cluster_id: Option<&String>,
 ) -> Result<(GroupPositions, String), OpError> {
     let dir = context.state_dir()?;
-    let in_force = LiveStore::new(&dir.value).active_changes();
+    let in_force = AdminStore::new(&dir.value).active_changes();
     let flow = flow.name.to_string();
-    let of_flow = |act: &LiveAction| matches!(act, LiveAction::GroupPositions(positions) if positions.flow == flow);
+    let of_flow = |act: &AdminAction| matches!(act, AdminAction::GroupPositions(positions) if positions.flow == flow);
     let last = in_force.iter().rfind(|kept| kept.plan.cluster_id.as_ref() == cluster_id && of_flow(&kept.plan.act));
     let found = last.and_then(|last| match last.plan.inverse()? {
-        LiveAction::GroupPositions(act) => Some((act, last.hash.clone())),
+        AdminAction::GroupPositions(act) => Some((act, last.hash.clone())),
         _ => None,
     });
     found.ok_or_else(|| nothing_to_restore(context, format!("no previous offsets are saved for the flow {flow}")))

@@ -23,7 +23,7 @@ use crate::plan::loss::{
     RecordState, Unchecked,
 };
 use crate::plan::retention::{SegmentFacts, WhatIf, WhatIfScope};
-use crate::plan::{AdminPlan, ChangeRequest, Class, PartitionPlan, PendingLimit, PlanKind, RecoveryPlan, Verdict};
+use crate::plan::{AdminPlan, AdminRequest, Class, PartitionPlan, PendingLimit, PlanKind, RecoveryPlan, Verdict};
 use crate::present::confirm::Phrase;
 use crate::present::partition_text::decision;
 use crate::present::review::PlanReview;
@@ -78,7 +78,7 @@ pub(crate) fn of_offline(host: &Host, plan: &RecoveryPlan) -> StepCost {
 }
 
 /// Returns the cost of the plan for `request`, which changes the running cluster.
-pub(crate) fn of_admin(plan: &AdminPlan, request: &ChangeRequest) -> StepCost {
+pub(crate) fn of_admin(plan: &AdminPlan, request: &AdminRequest) -> StepCost {
     let limits = PendingLimit::of(request, true);
     // A limit that no record has reached yet deletes records all the same.
     let deletes_later = limits.iter().any(PendingLimit::deletes_records);

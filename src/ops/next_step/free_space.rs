@@ -33,7 +33,7 @@ use crate::plan::cleanup::{
 };
 use crate::plan::preflight::{Problem, StartupFacts, missing_inodes};
 use crate::plan::volumes::{CleanerSettings, RESCUE_SECONDS, SizeLimits};
-use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, PendingLimit, QuotaEnforcer, QuotaLimit, RecoveryPlan};
+use crate::plan::{AdminPlan, AdminRequest, PendingLimit, QuotaEnforcer, QuotaLimit, RecoveryPlan};
 use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup};
 use crate::present::cleanup::summary::{compacted_count_text, unselected_compactions_text};
 use crate::present::cleanup::{list, refill_remark, size};
@@ -424,7 +424,7 @@ impl Advisor<'_> {
             }
             trial_plan(context, client, &request).await
         });
-        self.note_admin(&plan.ok_or(NoPlan::Unavailable)?, &request.clone().into(), false);
+        self.note_admin(&plan.ok_or(NoPlan::Unavailable)?, &request, false);
         let action = format!("slow every producer to {}/s, so that freed space lasts", bytes(bytes_per_s));
         Ok(change_step(&self.context, &action, request, "slow_producers").into())
     }
@@ -433,7 +433,7 @@ impl Advisor<'_> {
         let request = AdminRequest::Quota { client_id: None, cap: QuotaLimit::Restore };
         let context = &self.context;
         let plan = self.ask(async |client| trial_plan(context, client, &request).await).ok_or(NoPlan::Unavailable)?;
-        self.note_admin(&plan, &request.clone().into(), false);
+        self.note_admin(&plan, &request, false);
         let action = "lift the quota, because the volumes no longer need it";
         Ok(change_step(&self.context, action, request, "lift_quota").into())
     }
@@ -466,7 +466,7 @@ impl Advisor<'_> {
         unmet
     }
 
-    fn note_admin(&mut self, plan: &AdminPlan, request: &ChangeRequest, is_lasting: bool) {
+    fn note_admin(&mut self, plan: &AdminPlan, request: &AdminRequest, is_lasting: bool) {
         self.preview = self.is_outlining.then(|| TrialPreview::of_admin(plan, request, is_lasting));
     }
 

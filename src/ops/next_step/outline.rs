@@ -14,7 +14,7 @@ use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Choices, Remedy, RemedyAction};
 use crate::plan::loss::LossClaim;
 use crate::plan::preflight::ASSUMED_RATES;
-use crate::plan::{AdminPlan, ChangeRequest, Class, PendingLimit, RecoveryPlan};
+use crate::plan::{AdminPlan, AdminRequest, Class, PendingLimit, RecoveryPlan};
 use crate::present::cleanup::list;
 use crate::present::confirm::PlanSummary;
 use crate::present::offline::review::brief_backup as backup_line;
@@ -60,7 +60,7 @@ impl TrialPreview {
         (self.cost.lacks_backup, self.backup) = (false, None);
     }
 
-    pub(super) fn of_admin(plan: &AdminPlan, request: &ChangeRequest, is_lasting: bool) -> Self {
+    pub(super) fn of_admin(plan: &AdminPlan, request: &AdminRequest, is_lasting: bool) -> Self {
         let brief = PlanReview::of_admin(plan).brief(&ReviewContext { is_lasting, ..ReviewContext::default() });
         Self { cost: cost::of_admin(plan, request), details: brief.effect, ..Self::default() }
     }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use crate::check::health::diagnosis::{Harm, is_replaced};
 use crate::check::report::HostReport;
-use crate::engine::{JobState, JobSummary, LiveStore, list_jobs, read_follower_logs};
+use crate::engine::{AdminStore, JobState, JobSummary, list_jobs, read_follower_logs};
 use crate::format::quorum_state::QuorumState;
 use crate::host::ports::{has_role, is_dedicated_controller, node_noun};
 use crate::host::{Host, HostBrokerState, broken_dir};
@@ -231,7 +231,7 @@ fn metadata(host: &Host) -> Option<StatusMetadata> {
 
 /// Describes the changes to running clusters that were made from this host and have not been restored.
 fn active_changes(state_dir: &Path, report: &HostReport) -> Vec<String> {
-    let store = LiveStore::new(state_dir);
+    let store = AdminStore::new(state_dir);
     let now = clock::now();
     store
         .temporary_changes()

@@ -18,7 +18,7 @@ use super::watch::{
 use crate::client::{Client, ConfigResource, OffsetSpec, Recipient};
 use crate::context::clock;
 use crate::disk::{DeletedSegment, Storage, Volume, deleted_files_of, map_while_waiting};
-use crate::engine::{ActiveChange, LiveStore, read_cleaner_checkpoint, read_kept_share};
+use crate::engine::{ActiveChange, AdminStore, read_cleaner_checkpoint, read_kept_share};
 use crate::host::cluster::log_sizes;
 use crate::host::{Host, TopicSettings};
 use crate::log::catch_up::{FollowerEnd, FollowerPart, LeaderOnDisk, bytes_to_fetch};
@@ -31,7 +31,7 @@ use crate::ops::retention::compaction::{MAX_KEY_SAMPLES, sample_keys};
 use crate::ops::retention::host_logs::cleaner_log;
 use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, DataOrigin};
-use crate::plan::LiveAction;
+use crate::plan::AdminAction;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
 use crate::plan::volumes::{
     CleanerProgress, CleanerSettings, HeldFiles, NEARLY_FULL, Past, Pressure, Projection, Quota, ReplicaLoad,
@@ -187,7 +187,7 @@ fn active_changes(context: &Context, host: &Host) -> Vec<ActiveChange> {
     let Some(state_dir) = &context.settings.state_dir else {
         return Vec::new();
     };
-    let mut changes = LiveStore::new(&state_dir.value).active_changes();
+    let mut changes = AdminStore::new(&state_dir.value).active_changes();
     changes.retain(|change| !change.plan.is_for_another(host.identity.cluster_id.as_deref()));
     changes
 }
@@ -196,7 +196,7 @@ fn active_changes(context: &Context, host: &Host) -> Vec<ActiveChange> {
 fn limited_topics(changes: &[ActiveChange], now: Timestamp) -> BTreeMap<String, BTreeSet<Timestamp>> {
     let mut topics: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for change in changes.iter().filter(|change| now.0.saturating_sub(change.since) < NEW_LIMIT_MS) {
-        if let LiveAction::TopicConfigs { topic, changes: keys } = &change.plan.act
+        if let AdminAction::TopicConfigs { topic, changes: keys } = &change.plan.act
             && keys.iter().any(|change| change.key.starts_with("retention."))
         {
             topics.entry(topic.clone()).or_default().insert(Timestamp(change.since));
@@ -207,9 +207,9 @@ fn limited_topics(changes: &[ActiveChange], now: Timestamp) -> BTreeMap<String, 
 
 /// Returns the temporary quota for all producers among the `changes`.
 fn quota(context: &Context, changes: &[ActiveChange]) -> Option<Quota> {
-    let store = LiveStore::new(&context.settings.state_dir.as_ref()?.value);
+    let store = AdminStore::new(&context.settings.state_dir.as_ref()?.value);
     let quotas = changes.iter().filter_map(|change| match change.plan.act {
-        LiveAction::ProducerQuota { client_id: None, bytes_per_s, .. } if !store.is_lasting(&change.hash) => {
+        AdminAction::ProducerQuota { client_id: None, bytes_per_s, .. } if !store.is_lasting(&change.hash) => {
             Some((change.since, bytes_per_s))
         }
         _ => None,

@@ -1,531 +1,802 @@
-//! The one request and the one plan that the route and the front ends know for a change to the running cluster.
+//! One change to a running cluster: the action, the previous values, the data loss and the risk class.
 //!
-//! Plans are stored in two formats, [`LivePlan`] and [`ClusterPlan`]. A [`CombinedPlan`] is found under either.
-//!
-//! A combined plan makes several changes with one confirmation and one undo: of several topics, partitions or quota
-//! levels. A [`PendingLimit`] is a change that waits for a broker, because Kafka takes a topic's settings only while it
-//! is running.
+//! A change also tells whether the operator must restore it, or whether it may stay.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::path::Path;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::plan::kafka_delete_command;
-use super::{AdminRequest, ClusterPlan, ClusterRequest, LiveAction, LivePlan, QuotaChange, RecordsTo, Retained};
-use crate::plan::loss::LossAccount;
-use crate::plan::retention::WhatIf;
-use crate::plan::volumes::VolumeChange;
+use super::request::{AdminRequest, QuotaLimit, RecordsTo};
+use super::task::GroupPositions;
+use crate::format::quantity::{counted, size_text};
 use crate::plan::{Class, sha256};
-use crate::terms::command_line::Builder;
-use crate::terms::command_line::grammar::Retention;
-use crate::terms::{CommandLine, Offset, TopicPartition, shell};
+use crate::terms::{CommandLine, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition, shell};
 
-const RETENTION_KEYS: [&str; 2] = ["retention.ms", "retention.bytes"];
-/// A proposed limit is not needed if the topic's own exceeds it by at most one part in this many.
-const TOLERANCE_DIVISOR: i64 = 8;
+/// A topic retention time below this many ms is treated as a likely mistake.
+const MIN_RETENTION_MS: i64 = 60_000;
+/// A retention size below this many bytes per partition is treated as a likely mistake.
+const MIN_RETENTION_BYTES: i64 = 1 << 20;
 
-/// The format in which a plan is stored. Each has its own folder in the state dir.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PlanFormat {
-    Live,
-    Cluster,
+/// The risk class of stored plans depends on these exact words.
+const DELETES_LATER: &str = "No record is past the new limit yet, but Kafka will delete sooner.";
+
+/// The broker's setting that cordons log dirs (KIP-1066).
+pub(crate) const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
+
+/// A size limit up to this is meant to empty a topic, not to stay.
+const MAX_PURGE_BYTES: u64 = 1 << 20;
+
+/// The broker's setting that limits moves between its log dirs, in bytes per second.
+pub(crate) const MOVE_THROTTLE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
+/// The number of partitions that move at the same time, unless the operator gives another.
+const DEFAULT_AT_ONCE: u16 = 2;
+
+/// An action on a running cluster, with its expected effects. It is a plan by itself, or one part of a plan.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct AdminChange {
+    pub schema: u32,
+    pub cluster_id: Option<String>,
+    /// The id of the affected topic at planning time. `None` if the brokers do not report it or no topic is affected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic_id: Option<String>,
+    /// For an undo: whether the topic was deleted and recreated since the original plan.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub made_anew: bool,
+    pub act: AdminAction,
+    /// The hash of the plan that this one undoes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restores: Option<String>,
+    /// The data that will be deleted, based on the leaders' responses at planning time.
+    pub loss: AdminLoss,
+    /// The groups whose committed offset would be below the new log start offset.
+    pub groups: Vec<GroupBelow>,
+    /// Messages about the groups whose offsets could not be fetched.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub groups_unasked: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
+    /// The mirrors that may not have copied the deleted records.
+    #[serde(default, skip_serializing_if = "AdminMirrors::is_empty")]
+    pub mirrors: AdminMirrors,
+    /// Whether the plan lowers a limit that no record has passed yet. It is stored as the note [`DELETES_LATER`].
+    #[serde(skip)]
+    pub deletes_later: bool,
 }
 
-/// A requested change to the running cluster.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum ChangeRequest {
-    Live(AdminRequest),
-    Cluster(ClusterRequest),
-    /// A config change for each of several topics, or a restore for each. All changes reset the same keys.
-    /// Or deletions of records in several places: each before an offset, or all up to the same point.
-    Topics(Vec<AdminRequest>),
-}
+impl AdminChange {
+    /// Returns the SHA-256 of the plan, in lower-case hex.
+    pub fn hash(&self) -> String {
+        // The plan holds only strings and numbers, so serialization cannot fail.
+        let bytes = serde_json::to_vec(self).unwrap_or_default();
+        sha256(&bytes)
+    }
 
-impl From<AdminRequest> for ChangeRequest {
-    fn from(request: AdminRequest) -> Self {
-        Self::Live(request)
+    /// Returns the risk class, which decides how the plan is confirmed.
+    pub fn class(&self) -> Class {
+        // Records that a mirror may not have copied may have no other copy.
+        if !self.mirrors.is_empty() || self.made_anew {
+            return Class::C;
+        }
+        match &self.act {
+            AdminAction::TopicConfigs { changes, .. } if changes.iter().any(is_suspiciously_small) => Class::C,
+            AdminAction::TopicConfigs { .. } if self.loses_nothing() => Class::A,
+            AdminAction::TopicConfigs { .. } => Class::B,
+            AdminAction::DeleteRecords { .. } if self.loss.records == Some(0) => Class::A,
+            AdminAction::DeleteRecords { .. } | AdminAction::AbortTransaction(_) => Class::C,
+            AdminAction::GroupPositions(positions) if positions.overwrites() => Class::B,
+            // A cluster-wide default can throttle producers that the operator did not think of.
+            AdminAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. } if self.restores.is_none() => {
+                Class::B
+            }
+            AdminAction::MoveReplica { .. }
+            | AdminAction::ProducerQuota { .. }
+            | AdminAction::Cordon { .. }
+            | AdminAction::Balance(_)
+            | AdminAction::GroupPositions(_) => Class::A,
+        }
+    }
+
+    /// Returns whether the plan is known to delete no data, neither now nor later by a lower limit.
+    pub(crate) fn loses_nothing(&self) -> bool {
+        self.deletes_nothing_now() && !self.deletes_later
+    }
+
+    /// Records that the plan lowers a limit, unless its loss shows that already.
+    pub(crate) fn note_lower_limit(&mut self) {
+        if self.loses_nothing() {
+            self.deletes_later = true;
+            self.notes.push(DELETES_LATER.to_owned());
+        }
+    }
+
+    /// Checks whether all records are known to be within the new limits at planning time.
+    pub(crate) fn deletes_nothing_now(&self) -> bool {
+        self.loss.bytes == Some(0) && self.loss.records.unwrap_or(0) == 0
+    }
+
+    /// Checks whether the cluster already is as the plan would leave it. A restore always drops its saved values.
+    pub(crate) fn changes_nothing(&self) -> bool {
+        match &self.act {
+            _ if self.restores.is_some() => false,
+            AdminAction::TopicConfigs { changes, .. } => changes.iter().all(|change| change.value == change.before),
+            AdminAction::DeleteRecords { before, log_start, .. } => before <= log_start,
+            AdminAction::ProducerQuota { bytes_per_s, before, .. } => bytes_per_s == before,
+            _ => false,
+        }
+    }
+
+    /// Returns the affected topic, if any.
+    pub fn topic(&self) -> Option<&str> {
+        match &self.act {
+            AdminAction::TopicConfigs { topic, .. } => Some(topic),
+            AdminAction::DeleteRecords { partition, .. }
+            | AdminAction::MoveReplica { partition, .. }
+            | AdminAction::AbortTransaction(TransactionAbort { partition, .. }) => Some(&partition.topic),
+            AdminAction::ProducerQuota { .. }
+            | AdminAction::Cordon { .. }
+            | AdminAction::Balance(_)
+            | AdminAction::GroupPositions(_) => None,
+        }
+    }
+
+    /// Returns the name of the changed object, as used in the confirmation.
+    pub(crate) fn object(&self) -> String {
+        match &self.act {
+            AdminAction::TopicConfigs { topic, .. } => topic.clone(),
+            AdminAction::DeleteRecords { partition, .. }
+            | AdminAction::MoveReplica { partition, .. }
+            | AdminAction::AbortTransaction(TransactionAbort { partition, .. }) => partition.to_string(),
+            AdminAction::ProducerQuota { client_id, .. } => {
+                client_id.clone().unwrap_or_else(|| "all clients".to_owned())
+            }
+            AdminAction::Cordon { dir, .. } => dir.clone(),
+            AdminAction::Balance(moves) => format!("broker {}", moves.broker),
+            AdminAction::GroupPositions(positions) => positions.flow.clone(),
+        }
+    }
+
+    /// Returns whether the plan records the old values, so that it can be undone.
+    pub(crate) fn can_be_restored(&self) -> bool {
+        self.restores.is_none()
+            && match &self.act {
+                AdminAction::TopicConfigs { .. } | AdminAction::ProducerQuota { .. } => true,
+                AdminAction::GroupPositions(positions) => positions.overwrites(),
+                AdminAction::DeleteRecords { .. }
+                | AdminAction::MoveReplica { .. }
+                | AdminAction::AbortTransaction(_)
+                | AdminAction::Balance(_)
+                | AdminAction::Cordon { .. } => false,
+            }
+    }
+
+    /// Returns the action that restores the old values, or `None` if the plan cannot be undone.
+    pub(crate) fn inverse(&self) -> Option<AdminAction> {
+        if !self.can_be_restored() {
+            return None;
+        }
+        match &self.act {
+            AdminAction::TopicConfigs { topic, changes } => Some(AdminAction::TopicConfigs {
+                topic: topic.clone(),
+                changes: changes.iter().map(inverted).collect(),
+            }),
+            AdminAction::ProducerQuota { client_id, bytes_per_s, before } => Some(AdminAction::ProducerQuota {
+                client_id: client_id.clone(),
+                bytes_per_s: *before,
+                before: *bytes_per_s,
+            }),
+            AdminAction::GroupPositions(positions) => Some(AdminAction::GroupPositions(positions.inverse())),
+            AdminAction::DeleteRecords { .. }
+            | AdminAction::MoveReplica { .. }
+            | AdminAction::AbortTransaction(_)
+            | AdminAction::Balance(_)
+            | AdminAction::Cordon { .. } => None,
+        }
+    }
+
+    /// Returns a one-line description of the action.
+    pub(crate) fn description(&self) -> String {
+        match &self.act {
+            AdminAction::TopicConfigs { topic, changes } => {
+                let all: Vec<_> = changes.iter().map(key_text).collect();
+                format!("topic {topic}: {}", all.join(", "))
+            }
+            AdminAction::DeleteRecords { partition, before, log_start, .. } => {
+                format!("{partition}: delete records from offset {log_start} up to {before} (exclusive)")
+            }
+            AdminAction::MoveReplica { partition, broker, from, to } if from == to => {
+                format!("{partition} on broker {broker}: cancel the move and keep it in {from}")
+            }
+            AdminAction::MoveReplica { partition, broker, from, to } => {
+                format!("{partition} on broker {broker}: move from {from} to {to}")
+            }
+            AdminAction::ProducerQuota { client_id, bytes_per_s, before } => {
+                let who = client_id
+                    .as_ref()
+                    .map_or_else(|| "all clients without their own quota".to_owned(), |id| format!("client {id}"));
+                let rate = |rate: &Option<u64>| rate.map_or_else(|| "none".to_owned(), |rate| format!("{rate} B/s"));
+                format!("{who}: producer_byte_rate {} per broker (before: {})", rate(bytes_per_s), rate(before))
+            }
+            AdminAction::Cordon { broker, dir, on, .. } if *on => format!(
+                "broker {broker}: cordon {dir}; it gets no new replicas and keeps serving \
+                 existing ones"
+            ),
+            AdminAction::Cordon { broker, dir, .. } => {
+                format!("broker {broker}: uncordon {dir}; it accepts new replicas again")
+            }
+            AdminAction::GroupPositions(positions) => positions.description(),
+            AdminAction::AbortTransaction(abort) => abort.description(),
+            AdminAction::Balance(moves) => moves.description(),
+        }
+    }
+
+    /// Returns the command with which Kafka's own tools make the move that `move.json` describes.
+    pub(crate) fn kafka_move_command(options: &str) -> String {
+        format!("kafka-reassign-partitions.sh {options} --execute --reassignment-json-file move.json")
+    }
+
+    /// Returns the equivalent command for Kafka's own tools. `options` are the connection options.
+    pub(crate) fn kafka_command(&self, options: &str) -> String {
+        match &self.act {
+            AdminAction::TopicConfigs { topic, changes } => {
+                let entity = format!(
+                    "--alter --entity-type topics {topic}",
+                    topic = shell::quote_option("--entity-name", topic)
+                );
+                format!("kafka-configs.sh {options} {entity}{}", config_flags(changes))
+            }
+            AdminAction::DeleteRecords { partition, before, .. } => {
+                kafka_delete_command(options, [(partition, before)])
+            }
+            AdminAction::MoveReplica { partition, broker, to, .. } => format!(
+                "{} (with \"topic\":\"{}\", \"partition\":{}, and for broker {broker} in \"log_dirs\" \"{to}\", \
+                 for the others \"any\")",
+                Self::kafka_move_command(options),
+                partition.topic,
+                partition.partition
+            ),
+            AdminAction::ProducerQuota { client_id, bytes_per_s, .. } => {
+                let entity = client_id.as_ref().map_or_else(
+                    || "--entity-type clients --entity-default".to_owned(),
+                    |id| format!("--entity-type clients {id}", id = shell::quote_option("--entity-name", id)),
+                );
+                let change = bytes_per_s.map_or_else(
+                    || "--delete-config producer_byte_rate".to_owned(),
+                    |rate| format!("--add-config producer_byte_rate={rate}"),
+                );
+                format!("kafka-configs.sh {options} --alter {entity} {change}")
+            }
+            AdminAction::AbortTransaction(transaction) => {
+                kafka_abort_command(options, &transaction.partition, transaction.start_offset)
+            }
+            AdminAction::Balance(moves) => moves.kafka_command(options),
+            AdminAction::Cordon { broker, value, .. } => {
+                let change = value.as_ref().map_or_else(
+                    || format!("--delete-config {CORDONED_LOG_DIRS}"),
+                    |list| shell::join(["--add-config", &format!("{CORDONED_LOG_DIRS}=[{list}]")]),
+                );
+                format!("kafka-configs.sh {options} --alter --entity-type brokers --entity-name {broker} {change}")
+            }
+            AdminAction::GroupPositions(positions) => format!(
+                "kafka-consumer-groups.sh {options} --group GROUP --reset-offsets --from-file positions/GROUP.csv --execute, for each \
+                 group (files: {})",
+                CommandLine::mirror_failover().flow(&positions.flow).csv("positions")
+            ),
+        }
+    }
+
+    /// Checks whether the plan only makes Kafka keep records longer. Restoring the old values would delete them.
+    pub(crate) fn only_keeps_more(&self) -> bool {
+        matches!(&self.act, AdminAction::TopicConfigs { changes, .. } if changes.iter().all(raises_limit))
+    }
+
+    /// Checks whether the verdict reminds of this change, unless it was applied as a lasting one.
+    pub(crate) fn is_temporary(&self) -> bool {
+        self.can_be_restored() && self.keep_request().is_some() && !self.only_keeps_more()
+    }
+
+    /// Checks whether the plan limits a topic by size and by no time. That is a lasting fix for a full volume.
+    pub(crate) fn limits_size(&self) -> bool {
+        let is_limit = |change: &KeyChange| {
+            matches!(change.key.as_str(), "retention.bytes" | "local.retention.bytes")
+                && change.value.iter().any(|text| text.parse::<u64>().is_ok_and(|bytes| bytes > MAX_PURGE_BYTES))
+        };
+        matches!(&self.act, AdminAction::TopicConfigs { changes, .. }
+            if changes.iter().any(is_limit) && changes.iter().all(|change| is_limit(change) || change.key == "segment.bytes"))
+    }
+
+    /// Checks whether the plan sets a limit so low that it is meant to empty the topic.
+    pub(crate) fn purges(&self) -> bool {
+        const HOUR_MS: u64 = 3_600_000;
+        let is_purge = |change: &KeyChange| {
+            let limit = change.value.as_ref().and_then(|text| text.parse::<u64>().ok());
+            matches!(
+                (change.key.as_str(), limit),
+                ("retention.ms", Some(..HOUR_MS)) | ("retention.bytes", Some(..=MAX_PURGE_BYTES))
+            )
+        };
+        matches!(&self.act, AdminAction::TopicConfigs { changes, .. } if changes.iter().any(is_purge))
+    }
+
+    /// Returns the request that restores the topic settings or the quota from before this plan.
+    pub(crate) fn restore_request(&self) -> Option<AdminRequest> {
+        match &self.act {
+            AdminAction::TopicConfigs { topic, .. } => Some(AdminRequest::Restore { topic: topic.clone() }),
+            AdminAction::ProducerQuota { client_id, .. } => {
+                Some(AdminRequest::Quota { client_id: client_id.clone(), cap: QuotaLimit::Restore })
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the request that makes this change permanent.
+    pub(crate) fn keep_request(&self) -> Option<AdminRequest> {
+        match &self.act {
+            AdminAction::TopicConfigs { topic, .. } => Some(AdminRequest::KeepConfigs(topic.clone())),
+            AdminAction::ProducerQuota { client_id, .. } => Some(AdminRequest::KeepQuota(client_id.clone())),
+            _ => None,
+        }
+    }
+
+    /// Checks whether the plan is known to be for another cluster than `cluster_id`.
+    pub(crate) fn is_for_another(&self, cluster_id: Option<&str>) -> bool {
+        (self.cluster_id.as_deref().zip(cluster_id)).is_some_and(|(own, other)| own != other)
     }
 }
 
-impl From<ClusterRequest> for ChangeRequest {
-    fn from(request: ClusterRequest) -> Self {
-        Self::Cluster(request)
+impl Serialize for AdminChange {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
     }
 }
 
-impl ChangeRequest {
-    /// Returns the request that sets these keys and values on each topic.
-    pub(crate) fn topic_configs(changes: Vec<(String, Vec<(String, String)>)>) -> Self {
-        Self::all(
-            changes.into_iter().map(|(topic, set)| AdminRequest::Configs { topic, set, reset: Vec::new() }).collect(),
+impl<'de> Deserialize<'de> for AdminChange {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let plan = Self::deserialize(deserializer)?;
+        Ok(Self { deletes_later: plan.notes.iter().any(|note| note == DELETES_LATER), ..plan })
+    }
+}
+
+/// What an [`AdminChange`] does.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "act", rename_all = "snake_case")]
+pub enum AdminAction {
+    /// Sets or removes config overrides of a topic.
+    TopicConfigs {
+        /// The topic whose overrides change.
+        topic: String,
+        changes: Vec<KeyChange>,
+    },
+    /// Deletes the records below an offset.
+    DeleteRecords {
+        partition: TopicPartition,
+        /// The first offset that is kept.
+        before: Offset,
+        /// The log start offset at planning time.
+        log_start: Offset,
+        /// The request from which `before` was computed. `None` if the operator gave the offset.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        found_by: Option<RecordsTo>,
+    },
+    /// Moves a replica to another log dir of its broker.
+    MoveReplica {
+        partition: TopicPartition,
+        broker: i32,
+        /// The current log dir.
+        from: String,
+        /// The destination log dir. If it equals `from`, a running move is canceled.
+        to: String,
+    },
+    /// Sets or removes a producer quota.
+    ProducerQuota {
+        /// A client id; `None` for all clients that have no quota of their own.
+        client_id: Option<String>,
+        /// The limit in bytes per second on each broker. `None` removes the quota.
+        bytes_per_s: Option<u64>,
+        /// The previous limit, in bytes per second.
+        before: Option<u64>,
+    },
+    /// Cordons a log dir so that it gets no new replicas, or uncordons it.
+    Cordon {
+        /// The id of the broker that has the log dir.
+        broker: i32,
+        /// The path of the log dir on the broker.
+        dir: String,
+        /// `true` to cordon, `false` to uncordon.
+        on: bool,
+        /// The new value of `cordoned.log.dirs`. `None` removes the setting.
+        value: Option<String>,
+        /// The previous value of `cordoned.log.dirs`.
+        before: Option<String>,
+    },
+    /// Commits offsets for groups that have no members.
+    GroupPositions(GroupPositions),
+    /// Writes the abort marker of a hanging transaction.
+    AbortTransaction(TransactionAbort),
+    /// Moves several replicas between the log dirs of one broker.
+    Balance(ReplicaMoves),
+}
+
+/// Checks whether `setting`, a value of [`CORDONED_LOG_DIRS`], covers the log dir `dir`.
+pub(crate) fn is_cordoned(setting: &str, dir: &Path) -> bool {
+    setting.split(',').map(str::trim).any(|name| name == "*" || Path::new(name) == dir)
+}
+
+/// A change to one topic config key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyChange {
+    pub key: String,
+    /// The new value. `None` removes the topic's override.
+    pub value: Option<String>,
+    /// The previous override, if the topic had one.
+    pub before: Option<String>,
+    /// The previous effective value and its source.
+    pub in_force: Option<(String, String)>,
+}
+
+impl KeyChange {
+    /// Checks whether the topic has a value of its own, and inherits one afterward.
+    pub(crate) fn removes_own_value(&self) -> bool {
+        self.value.is_none() && self.before.is_some()
+    }
+}
+
+/// Upper bounds on the data that an action deletes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct AdminLoss {
+    /// The maximum bytes on each replica, if known. Kafka deletes only whole segments, so it may free less.
+    pub bytes: Option<u64>,
+    /// The maximum number of records, if known.
+    pub records: Option<u64>,
+}
+
+/// A consumer group that has not read all records that will be deleted.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct GroupBelow {
+    pub group: String,
+    pub partition: TopicPartition,
+    pub committed: Offset,
+}
+
+/// Returns the command with which Kafka's own tools delete the records before each offset.
+pub(super) fn kafka_delete_command<'a>(
+    options: &str,
+    cuts: impl IntoIterator<Item = (&'a TopicPartition, &'a Offset)>,
+) -> String {
+    let cuts = cuts.into_iter().map(|(partition, before)| {
+        let topic = serde_json::Value::from(partition.topic.as_str());
+        format!("{{\"topic\":{topic},\"partition\":{},\"offset\":{before}}}", partition.partition)
+    });
+    let json = format!("{{\"version\":1,\"partitions\":[{}]}}", cuts.collect::<Vec<_>>().join(","));
+    format!("echo {} > cut.json; kafka-delete-records.sh {options} --offset-json-file cut.json", shell::quote(json))
+}
+
+fn inverted(change: &KeyChange) -> KeyChange {
+    KeyChange {
+        key: change.key.clone(),
+        value: change.before.clone(),
+        before: change.value.clone(),
+        in_force: change.value.clone().map(|value| (value, "topic".to_owned())),
+    }
+}
+
+fn key_text(change: &KeyChange) -> String {
+    let before = match (&change.before, &change.in_force) {
+        (Some(before), _) => before.clone(),
+        (None, Some((value, origin))) => format!("{value}, {origin}"),
+        (None, None) => "unknown".to_owned(),
+    };
+    match &change.value {
+        Some(value) => format!("{} = {value} (before: {before})", change.key),
+        None => format!("{} no longer set (before: {before})", change.key),
+    }
+}
+
+fn config_flags(changes: &[KeyChange]) -> String {
+    let added: Vec<_> = changes
+        .iter()
+        .filter_map(|change| {
+            let value = change.value.as_ref()?;
+            let value = if value.contains(',') { format!("[{value}]") } else { value.clone() };
+            Some(format!("{}={value}", change.key))
+        })
+        .collect();
+    let removed = changes.iter().filter(|change| change.value.is_none());
+    let removed: Vec<_> = removed.map(|change| change.key.clone()).collect();
+    let mut flags = String::new();
+    if !added.is_empty() {
+        flags = format!(" --add-config {}", shell::quote(added.join(",")));
+    }
+    if !removed.is_empty() {
+        flags = format!("{flags} --delete-config {}", shell::quote(removed.join(",")));
+    }
+    flags
+}
+
+/// Returns whether a retention value is so small that nearly all data is deleted, such as 0 bytes or 1 ms.
+fn is_suspiciously_small(change: &KeyChange) -> bool {
+    let minimum = match change.key.as_str() {
+        "retention.ms" | "local.retention.ms" => MIN_RETENTION_MS,
+        "retention.bytes" | "local.retention.bytes" => MIN_RETENTION_BYTES,
+        _ => return false,
+    };
+    let value = change.value.as_ref().and_then(|value| value.trim().parse::<i64>().ok());
+    value.is_some_and(|value| (0..minimum).contains(&value))
+}
+
+fn raises_limit(change: &KeyChange) -> bool {
+    // A negative limit means none.
+    let limit = |text: Option<&String>| {
+        let number: i64 = text?.trim().parse().ok()?;
+        Some(u64::try_from(number).unwrap_or(u64::MAX))
+    };
+    let old = change.before.as_ref().or(change.in_force.as_ref().map(|active| &active.0));
+    matches!(change.key.as_str(), "retention.ms" | "retention.bytes")
+        && limit(old).zip(limit(change.value.as_ref())).is_some_and(|(old, new)| new > old)
+}
+
+/// The mirroring state of the records that will be deleted.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct AdminMirrors {
+    /// The mirrors that are not known to have copied all of these records.
+    pub below: Vec<MirrorBelow>,
+    /// One message for each reason why the state of other mirrors is unknown.
+    pub unread: Vec<String>,
+}
+
+impl AdminMirrors {
+    /// Returns whether there is nothing to report.
+    pub fn is_empty(&self) -> bool {
+        self.below.is_empty() && self.unread.is_empty()
+    }
+}
+
+/// A mirror that is not known to have copied all records that will be deleted.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct MirrorBelow {
+    /// The alias of the target cluster, taken from the name of its offset-syncs topic.
+    pub mirror: String,
+    pub partition: TopicPartition,
+    /// The last offset that is known to be copied, if any.
+    pub copied: Option<Offset>,
+    /// The maximum number of offsets after `copied` that will be deleted.
+    pub uncopied: u64,
+    /// The timestamp of the mirror's newest offset sync.
+    pub last_sync: Option<Timestamp>,
+}
+
+/// How fast a running broker is balanced.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct MoveLimits {
+    pub(crate) at_once: Option<u16>,
+    pub(crate) throttle: Option<u64>,
+}
+
+/// The moves that even out the log dirs of a broker.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ReplicaMoves {
+    pub broker: i32,
+    pub moves: Vec<ReplicaMove>,
+    /// How many partitions move at the same time, if the operator chose that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) at_once: Option<u16>,
+    /// The value of [`MOVE_THROTTLE`] during the moves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) throttle: Option<u64>,
+}
+
+/// The move of one replica to another log dir.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ReplicaMove {
+    pub partition: TopicPartition,
+    /// The current log dir.
+    pub from: String,
+    pub to: String,
+    /// The size of the replica at planning time.
+    pub bytes: u64,
+    /// The brokers that hold the partition, which Kafka's own tool needs.
+    pub replicas: Vec<i32>,
+}
+
+impl ReplicaMoves {
+    pub(crate) fn at_once(&self) -> usize {
+        self.at_once.unwrap_or(DEFAULT_AT_ONCE).max(1).into()
+    }
+
+    fn description(&self) -> String {
+        format!(
+            "broker {}: move {} ({}) to even out its log dirs",
+            self.broker,
+            counted(self.moves.len(), "partition"),
+            size_text(self.moves.iter().map(|planned| planned.bytes).sum())
         )
     }
 
-    /// Returns the request that deletes the records before each offset. Of two offsets for a partition, the lower
-    /// counts.
-    pub(crate) fn delete_records(mut cuts: Vec<(TopicPartition, Offset)>) -> Self {
-        cuts.sort_unstable();
-        cuts.dedup_by(|later, first| later.0 == first.0);
-        let request = |(partition, before)| AdminRequest::DeleteRecords { partition, to: RecordsTo::Offset(before) };
-        Self::all(cuts.into_iter().map(request).collect())
-    }
-
-    /// Returns one request for `requests`. Several must be as [`Self::Topics`] describes.
-    pub(crate) fn all(requests: Vec<AdminRequest>) -> Self {
-        <[AdminRequest; 1]>::try_from(requests).map_or_else(Self::Topics, |[only]| Self::Live(only))
-    }
-
-    /// Returns the request that undoes the changes of `parts`, which one plan has made.
-    pub(crate) fn restoring(parts: &[LivePlan]) -> Option<Self> {
-        let requests: Vec<_> =
-            parts.iter().filter(|part| part.can_be_restored()).filter_map(LivePlan::restore_request).collect();
-        (!requests.is_empty()).then(|| Self::all(requests))
-    }
-
-    pub(crate) fn format(&self) -> PlanFormat {
-        match self {
-            Self::Live(_) | Self::Topics(_) => PlanFormat::Live,
-            Self::Cluster(_) => PlanFormat::Cluster,
-        }
-    }
-
-    pub(crate) fn command_line(&self) -> CommandLine {
-        match self {
-            Self::Live(request) => request.command_line(),
-            Self::Cluster(request) => request.command_line(),
-            Self::Topics(requests) => topics_command(requests),
-        }
-    }
-
-    /// Returns the arguments of [`Self::command_line`].
-    pub(crate) fn arguments(&self) -> Vec<String> {
-        self.command_line().arguments()
-    }
-
-    /// Checks whether a stored plan does what was requested.
-    pub(crate) fn is_met_by(&self, plan: &AdminPlan) -> bool {
-        let combines =
-            |all: &[AdminRequest]| matches!(&plan.change, AdminChange::Combined(combined) if combined.meets(all));
-        match self {
-            Self::Live(request @ AdminRequest::DeleteTopicRecords { .. }) => combines(std::slice::from_ref(request)),
-            Self::Live(request) => matches!(plan.parts(), [only] if request.is_met_by(only)),
-            Self::Topics(requests) => combines(requests),
-            Self::Cluster(request) => plan.request() == Some(request),
-        }
-    }
-}
-
-/// The part of a plan that its hash covers.
-#[derive(Debug, Clone)]
-pub(crate) enum AdminChange {
-    Live(Arc<LivePlan>),
-    Cluster(Arc<ClusterPlan>),
-    Combined(Arc<CombinedPlan>),
-}
-
-/// A plan for the running cluster, with its loss account.
-#[derive(Debug, Clone)]
-pub(crate) struct AdminPlan {
-    pub(crate) hash: String,
-    pub(crate) change: AdminChange,
-    pub(crate) loss: LossAccount,
-    /// What each topic keeps whose limits change. It depends on the moment, so the hash does not cover it.
-    pub(crate) retained: Vec<Retained>,
-    /// The commands without which Strimzi's Topic Operator may revert the change. The hash does not cover them either.
-    pub(crate) operator_commands: Vec<String>,
-}
-
-impl From<LivePlan> for AdminPlan {
-    /// Returns the plan with the losses that it shows by itself.
-    fn from(plan: LivePlan) -> Self {
-        let loss = LossAccount::of_admin_plan(&plan);
-        Self::new(AdminChange::Live(Arc::new(plan)), loss)
-    }
-}
-
-impl AdminPlan {
-    pub(crate) fn new(change: AdminChange, loss: LossAccount) -> Self {
-        let hash = match &change {
-            AdminChange::Live(plan) => plan.hash(),
-            AdminChange::Cluster(plan) => plan.hash(),
-            AdminChange::Combined(plan) => plan.hash(),
-        };
-        Self { hash, change, loss, retained: Vec::new(), operator_commands: Vec::new() }
-    }
-
-    pub(crate) fn format(&self) -> PlanFormat {
-        match self.change {
-            AdminChange::Live(_) => PlanFormat::Live,
-            AdminChange::Cluster(_) | AdminChange::Combined(_) => PlanFormat::Cluster,
-        }
-    }
-
-    /// Returns the plan, if it is a single [`LivePlan`].
-    pub(crate) fn live(&self) -> Option<&Arc<LivePlan>> {
-        match &self.change {
-            AdminChange::Live(plan) => Some(plan),
-            AdminChange::Cluster(_) | AdminChange::Combined(_) => None,
-        }
-    }
-
-    /// Returns the [`LivePlan`]s that the plan consists of.
-    pub(crate) fn parts(&self) -> &[LivePlan] {
-        match &self.change {
-            AdminChange::Live(plan) => std::slice::from_ref(&**plan),
-            AdminChange::Cluster(_) => &[],
-            AdminChange::Combined(plan) => &plan.parts,
-        }
-    }
-
-    /// Works like [`Self::parts`], but one deletion of records stands for all of its topic.
-    pub(crate) fn part_of_each_topic(&self) -> Vec<&LivePlan> {
-        let mut parts = Vec::from_iter(self.parts());
-        parts.dedup_by(|a, b| matches!(a.act, LiveAction::DeleteRecords { .. }) && a.topic() == b.topic());
-        parts
-    }
-
-    /// Returns the request that the plan answers, if its format stores that.
-    pub(crate) fn request(&self) -> Option<&ClusterRequest> {
-        match &self.change {
-            AdminChange::Live(_) | AdminChange::Combined(_) => None,
-            AdminChange::Cluster(plan) => Some(&plan.request),
-        }
-    }
-
-    pub(crate) fn class(&self) -> Class {
-        match &self.change {
-            AdminChange::Live(plan) => plan.class(),
-            AdminChange::Cluster(plan) => plan.class,
-            AdminChange::Combined(plan) => plan.class(),
-        }
-    }
-
-    pub(crate) fn cluster_id(&self) -> Option<&str> {
-        match &self.change {
-            AdminChange::Live(plan) => plan.cluster_id.as_deref(),
-            AdminChange::Cluster(plan) => plan.cluster_id.as_deref(),
-            AdminChange::Combined(plan) => plan.parts.first()?.cluster_id.as_deref(),
-        }
-    }
-
-    pub(crate) fn notes(&self) -> &[String] {
-        match &self.change {
-            AdminChange::Live(plan) => &plan.notes,
-            AdminChange::Cluster(plan) => &plan.notes,
-            AdminChange::Combined(plan) => plan.quota().map_or(&[], |part| part.notes.as_slice()),
-        }
-    }
-
-    /// Checks whether the cluster already is as the plan would leave it.
-    pub(crate) fn changes_nothing(&self) -> bool {
-        match &self.change {
-            AdminChange::Live(plan) => plan.changes_nothing(),
-            AdminChange::Cluster(plan) => plan.changes_nothing(),
-            AdminChange::Combined(plan) => plan.quotas.is_empty() && plan.parts.iter().all(LivePlan::changes_nothing),
-        }
-    }
-}
-
-/// What is saved with each part, so that all are restored together.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Combination {
-    /// The hash of the combined plan.
-    pub(crate) plan: String,
-    pub(crate) topics: Vec<String>,
-    pub(crate) quotas: Vec<QuotaChange>,
-}
-
-/// Several changes with one confirmation and one undo.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct CombinedPlan {
-    /// The change of each topic, or the one change of a client id's quota. Each is saved like a plan of its own.
-    /// Or the deletion of records in each partition.
-    pub(crate) parts: Vec<LivePlan>,
-    /// The changes of the levels that would override that quota.
-    pub(crate) quotas: Vec<QuotaChange>,
-    /// The topics of a restore that have nothing to restore, or the partitions of a deletion that have no leader.
-    pub(crate) skipped: Vec<String>,
-}
-
-impl CombinedPlan {
-    pub(crate) fn hash(&self) -> String {
-        // The plan holds only strings and numbers, so serialization cannot fail.
-        sha256(&serde_json::to_vec(self).unwrap_or_default())
-    }
-
-    pub(crate) fn class(&self) -> Class {
-        self.parts.iter().map(LivePlan::class).max().unwrap_or(Class::A)
-    }
-
-    pub(crate) fn topics(&self) -> Vec<String> {
-        self.parts.iter().filter_map(LivePlan::topic).map(str::to_owned).collect()
-    }
-
-    /// Returns the only part of a plan for quotas.
-    pub(crate) fn quota(&self) -> Option<&LivePlan> {
-        self.parts.first().filter(|part| part.topic().is_none())
-    }
-
-    /// Checks whether the parts delete records from partitions.
-    pub(crate) fn deletes_records(&self) -> bool {
-        self.parts.first().is_some_and(|part| matches!(part.act, LiveAction::DeleteRecords { .. }))
-    }
-
-    /// Returns the first offset that is kept in each partition that loses records.
-    pub(crate) fn cuts(&self) -> BTreeMap<TopicPartition, Offset> {
-        let cuts = self.parts.iter().filter_map(|part| match &part.act {
-            LiveAction::DeleteRecords { partition, before, .. } if !part.changes_nothing() => {
-                Some((partition.clone(), *before))
-            }
-            _ => None,
-        });
-        cuts.collect()
-    }
-
-    fn meets(&self, requests: &[AdminRequest]) -> bool {
-        if self.deletes_records() {
-            let is_planned = |request: &AdminRequest| {
-                let is_skipped = request.deletion_parts().is_some_and(|(name, _)| self.skipped.contains(&name));
-                is_skipped || self.parts.iter().any(|part| request.is_met_by(part))
+    fn kafka_command(&self, options: &str) -> String {
+        let entry = |planned: &ReplicaMove| {
+            let dir = |id: &i32| {
+                if *id == self.broker { planned.to.as_str() } else { "any" }
             };
-            let is_requested = |part| requests.iter().any(|request| request.is_met_by(part));
-            return requests.iter().all(is_planned) && self.parts.iter().all(is_requested);
-        }
-        let is_met = |request: &AdminRequest| {
-            matches!(request, AdminRequest::Restore { topic } if self.skipped.contains(topic))
-                || self.parts.iter().any(|part| request.is_met_by(part))
+            serde_json::json!({
+                "topic": planned.partition.topic,
+                "partition": planned.partition.partition,
+                "replicas": planned.replicas,
+                "log_dirs": planned.replicas.iter().map(dir).collect::<Vec<_>>(),
+            })
         };
-        requests.len() == self.parts.len() + self.skipped.len() && requests.iter().all(is_met)
-    }
-
-    /// Returns the equivalent commands for Kafka's own tools. `options` are the connection options.
-    pub(crate) fn kafka_command(&self, options: &str) -> String {
-        if self.deletes_records() {
-            return kafka_delete_command(options, &self.cuts());
-        }
-        let quotas = self.quotas.iter().map(|quota| {
-            let change = quota.bytes_per_s.map_or_else(
-                || "--delete-config producer_byte_rate".to_owned(),
-                |rate| format!("--add-config producer_byte_rate={rate}"),
-            );
-            format!("kafka-configs.sh {options} --alter {} {change}", quota.level.kafka_options())
-        });
-        self.parts.iter().map(|part| part.kafka_command(options)).chain(quotas).collect::<Vec<_>>().join(" && ")
+        let entries: Vec<_> = self.moves.iter().map(entry).collect();
+        let file = serde_json::json!({ "version": 1, "partitions": entries });
+        let throttle =
+            self.throttle.map_or_else(String::new, |rate| format!(" --replica-alter-log-dirs-throttle {rate}"));
+        format!(
+            "printf %s {} > balance.json; kafka-reassign-partitions.sh {options} --execute --reassignment-json-file balance.json{throttle}",
+            shell::quote(file.to_string())
+        )
     }
 }
 
-/// Returns the command for the requests of several topics. A value that not all topics get has its topic in front.
-fn topics_command(requests: &[AdminRequest]) -> CommandLine {
-    if let Some((_, to)) = requests.first().and_then(AdminRequest::deletion_parts) {
-        return deletions_command(requests, to);
-    }
-    let mut line = CommandLine::retention();
-    let mut configs = Vec::new();
-    for request in requests {
-        if let AdminRequest::Configs { topic, .. } | AdminRequest::Restore { topic } = request {
-            line = line.topic(shell::name_argument(topic));
-        }
-        if let AdminRequest::Configs { topic, set, reset } = request {
-            configs.push((topic, set, reset));
-        }
-    }
-    let Some(&(_, first, reset)) = configs.first() else {
-        return line.restore().build();
-    };
-    let is_shared = |setting: &&(String, String)| configs.iter().all(|config| config.1.contains(setting));
-    line = line.each(first.iter().filter(is_shared), |line, (key, value)| line.set(setting_text(key, value)));
-    for (topic, set, _) in &configs {
-        for (key, value) in set.iter().filter(|setting| !is_shared(setting)) {
-            line = line.set([topic.as_str(), &setting_text(key, value)].join(":"));
-        }
-    }
-    line.each(reset, Builder::<Retention>::reset).build()
-}
-
-/// Returns the command for several deletions. Offsets are listed as `TOPIC:PARTITION=OFFSET,PARTITION=OFFSET`.
-fn deletions_command(requests: &[AdminRequest], to: RecordsTo) -> CommandLine {
-    let line = CommandLine::delete_records();
-    if !matches!(to, RecordsTo::Offset(_)) {
-        let names = requests.iter().filter_map(AdminRequest::deletion_parts);
-        return to.added_to(line.each(names, |line, (name, _)| line.partition(name)));
-    }
-    let mut topics: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for request in requests {
-        if let AdminRequest::DeleteRecords { partition, to: RecordsTo::Offset(before) } = request {
-            topics.entry(&partition.topic).or_default().push(format!("{}={}", partition.partition, before.0));
-        }
-    }
-    line.each(topics, |line, (topic, cuts)| line.partition([topic, &cuts.join(",")].join(":"))).build()
-}
-
-/// Parses the offsets of one topic, as [`deletions_command`] lists them.
-pub(crate) fn parse_cuts(text: &str) -> Option<Vec<(TopicPartition, Offset)>> {
-    let (topic, cuts) = text.split_once(':')?;
-    let cuts = cuts.split(',').map(|cut| {
-        let (number, offset) = cut.split_once('=')?;
-        let number: i32 = number.parse().ok()?;
-        let offset: i64 = offset.parse().ok()?;
-        (!topic.is_empty() && number >= 0 && offset >= 0).then(|| (TopicPartition::new(topic, number), Offset(offset)))
-    });
-    cuts.collect()
-}
-
-/// Returns `KEY=VALUE` in the largest unit that keeps the value exact.
-fn setting_text(key: &str, value: &str) -> String {
-    let units: &[(u64, &str)] = match key.rsplit('.').next() {
-        Some("ms") => &[(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1000, "s")],
-        Some("bytes") => &[(1 << 40, "TiB"), (1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")],
-        _ => &[],
-    };
-    let number = value.parse::<u64>().unwrap_or(0);
-    match units.iter().find(|unit| number > 0 && number.is_multiple_of(unit.0)) {
-        Some((factor, unit)) => format!("{key}={}{unit}", number / factor),
-        None => format!("{key}={value}"),
-    }
-}
-
-/// New settings of one topic that have not been sent yet.
+/// An abort marker to write for a transaction that its coordinator will never end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PendingLimit {
-    pub(crate) topic: String,
-    /// The keys and their values.
-    pub(crate) set: Vec<(String, String)>,
-    /// Whether krescue has sized it. Another host may have set a lower one by the time that it can be sent.
-    pub(crate) is_proposed: bool,
+#[non_exhaustive]
+pub struct TransactionAbort {
+    pub partition: TopicPartition,
+    /// The first offset of the transaction.
+    pub start_offset: Offset,
+    pub producer_id: ProducerId,
+    /// The producer's epoch in this partition.
+    pub producer_epoch: ProducerEpoch,
 }
 
-impl PendingLimit {
-    /// The settings that can wait.
-    pub(crate) const KEYS: [&str; 4] = ["retention.ms", "retention.bytes", "segment.ms", "segment.bytes"];
-
-    /// Returns the settings of each topic in `request`.
-    pub(crate) fn of(request: &ChangeRequest, is_proposed: bool) -> Vec<Self> {
-        let requests = match request {
-            ChangeRequest::Live(request) => std::slice::from_ref(request),
-            ChangeRequest::Topics(requests) => requests,
-            ChangeRequest::Cluster(_) => &[],
-        };
-        let limit = |request: &AdminRequest| match request {
-            AdminRequest::Configs { topic, set, .. } => {
-                Some(Self { topic: topic.clone(), set: set.clone(), is_proposed })
-            }
-            _ => None,
-        };
-        requests.iter().filter_map(limit).collect()
+impl TransactionAbort {
+    fn description(&self) -> String {
+        format!(
+            "{}: abort the transaction of producer {} that is open since offset {}",
+            self.partition, self.producer_id, self.start_offset
+        )
     }
+}
 
-    /// Returns the one request that sends all `limits`.
-    pub(crate) fn request(limits: &[Self]) -> ChangeRequest {
-        ChangeRequest::topic_configs(limits.iter().map(|limit| (limit.topic.clone(), limit.set.clone())).collect())
-    }
+/// Returns the command that plans the abort of a transaction.
+pub(crate) fn abort_command(partition: &TopicPartition, start_offset: Offset) -> CommandLine {
+    AdminRequest::AbortTransaction { partition: partition.clone(), start_offset }.command_line()
+}
 
-    pub(crate) fn value(&self, key: &str) -> Option<i64> {
-        self.set.iter().find(|(own, _)| own == key)?.1.parse().ok()
-    }
-
-    pub(crate) fn deletes_records(&self) -> bool {
-        RETENTION_KEYS.iter().any(|key| self.value(key).is_some_and(|value| value >= 0))
-    }
-
-    /// Checks whether it is for the topic of `other`, and sets no limit that is lower or that `other` lacks.
-    pub(crate) fn keeps_as_much_as(&self, other: &Self) -> bool {
-        let is_no_lower = |key: &&str| match (self.value(key), other.value(key)) {
-            (None | Some(..0), _) => true,
-            (Some(own), Some(shown @ 0..)) => own >= shown,
-            (Some(_), _) => false,
-        };
-        self.topic == other.topic && RETENTION_KEYS.iter().all(is_no_lower)
-    }
-
-    pub(crate) fn what_if(&self) -> WhatIf {
-        WhatIf { retention_ms: self.value("retention.ms"), retention_bytes: self.value("retention.bytes") }
-    }
-
-    /// Returns its effect on a volume.
-    pub(crate) fn change(&self) -> VolumeChange {
-        VolumeChange {
-            limits: [(self.topic.clone(), self.what_if())].into(),
-            segment_bytes: self.value("segment.bytes").and_then(|bytes| bytes.try_into().ok()),
-            skips_delete_delay: self.value("file.delete.delay.ms") == Some(0),
-            ..VolumeChange::default()
-        }
-    }
-
-    /// Checks whether there is nothing left to send, given the `current` value of each key.
-    pub(crate) fn is_met(&self, current: impl Fn(&str) -> Option<i64>) -> bool {
-        self.set.iter().all(|(key, _)| match (current(key), self.value(key)) {
-            (Some(now), Some(wanted)) if self.is_proposed => {
-                (0..=wanted.saturating_add(wanted / TOLERANCE_DIVISOR)).contains(&now)
-            }
-            (Some(now), Some(wanted)) => now == wanted,
-            _ => false,
-        })
-    }
+/// Returns the command with which Kafka's own tools abort it. `options` are the connection options.
+pub(crate) fn kafka_abort_command(options: &str, partition: &TopicPartition, start_offset: Offset) -> String {
+    format!(
+        "kafka-transactions.sh {options} abort {} --partition {} --start-offset {start_offset}",
+        shell::quote_option("--topic", &partition.topic),
+        partition.partition
+    )
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::{ClusterAction, LiveLoss, LiveMirrors, QuotaLimit};
+    use crate::plan::MirrorBelow;
 
-    fn quota(before: Option<u64>, restores: Option<String>) -> AdminPlan {
-        AdminPlan::from(LivePlan {
+    fn configs(key: &str, value: Option<&str>, before: Option<&str>, bytes: u64) -> AdminChange {
+        AdminChange {
             schema: 1,
-            cluster_id: None,
+            cluster_id: Some("X".to_owned()),
             topic_id: None,
             made_anew: false,
-            act: LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(5), before },
-            restores,
-            loss: LiveLoss::default(),
+            act: AdminAction::TopicConfigs {
+                topic: "orders".to_owned(),
+                changes: vec![KeyChange {
+                    key: key.to_owned(),
+                    value: value.map(str::to_owned),
+                    before: before.map(str::to_owned),
+                    in_force: None,
+                }],
+            },
+            restores: None,
+            loss: AdminLoss { bytes: Some(bytes), records: None },
             groups: Vec::new(),
             groups_unasked: Vec::new(),
             notes: Vec::new(),
             deletes_later: false,
-            mirrors: LiveMirrors::default(),
-        })
-    }
-
-    fn keep_quota(plans: Vec<String>) -> AdminPlan {
-        let plan = ClusterPlan {
-            cluster_id: None,
-            request: ClusterRequest::KeepQuota(None),
-            action: ClusterAction::Keep { plans, settings: Vec::new() },
-            class: Class::A,
-            notes: Vec::new(),
-        };
-        AdminPlan::new(AdminChange::Cluster(Arc::new(plan)), LossAccount::default())
-    }
-
-    #[test]
-    fn a_request_is_met_only_by_its_own_plan() {
-        let plans = [quota(None, None), keep_quota(Vec::new())];
-        let met = |request: ChangeRequest| plans.each_ref().map(|plan| request.is_met_by(plan));
-        assert_eq!(met(AdminRequest::Quota { client_id: None, cap: QuotaLimit::Rate(5) }.into()), [true, false]);
-        assert_eq!(met(ClusterRequest::KeepQuota(None).into()), [false, true]);
-        assert_eq!(met(ClusterRequest::KeepQuota(Some("other".to_owned())).into()), [false, false]);
-    }
-
-    #[test]
-    fn a_plan_for_the_current_state_changes_nothing_unless_it_is_a_restore() {
-        assert!(quota(Some(5), None).changes_nothing());
-        assert!(!quota(Some(6), None).changes_nothing());
-        assert!(!quota(Some(5), Some("hash".to_owned())).changes_nothing());
-        assert!(keep_quota(Vec::new()).changes_nothing());
-        assert!(!keep_quota(vec!["hash".to_owned()]).changes_nothing());
-    }
-
-    #[test]
-    fn a_proposed_limit_never_raises_one_that_another_host_has_set() {
-        let set = vec![("retention.bytes".to_owned(), "800".to_owned())];
-        let proposed = PendingLimit { topic: "clicks".to_owned(), set, is_proposed: true };
-        let typed = PendingLimit { is_proposed: false, ..proposed.clone() };
-        for (current, meets_proposed, meets_typed) in
-            [(-1, false, false), (500, true, false), (800, true, true), (900, true, false), (901, false, false)]
-        {
-            assert_eq!(proposed.is_met(|_| Some(current)), meets_proposed, "{current}");
-            assert_eq!(typed.is_met(|_| Some(current)), meets_typed, "{current}");
+            mirrors: AdminMirrors::default(),
         }
-        assert!(!proposed.is_met(|_| None));
+    }
+
+    #[test]
+    fn the_class_rises_with_the_data_loss() {
+        assert_eq!(configs("retention.ms", Some("86400000"), None, 0).class(), Class::A);
+        assert_eq!(configs("retention.ms", Some("3600000"), None, 5).class(), Class::B);
+        for (key, value) in [("retention.ms", "1"), ("retention.ms", "0"), ("retention.bytes", "0")] {
+            assert_eq!(configs(key, Some(value), None, 0).class(), Class::C, "{key}={value}");
+        }
+        assert_eq!(configs("retention.ms", Some("-1"), None, 0).class(), Class::A);
+        let mut unknown = configs("retention.ms", Some("3600000"), None, 0);
+        unknown.loss.bytes = None;
+        assert_eq!(unknown.class(), Class::B);
+    }
+
+    #[test]
+    fn restoring_onto_a_recreated_topic_is_class_c() {
+        let mut plan = configs("retention.ms", Some("86400000"), None, 0);
+        assert_eq!(plan.class(), Class::A);
+        let hash = plan.hash();
+        plan.made_anew = true;
+        assert_eq!(plan.class(), Class::C);
+        assert_ne!(plan.hash(), hash);
+        plan.made_anew = false;
+        plan.topic_id = Some("AAAAAAAAAAAAAAAAAAAAAQ".to_owned());
+        assert_ne!(plan.hash(), hash, "another topic, another plan");
+    }
+
+    #[test]
+    fn a_default_quota_needs_a_typed_confirmation() {
+        let quota = |client: Option<&str>, bytes_per_s| AdminChange {
+            act: AdminAction::ProducerQuota { client_id: client.map(str::to_owned), bytes_per_s, before: None },
+            ..configs("", None, None, 0)
+        };
+        let all = quota(None, Some(1));
+        assert_eq!((all.class(), all.object().as_str()), (Class::B, "all clients"));
+        assert_eq!(quota(Some("loud"), Some(1)).class(), Class::A);
+        assert_eq!(quota(None, None).class(), Class::A);
+    }
+
+    #[test]
+    fn deleting_unmirrored_records_is_class_c() {
+        let mut plan = configs("retention.ms", Some("86400000"), None, 5);
+        assert_eq!(plan.class(), Class::B);
+        plan.mirrors.unread.push("?".to_owned());
+        assert_eq!(plan.class(), Class::C, "it is not known to have it");
+        plan.mirrors.unread.clear();
+        assert_eq!(plan.class(), Class::B);
+        plan.mirrors.below.push(MirrorBelow {
+            mirror: "west".to_owned(),
+            partition: TopicPartition::new("orders", 0),
+            copied: Some(Offset(7)),
+            uncopied: 3,
+            last_sync: None,
+        });
+        assert_eq!(plan.class(), Class::C);
+    }
+
+    #[test]
+    fn undo_removes_a_key_that_was_unset() {
+        let plan = configs("retention.ms", Some("3600000"), None, 5);
+        let Some(AdminAction::TopicConfigs { changes, .. }) = plan.inverse() else { panic!("no inverse") };
+        assert_eq!(changes[0].value, None);
+        let back = AdminChange { act: plan.inverse().unwrap(), restores: Some(plan.hash()), ..plan.clone() };
+        assert_eq!(back.inverse(), None, "a restore is not restored");
+        assert_ne!(back.hash(), plan.hash());
+    }
+
+    #[test]
+    fn the_kafka_command_is_equivalent() {
+        let plan = configs("cleanup.policy", Some("compact,delete"), Some("delete"), 0);
+        assert_eq!(
+            plan.kafka_command("--bootstrap-server h:1"),
+            "kafka-configs.sh --bootstrap-server h:1 --alter --entity-type topics --entity-name orders --add-config 'cleanup.policy=[compact,delete]'"
+        );
+        let plan = configs("retention.ms", None, Some("5"), 0);
+        assert!(plan.kafka_command("").ends_with("--delete-config retention.ms"));
+    }
+
+    #[test]
+    fn only_a_known_higher_retention_limit_is_a_raise() {
+        for (key, old, new, is_raise) in [
+            ("retention.ms", Some("5"), Some("6"), true),
+            ("retention.bytes", Some("5"), Some("-1"), true),
+            ("retention.ms", Some("-1"), Some("6"), false),
+            ("retention.ms", Some("5"), None, false),
+            ("retention.ms", None, Some("6"), false),
+            ("segment.ms", Some("5"), Some("6"), false),
+        ] {
+            let change = KeyChange {
+                key: key.to_owned(),
+                value: new.map(str::to_owned),
+                before: None,
+                in_force: old.map(|limit: &str| (limit.to_owned(), "default".to_owned())),
+            };
+            assert_eq!(raises_limit(&change), is_raise, "{change:?}");
+        }
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::plan::{LiveAction, LivePlan};
+use super::change::{AdminAction, AdminChange};
 use crate::plan::cleanup::cleaner_wait_ms;
 use crate::terms::{Offset, Timestamp};
 
@@ -110,19 +110,19 @@ fn log_start_advance(before: &ReplicaSize, now: &ReplicaSize) -> u64 {
     starts.map_or(0, |(before, now)| u64::try_from(now.0.saturating_sub(before.0)).unwrap_or(0))
 }
 
-impl LivePlan {
+impl AdminChange {
     /// Returns the topic whose segments the next retention pass deletes because of this plan, with the partition if
     /// only one is affected. Returns `None` if the plan deletes no segments.
     pub(crate) fn frees(&self) -> Option<(&str, Option<i32>)> {
         match &self.act {
-            LiveAction::TopicConfigs { topic, .. } if !self.deletes_nothing_now() => Some((topic.as_str(), None)),
-            LiveAction::DeleteRecords { partition, .. } => Some((partition.topic.as_str(), Some(partition.partition))),
+            AdminAction::TopicConfigs { topic, .. } if !self.deletes_nothing_now() => Some((topic.as_str(), None)),
+            AdminAction::DeleteRecords { partition, .. } => Some((partition.topic.as_str(), Some(partition.partition))),
             _ => None,
         }
     }
 }
 
-impl LiveAction {
+impl AdminAction {
     /// Returns the longest time until the log cleaner acts, if the action sets only `max.compaction.lag.ms`. The
     /// retention check has no part in that.
     pub(crate) fn cleaner_wait_ms(&self) -> Option<u64> {

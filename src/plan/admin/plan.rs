@@ -1,792 +1,287 @@
-//! The plan for one action on a running cluster: the change, the previous values, the data loss and the risk class.
+//! The plan that answers a request to the running cluster.
 //!
 //! krescue changes no file for such a plan; it sends requests to a broker. The plan is shown, hashed, confirmed and
-//! audited like an offline plan.
-//!
-//! A plan also tells whether the operator must restore its change, or whether the change may stay.
+//! audited like an offline plan. Its hash is the SHA-256 of the JSON of its [`AdminPlanKind`], so that JSON is fixed.
 
-use std::path::Path;
+use std::collections::BTreeMap;
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize, Serializer};
 
-use super::ClusterRequest;
-use super::cluster::GroupPositions;
-use super::request::{AdminRequest, RecordsTo};
-use crate::format::quantity::{counted, size_text};
+use super::change::kafka_delete_command;
+use super::{AdminAction, AdminChange, AdminTask, QuotaChange, Retained};
+use crate::plan::loss::LossAccount;
 use crate::plan::{Class, sha256};
-use crate::terms::{CommandLine, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition, shell};
+use crate::terms::{Offset, TopicPartition};
 
-/// A topic retention time below this many ms is treated as a likely mistake.
-const MIN_RETENTION_MS: i64 = 60_000;
-/// A retention size below this many bytes per partition is treated as a likely mistake.
-const MIN_RETENTION_BYTES: i64 = 1 << 20;
-
-/// The risk class of stored plans depends on these exact words.
-const DELETES_LATER: &str = "No record is past the new limit yet, but Kafka will delete sooner.";
-
-/// The broker's setting that cordons log dirs (KIP-1066).
-pub(crate) const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
-
-/// A size limit up to this is meant to empty a topic, not to stay.
-const MAX_PURGE_BYTES: u64 = 1 << 20;
-
-/// The broker's setting that limits moves between its log dirs, in bytes per second.
-pub(crate) const MOVE_THROTTLE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
-/// The number of partitions that move at the same time, unless the operator gives another.
-const DEFAULT_AT_ONCE: u16 = 2;
-
-/// An action on a running cluster, with its expected effects.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(remote = "Self")]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub struct LivePlan {
-    pub schema: u32,
-    pub cluster_id: Option<String>,
-    /// The id of the affected topic at planning time. `None` if the brokers do not report it or no topic is affected.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub topic_id: Option<String>,
-    /// For an undo: whether the topic was deleted and recreated since the original plan.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub made_anew: bool,
-    pub act: LiveAction,
-    /// The hash of the plan that this one undoes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub restores: Option<String>,
-    /// The data that will be deleted, based on the leaders' responses at planning time.
-    pub loss: LiveLoss,
-    /// The groups whose committed offset would be below the new log start offset.
-    pub groups: Vec<GroupBelow>,
-    /// Messages about the groups whose offsets could not be fetched.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub groups_unasked: Vec<String>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub notes: Vec<String>,
-    /// The mirrors that may not have copied the deleted records.
-    #[serde(default, skip_serializing_if = "LiveMirrors::is_empty")]
-    pub mirrors: LiveMirrors,
-    /// Whether the plan lowers a limit that no record has passed yet. It is stored as the note [`DELETES_LATER`].
-    #[serde(skip)]
-    pub deletes_later: bool,
+/// A plan for the running cluster, with its loss account. It has one confirmation and one undo.
+#[derive(Debug, Clone)]
+pub(crate) struct AdminPlan {
+    pub(crate) hash: String,
+    pub(crate) kind: AdminPlanKind,
+    pub(crate) loss: LossAccount,
+    /// What each topic keeps whose limits change. It depends on the moment, so the hash does not cover it.
+    pub(crate) retained: Vec<Retained>,
+    /// The commands without which Strimzi's Topic Operator may revert the change. The hash does not cover them either.
+    pub(crate) operator_commands: Vec<String>,
 }
 
-impl LivePlan {
-    /// Returns the SHA-256 of the plan, in lower-case hex.
-    pub fn hash(&self) -> String {
+/// What a plan does. Its hash covers all of this.
+#[derive(Debug, Clone)]
+pub(crate) enum AdminPlanKind {
+    Single(Box<AdminChange>),
+    /// Changes a client id's quota, and the levels that would override it.
+    Quota {
+        change: Box<AdminChange>,
+        levels: Vec<QuotaChange>,
+    },
+    /// Changes or restores the config of several topics.
+    Topics {
+        parts: Vec<AdminChange>,
+        /// The topics of a restore that have nothing to restore.
+        skipped: Vec<String>,
+    },
+    /// Deletes records from a topic, or from several partitions.
+    Deletions {
+        parts: Vec<AdminChange>,
+        /// The partitions that have no leader.
+        skipped: Vec<String>,
+    },
+    Task(Box<AdminTask>),
+}
+
+impl From<AdminChange> for AdminPlan {
+    /// Returns the plan of one change, with the losses that the change shows by itself.
+    fn from(change: AdminChange) -> Self {
+        let loss = LossAccount::of_admin_change(&change);
+        Self::of_change(change, loss)
+    }
+}
+
+impl AdminPlan {
+    pub(crate) fn new(kind: AdminPlanKind, loss: LossAccount) -> Self {
         // The plan holds only strings and numbers, so serialization cannot fail.
-        let bytes = serde_json::to_vec(self).unwrap_or_default();
-        sha256(&bytes)
+        let hash = sha256(&serde_json::to_vec(&kind).unwrap_or_default());
+        Self { hash, kind, loss, retained: Vec::new(), operator_commands: Vec::new() }
     }
 
-    /// Returns the risk class, which decides how the plan is confirmed.
-    pub fn class(&self) -> Class {
-        // Records that a mirror may not have copied may have no other copy.
-        if !self.mirrors.is_empty() || self.made_anew {
-            return Class::C;
-        }
-        match &self.act {
-            LiveAction::TopicConfigs { changes, .. } if changes.iter().any(is_suspiciously_small) => Class::C,
-            LiveAction::TopicConfigs { .. } if self.loses_nothing() => Class::A,
-            LiveAction::TopicConfigs { .. } => Class::B,
-            LiveAction::DeleteRecords { .. } if self.loss.records == Some(0) => Class::A,
-            LiveAction::DeleteRecords { .. } | LiveAction::AbortTransaction(_) => Class::C,
-            LiveAction::GroupPositions(positions) if positions.overwrites() => Class::B,
-            // A cluster-wide default can throttle producers that the operator did not think of.
-            LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. } if self.restores.is_none() => {
-                Class::B
-            }
-            LiveAction::MoveReplica { .. }
-            | LiveAction::ProducerQuota { .. }
-            | LiveAction::Cordon { .. }
-            | LiveAction::Balance(_)
-            | LiveAction::GroupPositions(_) => Class::A,
-        }
+    pub(crate) fn of_change(change: AdminChange, loss: LossAccount) -> Self {
+        Self::new(AdminPlanKind::Single(Box::new(change)), loss)
     }
 
-    /// Returns whether the plan is known to delete no data, neither now nor later by a lower limit.
-    pub(crate) fn loses_nothing(&self) -> bool {
-        self.deletes_nothing_now() && !self.deletes_later
+    pub(crate) fn of_task(task: AdminTask, loss: LossAccount) -> Self {
+        Self::new(AdminPlanKind::Task(Box::new(task)), loss)
     }
 
-    /// Records that the plan lowers a limit, unless its loss shows that already.
-    pub(crate) fn note_lower_limit(&mut self) {
-        if self.loses_nothing() {
-            self.deletes_later = true;
-            self.notes.push(DELETES_LATER.to_owned());
-        }
-    }
-
-    /// Checks whether all records are known to be within the new limits at planning time.
-    pub(crate) fn deletes_nothing_now(&self) -> bool {
-        self.loss.bytes == Some(0) && self.loss.records.unwrap_or(0) == 0
-    }
-
-    /// Checks whether the cluster already is as the plan would leave it. A restore always drops its saved values.
-    pub(crate) fn changes_nothing(&self) -> bool {
-        match &self.act {
-            _ if self.restores.is_some() => false,
-            LiveAction::TopicConfigs { changes, .. } => changes.iter().all(|change| change.value == change.before),
-            LiveAction::DeleteRecords { before, log_start, .. } => before <= log_start,
-            LiveAction::ProducerQuota { bytes_per_s, before, .. } => bytes_per_s == before,
-            _ => false,
-        }
-    }
-
-    /// Returns the affected topic, if any.
-    pub fn topic(&self) -> Option<&str> {
-        match &self.act {
-            LiveAction::TopicConfigs { topic, .. } => Some(topic),
-            LiveAction::DeleteRecords { partition, .. }
-            | LiveAction::MoveReplica { partition, .. }
-            | LiveAction::AbortTransaction(TransactionAbort { partition, .. }) => Some(&partition.topic),
-            LiveAction::ProducerQuota { .. }
-            | LiveAction::Cordon { .. }
-            | LiveAction::Balance(_)
-            | LiveAction::GroupPositions(_) => None,
-        }
-    }
-
-    /// Returns the name of the changed object, as used in the confirmation.
-    pub(crate) fn object(&self) -> String {
-        match &self.act {
-            LiveAction::TopicConfigs { topic, .. } => topic.clone(),
-            LiveAction::DeleteRecords { partition, .. }
-            | LiveAction::MoveReplica { partition, .. }
-            | LiveAction::AbortTransaction(TransactionAbort { partition, .. }) => partition.to_string(),
-            LiveAction::ProducerQuota { client_id, .. } => {
-                client_id.clone().unwrap_or_else(|| "all clients".to_owned())
-            }
-            LiveAction::Cordon { dir, .. } => dir.clone(),
-            LiveAction::Balance(moves) => format!("broker {}", moves.broker),
-            LiveAction::GroupPositions(positions) => positions.flow.clone(),
-        }
-    }
-
-    /// Returns whether the plan records the old values, so that it can be undone.
-    pub(crate) fn can_be_restored(&self) -> bool {
-        self.restores.is_none()
-            && match &self.act {
-                LiveAction::TopicConfigs { .. } | LiveAction::ProducerQuota { .. } => true,
-                LiveAction::GroupPositions(positions) => positions.overwrites(),
-                LiveAction::DeleteRecords { .. }
-                | LiveAction::MoveReplica { .. }
-                | LiveAction::AbortTransaction(_)
-                | LiveAction::Balance(_)
-                | LiveAction::Cordon { .. } => false,
-            }
-    }
-
-    /// Returns the action that restores the old values, or `None` if the plan cannot be undone.
-    pub(crate) fn inverse(&self) -> Option<LiveAction> {
-        if !self.can_be_restored() {
-            return None;
-        }
-        match &self.act {
-            LiveAction::TopicConfigs { topic, changes } => {
-                Some(LiveAction::TopicConfigs { topic: topic.clone(), changes: changes.iter().map(inverted).collect() })
-            }
-            LiveAction::ProducerQuota { client_id, bytes_per_s, before } => Some(LiveAction::ProducerQuota {
-                client_id: client_id.clone(),
-                bytes_per_s: *before,
-                before: *bytes_per_s,
-            }),
-            LiveAction::GroupPositions(positions) => Some(LiveAction::GroupPositions(positions.inverse())),
-            LiveAction::DeleteRecords { .. }
-            | LiveAction::MoveReplica { .. }
-            | LiveAction::AbortTransaction(_)
-            | LiveAction::Balance(_)
-            | LiveAction::Cordon { .. } => None,
-        }
-    }
-
-    /// Returns a one-line description of the action.
-    pub(crate) fn description(&self) -> String {
-        match &self.act {
-            LiveAction::TopicConfigs { topic, changes } => {
-                let all: Vec<_> = changes.iter().map(key_text).collect();
-                format!("topic {topic}: {}", all.join(", "))
-            }
-            LiveAction::DeleteRecords { partition, before, log_start, .. } => {
-                format!("{partition}: delete records from offset {log_start} up to {before} (exclusive)")
-            }
-            LiveAction::MoveReplica { partition, broker, from, to } if from == to => {
-                format!("{partition} on broker {broker}: cancel the move and keep it in {from}")
-            }
-            LiveAction::MoveReplica { partition, broker, from, to } => {
-                format!("{partition} on broker {broker}: move from {from} to {to}")
-            }
-            LiveAction::ProducerQuota { client_id, bytes_per_s, before } => {
-                let who = client_id
-                    .as_ref()
-                    .map_or_else(|| "all clients without their own quota".to_owned(), |id| format!("client {id}"));
-                let rate = |rate: &Option<u64>| rate.map_or_else(|| "none".to_owned(), |rate| format!("{rate} B/s"));
-                format!("{who}: producer_byte_rate {} per broker (before: {})", rate(bytes_per_s), rate(before))
-            }
-            LiveAction::Cordon { broker, dir, on, .. } if *on => format!(
-                "broker {broker}: cordon {dir}; it gets no new replicas and keeps serving \
-                 existing ones"
-            ),
-            LiveAction::Cordon { broker, dir, .. } => {
-                format!("broker {broker}: uncordon {dir}; it accepts new replicas again")
-            }
-            LiveAction::GroupPositions(positions) => positions.description(),
-            LiveAction::AbortTransaction(abort) => abort.description(),
-            LiveAction::Balance(moves) => moves.description(),
-        }
-    }
-
-    /// Returns the command with which Kafka's own tools make the move that `move.json` describes.
-    pub(crate) fn kafka_move_command(options: &str) -> String {
-        format!("kafka-reassign-partitions.sh {options} --execute --reassignment-json-file move.json")
-    }
-
-    /// Returns the equivalent command for Kafka's own tools. `options` are the connection options.
-    pub(crate) fn kafka_command(&self, options: &str) -> String {
-        match &self.act {
-            LiveAction::TopicConfigs { topic, changes } => {
-                let entity = format!(
-                    "--alter --entity-type topics {topic}",
-                    topic = shell::quote_option("--entity-name", topic)
-                );
-                format!("kafka-configs.sh {options} {entity}{}", config_flags(changes))
-            }
-            LiveAction::DeleteRecords { partition, before, .. } => kafka_delete_command(options, [(partition, before)]),
-            LiveAction::MoveReplica { partition, broker, to, .. } => format!(
-                "{} (with \"topic\":\"{}\", \"partition\":{}, and for broker {broker} in \"log_dirs\" \"{to}\", \
-                 for the others \"any\")",
-                Self::kafka_move_command(options),
-                partition.topic,
-                partition.partition
-            ),
-            LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
-                let entity = client_id.as_ref().map_or_else(
-                    || "--entity-type clients --entity-default".to_owned(),
-                    |id| format!("--entity-type clients {id}", id = shell::quote_option("--entity-name", id)),
-                );
-                let change = bytes_per_s.map_or_else(
-                    || "--delete-config producer_byte_rate".to_owned(),
-                    |rate| format!("--add-config producer_byte_rate={rate}"),
-                );
-                format!("kafka-configs.sh {options} --alter {entity} {change}")
-            }
-            LiveAction::AbortTransaction(transaction) => {
-                kafka_abort_command(options, &transaction.partition, transaction.start_offset)
-            }
-            LiveAction::Balance(moves) => moves.kafka_command(options),
-            LiveAction::Cordon { broker, value, .. } => {
-                let change = value.as_ref().map_or_else(
-                    || format!("--delete-config {CORDONED_LOG_DIRS}"),
-                    |list| shell::join(["--add-config", &format!("{CORDONED_LOG_DIRS}=[{list}]")]),
-                );
-                format!("kafka-configs.sh {options} --alter --entity-type brokers --entity-name {broker} {change}")
-            }
-            LiveAction::GroupPositions(positions) => format!(
-                "kafka-consumer-groups.sh {options} --group GROUP --reset-offsets --from-file positions/GROUP.csv --execute, for each \
-                 group (files: {})",
-                CommandLine::mirror_failover().flow(&positions.flow).csv("positions")
-            ),
-        }
-    }
-
-    /// Checks whether the plan only makes Kafka keep records longer. Restoring the old values would delete them.
-    pub(crate) fn only_keeps_more(&self) -> bool {
-        matches!(&self.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().all(raises_limit))
-    }
-
-    /// Checks whether the verdict reminds of this change, unless it was applied as a lasting one.
-    pub(crate) fn is_temporary(&self) -> bool {
-        self.can_be_restored() && self.keep_request().is_some() && !self.only_keeps_more()
-    }
-
-    /// Checks whether the plan limits a topic by size and by no time. That is a lasting fix for a full volume.
-    pub(crate) fn limits_size(&self) -> bool {
-        let is_limit = |change: &KeyChange| {
-            matches!(change.key.as_str(), "retention.bytes" | "local.retention.bytes")
-                && change.value.iter().any(|text| text.parse::<u64>().is_ok_and(|bytes| bytes > MAX_PURGE_BYTES))
-        };
-        matches!(&self.act, LiveAction::TopicConfigs { changes, .. }
-            if changes.iter().any(is_limit) && changes.iter().all(|change| is_limit(change) || change.key == "segment.bytes"))
-    }
-
-    /// Checks whether the plan sets a limit so low that it is meant to empty the topic.
-    pub(crate) fn purges(&self) -> bool {
-        const HOUR_MS: u64 = 3_600_000;
-        let is_purge = |change: &KeyChange| {
-            let limit = change.value.as_ref().and_then(|text| text.parse::<u64>().ok());
-            matches!(
-                (change.key.as_str(), limit),
-                ("retention.ms", Some(..HOUR_MS)) | ("retention.bytes", Some(..=MAX_PURGE_BYTES))
-            )
-        };
-        matches!(&self.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().any(is_purge))
-    }
-
-    /// Returns the request that makes this change permanent.
-    pub(crate) fn keep_request(&self) -> Option<ClusterRequest> {
-        match &self.act {
-            LiveAction::TopicConfigs { topic, .. } => Some(ClusterRequest::KeepConfigs(topic.clone())),
-            LiveAction::ProducerQuota { client_id, .. } => Some(ClusterRequest::KeepQuota(client_id.clone())),
+    pub(crate) fn single_change(&self) -> Option<&AdminChange> {
+        match &self.kind {
+            AdminPlanKind::Single(change) => Some(change),
             _ => None,
         }
     }
 
-    /// Checks whether the plan is known to be for another cluster than `cluster_id`.
-    pub(crate) fn is_for_another(&self, cluster_id: Option<&str>) -> bool {
-        (self.cluster_id.as_deref().zip(cluster_id)).is_some_and(|(own, other)| own != other)
+    pub(crate) fn task(&self) -> Option<&AdminTask> {
+        match &self.kind {
+            AdminPlanKind::Task(task) => Some(task),
+            _ => None,
+        }
+    }
+
+    /// Checks whether the plan is for several topics, partitions or quota levels.
+    pub(crate) fn is_combined(&self) -> bool {
+        !matches!(self.kind, AdminPlanKind::Single(_) | AdminPlanKind::Task(_))
+    }
+
+    /// Returns the changes that the plan consists of. A task has none.
+    pub(crate) fn parts(&self) -> &[AdminChange] {
+        match &self.kind {
+            AdminPlanKind::Single(change) | AdminPlanKind::Quota { change, .. } => std::slice::from_ref(&**change),
+            AdminPlanKind::Topics { parts, .. } | AdminPlanKind::Deletions { parts, .. } => parts,
+            AdminPlanKind::Task(_) => &[],
+        }
+    }
+
+    /// Works like [`Self::parts`], but one deletion of records stands for all of its topic.
+    pub(crate) fn part_of_each_topic(&self) -> Vec<&AdminChange> {
+        let mut parts = Vec::from_iter(self.parts());
+        parts.dedup_by(|a, b| matches!(a.act, AdminAction::DeleteRecords { .. }) && a.topic() == b.topic());
+        parts
+    }
+
+    /// Returns the changes of the levels that would override the plan's quota.
+    pub(crate) fn quota_levels(&self) -> &[QuotaChange] {
+        match &self.kind {
+            AdminPlanKind::Quota { levels, .. } => levels,
+            _ => &[],
+        }
+    }
+
+    /// Returns the requested topics or partitions that the plan leaves out.
+    pub(crate) fn skipped(&self) -> &[String] {
+        match &self.kind {
+            AdminPlanKind::Topics { skipped, .. } | AdminPlanKind::Deletions { skipped, .. } => skipped,
+            _ => &[],
+        }
+    }
+
+    /// Returns the first offset that is kept in each partition that loses records.
+    pub(crate) fn cuts(&self) -> BTreeMap<TopicPartition, Offset> {
+        let cuts = self.parts().iter().filter_map(|part| match &part.act {
+            AdminAction::DeleteRecords { partition, before, .. } if !part.changes_nothing() => {
+                Some((partition.clone(), *before))
+            }
+            _ => None,
+        });
+        cuts.collect()
+    }
+
+    pub(crate) fn class(&self) -> Class {
+        match self.task() {
+            Some(task) => task.class,
+            None => self.parts().iter().map(AdminChange::class).max().unwrap_or(Class::A),
+        }
+    }
+
+    pub(crate) fn cluster_id(&self) -> Option<&str> {
+        match self.task() {
+            Some(task) => task.cluster_id.as_deref(),
+            None => self.parts().first()?.cluster_id.as_deref(),
+        }
+    }
+
+    /// Returns the notes about the whole plan. Those about one of several topics or partitions are in its part.
+    pub(crate) fn notes(&self) -> &[String] {
+        match &self.kind {
+            AdminPlanKind::Single(change) | AdminPlanKind::Quota { change, .. } => &change.notes,
+            AdminPlanKind::Topics { .. } | AdminPlanKind::Deletions { .. } => &[],
+            AdminPlanKind::Task(task) => &task.notes,
+        }
+    }
+
+    /// Checks whether the cluster already is as the plan would leave it.
+    pub(crate) fn changes_nothing(&self) -> bool {
+        match self.task() {
+            Some(task) => task.changes_nothing(),
+            None => self.quota_levels().is_empty() && self.parts().iter().all(AdminChange::changes_nothing),
+        }
+    }
+
+    /// Returns the equivalent commands for Kafka's own tools. `options` are the connection options.
+    pub(crate) fn kafka_command(&self, options: &str) -> String {
+        match &self.kind {
+            AdminPlanKind::Task(task) => task.kafka_command(options),
+            AdminPlanKind::Deletions { .. } => kafka_delete_command(options, &self.cuts()),
+            AdminPlanKind::Single(_) | AdminPlanKind::Quota { .. } | AdminPlanKind::Topics { .. } => {
+                let parts = self.parts().iter().map(|part| part.kafka_command(options));
+                let levels = self.quota_levels().iter().map(|quota| kafka_quota_command(options, quota));
+                parts.chain(levels).collect::<Vec<_>>().join(" && ")
+            }
+        }
     }
 }
 
-impl Serialize for LivePlan {
+fn kafka_quota_command(options: &str, quota: &QuotaChange) -> String {
+    let change = match quota.bytes_per_s {
+        Some(rate) => format!("--add-config producer_byte_rate={rate}"),
+        None => "--delete-config producer_byte_rate".to_owned(),
+    };
+    format!("kafka-configs.sh {options} --alter {} {change}", quota.level.kafka_options())
+}
+
+/// The JSON of a plan for several topics, partitions or quota levels. Its first part shows which of these it is.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct CombinedJson {
+    parts: Vec<AdminChange>,
+    quotas: Vec<QuotaChange>,
+    skipped: Vec<String>,
+}
+
+impl Serialize for AdminPlanKind {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Self::serialize(self, serializer)
+        match self {
+            Self::Single(change) => Serialize::serialize(change, serializer),
+            Self::Task(task) => task.serialize(serializer),
+            Self::Quota { change, levels } => {
+                let parts = vec![AdminChange::clone(change)];
+                CombinedJson { parts, quotas: levels.clone(), skipped: Vec::new() }.serialize(serializer)
+            }
+            Self::Topics { parts, skipped } | Self::Deletions { parts, skipped } => {
+                CombinedJson { parts: parts.clone(), quotas: Vec::new(), skipped: skipped.clone() }
+                    .serialize(serializer)
+            }
+        }
     }
 }
 
-impl<'de> Deserialize<'de> for LivePlan {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let plan = Self::deserialize(deserializer)?;
-        Ok(Self { deletes_later: plan.notes.iter().any(|note| note == DELETES_LATER), ..plan })
+impl From<CombinedJson> for AdminPlanKind {
+    fn from(CombinedJson { parts, quotas, skipped }: CombinedJson) -> Self {
+        match parts.first() {
+            Some(change @ AdminChange { act: AdminAction::ProducerQuota { .. }, .. }) => {
+                Self::Quota { change: Box::new(change.clone()), levels: quotas }
+            }
+            Some(AdminChange { act: AdminAction::DeleteRecords { .. }, .. }) => Self::Deletions { parts, skipped },
+            _ => Self::Topics { parts, skipped },
+        }
     }
-}
-
-/// A change to a running cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(tag = "act", rename_all = "snake_case")]
-pub enum LiveAction {
-    /// Sets or removes config overrides of a topic.
-    TopicConfigs {
-        /// The topic whose overrides change.
-        topic: String,
-        changes: Vec<KeyChange>,
-    },
-    /// Deletes the records below an offset.
-    DeleteRecords {
-        partition: TopicPartition,
-        /// The first offset that is kept.
-        before: Offset,
-        /// The log start offset at planning time.
-        log_start: Offset,
-        /// The request from which `before` was computed. `None` if the operator gave the offset.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        found_by: Option<RecordsTo>,
-    },
-    /// Moves a replica to another log dir of its broker.
-    MoveReplica {
-        partition: TopicPartition,
-        broker: i32,
-        /// The current log dir.
-        from: String,
-        /// The destination log dir. If it equals `from`, a running move is canceled.
-        to: String,
-    },
-    /// Sets or removes a producer quota.
-    ProducerQuota {
-        /// A client id; `None` for all clients that have no quota of their own.
-        client_id: Option<String>,
-        /// The limit in bytes per second on each broker. `None` removes the quota.
-        bytes_per_s: Option<u64>,
-        /// The previous limit, in bytes per second.
-        before: Option<u64>,
-    },
-    /// Cordons a log dir so that it gets no new replicas, or uncordons it.
-    Cordon {
-        /// The id of the broker that has the log dir.
-        broker: i32,
-        /// The path of the log dir on the broker.
-        dir: String,
-        /// `true` to cordon, `false` to uncordon.
-        on: bool,
-        /// The new value of `cordoned.log.dirs`. `None` removes the setting.
-        value: Option<String>,
-        /// The previous value of `cordoned.log.dirs`.
-        before: Option<String>,
-    },
-    /// Commits offsets for groups that have no members.
-    GroupPositions(GroupPositions),
-    /// Writes the abort marker of a hanging transaction.
-    AbortTransaction(TransactionAbort),
-    /// Moves several replicas between the log dirs of one broker.
-    Balance(ReplicaMoves),
-}
-
-/// Checks whether `setting`, a value of [`CORDONED_LOG_DIRS`], covers the log dir `dir`.
-pub(crate) fn is_cordoned(setting: &str, dir: &Path) -> bool {
-    setting.split(',').map(str::trim).any(|name| name == "*" || Path::new(name) == dir)
-}
-
-/// A change to one topic config key.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeyChange {
-    pub key: String,
-    /// The new value. `None` removes the topic's override.
-    pub value: Option<String>,
-    /// The previous override, if the topic had one.
-    pub before: Option<String>,
-    /// The previous effective value and its source.
-    pub in_force: Option<(String, String)>,
-}
-
-impl KeyChange {
-    /// Checks whether the topic has a value of its own, and inherits one afterward.
-    pub(crate) fn removes_own_value(&self) -> bool {
-        self.value.is_none() && self.before.is_some()
-    }
-}
-
-/// Upper bounds on the data that an action deletes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct LiveLoss {
-    /// The maximum bytes on each replica, if known. Kafka deletes only whole segments, so it may free less.
-    pub bytes: Option<u64>,
-    /// The maximum number of records, if known.
-    pub records: Option<u64>,
-}
-
-/// A consumer group that has not read all records that will be deleted.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct GroupBelow {
-    pub group: String,
-    pub partition: TopicPartition,
-    pub committed: Offset,
-}
-
-/// Returns the command with which Kafka's own tools delete the records before each offset.
-pub(super) fn kafka_delete_command<'a>(
-    options: &str,
-    cuts: impl IntoIterator<Item = (&'a TopicPartition, &'a Offset)>,
-) -> String {
-    let cuts = cuts.into_iter().map(|(partition, before)| {
-        let topic = serde_json::Value::from(partition.topic.as_str());
-        format!("{{\"topic\":{topic},\"partition\":{},\"offset\":{before}}}", partition.partition)
-    });
-    let json = format!("{{\"version\":1,\"partitions\":[{}]}}", cuts.collect::<Vec<_>>().join(","));
-    format!("echo {} > cut.json; kafka-delete-records.sh {options} --offset-json-file cut.json", shell::quote(json))
-}
-
-fn inverted(change: &KeyChange) -> KeyChange {
-    KeyChange {
-        key: change.key.clone(),
-        value: change.before.clone(),
-        before: change.value.clone(),
-        in_force: change.value.clone().map(|value| (value, "topic".to_owned())),
-    }
-}
-
-fn key_text(change: &KeyChange) -> String {
-    let before = match (&change.before, &change.in_force) {
-        (Some(before), _) => before.clone(),
-        (None, Some((value, origin))) => format!("{value}, {origin}"),
-        (None, None) => "unknown".to_owned(),
-    };
-    match &change.value {
-        Some(value) => format!("{} = {value} (before: {before})", change.key),
-        None => format!("{} no longer set (before: {before})", change.key),
-    }
-}
-
-fn config_flags(changes: &[KeyChange]) -> String {
-    let added: Vec<_> = changes
-        .iter()
-        .filter_map(|change| {
-            let value = change.value.as_ref()?;
-            let value = if value.contains(',') { format!("[{value}]") } else { value.clone() };
-            Some(format!("{}={value}", change.key))
-        })
-        .collect();
-    let removed = changes.iter().filter(|change| change.value.is_none());
-    let removed: Vec<_> = removed.map(|change| change.key.clone()).collect();
-    let mut flags = String::new();
-    if !added.is_empty() {
-        flags = format!(" --add-config {}", shell::quote(added.join(",")));
-    }
-    if !removed.is_empty() {
-        flags = format!("{flags} --delete-config {}", shell::quote(removed.join(",")));
-    }
-    flags
-}
-
-/// Returns whether a retention value is so small that nearly all data is deleted, such as 0 bytes or 1 ms.
-fn is_suspiciously_small(change: &KeyChange) -> bool {
-    let minimum = match change.key.as_str() {
-        "retention.ms" | "local.retention.ms" => MIN_RETENTION_MS,
-        "retention.bytes" | "local.retention.bytes" => MIN_RETENTION_BYTES,
-        _ => return false,
-    };
-    let value = change.value.as_ref().and_then(|value| value.trim().parse::<i64>().ok());
-    value.is_some_and(|value| (0..minimum).contains(&value))
-}
-
-fn raises_limit(change: &KeyChange) -> bool {
-    // A negative limit means none.
-    let limit = |text: Option<&String>| {
-        let number: i64 = text?.trim().parse().ok()?;
-        Some(u64::try_from(number).unwrap_or(u64::MAX))
-    };
-    let old = change.before.as_ref().or(change.in_force.as_ref().map(|active| &active.0));
-    matches!(change.key.as_str(), "retention.ms" | "retention.bytes")
-        && limit(old).zip(limit(change.value.as_ref())).is_some_and(|(old, new)| new > old)
-}
-
-/// The mirroring state of the records that will be deleted.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct LiveMirrors {
-    /// The mirrors that are not known to have copied all of these records.
-    pub below: Vec<MirrorBelow>,
-    /// One message for each reason why the state of other mirrors is unknown.
-    pub unread: Vec<String>,
-}
-
-impl LiveMirrors {
-    /// Returns whether there is nothing to report.
-    pub fn is_empty(&self) -> bool {
-        self.below.is_empty() && self.unread.is_empty()
-    }
-}
-
-/// A mirror that is not known to have copied all records that will be deleted.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct MirrorBelow {
-    /// The alias of the target cluster, taken from the name of its offset-syncs topic.
-    pub mirror: String,
-    pub partition: TopicPartition,
-    /// The last offset that is known to be copied, if any.
-    pub copied: Option<Offset>,
-    /// The maximum number of offsets after `copied` that will be deleted.
-    pub uncopied: u64,
-    /// The timestamp of the mirror's newest offset sync.
-    pub last_sync: Option<Timestamp>,
-}
-
-/// How fast a running broker is balanced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct MoveLimits {
-    pub(crate) at_once: Option<u16>,
-    pub(crate) throttle: Option<u64>,
-}
-
-/// The moves that even out the log dirs of a broker.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct ReplicaMoves {
-    pub broker: i32,
-    pub moves: Vec<ReplicaMove>,
-    /// How many partitions move at the same time, if the operator chose that.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) at_once: Option<u16>,
-    /// The value of [`MOVE_THROTTLE`] during the moves.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) throttle: Option<u64>,
-}
-
-/// The move of one replica to another log dir.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct ReplicaMove {
-    pub partition: TopicPartition,
-    /// The current log dir.
-    pub from: String,
-    pub to: String,
-    /// The size of the replica at planning time.
-    pub bytes: u64,
-    /// The brokers that hold the partition, which Kafka's own tool needs.
-    pub replicas: Vec<i32>,
-}
-
-impl ReplicaMoves {
-    pub(crate) fn at_once(&self) -> usize {
-        self.at_once.unwrap_or(DEFAULT_AT_ONCE).max(1).into()
-    }
-
-    fn description(&self) -> String {
-        format!(
-            "broker {}: move {} ({}) to even out its log dirs",
-            self.broker,
-            counted(self.moves.len(), "partition"),
-            size_text(self.moves.iter().map(|planned| planned.bytes).sum())
-        )
-    }
-
-    fn kafka_command(&self, options: &str) -> String {
-        let entry = |planned: &ReplicaMove| {
-            let dir = |id: &i32| {
-                if *id == self.broker { planned.to.as_str() } else { "any" }
-            };
-            serde_json::json!({
-                "topic": planned.partition.topic,
-                "partition": planned.partition.partition,
-                "replicas": planned.replicas,
-                "log_dirs": planned.replicas.iter().map(dir).collect::<Vec<_>>(),
-            })
-        };
-        let entries: Vec<_> = self.moves.iter().map(entry).collect();
-        let file = serde_json::json!({ "version": 1, "partitions": entries });
-        let throttle =
-            self.throttle.map_or_else(String::new, |rate| format!(" --replica-alter-log-dirs-throttle {rate}"));
-        format!(
-            "printf %s {} > balance.json; kafka-reassign-partitions.sh {options} --execute --reassignment-json-file balance.json{throttle}",
-            shell::quote(file.to_string())
-        )
-    }
-}
-
-/// An abort marker to write for a transaction that its coordinator will never end.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct TransactionAbort {
-    pub partition: TopicPartition,
-    /// The first offset of the transaction.
-    pub start_offset: Offset,
-    pub producer_id: ProducerId,
-    /// The producer's epoch in this partition.
-    pub producer_epoch: ProducerEpoch,
-}
-
-impl TransactionAbort {
-    fn description(&self) -> String {
-        format!(
-            "{}: abort the transaction of producer {} that is open since offset {}",
-            self.partition, self.producer_id, self.start_offset
-        )
-    }
-}
-
-/// Returns the command that plans the abort of a transaction.
-pub(crate) fn abort_command(partition: &TopicPartition, start_offset: Offset) -> CommandLine {
-    AdminRequest::AbortTransaction { partition: partition.clone(), start_offset }.command_line()
-}
-
-/// Returns the command with which Kafka's own tools abort it. `options` are the connection options.
-pub(crate) fn kafka_abort_command(options: &str, partition: &TopicPartition, start_offset: Offset) -> String {
-    format!(
-        "kafka-transactions.sh {options} abort {} --partition {} --start-offset {start_offset}",
-        shell::quote_option("--topic", &partition.topic),
-        partition.partition
-    )
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::MirrorBelow;
+    use crate::plan::{AdminLoss, AdminMirrors, AdminRequest, AdminTaskAction, QuotaLimit};
 
-    fn configs(key: &str, value: Option<&str>, before: Option<&str>, bytes: u64) -> LivePlan {
-        LivePlan {
+    fn quota(before: Option<u64>, restores: Option<String>) -> AdminPlan {
+        AdminPlan::from(AdminChange {
             schema: 1,
-            cluster_id: Some("X".to_owned()),
+            cluster_id: None,
             topic_id: None,
             made_anew: false,
-            act: LiveAction::TopicConfigs {
-                topic: "orders".to_owned(),
-                changes: vec![KeyChange {
-                    key: key.to_owned(),
-                    value: value.map(str::to_owned),
-                    before: before.map(str::to_owned),
-                    in_force: None,
-                }],
-            },
-            restores: None,
-            loss: LiveLoss { bytes: Some(bytes), records: None },
+            act: AdminAction::ProducerQuota { client_id: None, bytes_per_s: Some(5), before },
+            restores,
+            loss: AdminLoss::default(),
             groups: Vec::new(),
             groups_unasked: Vec::new(),
             notes: Vec::new(),
             deletes_later: false,
-            mirrors: LiveMirrors::default(),
-        }
+            mirrors: AdminMirrors::default(),
+        })
     }
 
-    #[test]
-    fn the_class_rises_with_the_data_loss() {
-        assert_eq!(configs("retention.ms", Some("86400000"), None, 0).class(), Class::A);
-        assert_eq!(configs("retention.ms", Some("3600000"), None, 5).class(), Class::B);
-        for (key, value) in [("retention.ms", "1"), ("retention.ms", "0"), ("retention.bytes", "0")] {
-            assert_eq!(configs(key, Some(value), None, 0).class(), Class::C, "{key}={value}");
-        }
-        assert_eq!(configs("retention.ms", Some("-1"), None, 0).class(), Class::A);
-        let mut unknown = configs("retention.ms", Some("3600000"), None, 0);
-        unknown.loss.bytes = None;
-        assert_eq!(unknown.class(), Class::B);
-    }
-
-    #[test]
-    fn restoring_onto_a_recreated_topic_is_class_c() {
-        let mut plan = configs("retention.ms", Some("86400000"), None, 0);
-        assert_eq!(plan.class(), Class::A);
-        let hash = plan.hash();
-        plan.made_anew = true;
-        assert_eq!(plan.class(), Class::C);
-        assert_ne!(plan.hash(), hash);
-        plan.made_anew = false;
-        plan.topic_id = Some("AAAAAAAAAAAAAAAAAAAAAQ".to_owned());
-        assert_ne!(plan.hash(), hash, "another topic, another plan");
-    }
-
-    #[test]
-    fn a_default_quota_needs_a_typed_confirmation() {
-        let quota = |client: Option<&str>, bytes_per_s| LivePlan {
-            act: LiveAction::ProducerQuota { client_id: client.map(str::to_owned), bytes_per_s, before: None },
-            ..configs("", None, None, 0)
+    fn keep_quota(plans: Vec<String>) -> AdminPlan {
+        let plan = AdminTask {
+            cluster_id: None,
+            request: AdminRequest::KeepQuota(None),
+            action: AdminTaskAction::Keep { plans, settings: Vec::new() },
+            class: Class::A,
+            notes: Vec::new(),
         };
-        let all = quota(None, Some(1));
-        assert_eq!((all.class(), all.object().as_str()), (Class::B, "all clients"));
-        assert_eq!(quota(Some("loud"), Some(1)).class(), Class::A);
-        assert_eq!(quota(None, None).class(), Class::A);
+        AdminPlan::of_task(plan, LossAccount::default())
     }
 
     #[test]
-    fn deleting_unmirrored_records_is_class_c() {
-        let mut plan = configs("retention.ms", Some("86400000"), None, 5);
-        assert_eq!(plan.class(), Class::B);
-        plan.mirrors.unread.push("?".to_owned());
-        assert_eq!(plan.class(), Class::C, "it is not known to have it");
-        plan.mirrors.unread.clear();
-        assert_eq!(plan.class(), Class::B);
-        plan.mirrors.below.push(MirrorBelow {
-            mirror: "west".to_owned(),
-            partition: TopicPartition::new("orders", 0),
-            copied: Some(Offset(7)),
-            uncopied: 3,
-            last_sync: None,
-        });
-        assert_eq!(plan.class(), Class::C);
+    fn a_request_is_met_only_by_its_own_plan() {
+        let plans = [quota(None, None), keep_quota(Vec::new())];
+        let met = |request: AdminRequest| plans.each_ref().map(|plan| request.is_met_by(plan));
+        assert_eq!(met(AdminRequest::Quota { client_id: None, cap: QuotaLimit::Rate(5) }), [true, false]);
+        assert_eq!(met(AdminRequest::KeepQuota(None)), [false, true]);
+        assert_eq!(met(AdminRequest::KeepQuota(Some("other".to_owned()))), [false, false]);
     }
 
     #[test]
-    fn undo_removes_a_key_that_was_unset() {
-        let plan = configs("retention.ms", Some("3600000"), None, 5);
-        let Some(LiveAction::TopicConfigs { changes, .. }) = plan.inverse() else { panic!("no inverse") };
-        assert_eq!(changes[0].value, None);
-        let back = LivePlan { act: plan.inverse().unwrap(), restores: Some(plan.hash()), ..plan.clone() };
-        assert_eq!(back.inverse(), None, "a restore is not restored");
-        assert_ne!(back.hash(), plan.hash());
+    fn a_plan_for_the_current_state_changes_nothing_unless_it_is_a_restore() {
+        assert!(quota(Some(5), None).changes_nothing());
+        assert!(!quota(Some(6), None).changes_nothing());
+        assert!(!quota(Some(5), Some("hash".to_owned())).changes_nothing());
+        assert!(keep_quota(Vec::new()).changes_nothing());
+        assert!(!keep_quota(vec!["hash".to_owned()]).changes_nothing());
     }
 
     #[test]
-    fn the_kafka_command_is_equivalent() {
-        let plan = configs("cleanup.policy", Some("compact,delete"), Some("delete"), 0);
-        assert_eq!(
-            plan.kafka_command("--bootstrap-server h:1"),
-            "kafka-configs.sh --bootstrap-server h:1 --alter --entity-type topics --entity-name orders --add-config 'cleanup.policy=[compact,delete]'"
-        );
-        let plan = configs("retention.ms", None, Some("5"), 0);
-        assert!(plan.kafka_command("").ends_with("--delete-config retention.ms"));
-    }
-
-    #[test]
-    fn only_a_known_higher_retention_limit_is_a_raise() {
-        for (key, old, new, is_raise) in [
-            ("retention.ms", Some("5"), Some("6"), true),
-            ("retention.bytes", Some("5"), Some("-1"), true),
-            ("retention.ms", Some("-1"), Some("6"), false),
-            ("retention.ms", Some("5"), None, false),
-            ("retention.ms", None, Some("6"), false),
-            ("segment.ms", Some("5"), Some("6"), false),
-        ] {
-            let change = KeyChange {
-                key: key.to_owned(),
-                value: new.map(str::to_owned),
-                before: None,
-                in_force: old.map(|limit: &str| (limit.to_owned(), "default".to_owned())),
-            };
-            assert_eq!(raises_limit(&change), is_raise, "{change:?}");
-        }
+    fn a_combined_plan_keeps_its_json_and_its_kind() {
+        let change = quota(None, None).parts()[0].clone();
+        let json = format!(r#"{{"parts":[{}],"quotas":[],"skipped":[]}}"#, serde_json::to_string(&change).unwrap());
+        let kind = AdminPlanKind::from(serde_json::from_str::<CombinedJson>(&json).unwrap());
+        assert!(matches!(kind, AdminPlanKind::Quota { .. }));
+        assert_eq!(AdminPlan::new(kind, LossAccount::default()).hash, sha256(json.as_bytes()));
+        assert_eq!(AdminPlan::from(change.clone()).hash, change.hash());
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::LiveAction;
+use super::AdminAction;
 use crate::format::metadata_record::QuotaEntity;
 
 const USER: &str = "user";
@@ -92,8 +92,8 @@ impl ProducerQuotas {
     }
 
     /// Makes the change of `act`, and those of the `others` levels.
-    pub(crate) fn apply(&mut self, act: &LiveAction, others: &[QuotaChange]) {
-        if let LiveAction::ProducerQuota { client_id, bytes_per_s, .. } = act {
+    pub(crate) fn apply(&mut self, act: &AdminAction, others: &[QuotaChange]) {
+        if let AdminAction::ProducerQuota { client_id, bytes_per_s, .. } = act {
             self.set(QuotaLevel::of_client(client_id.as_deref()), *bytes_per_s);
         }
         for change in others {

@@ -1,19 +1,23 @@
 //! A requested change to a running cluster, before planning. The commands and the dashboard share it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::plan::{LiveAction, LivePlan};
+use super::{AdminAction, AdminChange, AdminPlan, AdminPlanKind};
 use crate::plan::parse_partition;
 use crate::terms::command_line::Builder;
-use crate::terms::command_line::grammar::{Cordon, DeleteRecords, Quota, Retention};
+use crate::terms::command_line::grammar::{Cordon, DeleteRecords, Groups, Quota, Replicas, Retention};
 use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition, shell};
 
 /// A requested change. Planning it requires querying the cluster.
-#[derive(Debug, Clone, PartialEq, Eq)]
+///
+/// The plan of a task is stored with its request, so the names and fields of the variants from `Elect` on are fixed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum AdminRequest {
     /// Set or remove config overrides of a topic.
+    #[serde(skip)]
     Configs {
         /// The topic whose overrides change.
         topic: String,
@@ -23,20 +27,24 @@ pub enum AdminRequest {
         reset: Vec<String>,
     },
     /// Restore the topic settings from before krescue changed them.
+    #[serde(skip)]
     Restore { topic: String },
     /// Delete records from the start of a partition.
+    #[serde(skip)]
     DeleteRecords {
         partition: TopicPartition,
         /// The point up to which records are deleted.
         to: RecordsTo,
     },
     /// Delete records from the start of every partition of a topic.
+    #[serde(skip)]
     DeleteTopicRecords {
         topic: String,
         /// A time, or what every group has read.
         to: RecordsTo,
     },
     /// Move a replica to another log dir of its broker.
+    #[serde(skip)]
     Move {
         partition: TopicPartition,
         broker: i32,
@@ -44,12 +52,14 @@ pub enum AdminRequest {
         to: Option<String>,
     },
     /// Set or remove a producer quota.
+    #[serde(skip)]
     Quota {
         /// A client id; `None` for all clients that have no quota of their own.
         client_id: Option<String>,
         cap: QuotaLimit,
     },
     /// Cordon a log dir so that it gets no new replicas, or uncordon it.
+    #[serde(skip)]
     Cordon {
         /// The id of the broker that has the log dir.
         broker: i32,
@@ -59,17 +69,39 @@ pub enum AdminRequest {
         on: bool,
     },
     /// Abort a hanging transaction.
+    #[serde(skip)]
     AbortTransaction {
         partition: TopicPartition,
         /// Its first offset.
         start_offset: Offset,
     },
     /// Even out the log dirs of a broker.
+    #[serde(skip)]
     Balance {
         broker: i32,
         /// The percentage by which a log dir may differ from its share.
         tolerance: u8,
     },
+    /// Change the config of several topics, resetting the same keys in each, or restore each of them. Or delete records
+    /// in several places: each before an offset, or all up to the same point.
+    #[serde(skip)]
+    Several(Vec<Self>),
+    /// Elect the best replica of these partitions. An empty list selects all that have no leader.
+    Elect(Vec<TopicPartition>),
+    /// Elect this broker, even if a running replica does not answer.
+    ElectBroker(i32, Vec<TopicPartition>),
+    /// Reset the commits of these groups that are beyond a cut. An empty list selects all groups.
+    ResetGroups(Vec<String>),
+    /// Reset the commits of `groups` whose group, topic or partition is in `only`.
+    ResetCommits { groups: Vec<String>, only: Vec<String> },
+    /// Cancel the reassignments of these partitions.
+    CancelReassignments(Vec<TopicPartition>),
+    /// Keep the temporary changes of this topic.
+    KeepConfigs(String),
+    /// Keep the temporary changes of several topics.
+    KeepTopics(Vec<String>),
+    /// Keep the temporary quota of this client, or the default one.
+    KeepQuota(Option<String>),
 }
 
 /// The point up to which records are deleted.
@@ -97,7 +129,7 @@ pub enum QuotaLimit {
 }
 
 impl RecordsTo {
-    pub(super) fn added_to(self, line: Builder<DeleteRecords>) -> CommandLine {
+    fn added_to(self, line: Builder<DeleteRecords>) -> CommandLine {
         match self {
             Self::Offset(offset) => line.delete_before(offset).build(),
             Self::Time(time) => line.delete_before_time(time.0).build(),
@@ -108,6 +140,72 @@ impl RecordsTo {
 }
 
 impl AdminRequest {
+    /// Returns the request that sets these keys and values on each topic.
+    pub(crate) fn topic_configs(changes: Vec<(String, Vec<(String, String)>)>) -> Self {
+        Self::all(changes.into_iter().map(|(topic, set)| Self::Configs { topic, set, reset: Vec::new() }).collect())
+    }
+
+    /// Returns the request that deletes the records before each offset. Of two offsets for a partition, the lower
+    /// counts.
+    pub(crate) fn delete_records(mut cuts: Vec<(TopicPartition, Offset)>) -> Self {
+        cuts.sort_unstable();
+        cuts.dedup_by(|later, first| later.0 == first.0);
+        let request = |(partition, before)| Self::DeleteRecords { partition, to: RecordsTo::Offset(before) };
+        Self::all(cuts.into_iter().map(request).collect())
+    }
+
+    /// Returns one request for `requests`. Several must be as [`Self::Several`] describes.
+    pub(crate) fn all(requests: Vec<Self>) -> Self {
+        <[Self; 1]>::try_from(requests).map_or_else(Self::Several, |[only]| only)
+    }
+
+    /// Returns the request that undoes the changes of `parts`, which one plan has made.
+    pub(crate) fn restoring(parts: &[AdminChange]) -> Option<Self> {
+        let requests: Vec<_> =
+            parts.iter().filter(|part| part.can_be_restored()).filter_map(AdminChange::restore_request).collect();
+        (!requests.is_empty()).then(|| Self::all(requests))
+    }
+
+    /// Returns the election of `broker`, or of the best replica.
+    pub(crate) fn elect(partitions: Vec<TopicPartition>, broker: Option<i32>) -> Self {
+        match broker {
+            Some(broker) => Self::ElectBroker(broker, partitions),
+            None => Self::Elect(partitions),
+        }
+    }
+
+    /// Returns the reset for the values of `--group` and the plain arguments. Without `--group`, each argument is a
+    /// group.
+    pub(crate) fn reset_groups(groups: Vec<String>, only: Vec<String>) -> Self {
+        if groups.is_empty() {
+            Self::ResetGroups(only)
+        } else if only.is_empty() || groups.iter().all(|group| only.contains(group)) {
+            Self::ResetGroups(groups)
+        } else {
+            Self::ResetCommits { groups, only }
+        }
+    }
+
+    pub(crate) fn keep_topics(topics: Vec<String>) -> Self {
+        <[String; 1]>::try_from(topics).map_or_else(Self::KeepTopics, |[topic]| Self::KeepConfigs(topic))
+    }
+
+    /// Returns the request that keeps the changes of `parts`, which one plan has made.
+    pub(crate) fn keeping(parts: &[AdminChange]) -> Option<Self> {
+        match parts {
+            [] | [_] => parts.first()?.keep_request(),
+            _ => Some(Self::KeepTopics(parts.iter().map(AdminChange::object).collect())),
+        }
+    }
+
+    /// Returns the broker that the operator has chosen as leader.
+    pub(crate) fn chosen_broker(&self) -> Option<i32> {
+        match self {
+            Self::ElectBroker(broker, _) => Some(*broker),
+            _ => None,
+        }
+    }
+
     /// Returns the deletion in the partition or the topic `name`. A topic that looks like a partition ends with a colon.
     ///
     /// # Errors
@@ -139,30 +237,80 @@ impl AdminRequest {
         }
     }
 
-    /// Returns whether `plan` fulfills this request. A `Configs` request without keys matches any config change of its
+    /// Checks whether the plan of this request is an [`AdminTask`](super::AdminTask).
+    pub(crate) fn is_task(&self) -> bool {
+        matches!(
+            self,
+            Self::Elect(_)
+                | Self::ElectBroker(..)
+                | Self::ResetGroups(_)
+                | Self::ResetCommits { .. }
+                | Self::CancelReassignments(_)
+                | Self::KeepConfigs(_)
+                | Self::KeepTopics(_)
+                | Self::KeepQuota(_)
+        )
+    }
+
+    /// Returns the requests that [`Self::Several`] holds, or else this one.
+    pub(crate) fn parts(&self) -> &[Self] {
+        match self {
+            Self::Several(requests) => requests,
+            single => std::slice::from_ref(single),
+        }
+    }
+
+    /// Checks whether a stored plan does what was requested.
+    pub(crate) fn is_met_by(&self, plan: &AdminPlan) -> bool {
+        if let Some(task) = plan.task() {
+            return task.request == *self;
+        }
+        if !matches!(self, Self::Several(_) | Self::DeleteTopicRecords { .. }) {
+            return matches!(plan.parts(), [only] if self.asks_for(only));
+        }
+        let requests = self.parts();
+        let has_part = |request: &Self| plan.parts().iter().any(|part| request.asks_for(part));
+        match &plan.kind {
+            AdminPlanKind::Deletions { parts, skipped } => {
+                let is_skipped =
+                    |request: &Self| request.deletion_parts().is_some_and(|(name, _)| skipped.contains(&name));
+                let is_requested = |part| requests.iter().any(|request| request.asks_for(part));
+                requests.iter().all(|request| is_skipped(request) || has_part(request))
+                    && parts.iter().all(is_requested)
+            }
+            AdminPlanKind::Topics { parts, skipped } => {
+                let is_skipped = |request: &Self| matches!(request, Self::Restore { topic } if skipped.contains(topic));
+                requests.len() == parts.len() + skipped.len()
+                    && requests.iter().all(|request| is_skipped(request) || has_part(request))
+            }
+            AdminPlanKind::Single(_) | AdminPlanKind::Quota { .. } | AdminPlanKind::Task(_) => false,
+        }
+    }
+
+    /// Checks whether this request asks for `change`. A `Configs` request without keys matches any config change of its
     /// topic.
-    pub(crate) fn is_met_by(&self, plan: &LivePlan) -> bool {
-        let restores = plan.restores.is_some();
-        match (self, &plan.act) {
-            (Self::Configs { topic, set, reset }, LiveAction::TopicConfigs { topic: of, changes }) => {
+    fn asks_for(&self, change: &AdminChange) -> bool {
+        let restores = change.restores.is_some();
+        match (self, &change.act) {
+            (Self::Configs { topic, set, reset }, AdminAction::TopicConfigs { topic: of, changes }) => {
                 let set = set.iter().map(|(key, value)| (key, Some(value)));
                 let requested: BTreeSet<_> = set.chain(reset.iter().map(|key| (key, None))).collect();
                 let planned = changes.iter().map(|change| (&change.key, change.value.as_ref()));
                 topic == of && (requested.is_empty() || requested == planned.collect())
             }
-            (Self::Restore { topic }, LiveAction::TopicConfigs { topic: of, .. }) => topic == of && restores,
+            (Self::Restore { topic }, AdminAction::TopicConfigs { topic: of, .. }) => topic == of && restores,
             (
                 Self::DeleteRecords { partition, to },
-                LiveAction::DeleteRecords { partition: of, before, found_by, .. },
+                AdminAction::DeleteRecords { partition: of, before, found_by, .. },
             ) => partition == of && (*to == RecordsTo::Offset(*before) || Some(*to) == *found_by),
-            (Self::DeleteTopicRecords { topic, to }, LiveAction::DeleteRecords { partition, found_by, .. }) => {
+            (Self::DeleteTopicRecords { topic, to }, AdminAction::DeleteRecords { partition, found_by, .. }) => {
                 *topic == partition.topic && Some(*to) == *found_by
             }
             (
                 Self::Move { partition, broker, to },
-                LiveAction::MoveReplica { partition: of, broker: on, from, to: dir },
+                AdminAction::MoveReplica { partition: of, broker: on, from, to: dir },
             ) => (partition, broker, to.as_ref().unwrap_or(from)) == (of, on, dir),
-            (Self::Quota { client_id, cap }, LiveAction::ProducerQuota { client_id: of, bytes_per_s, .. }) => {
+            (Self::Quota { client_id, cap }, AdminAction::ProducerQuota { client_id: of, bytes_per_s, .. }) => {
                 let is_its_cap = match cap {
                     QuotaLimit::Rate(rate) => *bytes_per_s == Some(*rate),
                     QuotaLimit::None => bytes_per_s.is_none(),
@@ -170,16 +318,16 @@ impl AdminRequest {
                 };
                 client_id == of && is_its_cap
             }
-            (Self::Cordon { .. }, LiveAction::Cordon { broker, dir, on, .. }) => {
+            (Self::Cordon { .. }, AdminAction::Cordon { broker, dir, on, .. }) => {
                 let broker = *broker;
                 let dir = dir.clone();
                 let on = *on;
                 *self == Self::Cordon { broker, dir, on }
             }
-            (Self::AbortTransaction { partition, start_offset }, LiveAction::AbortTransaction(transaction)) => {
+            (Self::AbortTransaction { partition, start_offset }, AdminAction::AbortTransaction(transaction)) => {
                 (partition, start_offset) == (&transaction.partition, &transaction.start_offset)
             }
-            (Self::Balance { broker, .. }, LiveAction::Balance(moves)) => *broker == moves.broker,
+            (Self::Balance { broker, .. }, AdminAction::Balance(moves)) => *broker == moves.broker,
             _ => false,
         }
     }
@@ -198,6 +346,10 @@ impl AdminRequest {
     /// Returns the command that plans the change.
     pub(crate) fn command_line(&self) -> CommandLine {
         let retention = |topic| CommandLine::retention().topic(shell::name_argument(topic));
+        let elect = |partitions: &[TopicPartition]| {
+            CommandLine::elect()
+                .each(partitions, |line, partition| line.partition(shell::name_argument(&partition.to_string())))
+        };
         match self {
             Self::Configs { topic, set, reset } => retention(topic)
                 .each(set, |line, (key, value)| line.set(format!("{key}={value}")))
@@ -233,26 +385,101 @@ impl AdminRequest {
             Self::Cordon { broker, dir, on } => {
                 CommandLine::cordon().dir(dir).broker(*broker).when(!on, Builder::<Cordon>::lift).build()
             }
+            Self::Several(requests) => topics_command(requests),
+            Self::Elect(partitions) => elect(partitions).build(),
+            Self::ElectBroker(broker, partitions) => elect(partitions).broker(*broker).build(),
+            Self::ResetGroups(groups) => CommandLine::groups().each(groups, Builder::<Groups>::group).reset().build(),
+            Self::ResetCommits { groups, only } => CommandLine::groups()
+                .each(only, |line, name| line.name(shell::name_argument(name)))
+                .each(groups, Builder::<Groups>::group)
+                .reset()
+                .build(),
+            Self::KeepConfigs(topic) => retention(topic).keep().build(),
+            Self::KeepTopics(topics) => CommandLine::retention()
+                .each(topics, |line, topic| line.topic(shell::name_argument(topic)))
+                .keep()
+                .build(),
+            Self::KeepQuota(client) => CommandLine::quota().each(client, Builder::<Quota>::client_id).keep().build(),
+            Self::CancelReassignments(partitions) => {
+                CommandLine::replicas().each(partitions, Builder::<Replicas>::cancel_reassignment).build()
+            }
         }
+    }
+}
+
+/// Returns the command for the requests of several topics. A value that not all topics get has its topic in front.
+fn topics_command(requests: &[AdminRequest]) -> CommandLine {
+    if let Some((_, to)) = requests.first().and_then(AdminRequest::deletion_parts) {
+        return deletions_command(requests, to);
+    }
+    let mut line = CommandLine::retention();
+    let mut configs = Vec::new();
+    for request in requests {
+        if let AdminRequest::Configs { topic, .. } | AdminRequest::Restore { topic } = request {
+            line = line.topic(shell::name_argument(topic));
+        }
+        if let AdminRequest::Configs { topic, set, reset } = request {
+            configs.push((topic, set, reset));
+        }
+    }
+    let Some(&(_, first, reset)) = configs.first() else {
+        return line.restore().build();
+    };
+    let is_shared = |setting: &&(String, String)| configs.iter().all(|config| config.1.contains(setting));
+    line = line.each(first.iter().filter(is_shared), |line, (key, value)| line.set(setting_text(key, value)));
+    for (topic, set, _) in &configs {
+        for (key, value) in set.iter().filter(|setting| !is_shared(setting)) {
+            line = line.set([topic.as_str(), &setting_text(key, value)].join(":"));
+        }
+    }
+    line.each(reset, Builder::<Retention>::reset).build()
+}
+
+/// Returns the command for several deletions. Offsets are listed as `TOPIC:PARTITION=OFFSET,PARTITION=OFFSET`.
+fn deletions_command(requests: &[AdminRequest], to: RecordsTo) -> CommandLine {
+    let line = CommandLine::delete_records();
+    if !matches!(to, RecordsTo::Offset(_)) {
+        let names = requests.iter().filter_map(AdminRequest::deletion_parts);
+        return to.added_to(line.each(names, |line, (name, _)| line.partition(name)));
+    }
+    let mut topics: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for request in requests {
+        if let AdminRequest::DeleteRecords { partition, to: RecordsTo::Offset(before) } = request {
+            topics.entry(&partition.topic).or_default().push(format!("{}={}", partition.partition, before.0));
+        }
+    }
+    line.each(topics, |line, (topic, cuts)| line.partition([topic, &cuts.join(",")].join(":"))).build()
+}
+
+/// Parses the offsets of one topic, as [`deletions_command`] lists them.
+pub(crate) fn parse_cuts(text: &str) -> Option<Vec<(TopicPartition, Offset)>> {
+    let (topic, cuts) = text.split_once(':')?;
+    let cuts = cuts.split(',').map(|cut| {
+        let (number, offset) = cut.split_once('=')?;
+        let number: i32 = number.parse().ok()?;
+        let offset: i64 = offset.parse().ok()?;
+        (!topic.is_empty() && number >= 0 && offset >= 0).then(|| (TopicPartition::new(topic, number), Offset(offset)))
+    });
+    cuts.collect()
+}
+
+/// Returns `KEY=VALUE` in the largest unit that keeps the value exact.
+fn setting_text(key: &str, value: &str) -> String {
+    let units: &[(u64, &str)] = match key.rsplit('.').next() {
+        Some("ms") => &[(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1000, "s")],
+        Some("bytes") => &[(1 << 40, "TiB"), (1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")],
+        _ => &[],
+    };
+    let number = value.parse::<u64>().unwrap_or(0);
+    match units.iter().find(|unit| number > 0 && number.is_multiple_of(unit.0)) {
+        Some((factor, unit)) => format!("{key}={}{unit}", number / factor),
+        None => format!("{key}={value}"),
     }
 }
 
 /// Returns the name of a topic where a partition may stand too.
 fn topic_argument(topic: &str) -> String {
     if parse_partition(topic).is_ok() { format!("{topic}:") } else { shell::name_argument(topic) }
-}
-
-impl LivePlan {
-    /// Returns the request that restores the topic settings or the quota from before this plan.
-    pub(crate) fn restore_request(&self) -> Option<AdminRequest> {
-        match &self.act {
-            LiveAction::TopicConfigs { topic, .. } => Some(AdminRequest::Restore { topic: topic.clone() }),
-            LiveAction::ProducerQuota { client_id, .. } => {
-                Some(AdminRequest::Quota { client_id: client_id.clone(), cap: QuotaLimit::Restore })
-            }
-            _ => None,
-        }
-    }
 }
 
 /// Parses a topic setting `KEY=VALUE`. Times and sizes may have units.

@@ -15,7 +15,7 @@ use crate::plan::balance::{DEFAULT_TOLERANCE, PlannedMove};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::retention::{LogRole, RetainedLog, WhatIf, is_internal, plan_retention};
 use crate::plan::volumes::{CleanerChange, Fit, SizeLimit, VolumeChange};
-use crate::plan::{AdminRequest, ChangeRequest, Class};
+use crate::plan::{AdminRequest, Class};
 use crate::terms::{Offset, Order, Timestamp, TopicPartition};
 
 /// The `segment.ms` that makes Kafka roll the active segments of a topic.
@@ -252,7 +252,7 @@ impl Remedy {
     }
 
     /// Returns its request to a running broker. Files have none, because a cleanup deletes them.
-    pub(crate) fn request(&self) -> Option<ChangeRequest> {
+    pub(crate) fn request(&self) -> Option<AdminRequest> {
         let configs = |topic: &str, key: &str, value: String, segment_bytes: Option<u64>| {
             let mut set = vec![(key.to_owned(), value)];
             set.extend(segment_bytes.map(|bytes| ("segment.bytes".to_owned(), bytes.to_string())));
@@ -291,9 +291,9 @@ impl Remedy {
             RemedyAction::Retention(limit) => {
                 AdminRequest::Configs { topic: limit.topic.clone(), set: limit.settings(), reset: Vec::new() }
             }
-            RemedyAction::DeleteRecords(cuts) => return Some(ChangeRequest::delete_records(cuts.clone())),
+            RemedyAction::DeleteRecords(cuts) => return Some(AdminRequest::delete_records(cuts.clone())),
         };
-        Some(request.into())
+        Some(request)
     }
 
     /// Adds its effect on the volume to `change`.
@@ -396,7 +396,7 @@ impl Remedy {
 
 impl Fit {
     /// Returns the request that sets its limits, if it has any.
-    pub(crate) fn request(&self) -> Option<ChangeRequest> {
+    pub(crate) fn request(&self) -> Option<AdminRequest> {
         let topics = self.shortened().map(|(topic, seconds)| {
             let mut set = vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];
             let smaller = self
@@ -407,7 +407,7 @@ impl Fit {
             (topic.name.clone(), set)
         });
         let topics: Vec<_> = topics.collect();
-        (!topics.is_empty()).then(|| ChangeRequest::topic_configs(topics))
+        (!topics.is_empty()).then(|| AdminRequest::topic_configs(topics))
     }
 }
 

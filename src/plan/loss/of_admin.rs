@@ -3,7 +3,7 @@
 use super::{
     AffectedGroup, Count, GroupEffect, LossAccount, LossCause, LossEntry, OtherCopies, RecordState, Unchecked,
 };
-use crate::plan::{LiveAction, LivePlan};
+use crate::plan::{AdminAction, AdminChange};
 use crate::terms::{Offset, TopicPartition};
 
 /// The records that a change deletes from the start of one partition.
@@ -18,10 +18,10 @@ pub(crate) struct DeletedHead {
 
 impl LossAccount {
     /// Returns what `plan` alone shows. A change of a config holds only its totals, which get the partition `TOPIC-*`.
-    pub(crate) fn of_admin_plan(plan: &LivePlan) -> Self {
+    pub(crate) fn of_admin_change(plan: &AdminChange) -> Self {
         let mut account = Self::default();
         match &plan.act {
-            LiveAction::DeleteRecords { partition, before, log_start, .. } => {
+            AdminAction::DeleteRecords { partition, before, log_start, .. } => {
                 let head = DeletedHead {
                     partition: partition.clone(),
                     range: Some((*log_start, *before)),
@@ -29,8 +29,8 @@ impl LossAccount {
                 };
                 return Self::of_heads(plan, &[head]);
             }
-            LiveAction::TopicConfigs { .. } if plan.loses_nothing() => {}
-            LiveAction::TopicConfigs { topic, .. } => {
+            AdminAction::TopicConfigs { .. } if plan.loses_nothing() => {}
+            AdminAction::TopicConfigs { topic, .. } => {
                 let records = plan.loss.records.filter(|records| *records > 0);
                 let entry = everywhere(&format!("{topic}-*"), (None, None), RecordState::Valid);
                 account.entries.push(LossEntry {
@@ -40,22 +40,22 @@ impl LossAccount {
                 });
                 account.unchecked.extend(records.is_none().then_some(Unchecked::Config));
             }
-            LiveAction::AbortTransaction(abort) => account.entries.push(everywhere(
+            AdminAction::AbortTransaction(abort) => account.entries.push(everywhere(
                 &abort.partition.to_string(),
                 (Some(abort.start_offset), None),
                 RecordState::Uncommitted,
             )),
-            LiveAction::MoveReplica { .. }
-            | LiveAction::ProducerQuota { .. }
-            | LiveAction::Cordon { .. }
-            | LiveAction::GroupPositions(_)
-            | LiveAction::Balance(_) => {}
+            AdminAction::MoveReplica { .. }
+            | AdminAction::ProducerQuota { .. }
+            | AdminAction::Cordon { .. }
+            | AdminAction::GroupPositions(_)
+            | AdminAction::Balance(_) => {}
         }
         account
     }
 
     /// Returns the account of a plan that deletes `heads`.
-    pub(crate) fn of_heads(plan: &LivePlan, heads: &[DeletedHead]) -> Self {
+    pub(crate) fn of_heads(plan: &AdminChange, heads: &[DeletedHead]) -> Self {
         let mut account = Self::default();
         let deleted = heads.iter().filter(|head| head.range.is_none_or(|(first, end)| first < end));
         account.merge(deleted.map(|head| {
@@ -78,7 +78,7 @@ fn everywhere(partition: &str, range: (Option<Offset>, Option<Offset>), state: R
     }
 }
 
-fn with_groups(entry: LossEntry, plan: &LivePlan, covers: impl Fn(&TopicPartition) -> bool) -> LossEntry {
+fn with_groups(entry: LossEntry, plan: &AdminChange, covers: impl Fn(&TopicPartition) -> bool) -> LossEntry {
     let groups = plan.groups.iter().filter(|commit| covers(&commit.partition));
     let groups = groups.map(|commit| AffectedGroup {
         group: commit.group.clone(),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use jiff::tz::TimeZone;
 
-use crate::plan::{BrokerResult, FreeingProgress, LivePlan, NothingFreed};
+use crate::plan::{AdminChange, BrokerResult, FreeingProgress, NothingFreed};
 use crate::present::text::{bytes, clock, duration, plural};
 use crate::present::volumes::known;
 use crate::terms::Timestamp;
@@ -19,7 +19,7 @@ pub struct Freeing {
     /// The hash of the plan that made the change.
     pub hash: String,
     /// The plan that made it.
-    pub plan: Arc<LivePlan>,
+    pub plan: Arc<AdminChange>,
     /// The results of the apply.
     pub(crate) done: Vec<super::ResultLine>,
     /// The space that the brokers have freed.

@@ -11,7 +11,7 @@ use super::account;
 use super::balance::{move_text, rate_limit_notes};
 use crate::plan::loss::LossAccount;
 use crate::plan::{
-    BrokerResult, Class, KeyChange, LiveAction, LiveMirrors, LivePlan, ProducerQuotas, QuotaChange, QuotaEnforcer,
+    AdminAction, AdminChange, AdminMirrors, BrokerResult, Class, KeyChange, ProducerQuotas, QuotaChange, QuotaEnforcer,
     QuotaLevel,
 };
 use crate::present::admin::freeing::Freeing;
@@ -33,17 +33,17 @@ const MAX_RISKS: usize = 8;
 const MAX_OFFSET_CHANGES: usize = 24;
 
 /// Lists the reasons why some consumer groups could not be checked.
-fn unchecked_groups(plan: &LivePlan) -> Vec<String> {
+fn unchecked_groups(plan: &AdminChange) -> Vec<String> {
     let reasons = plan.groups_unasked.iter();
     reasons.map(|why| format!("Not checked: {why}")).collect()
 }
 
 /// Lists the mirrors that may not have copied the deleted records.
-fn mirror_risks(mirrors: &LiveMirrors) -> Vec<String> {
+fn mirror_risks(mirrors: &AdminMirrors) -> Vec<String> {
     [mirrors_below(mirrors), unchecked_mirrors(mirrors)].concat()
 }
 
-fn mirrors_below(mirrors: &LiveMirrors) -> Vec<String> {
+fn mirrors_below(mirrors: &AdminMirrors) -> Vec<String> {
     let mirrors = mirrors.below.iter().map(|below| {
         let mirror = &below.mirror;
         let partition = &below.partition;
@@ -61,14 +61,14 @@ fn mirrors_below(mirrors: &LiveMirrors) -> Vec<String> {
     mirrors.collect()
 }
 
-fn unchecked_mirrors(mirrors: &LiveMirrors) -> Vec<String> {
+fn unchecked_mirrors(mirrors: &AdminMirrors) -> Vec<String> {
     let reasons = mirrors.unread.iter();
     reasons.map(|why| format!("Not checked: {why}")).collect()
 }
 
 /// Lists the committed offsets that a failover sets.
-fn offset_changes(plan: &LivePlan) -> Vec<String> {
-    let LiveAction::GroupPositions(positions) = &plan.act else {
+fn offset_changes(plan: &AdminChange) -> Vec<String> {
+    let AdminAction::GroupPositions(positions) = &plan.act else {
         return Vec::new();
     };
     let changes = positions.changes.iter().map(|change| {
@@ -81,8 +81,8 @@ fn offset_changes(plan: &LivePlan) -> Vec<String> {
 }
 
 /// Lists the moves of a balance.
-pub(crate) fn moves(plan: &LivePlan) -> Vec<String> {
-    let LiveAction::Balance(planned) = &plan.act else {
+pub(crate) fn moves(plan: &AdminChange) -> Vec<String> {
+    let AdminAction::Balance(planned) = &plan.act else {
         return Vec::new();
     };
     let moves = planned.moves.iter();
@@ -94,15 +94,15 @@ pub(crate) fn moves(plan: &LivePlan) -> Vec<String> {
 }
 
 /// Returns what else the operator should know before applying a plan.
-pub(crate) fn notes(plan: &LivePlan) -> Vec<String> {
+pub(crate) fn notes(plan: &AdminChange) -> Vec<String> {
     [warnings(plan), deletion_notes(plan)].concat()
 }
 
 /// Explains how much and how soon Kafka frees.
-fn deletion_notes(plan: &LivePlan) -> Vec<String> {
+fn deletion_notes(plan: &AdminChange) -> Vec<String> {
     let whole_segments = (plan.loss.bytes > Some(0))
         .then_some("Each replica frees at most this size, because Kafka deletes whole segments only.");
-    let is_delayed = matches!(&plan.act, LiveAction::TopicConfigs { changes, .. }
+    let is_delayed = matches!(&plan.act, AdminAction::TopicConfigs { changes, .. }
         if !plan.deletes_nothing_now() && changes.iter().all(|change| change.key != "file.delete.delay.ms"));
     let delay = is_delayed.then_some(
         "Kafka removes the files 60 s after its retention check or compaction, by default. To skip the wait, also \
@@ -112,18 +112,18 @@ fn deletion_notes(plan: &LivePlan) -> Vec<String> {
 }
 
 /// Returns the side effects of a plan.
-fn warnings(plan: &LivePlan) -> Vec<String> {
+fn warnings(plan: &AdminChange) -> Vec<String> {
     let recreated = plan
         .made_anew
         .then_some("The topic was deleted and created again. The saved values belong to the earlier topic.");
     let of_action = match &plan.act {
-        LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. } => Some(
+        AdminAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. } => Some(
             "It slows the producers of every topic, on each broker separately. --client-id limits one client only.",
         ),
-        LiveAction::ProducerQuota { .. } => Some(
+        AdminAction::ProducerQuota { .. } => Some(
             "The quota applies to each broker separately. The Kafka protocol does not report how much each client writes.",
         ),
-        LiveAction::GroupPositions(_) => {
+        AdminAction::GroupPositions(_) => {
             Some("Stop MirrorMaker 2 first, or its offset sync moves the groups forward again.")
         }
         _ => None,
@@ -132,15 +132,15 @@ fn warnings(plan: &LivePlan) -> Vec<String> {
     let own = [is_restore.then_some(NOT_RESTORED), recreated, of_action];
     let own = own.into_iter().flatten().map(str::to_owned);
     let pace = match &plan.act {
-        LiveAction::Balance(planned) => rate_limit_notes(planned),
+        AdminAction::Balance(planned) => rate_limit_notes(planned),
         _ => Vec::new(),
     };
     plan.notes.iter().cloned().chain(own).chain(pace).collect()
 }
 
 /// Returns the command that shows which segments the new limits of `plan` delete.
-pub(crate) fn what_if_command(plan: &LivePlan) -> Option<CommandLine> {
-    let LiveAction::TopicConfigs { topic, changes } = &plan.act else {
+pub(crate) fn what_if_command(plan: &AdminChange) -> Option<CommandLine> {
+    let AdminAction::TopicConfigs { topic, changes } = &plan.act else {
         return None;
     };
     let limits: Vec<String> = changes
@@ -153,42 +153,42 @@ pub(crate) fn what_if_command(plan: &LivePlan) -> Option<CommandLine> {
 }
 
 /// Returns the label of a risk that its class does not describe.
-fn risk_label(plan: &LivePlan) -> Option<&'static str> {
+fn risk_label(plan: &AdminChange) -> Option<&'static str> {
     match (plan.class(), &plan.act) {
-        (Class::B, LiveAction::ProducerQuota { .. }) => Some("Affects all clients"),
-        (Class::B, LiveAction::GroupPositions(_)) => Some("Overwrites offsets"),
+        (Class::B, AdminAction::ProducerQuota { .. }) => Some("Affects all clients"),
+        (Class::B, AdminAction::GroupPositions(_)) => Some("Overwrites offsets"),
         (Class::B, _) => Some("Kafka will delete data"),
         _ => None,
     }
 }
 
 /// Returns the text that follows the host name in the command line's confirmation of a loss.
-pub(crate) fn loss_phrase(plan: &LivePlan) -> String {
+pub(crate) fn loss_phrase(plan: &AdminChange) -> String {
     plan.loss.bytes.map_or_else(|| plan.object(), bytes)
 }
 
 /// Returns the command that plans to restore the values that `plan` has replaced, if its kind has one.
-pub(crate) fn restoring(plan: &LivePlan) -> Option<CommandLine> {
+pub(crate) fn restoring(plan: &AdminChange) -> Option<CommandLine> {
     match &plan.act {
-        LiveAction::TopicConfigs { topic, .. } => {
+        AdminAction::TopicConfigs { topic, .. } => {
             Some(CommandLine::retention().topic(shell::name_argument(topic)).restore().build())
         }
-        LiveAction::ProducerQuota { client_id, .. } => {
+        AdminAction::ProducerQuota { client_id, .. } => {
             Some(CommandLine::quota().restore().each(client_id, Builder::<Quota>::client_id).build())
         }
-        LiveAction::GroupPositions(positions) => {
+        AdminAction::GroupPositions(positions) => {
             Some(CommandLine::mirror_failover().flow(&positions.flow).restore().cluster(&positions.target).build())
         }
-        LiveAction::DeleteRecords { .. }
-        | LiveAction::MoveReplica { .. }
-        | LiveAction::AbortTransaction(_)
-        | LiveAction::Balance(_)
-        | LiveAction::Cordon { .. } => None,
+        AdminAction::DeleteRecords { .. }
+        | AdminAction::MoveReplica { .. }
+        | AdminAction::AbortTransaction(_)
+        | AdminAction::Balance(_)
+        | AdminAction::Cordon { .. } => None,
     }
 }
 
 /// Works like [`restoring`], for a plan that has saved values to restore.
-pub(crate) fn restoring_saved(plan: &LivePlan) -> Option<CommandLine> {
+pub(crate) fn restoring_saved(plan: &AdminChange) -> Option<CommandLine> {
     if plan.can_be_restored() { restoring(plan) } else { None }
 }
 
@@ -232,7 +232,7 @@ impl ResultLine {
 
 /// Returns the labelled lines of an applied plan's result. `loss` is the account that was shown with the plan.
 pub(crate) fn result_lines(
-    (plan, loss): (&LivePlan, &LossAccount),
+    (plan, loss): (&AdminChange, &LossAccount),
     done: &[ResultLine],
     freeing: Option<(&Freeing, &[BrokerResult])>,
     now: Timestamp,
@@ -265,7 +265,7 @@ pub(crate) fn result_lines(
 }
 
 /// Returns the reminder of a temporary change that is still in effect.
-pub(crate) fn reminder(plan: &LivePlan, since: Timestamp, now: Timestamp) -> String {
+pub(crate) fn reminder(plan: &AdminChange, since: Timestamp, now: Timestamp) -> String {
     let (verb, command) = match plan.keep_request() {
         Some(keep) if plan.limits_size() => ("keep it", Some(keep.command_line())),
         _ => ("restore", restoring(plan)),
@@ -275,16 +275,16 @@ pub(crate) fn reminder(plan: &LivePlan, since: Timestamp, now: Timestamp) -> Str
 }
 
 /// Returns what a plan does, as one sentence.
-fn plan_title(plan: &LivePlan) -> String {
+fn plan_title(plan: &AdminChange) -> String {
     match &plan.act {
-        LiveAction::TopicConfigs { topic, .. } if plan.restores.is_some() => {
+        AdminAction::TopicConfigs { topic, .. } if plan.restores.is_some() => {
             format!("Restore the previous config of topic {topic}.")
         }
-        LiveAction::TopicConfigs { topic, .. } => format!("Change the config of topic {topic}."),
-        LiveAction::DeleteRecords { partition, before, .. } => {
+        AdminAction::TopicConfigs { topic, .. } => format!("Change the config of topic {topic}."),
+        AdminAction::DeleteRecords { partition, before, .. } => {
             format!("Delete the records of {partition} before offset {}.", offset(*before))
         }
-        LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
+        AdminAction::ProducerQuota { client_id, bytes_per_s, .. } => {
             let clients = client_id
                 .as_ref()
                 .map_or_else(|| "each client without its own quota".to_owned(), |id| format!("client {id}"));
@@ -293,38 +293,38 @@ fn plan_title(plan: &LivePlan) -> String {
                 None => format!("Remove the producer quota of {clients}."),
             }
         }
-        LiveAction::MoveReplica { .. }
-        | LiveAction::Cordon { .. }
-        | LiveAction::AbortTransaction(_)
-        | LiveAction::Balance(_)
-        | LiveAction::GroupPositions(_) => sentence(&plan.description()),
+        AdminAction::MoveReplica { .. }
+        | AdminAction::Cordon { .. }
+        | AdminAction::AbortTransaction(_)
+        | AdminAction::Balance(_)
+        | AdminAction::GroupPositions(_) => sentence(&plan.description()),
     }
 }
 
 /// Returns the values that a plan changes, with their current and their new value.
-pub(crate) fn changed_values(plan: &LivePlan) -> Vec<String> {
+pub(crate) fn changed_values(plan: &AdminChange) -> Vec<String> {
     match &plan.act {
-        LiveAction::TopicConfigs { changes, .. } => changes.iter().map(config_change).collect(),
-        LiveAction::DeleteRecords { before, log_start, .. } => {
+        AdminAction::TopicConfigs { changes, .. } => changes.iter().map(config_change).collect(),
+        AdminAction::DeleteRecords { before, log_start, .. } => {
             let old = offset(*log_start);
             let new = offset(*before.max(log_start));
             vec![format!("log start offset: {old} → {new}")]
         }
-        LiveAction::ProducerQuota { bytes_per_s, before, .. } => {
+        AdminAction::ProducerQuota { bytes_per_s, before, .. } => {
             let [old, new] = [*before, *bytes_per_s].map(|limit| limit.map_or_else(|| "not set".to_owned(), rate));
             vec![format!("producer_byte_rate: {old} → {new}")]
         }
-        LiveAction::MoveReplica { .. }
-        | LiveAction::Cordon { .. }
-        | LiveAction::AbortTransaction(_)
-        | LiveAction::Balance(_)
-        | LiveAction::GroupPositions(_) => Vec::new(),
+        AdminAction::MoveReplica { .. }
+        | AdminAction::Cordon { .. }
+        | AdminAction::AbortTransaction(_)
+        | AdminAction::Balance(_)
+        | AdminAction::GroupPositions(_) => Vec::new(),
     }
 }
 
 /// Describes the change. That of a config leaves out the topic, which the title names.
-pub(crate) fn change_text(plan: &LivePlan) -> String {
-    let LiveAction::TopicConfigs { changes, .. } = &plan.act else {
+pub(crate) fn change_text(plan: &AdminChange) -> String {
+    let AdminAction::TopicConfigs { changes, .. } = &plan.act else {
         return plan.description();
     };
     let each = changes.iter().map(|change| {
@@ -342,9 +342,9 @@ pub(crate) fn change_text(plan: &LivePlan) -> String {
 }
 
 /// Describes the change and its topic, with times and sizes in readable units.
-pub(crate) fn readable_description(plan: &LivePlan) -> String {
+pub(crate) fn readable_description(plan: &AdminChange) -> String {
     match &plan.act {
-        LiveAction::TopicConfigs { topic, .. } => format!("topic {topic}, {}", change_text(plan)),
+        AdminAction::TopicConfigs { topic, .. } => format!("topic {topic}, {}", change_text(plan)),
         _ => plan.description(),
     }
 }
@@ -388,7 +388,7 @@ fn readable_value(key: &str, value: &str) -> Option<String> {
 }
 
 /// Returns the risks and the notes of a plan, each with a label. Long lists are cut short.
-fn plan_effects(plan: &LivePlan) -> Vec<(&'static str, String)> {
+fn plan_effects(plan: &AdminChange) -> Vec<(&'static str, String)> {
     let mut rows = Vec::new();
     for (label, mut texts, limit) in [
         ("Groups", unchecked_groups(plan), MAX_RISKS),
@@ -409,8 +409,8 @@ fn plan_effects(plan: &LivePlan) -> Vec<(&'static str, String)> {
 }
 
 /// Returns the command for Kafka's own tools, and how to write its input file if it needs one.
-pub(crate) fn kafka_instructions(plan: &LivePlan, options: &str) -> (String, Option<String>) {
-    let LiveAction::MoveReplica { partition, broker, to, .. } = &plan.act else {
+pub(crate) fn kafka_instructions(plan: &AdminChange, options: &str) -> (String, Option<String>) {
+    let AdminAction::MoveReplica { partition, broker, to, .. } = &plan.act else {
         return (plan.kafka_command(options), None);
     };
     let input = format!(
@@ -418,7 +418,7 @@ pub(crate) fn kafka_instructions(plan: &LivePlan, options: &str) -> (String, Opt
          give \"{to}\" for broker {broker} and \"any\" for each other replica.",
         partition.topic, partition.partition
     );
-    (LivePlan::kafka_move_command(options), Some(input))
+    (AdminChange::kafka_move_command(options), Some(input))
 }
 
 /// A topic config that is in effect.

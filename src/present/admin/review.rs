@@ -1,14 +1,15 @@
 //! The parts of the review of a plan that changes the running cluster.
 //!
 //! A plan for several topics shows the time and space that each topic's limits keep. A plan that deletes records from
-//! several partitions has a row for each topic.
+//! several partitions has a row for each topic. A quota on several levels reads like one on a single level, whose notes
+//! name the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{change_text, changed_values, plan_effects, plan_title};
 use crate::plan::loss::{LossAccount, LossEvidence};
 use crate::plan::{
-    AdminChange, AdminPlan, Class, ClusterPlan, CombinedPlan, LiveAction, LiveMirrors, LivePlan, Retained, TimeKept,
+    AdminAction, AdminChange, AdminMirrors, AdminPlan, AdminPlanKind, AdminTask, Class, Retained, TimeKept,
 };
 use crate::present::command_line::short_hash;
 use crate::present::confirm::{Confirmation, Phrase};
@@ -24,60 +25,54 @@ const MAX_CHANGES: usize = 3;
 /// The brief review lists this many topics, so that it fits 24 lines with its prompt.
 const MAX_TOPICS: usize = 6;
 
-/// The form of a review. A quota on several levels reads like one on a single level, whose notes name the others.
-enum Layout<'a> {
-    Live(&'a LivePlan),
-    Cluster(&'a ClusterPlan),
-    Topics(&'a CombinedPlan),
-    Deletions(&'a CombinedPlan),
-}
-
-impl<'a> Layout<'a> {
-    fn of(plan: &'a AdminPlan) -> Self {
-        match &plan.change {
-            AdminChange::Live(live) => Self::Live(live),
-            AdminChange::Cluster(cluster) => Self::Cluster(cluster),
-            AdminChange::Combined(all) if all.deletes_records() => Self::Deletions(all),
-            AdminChange::Combined(all) => all.quota().map_or(Self::Topics(all), Self::Live),
-        }
-    }
-}
-
 /// Returns what a plan does, as a phrase in lower case.
 pub(crate) fn action_text(plan: &AdminPlan) -> String {
-    match &plan.change {
-        AdminChange::Live(live) => live.description(),
-        AdminChange::Cluster(cluster) => leaders::action_text(cluster),
-        AdminChange::Combined(all) => combined_action_text(all),
+    match &plan.kind {
+        AdminPlanKind::Single(_) | AdminPlanKind::Quota { .. } => audit_text(plan),
+        AdminPlanKind::Topics { parts, .. } if parts.iter().any(AdminChange::can_be_restored) => {
+            format!("change the config of {}", combined_object(plan))
+        }
+        AdminPlanKind::Topics { .. } => format!("restore the previous config of {}", combined_object(plan)),
+        AdminPlanKind::Deletions { .. } => deletion_action_text(plan),
+        AdminPlanKind::Task(task) => leaders::action_text(task),
     }
+}
+
+/// Returns a plan with all of its old and new values in one line.
+pub(crate) fn audit_text(plan: &AdminPlan) -> String {
+    let mut texts: Vec<_> = match &plan.kind {
+        AdminPlanKind::Task(task) => return leaders::audit_text(task),
+        AdminPlanKind::Deletions { parts, .. } => {
+            parts.iter().filter(|part| !part.changes_nothing()).map(AdminChange::description).collect()
+        }
+        _ => plan.parts().iter().map(AdminChange::description).collect(),
+    };
+    texts.extend(plan.quota_levels().iter().map(admin::quota_change_text));
+    texts.join("; ")
 }
 
 /// Returns what a plan does, as one sentence.
 pub(crate) fn headline(plan: &AdminPlan) -> String {
-    match Layout::of(plan) {
-        Layout::Live(live) => plan_title(live),
-        Layout::Cluster(cluster) => sentence(&leaders::action_text(cluster)),
-        Layout::Topics(all) | Layout::Deletions(all) => sentence(&combined_action_text(all)),
+    match &plan.kind {
+        AdminPlanKind::Single(change) | AdminPlanKind::Quota { change, .. } => plan_title(change),
+        _ => sentence(&action_text(plan)),
     }
 }
 
 /// Returns the answer in place of a review, if the request has selected nothing to change.
 pub(crate) fn nothing_text(plan: &AdminPlan) -> Option<&'static str> {
-    match Layout::of(plan) {
-        Layout::Cluster(cluster) if cluster.changes_nothing() => Some(leaders::nothing_text(cluster)),
-        _ => None,
-    }
+    let task = plan.task()?;
+    task.changes_nothing().then(|| leaders::nothing_text(task))
 }
 
 pub(in crate::present) fn risk(plan: &AdminPlan) -> Risk {
     let claim = LossEvidence::of_admin(plan).claim();
-    let special = match Layout::of(plan) {
-        _ if plan.loss.only_compacts_sooner() => None,
-        Layout::Live(live) => admin::risk_label(live),
-        Layout::Cluster(cluster) => leaders::risk_label(cluster),
-        Layout::Topics(all) | Layout::Deletions(all) => {
-            all.parts.iter().max_by_key(|part| part.class()).and_then(admin::risk_label)
-        }
+    let special = if plan.loss.only_compacts_sooner() {
+        None
+    } else if let Some(task) = plan.task() {
+        leaders::risk_label(task)
+    } else {
+        plan.parts().iter().max_by_key(|part| part.class()).and_then(admin::risk_label)
     };
     let tone = match plan.class() {
         Class::A => Tone::Good,
@@ -89,29 +84,34 @@ pub(in crate::present) fn risk(plan: &AdminPlan) -> Risk {
 }
 
 pub(in crate::present) fn confirmation(plan: &AdminPlan, host: &str) -> Confirmation {
-    match Layout::of(plan) {
-        Layout::Live(live) => Confirmation::of_live(live, &plan.loss, host),
-        Layout::Cluster(cluster) => Confirmation::new(None, leaders::phrase(cluster)),
-        Layout::Topics(all) => combined_confirmation(all, &plan.loss),
-        Layout::Deletions(all) => deletion_confirmation(all),
+    match &plan.kind {
+        AdminPlanKind::Single(change) | AdminPlanKind::Quota { change, .. } => {
+            Confirmation::of_admin_change(change, &plan.loss, host)
+        }
+        AdminPlanKind::Task(task) => Confirmation::new(None, leaders::phrase(task)),
+        AdminPlanKind::Topics { .. } => combined_confirmation(plan),
+        AdminPlanKind::Deletions { .. } => deletion_confirmation(plan),
     }
 }
 
 pub(in crate::present) fn rows(plan: &AdminPlan, risk: PlanLine, loss: Vec<PlanLine>) -> Vec<PlanLine> {
-    let (changes, effects) = match Layout::of(plan) {
-        Layout::Live(live) => {
-            let changes = changed_values(live).into_iter().map(|text| line("Changes", Tone::Plain, text));
-            let effects = plan_effects(live).into_iter().map(|(label, text)| line(label, Tone::Plain, text));
+    let (changes, effects) = match &plan.kind {
+        AdminPlanKind::Single(change) | AdminPlanKind::Quota { change, .. } => {
+            let changes = changed_values(change).into_iter().map(|text| line("Changes", Tone::Plain, text));
+            let effects = plan_effects(change).into_iter().map(|(label, text)| line(label, Tone::Plain, text));
             let undo = line("Undo", Tone::Plain, "krescue saves the previous value, and --restore sets it again.");
-            (changes.chain(keeps_line(plan)).collect(), effects.chain(live.can_be_restored().then_some(undo)).collect())
+            (
+                changes.chain(keeps_line(plan)).collect(),
+                effects.chain(change.can_be_restored().then_some(undo)).collect(),
+            )
         }
-        Layout::Cluster(cluster) => (leaders::change_lines(cluster), note_lines(cluster)),
-        Layout::Deletions(all) => (deletion_changes(all), deletion_effects(all)),
-        Layout::Topics(all) => {
+        AdminPlanKind::Task(task) => (leaders::change_lines(task), note_lines(task)),
+        AdminPlanKind::Deletions { .. } => (deletion_changes(plan), deletion_effects(plan)),
+        AdminPlanKind::Topics { .. } => {
             let undo = line("Undo", Tone::Plain, "krescue saves the previous values, and --restore sets all again.");
-            let mut effects = combined_effects(all);
-            effects.extend(all.parts.iter().any(LivePlan::can_be_restored).then_some(undo));
-            ([topic_table(plan), combined_changes(all)].concat(), effects)
+            let mut effects = combined_effects(plan);
+            effects.extend(plan.parts().iter().any(AdminChange::can_be_restored).then_some(undo));
+            ([topic_table(plan), combined_changes(plan)].concat(), effects)
         }
     };
     let cluster = line("Cluster", Tone::Plain, plan.cluster_id().unwrap_or("unknown").escape_debug().to_string());
@@ -119,36 +119,36 @@ pub(in crate::present) fn rows(plan: &AdminPlan, risk: PlanLine, loss: Vec<PlanL
 }
 
 pub(in crate::present) fn brief(plan: &AdminPlan, risk: Risk, context: &ReviewContext<'_>) -> BriefReview {
-    match Layout::of(plan) {
-        Layout::Live(live) => BriefReview {
-            title: title(live),
+    match &plan.kind {
+        AdminPlanKind::Single(change) | AdminPlanKind::Quota { change, .. } => BriefReview {
+            title: title(change),
             risk,
-            effect: [live_effect(live, plan), way_back(plan, context.is_lasting)].concat(),
-            notes: admin::warnings(live)
+            effect: [change_effect(change, plan), way_back(plan, context.is_lasting)].concat(),
+            notes: admin::warnings(change)
                 .into_iter()
                 .map(|note| line("", Tone::Warn, note))
                 .chain(operator_lines(plan, ""))
                 .collect(),
             fold: "Details".to_owned(),
         },
-        Layout::Topics(all) => BriefReview {
-            title: capitalized(&combined_action_text(all)),
+        AdminPlanKind::Topics { .. } => BriefReview {
+            title: capitalized(&action_text(plan)),
             risk,
-            effect: [combined_brief_effect(plan, all), way_back(plan, context.is_lasting)].concat(),
-            notes: [combined_warnings(all), operator_lines(plan, "")].concat(),
+            effect: [combined_brief_effect(plan), way_back(plan, context.is_lasting)].concat(),
+            notes: [combined_warnings(plan), operator_lines(plan, "")].concat(),
             fold: format!("Details of plan {}", short_hash(&plan.hash)),
         },
-        Layout::Deletions(all) => BriefReview {
-            title: capitalized(&combined_action_text(all)),
+        AdminPlanKind::Deletions { .. } => BriefReview {
+            title: capitalized(&action_text(plan)),
             risk,
-            effect: [deletion_brief_effect(all, &plan.loss), way_back(plan, context.is_lasting)].concat(),
-            notes: deletion_note_lines(all, ""),
+            effect: [deletion_brief_effect(plan), way_back(plan, context.is_lasting)].concat(),
+            notes: deletion_note_lines(plan, ""),
             fold: format!("Details of plan {}", short_hash(&plan.hash)),
         },
-        Layout::Cluster(cluster) => BriefReview {
-            title: capitalized(&leaders::action_text(cluster)),
+        AdminPlanKind::Task(task) => BriefReview {
+            title: capitalized(&leaders::action_text(task)),
             risk,
-            effect: cluster_effect(cluster, &plan.loss),
+            effect: task_effect(task, &plan.loss),
             notes: Vec::new(),
             fold: format!("Details of plan {}", short_hash(&plan.hash)),
         },
@@ -156,14 +156,16 @@ pub(in crate::present) fn brief(plan: &AdminPlan, risk: Risk, context: &ReviewCo
 }
 
 pub(in crate::present) fn details(plan: &AdminPlan) -> Vec<PlanLine> {
-    match Layout::of(plan) {
-        Layout::Live(live) => live_details(live, &plan.loss, &plan.hash),
-        Layout::Cluster(cluster) => [leaders::change_lines(cluster), account::detail_lines(&plan.loss)].concat(),
-        Layout::Deletions(all) => {
-            [deletion_changes(all), deletion_effects(all), account::detail_lines(&plan.loss)].concat()
+    match &plan.kind {
+        AdminPlanKind::Single(change) | AdminPlanKind::Quota { change, .. } => {
+            change_details(change, &plan.loss, &plan.hash)
         }
-        Layout::Topics(all) => {
-            [topic_table(plan), combined_changes(all), combined_effects(all), account::detail_lines(&plan.loss)]
+        AdminPlanKind::Task(task) => [leaders::change_lines(task), account::detail_lines(&plan.loss)].concat(),
+        AdminPlanKind::Deletions { .. } => {
+            [deletion_changes(plan), deletion_effects(plan), account::detail_lines(&plan.loss)].concat()
+        }
+        AdminPlanKind::Topics { .. } => {
+            [topic_table(plan), combined_changes(plan), combined_effects(plan), account::detail_lines(&plan.loss)]
                 .concat()
         }
     }
@@ -175,18 +177,18 @@ fn operator_lines(plan: &AdminPlan, label: &'static str) -> Vec<PlanLine> {
     warning.into_iter().chain(plan.operator_commands.iter().map(|command| line("", Tone::Plain, command))).collect()
 }
 
-fn note_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
+fn note_lines(plan: &AdminTask) -> Vec<PlanLine> {
     plan.notes.iter().map(|note| line("Note", Tone::Warn, note)).collect()
 }
 
 /// One change comes before the loss, so that the loss is visible on a small screen.
-fn cluster_effect(plan: &ClusterPlan, loss: &LossAccount) -> Vec<PlanLine> {
+fn task_effect(plan: &AdminTask, loss: &LossAccount) -> Vec<PlanLine> {
     let mut changes = leaders::change_lines(plan).into_iter().take(MAX_CHANGES);
     let first = changes.next().into_iter();
     first.chain(account::brief_lines(loss, "Afterwards")).chain(note_lines(plan)).chain(changes).collect()
 }
 
-fn live_effect(plan: &LivePlan, whole: &AdminPlan) -> Vec<PlanLine> {
+fn change_effect(plan: &AdminChange, whole: &AdminPlan) -> Vec<PlanLine> {
     let mut effect = vec![line("Changes", Tone::Plain, change_text(plan))];
     effect.extend(keeps_line(whole));
     effect.extend(account::brief_lines(&whole.loss, "Afterwards"));
@@ -206,41 +208,41 @@ fn live_effect(plan: &LivePlan, whole: &AdminPlan) -> Vec<PlanLine> {
 /// Says how the change is undone, and whether it is meant to stay.
 fn way_back(plan: &AdminPlan, is_lasting: bool) -> Vec<PlanLine> {
     let mut effect = Vec::from_iter(plan.parts().first().map(|part| undo(part, &plan.loss)));
-    if plan.parts().iter().any(LivePlan::is_temporary) {
+    if plan.parts().iter().any(AdminChange::is_temporary) {
         let text = if is_lasting { "Lasting." } else { "Temporary: DEGRADED until you keep or undo it." };
         effect.push(line("Duration", Tone::Plain, text));
     }
     effect
 }
 
-fn title(plan: &LivePlan) -> String {
+fn title(plan: &AdminChange) -> String {
     let object = plan.object();
     let verb = if plan.restores.is_some() { "Restore" } else { "Change" };
     match &plan.act {
-        LiveAction::TopicConfigs { .. } => format!("{verb} the config of {object}"),
-        LiveAction::DeleteRecords { before, .. } => {
+        AdminAction::TopicConfigs { .. } => format!("{verb} the config of {object}"),
+        AdminAction::DeleteRecords { before, .. } => {
             let offset = text::offset(*before);
             format!("Delete records of {object} before offset {offset}")
         }
-        LiveAction::MoveReplica { from, to, .. } if from == to => {
+        AdminAction::MoveReplica { from, to, .. } if from == to => {
             format!("Cancel the move of {object}")
         }
-        LiveAction::MoveReplica { to, .. } => format!("Move {object} to {to}"),
-        LiveAction::ProducerQuota { .. } => format!("{verb} the producer quota of {object}"),
-        LiveAction::Cordon { on: true, .. } => format!("Cordon {object}"),
-        LiveAction::Cordon { .. } => format!("Uncordon {object}"),
-        LiveAction::AbortTransaction(_) => format!("Abort a transaction in {object}"),
-        LiveAction::Balance(_) => format!("Balance the log dirs of {object}"),
-        LiveAction::GroupPositions(_) => format!("{verb} the group offsets of {object}"),
+        AdminAction::MoveReplica { to, .. } => format!("Move {object} to {to}"),
+        AdminAction::ProducerQuota { .. } => format!("{verb} the producer quota of {object}"),
+        AdminAction::Cordon { on: true, .. } => format!("Cordon {object}"),
+        AdminAction::Cordon { .. } => format!("Uncordon {object}"),
+        AdminAction::AbortTransaction(_) => format!("Abort a transaction in {object}"),
+        AdminAction::Balance(_) => format!("Balance the log dirs of {object}"),
+        AdminAction::GroupPositions(_) => format!("{verb} the group offsets of {object}"),
     }
 }
 
-fn undo(plan: &LivePlan, loss: &LossAccount) -> PlanLine {
+fn undo(plan: &AdminChange, loss: &LossAccount) -> PlanLine {
     let (tone, text) = match &plan.act {
-        LiveAction::DeleteRecords { .. } | LiveAction::AbortTransaction(_) => {
+        AdminAction::DeleteRecords { .. } | AdminAction::AbortTransaction(_) => {
             (Tone::Danger, "Not possible. There is no backup.".to_owned())
         }
-        LiveAction::TopicConfigs { .. } if plan.can_be_restored() && !loss.is_empty() => {
+        AdminAction::TopicConfigs { .. } if plan.can_be_restored() && !loss.is_empty() => {
             (Tone::Warn, "U restores the config, but no deleted record.".to_owned())
         }
         _ if plan.can_be_restored() && plan.restore_request().is_some() => {
@@ -255,7 +257,7 @@ fn undo(plan: &LivePlan, loss: &LossAccount) -> PlanLine {
 }
 
 /// Returns what the brief review leaves out, for the unfolded details.
-fn live_details(plan: &LivePlan, loss: &LossAccount, hash: &str) -> Vec<PlanLine> {
+fn change_details(plan: &AdminChange, loss: &LossAccount, hash: &str) -> Vec<PlanLine> {
     let groups = admin::unchecked_groups(plan).into_iter().skip(MAX_RISKS);
     let mirrors = admin::mirror_risks(&plan.mirrors).into_iter().skip(MAX_RISKS);
     let offsets = admin::offset_changes(plan).into_iter();
@@ -279,32 +281,17 @@ fn live_details(plan: &LivePlan, loss: &LossAccount, hash: &str) -> Vec<PlanLine
     lines
 }
 
-fn combined_object(plan: &CombinedPlan) -> String {
-    plural(plan.parts.len() as u64, "topic", "topics")
+fn combined_object(plan: &AdminPlan) -> String {
+    plural(plan.parts().len() as u64, "topic", "topics")
 }
 
-fn combined_action_text(plan: &CombinedPlan) -> String {
-    match plan.quota() {
-        Some(_) => combined_audit_text(plan),
-        None if plan.deletes_records() => deletion_action_text(plan),
-        None if plan.parts.iter().any(LivePlan::can_be_restored) => {
-            format!("change the config of {}", combined_object(plan))
-        }
-        None => format!("restore the previous config of {}", combined_object(plan)),
-    }
-}
-
-/// Returns a plan with all of its old and new values in one line.
-pub(crate) fn combined_audit_text(plan: &CombinedPlan) -> String {
-    let parts = plan.parts.iter().filter(|part| !plan.deletes_records() || !part.changes_nothing());
-    let parts = parts.map(LivePlan::description);
-    parts.chain(plan.quotas.iter().map(admin::quota_change_text)).collect::<Vec<_>>().join("; ")
-}
-
-fn combined_confirmation(plan: &CombinedPlan, loss: &LossAccount) -> Confirmation {
-    let is_known = plan.parts.iter().all(|part| part.loss.bytes.is_some());
-    let size =
-        if is_known { bytes(loss.entries.iter().map(|entry| entry.bytes).sum()) } else { "unknown loss".to_owned() };
+fn combined_confirmation(plan: &AdminPlan) -> Confirmation {
+    let is_known = plan.parts().iter().all(|part| part.loss.bytes.is_some());
+    let size = if is_known {
+        bytes(plan.loss.entries.iter().map(|entry| entry.bytes).sum())
+    } else {
+        "unknown loss".to_owned()
+    };
     let phrase = match plan.class() {
         Class::A => Phrase::Yes,
         Class::B => Phrase::Exactly(combined_object(plan)),
@@ -385,89 +372,89 @@ fn estimate_footnote(plan: &AdminPlan) -> Option<PlanLine> {
         .then(|| line("", Tone::Plain, "* A rough estimate: the topic has little history."))
 }
 
-fn group_names(part: &LivePlan) -> Vec<&str> {
+fn group_names(part: &AdminChange) -> Vec<&str> {
     part.groups.iter().map(|group| group.group.as_str()).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// Lists each of the `texts` of the parts once, and names its topics unless it holds for all.
-fn merged_lines(plan: &CombinedPlan, texts: impl Fn(&LivePlan) -> Vec<(&'static str, String)>) -> Vec<PlanLine> {
+fn merged_lines(plan: &AdminPlan, texts: impl Fn(&AdminChange) -> Vec<(&'static str, String)>) -> Vec<PlanLine> {
     let mut all: BTreeMap<_, Vec<&str>> = BTreeMap::new();
-    for part in &plan.parts {
+    for part in plan.parts() {
         for text in texts(part) {
             all.entry(text).or_default().extend(part.topic());
         }
     }
     let lines = all.into_iter().map(|((label, text), topics)| {
-        let is_common = topics.len() == plan.parts.len();
+        let is_common = topics.len() == plan.parts().len();
         line(label, Tone::Plain, if is_common { text } else { format!("For {}: {text}", topic_list(topics)) })
     });
     lines.collect()
 }
 
-fn combined_changes(plan: &CombinedPlan) -> Vec<PlanLine> {
+fn combined_changes(plan: &AdminPlan) -> Vec<PlanLine> {
     merged_lines(plan, |part| vec![("Changes", change_text(part))])
 }
 
 /// Says what the plan leaves out, if anything.
-pub(crate) fn skipped_text(plan: &CombinedPlan) -> Option<String> {
-    plan.skipped.first()?;
-    let names = topic_list(plan.skipped.iter().map(String::as_str));
-    if plan.deletes_records() {
+pub(crate) fn skipped_text(plan: &AdminPlan) -> Option<String> {
+    plan.skipped().first()?;
+    let names = topic_list(plan.skipped().iter().map(String::as_str));
+    if matches!(plan.kind, AdminPlanKind::Deletions { .. }) {
         return Some(format!("without a leader, no record is deleted in {names}"));
     }
     Some(format!("there is nothing to restore for {names}"))
 }
 
-fn skipped_line(plan: &CombinedPlan) -> Option<PlanLine> {
+fn skipped_line(plan: &AdminPlan) -> Option<PlanLine> {
     skipped_text(plan).map(|text| line("Note", Tone::Warn, sentence(&text)))
 }
 
-fn combined_effects(plan: &CombinedPlan) -> Vec<PlanLine> {
+fn combined_effects(plan: &AdminPlan) -> Vec<PlanLine> {
     merged_lines(plan, plan_effects).into_iter().chain(skipped_line(plan)).collect()
 }
 
-fn combined_warnings(plan: &CombinedPlan) -> Vec<PlanLine> {
+fn combined_warnings(plan: &AdminPlan) -> Vec<PlanLine> {
     let notes = merged_lines(plan, |part| admin::warnings(part).into_iter().map(|warning| ("", warning)).collect());
     notes.into_iter().chain(skipped_line(plan)).map(|note| line("", Tone::Warn, note.text)).collect()
 }
 
-fn combined_brief_effect(plan: &AdminPlan, combined: &CombinedPlan) -> Vec<PlanLine> {
+fn combined_brief_effect(plan: &AdminPlan) -> Vec<PlanLine> {
     let mut effect = topic_table(plan);
-    if combined.parts.len() > MAX_TOPICS {
+    if plan.parts().len() > MAX_TOPICS {
         effect.truncate(MAX_TOPICS);
-        effect.push(line("", Tone::Plain, format!("The details list all {}.", combined_object(combined))));
+        effect.push(line("", Tone::Plain, format!("The details list all {}.", combined_object(plan))));
         effect.extend(estimate_footnote(plan));
     }
-    let is_in_table = |part: &LivePlan| matches!(&part.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().all(|change| change.key == "retention.ms"));
+    let is_in_table = |part: &AdminChange| matches!(&part.act, AdminAction::TopicConfigs { changes, .. } if changes.iter().all(|change| change.key == "retention.ms"));
     let first = |lines: Vec<PlanLine>, tone| {
         let sentences: Vec<_> = lines.iter().map(|line| with_period(&line.text)).collect();
         lines.first().map(|shown| line(shown.label, tone, first_few(&sentences, 1)))
     };
-    if plan.retained.len() < combined.parts.len() || !combined.parts.iter().all(is_in_table) {
-        effect.extend(first(combined_changes(combined), Tone::Plain));
+    if plan.retained.len() < plan.parts().len() || !plan.parts().iter().all(is_in_table) {
+        effect.extend(first(combined_changes(plan), Tone::Plain));
     }
     effect.extend(account::brief_total_lines(&plan.loss, "Afterwards"));
-    let mirrors = merged_lines(combined, |part| {
+    let mirrors = merged_lines(plan, |part| {
         admin::mirror_risks(&part.mirrors).into_iter().map(|risk| ("Mirrors", risk)).collect()
     });
     effect.extend(first(mirrors, Tone::Danger));
     effect
 }
 
-fn deletion_partitions_text(plan: &CombinedPlan) -> String {
+fn deletion_partitions_text(plan: &AdminPlan) -> String {
     plural(plan.cuts().len() as u64, "partition", "partitions")
 }
 
-fn deletion_records_text(parts: &[LivePlan]) -> String {
+fn deletion_records_text(parts: &[AdminChange]) -> String {
     plural(parts.iter().filter_map(|part| part.loss.records).sum(), "record", "records")
 }
 
-fn by_topic(plan: &CombinedPlan) -> impl Iterator<Item = (&str, &[LivePlan])> {
-    let topics = plan.parts.chunk_by(|a, b| a.topic() == b.topic());
+fn by_topic(plan: &AdminPlan) -> impl Iterator<Item = (&str, &[AdminChange])> {
+    let topics = plan.parts().chunk_by(|a, b| a.topic() == b.topic());
     topics.filter_map(|parts| Some((parts.first()?.topic()?, parts)))
 }
 
-fn deletion_action_text(plan: &CombinedPlan) -> String {
+fn deletion_action_text(plan: &AdminPlan) -> String {
     let topics = topic_list(by_topic(plan).map(|group| group.0));
     if plan.cuts().is_empty() {
         return format!("delete no record of {topics}");
@@ -475,18 +462,18 @@ fn deletion_action_text(plan: &CombinedPlan) -> String {
     format!("delete the oldest records in {} of {topics}", deletion_partitions_text(plan))
 }
 
-fn deletion_confirmation(plan: &CombinedPlan) -> Confirmation {
+fn deletion_confirmation(plan: &AdminPlan) -> Confirmation {
     let phrase = match plan.class() {
         Class::A => Phrase::Yes,
         Class::B | Class::C => Phrase::Exactly(
-            format!("{} {}", deletion_partitions_text(plan), deletion_records_text(&plan.parts)).replace(',', ""),
+            format!("{} {}", deletion_partitions_text(plan), deletion_records_text(plan.parts())).replace(',', ""),
         ),
     };
     Confirmation::new(None, phrase)
 }
 
 /// Returns a line for each topic.
-fn deletion_changes(plan: &CombinedPlan) -> Vec<PlanLine> {
+fn deletion_changes(plan: &AdminPlan) -> Vec<PlanLine> {
     let lines = by_topic(plan).enumerate().map(|(index, (topic, parts))| {
         let losing = parts.iter().filter(|part| !part.changes_nothing()).count() as u64;
         let size: Option<u64> = parts.iter().map(|part| part.loss.bytes).sum();
@@ -505,18 +492,18 @@ fn deletion_changes(plan: &CombinedPlan) -> Vec<PlanLine> {
 }
 
 /// Returns one plan with the risks of all parts, so that each risk is named once.
-fn deletion_risks(plan: &CombinedPlan) -> Option<LivePlan> {
-    let below = plan.parts.iter().flat_map(|part| part.mirrors.below.iter().cloned()).collect();
-    let unread: BTreeSet<_> = plan.parts.iter().flat_map(|part| part.mirrors.unread.iter().cloned()).collect();
-    let mirrors = LiveMirrors { below, unread: unread.into_iter().collect() };
-    let largest = plan.parts.iter().max_by_key(|part| (!part.changes_nothing(), part.loss.bytes))?;
-    Some(LivePlan { mirrors, notes: Vec::new(), ..largest.clone() })
+fn deletion_risks(plan: &AdminPlan) -> Option<AdminChange> {
+    let below = plan.parts().iter().flat_map(|part| part.mirrors.below.iter().cloned()).collect();
+    let unread: BTreeSet<_> = plan.parts().iter().flat_map(|part| part.mirrors.unread.iter().cloned()).collect();
+    let mirrors = AdminMirrors { below, unread: unread.into_iter().collect() };
+    let largest = plan.parts().iter().max_by_key(|part| (!part.changes_nothing(), part.loss.bytes))?;
+    Some(AdminChange { mirrors, notes: Vec::new(), ..largest.clone() })
 }
 
 /// Returns each note once, with the partitions that it is about.
-fn deletion_note_lines(plan: &CombinedPlan, label: &'static str) -> Vec<PlanLine> {
+fn deletion_note_lines(plan: &AdminPlan, label: &'static str) -> Vec<PlanLine> {
     let mut all: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for part in &plan.parts {
+    for part in plan.parts() {
         for note in &part.notes {
             all.entry(note).or_default().push(part.object());
         }
@@ -526,19 +513,19 @@ fn deletion_note_lines(plan: &CombinedPlan, label: &'static str) -> Vec<PlanLine
     notes.chain(skipped_text(plan).map(|text| sentence(&text))).map(|text| line(label, Tone::Warn, text)).collect()
 }
 
-fn deletion_effects(plan: &CombinedPlan) -> Vec<PlanLine> {
+fn deletion_effects(plan: &AdminPlan) -> Vec<PlanLine> {
     let risks = deletion_risks(plan).into_iter().flat_map(|risk| plan_effects(&risk));
     risks.map(|(label, text)| line(label, Tone::Plain, text)).chain(deletion_note_lines(plan, "Note")).collect()
 }
 
-fn deletion_brief_effect(plan: &CombinedPlan, loss: &LossAccount) -> Vec<PlanLine> {
+fn deletion_brief_effect(plan: &AdminPlan) -> Vec<PlanLine> {
     let mut effect = deletion_changes(plan);
     if effect.len() > MAX_TOPICS {
         let rest = line("", Tone::Plain, format!("The details list all {} topics.", effect.len()));
         effect.truncate(MAX_TOPICS - 1);
         effect.push(rest);
     }
-    effect.extend(account::brief_total_lines(loss, "Afterwards"));
+    effect.extend(account::brief_total_lines(&plan.loss, "Afterwards"));
     let Some(risks) = deletion_risks(plan) else {
         return effect;
     };

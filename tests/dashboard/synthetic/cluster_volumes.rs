@@ -71,7 +71,7 @@ fn an_action_uses_the_selected_dir_after_the_order_changes() {
     session.take();
     session.type_keys("xC");
     let wish = AdminRequest::Cordon { broker: 2, dir: "/var/lib/k1".to_owned(), on: true };
-    assert_eq!(session.take_acts(), [Effect::PlanChange(wish.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(wish)]);
 }
 
 #[test]

@@ -14,11 +14,12 @@ use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::state::{ActiveChanges, CheckedChange, TemporaryChange};
 use crate::dashboard::kit::input::PROMPT_GUARD_MS;
+use crate::engine::AdminFolder;
 use crate::observe::cluster::BrokerVolume;
 use crate::plan::admin::freed::BrokerFreed;
 use crate::plan::{
-    AdminPlan, AdminRequest, BrokerResult, FreeingProgress, GroupBelow, KeyChange, LiveAction, LiveLoss, LiveMirrors,
-    LivePlan, MirrorBelow, PlanFormat,
+    AdminAction, AdminChange, AdminLoss, AdminMirrors, AdminPlan, AdminRequest, BrokerResult, FreeingProgress,
+    GroupBelow, KeyChange, MirrorBelow,
 };
 use crate::present::admin::ResultLine;
 use crate::present::admin::freeing::Freeing;
@@ -26,13 +27,13 @@ use crate::present::facts::BrokerRunState;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// Retention of `orders` shortened to an hour: class B.
-fn shortened() -> LivePlan {
-    LivePlan {
+fn shortened() -> AdminChange {
+    AdminChange {
         schema: 1,
         cluster_id: Some("MkU3OEVBNTcwNTJENDM2Qg".to_owned()),
         topic_id: None,
         made_anew: false,
-        act: LiveAction::TopicConfigs {
+        act: AdminAction::TopicConfigs {
             topic: "orders".to_owned(),
             changes: vec![KeyChange {
                 key: "retention.ms".to_owned(),
@@ -42,20 +43,20 @@ fn shortened() -> LivePlan {
             }],
         },
         restores: None,
-        loss: LiveLoss { bytes: Some(38 << 30), records: Some(11_448_000) },
+        loss: AdminLoss { bytes: Some(38 << 30), records: Some(11_448_000) },
         groups: Vec::new(),
         groups_unasked: Vec::new(),
         notes: Vec::new(),
         deletes_later: false,
-        mirrors: LiveMirrors::default(),
+        mirrors: AdminMirrors::default(),
     }
 }
 
 /// Records of `orders-7` deleted: class C.
-fn deleted() -> LivePlan {
+fn deleted() -> AdminChange {
     let partition = TopicPartition::new("orders", 7);
-    LivePlan {
-        act: LiveAction::DeleteRecords {
+    AdminChange {
+        act: AdminAction::DeleteRecords {
             partition: partition.clone(),
             before: Offset(48_000_000),
             log_start: Offset(36_552_000),
@@ -63,7 +64,7 @@ fn deleted() -> LivePlan {
         },
         groups: vec![GroupBelow { group: "billing".to_owned(), partition, committed: Offset(47_900_000) }],
         groups_unasked: vec!["the groups of broker 3: not authorized".to_owned()],
-        mirrors: LiveMirrors {
+        mirrors: AdminMirrors {
             below: vec![MirrorBelow {
                 mirror: "west".to_owned(),
                 partition: TopicPartition::new("orders", 7),
@@ -77,7 +78,7 @@ fn deleted() -> LivePlan {
     }
 }
 
-fn planned(session: &mut Session, plan: LivePlan) -> String {
+fn planned(session: &mut Session, plan: AdminChange) -> String {
     let hash = plan.hash();
     let command = plan.kafka_command("--bootstrap-server kafka-07:9092");
     let plan = AdminPlan { hash: hash.clone(), ..AdminPlan::from(plan) };
@@ -87,7 +88,7 @@ fn planned(session: &mut Session, plan: LivePlan) -> String {
 }
 
 fn apply(hash: String) -> Effect {
-    Effect::ApplyChange { hash, format: PlanFormat::Live, is_lasting: false }
+    Effect::ApplyChange { hash, folder: AdminFolder::Changes, is_lasting: false }
 }
 
 fn in_force(all: Vec<TemporaryChange>) -> Event {
@@ -136,7 +137,7 @@ fn the_menu_lists_the_actions_of_the_selected_replica() {
         set: vec![("retention.ms".to_owned(), "3600000".to_owned())],
         reset: Vec::new(),
     };
-    assert_eq!(session.take_acts(), [Effect::PlanChange(wish.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(wish)]);
     // One at a time.
     session.type_keys(":quota 1MiB\n");
     assert_eq!(session.take_acts(), []);
@@ -144,7 +145,7 @@ fn the_menu_lists_the_actions_of_the_selected_replica() {
     session.type_keys(":move to /d2\n");
     let wish =
         AdminRequest::Move { partition: TopicPartition::new("orders", 7), broker: 3, to: Some("/d2".to_owned()) };
-    assert_eq!(session.take_acts(), [Effect::PlanChange(wish.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(wish)]);
 }
 
 #[test]
@@ -319,7 +320,7 @@ fn a_temporary_change_is_shown_until_it_is_restored() {
     keep("live-in-force", &mut session);
     session.type_keys("xO");
     let wish = AdminRequest::Restore { topic: "orders".to_owned() };
-    assert_eq!(session.take_acts(), [Effect::PlanChange(wish.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(wish)]);
 }
 
 #[test]
@@ -334,11 +335,11 @@ fn the_undo_key_restores_a_setting_and_says_that_records_stay_deleted() {
     session.take();
     session.type_keys("\n");
     let restore = AdminRequest::Restore { topic: "orders".to_owned() };
-    assert_eq!(session.take_acts(), [Effect::PlanChange(restore.into())]);
-    let plan = LivePlan {
+    assert_eq!(session.take_acts(), [Effect::PlanChange(restore)]);
+    let plan = AdminChange {
         act: shortened().inverse().unwrap(),
         restores: Some(shortened().hash()),
-        loss: LiveLoss { bytes: Some(0), records: Some(0) },
+        loss: AdminLoss { bytes: Some(0), records: Some(0) },
         ..shortened()
     };
     planned(&mut session, plan);
@@ -350,8 +351,8 @@ fn the_plan_of_a_balance_offers_ever_lower_throttles_and_then_none() {
     for (shown, next) in [(None::<u64>, Some(200 << 20)), (Some(100 << 20), Some(50 << 20)), (Some(1 << 20), None)] {
         let mut session = at_orders();
         let act = serde_json::json!({"act": "balance", "broker": 3, "moves": [], "throttle": shown});
-        let act: LiveAction = serde_json::from_value(act).unwrap();
-        planned(&mut session, LivePlan { act, ..shortened() });
+        let act: AdminAction = serde_json::from_value(act).unwrap();
+        planned(&mut session, AdminChange { act, ..shortened() });
         session.assert_readable("t Throttle");
         session.type_keys("t");
         let request = Effect::PlanBalance { broker: 3, throttle: next };
@@ -376,11 +377,11 @@ fn a_temporary_change_is_shown_while_the_broker_is_stopped() {
 #[test]
 fn neither_a_longer_retention_nor_a_change_to_another_cluster_is_an_emergency() {
     let mut longer = shortened();
-    if let LiveAction::TopicConfigs { changes, .. } = &mut longer.act {
+    if let AdminAction::TopicConfigs { changes, .. } = &mut longer.act {
         changes.truncate(1);
         (changes[0].before, changes[0].value) = (Some("1000".to_owned()), Some("-1".to_owned()));
     }
-    let elsewhere = LivePlan { cluster_id: Some("another".to_owned()), ..shortened() };
+    let elsewhere = AdminChange { cluster_id: Some("another".to_owned()), ..shortened() };
     for plan in [longer, elsewhere] {
         let mut session = listed();
         let since = Timestamp(NOW.0 - 7_200_000);
@@ -442,6 +443,6 @@ fn the_move_form_offers_the_other_online_log_dirs_of_that_broker_by_free_space()
         session.type_keys(keys);
         let request =
             AdminRequest::Move { partition: TopicPartition::new("orders", 7), broker: 3, to: Some(to.to_owned()) };
-        assert_eq!(session.take_acts(), [Effect::PlanChange(request.into())]);
+        assert_eq!(session.take_acts(), [Effect::PlanChange(request)]);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::mpsc::channel;
 
-use krescue::testing::engine::LiveStore;
+use krescue::testing::engine::AdminStore;
 use test_support::program::run;
 
 use super::scripted::{NOT_LEADER, Scripted, TIMED_OUT};
@@ -89,7 +89,7 @@ fn the_old_value_and_the_audit_are_on_disk_before_the_change_is_sent() {
     let (sender, receiver) = channel();
     cluster.script().on_change = Box::new(move || {
         let audit = std::fs::read_to_string(state.join("audit.jsonl")).unwrap_or_default();
-        let kept = LiveStore::new(&state).active_changes();
+        let kept = AdminStore::new(&state).active_changes();
         sender.send((kept.len(), audit.contains("begun"))).unwrap();
         0
     });
@@ -174,7 +174,7 @@ fn a_move_reports_its_progress() {
 fn with_damaged_saved_values() -> (Scripted, String) {
     let cluster = Scripted::start();
     cluster.run(&format!("--state-dir kept {SHORTEN}")).exits(0);
-    let hash = LiveStore::new(&cluster.tree.path("kept")).active_changes().remove(0).hash;
+    let hash = AdminStore::new(&cluster.tree.path("kept")).active_changes().remove(0).hash;
     let file = format!("{hash}.json");
     cluster.tree.write(&format!("kept/live/in-force/{file}"), "{");
     (cluster, file)

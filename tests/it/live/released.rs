@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc;
 use std::{env, fs};
 
-use krescue::testing::engine::LiveStore;
+use krescue::testing::engine::AdminStore;
 use serde_json::{Value, json};
 use test_support::program::RunOutput;
 
@@ -219,7 +219,7 @@ fn the_reset_of_a_named_partition_is_applied() {
 fn a_temporary_change_is_kept() {
     for (name, command) in [("keep-configs", KEEP_CONFIGS), ("keep-quota", KEEP_QUOTA)] {
         for cluster in restored_since("fc862af5", name, with_temporary_limits) {
-            let store = LiveStore::new(&cluster.tree.path(STATE_DIR));
+            let store = AdminStore::new(&cluster.tree.path(STATE_DIR));
             assert_eq!(store.active_changes().len(), 1);
             apply(&cluster, "cluster-plans", command);
             assert!(store.active_changes().is_empty());
@@ -250,7 +250,7 @@ fn several_topics_are_restored_or_kept_together() {
         [("restore-topics", RESTORE, [168; 3]), ("keep-topics", KEEP_TOPICS, [144, 60, 144])]
     {
         for cluster in restored_since("b715774f", name, with_lower_limits) {
-            let store = LiveStore::new(&cluster.tree.path(STATE_DIR));
+            let store = AdminStore::new(&cluster.tree.path(STATE_DIR));
             assert_eq!(store.active_changes().len(), 3);
             apply(&cluster, if command == RESTORE { "combined-plans" } else { "cluster-plans" }, command);
             assert_eq!(hours(&cluster), expected);

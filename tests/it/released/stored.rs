@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::LazyLock;
 
-use krescue::testing::engine::LiveStore;
+use krescue::testing::engine::AdminStore;
 use serde_json::Value;
 use test_support::program::{RunOutput, run};
 
@@ -87,7 +87,7 @@ fn a_saved_retention_value_is_still_offered_for_restoring() {
     let (folder, ran) = ARCHIVE.with_files(&["live/"], command);
     let reminders = &ran.lines()[0]["in_force"];
     assert!(reminders[0].as_str().unwrap().contains("retention t --restore"), "{ran:?}");
-    let saved = LiveStore::new(&folder.path().join("live/state")).active_changes();
+    let saved = AdminStore::new(&folder.path().join("live/state")).active_changes();
     let file = format!("live/state/live/in-force/{}.json", saved[0].hash);
     let stored: Value = serde_json::from_str(ARCHIVE.text(&file)).unwrap();
     assert!(stored["plan"].to_string().contains("86400000"), "{stored}");
@@ -101,8 +101,8 @@ fn a_saved_retention_value_is_still_offered_for_restoring() {
 fn a_stored_live_plan_is_found_by_its_hash() {
     let (folder, _) = ARCHIVE.with_files(&["live/state"], "--version");
     let hash = ARCHIVE.plan_hash("live-plan");
-    let store = LiveStore::new(&folder.path().join("live/state"));
-    let (found, plan) = store.find(&hash).unwrap();
+    let store = AdminStore::new(&folder.path().join("live/state"));
+    let (found, plan) = store.find_change(&hash).unwrap();
     assert_eq!(found, hash);
     assert!(serde_json::to_string(&plan).unwrap().contains("loud"));
 }

@@ -19,9 +19,10 @@ use self::report::{
     FlowLine, MirrorLine, MirrorReport, MirroredPartitionLine, MirroredTopicLine, PositionLine, PromoteStepLine,
     SkippedCheckLine, TranslationLine,
 };
-use crate::cli::admin_run::{AdminRun, Permanence};
+use crate::cli::admin_run::AdminRun;
 use crate::cli::command::dashboard;
 use crate::cli::output::{self, Align, Style, Table, dim, name_some};
+use crate::engine::AdminFolder;
 use crate::mirror::rate::FlowRate;
 use crate::mirror::{
     FailoverPosition, Flow, FlowConfigOrigin, FlowState, FlowStatus, PartitionLag, PromoteStep, RESET_FROM_FILE,
@@ -33,7 +34,6 @@ use crate::ops::mirror::plan::{NOTHING_TO_SET, plan_matches};
 use crate::ops::mirror::sources::{self, FactsObject};
 use crate::ops::mirror::translate as ops;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::PlanFormat;
 use crate::present::mirror::{
     self, FailoverAction, FailoverLoss, FindingLevel, MirrorFinding, UNKNOWN, age_or_unknown, count_or_unknown,
     offset_or_unknown, purged, read_problems,
@@ -596,24 +596,15 @@ fn set_offsets(
     subcommand.extend(args.group.iter().flat_map(|group| ["--group", group.as_str()]));
     subcommand.push(if args.restore { "--restore" } else { "--set" });
     let json = report.json;
-    let mut run = AdminRun {
-        permanence: Permanence::Temporary,
-        context: report.context,
-        live: &live,
-        answers: &args.answers,
-        json,
-        arguments: report.sources.arguments(&subcommand),
-        request: None,
-        out: &mut *report.out,
-        applied: None,
-    };
+    let arguments = report.sources.arguments(&subcommand);
+    let mut run = AdminRun::new(report.context, &live, arguments, &args.answers, json, &mut *report.out);
     let request = if args.restore {
         Some(FailoverAction::Restore)
     } else {
         args.set.then(|| FailoverAction::Set(args.group.clone()))
     };
-    let stored = run.apply_stored(PlanFormat::Live, |plan| {
-        plan.live().is_some_and(|live| plan_matches(live, failover.flow, request.as_ref(), &args.group))
+    let stored = run.apply_stored(AdminFolder::Changes, |plan| {
+        plan.single_change().is_some_and(|change| plan_matches(change, failover.flow, request.as_ref(), &args.group))
     })?;
     if stored.is_some() {
         return Ok(stored);

@@ -18,7 +18,7 @@ use crate::dashboard::state::State;
 use crate::dashboard::state::logs::row::{DirRow, LogId};
 use crate::dashboard::state::logs::{NOT_A_PARTITION, PartitionDir};
 use crate::plan::salvage::{SalvageChoices, parse_transaction};
-use crate::plan::{AdminRequest, ClusterRequest, HandOver, OnLoss, TruncationTarget, parse_partition};
+use crate::plan::{AdminRequest, HandOver, OnLoss, TruncationTarget, parse_partition};
 use crate::present::cleanup::parse_target;
 use crate::present::cleanup::request::{BackupChoice, RequestedCleanup};
 use crate::present::offline::request::{EvacuationRequest, Request};
@@ -123,7 +123,7 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("help", []) => Action::OpenHelp,
         ("quit", []) => Action::Quit,
         (name, words) if let Some(request) = admin::parse(name, words, state).transpose()? => {
-            Action::Do(Operation::Change(request.into()))
+            Action::Do(Operation::Change(request))
         }
         (name, []) if find_log(name, state).is_some() || is_topic(name, state) => Action::JumpTo(name.to_owned()),
         (name, _) if let Some(help) = help_of(name) => return Err(help.usage()),
@@ -386,7 +386,7 @@ fn parse_with_options(line: &str, state: &State) -> Result<Option<Action>, Strin
         return Ok(None);
     };
     if let Some(request) = admin::parse_keep(command, words, state) {
-        return Ok(Some(Action::Do(Operation::Change(request.into()))));
+        return Ok(Some(Action::Do(Operation::Change(request))));
     }
     if let Some(partition) = admin::replica_to_move(command, words, state) {
         return Ok(Some(Action::Do(Operation::AskMove(partition.to_string()))));
@@ -435,7 +435,7 @@ fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<O
         ("explain", [_, ..]) => report(ReportKind::Explanation),
         ("groups", _) if given.has("reset") => {
             let groups = given.values("group").map(str::to_owned);
-            Operation::Change(ClusterRequest::ResetGroups(groups.collect()).into())
+            Operation::Change(AdminRequest::ResetGroups(groups.collect()))
         }
         ("groups", _) => report(ReportKind::Groups),
         ("transactions", _) => match (given.value("abort"), given.value("start-offset"), names) {
@@ -443,14 +443,14 @@ fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<O
             (Some(name), Some(start), []) | (Some(name), None, &[start]) => {
                 let abort =
                     AdminRequest::AbortTransaction { partition: parse_partition(name)?, start_offset: offset(start)? };
-                Operation::Change(abort.into())
+                Operation::Change(abort)
             }
             _ => return Ok(None),
         },
         ("elect", _) if has_options || !names.is_empty() => {
             let partitions: Result<_, _> = names.iter().map(|name| parse_partition(name)).collect();
             let broker = given.value("broker").map(broker_id).transpose()?;
-            Operation::Change(ClusterRequest::elect(partitions?, broker).into())
+            Operation::Change(AdminRequest::elect(partitions?, broker))
         }
         ("salvage", _) if has_options => {
             let partition = partition(names)?.partition().ok_or(NOT_A_PARTITION)?;

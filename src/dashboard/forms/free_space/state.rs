@@ -18,7 +18,7 @@ use crate::plan::cleanup::{
     RemedyList, StaleProof,
 };
 use crate::plan::volumes::FitTopic;
-use crate::plan::{AdminRequest, ChangeRequest, Class, parse_partition};
+use crate::plan::{AdminRequest, Class, parse_partition};
 use crate::present::cleanup::list::{CleanupList, CleanupRow};
 use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer, ranked_lines};
 use crate::present::cleanup::request::{BackupChoice, CleanupRequest, FreeChoice, FreeWhat, RequestedCleanup};
@@ -562,7 +562,7 @@ impl FreeDialog {
     }
 
     /// Shows the ways of a running broker. `amount` is the one that was asked for, and `step` is the next step.
-    pub(crate) fn show_live(&mut self, all: RemedyList, amount: Option<u64>, step: Option<&ChangeRequest>) {
+    pub(crate) fn show_live(&mut self, all: RemedyList, amount: Option<u64>, step: Option<&AdminRequest>) {
         self.stage = FreeStage::Asking;
         if !self.is_given {
             self.propose(Some(all.target).filter(|target| *target > 0));
@@ -612,14 +612,12 @@ impl FreeDialog {
 }
 
 /// Checks whether the next step names this row. Their amounts differ while the volume grows.
-fn is_named_by(way: &Remedy, step: &ChangeRequest) -> bool {
+fn is_named_by(way: &Remedy, step: &AdminRequest) -> bool {
     if matches!(way.action, RemedyAction::DeleteRecords(_)) {
         return way.request().as_ref() == Some(step);
     }
-    let ChangeRequest::Live(step) = step else {
-        return way.fit().is_some() && matches!(step, ChangeRequest::Topics(_));
-    };
     match (&way.action, step) {
+        (_, AdminRequest::Several(_)) => way.fit().is_some(),
         (RemedyAction::Fit(_), AdminRequest::Configs { set, .. }) => set.iter().any(|(key, _)| key == "retention.ms"),
         (RemedyAction::Retention(limit), AdminRequest::Configs { topic: named, set, .. }) => {
             limit.topic == *named && set.iter().any(|(key, _)| key == "retention.bytes")

@@ -20,7 +20,7 @@ use crate::dashboard::state::work::RunningWork;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::update::common::notify;
 use crate::dashboard::verdict::HostVerdict;
-use crate::plan::ChangeRequest;
+use crate::plan::AdminRequest;
 use crate::plan::cleanup::Remedy;
 use crate::present::cleanup;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
@@ -355,8 +355,8 @@ fn submit(state: &mut State, effects: &mut Effects) {
             state.view.dialogs.lasting_request = is_lasting.then(|| request.clone());
             state.view.dialogs.origin = state.view.overlays.pop();
             return match request {
-                ChangeRequest::Live(_) => state.follow_with(Action::Do(Operation::Change(request))),
-                several => open::plan_change(state, several, effects),
+                AdminRequest::Several(_) => open::plan_change(state, request, effects),
+                _ => state.follow_with(Action::Do(Operation::Change(request))),
             };
         }
         if live.selected().any(|way| way.fit().is_some()) {

@@ -74,7 +74,7 @@ pub(crate) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, t
     page.dialog.border = (form.class() == Some(Class::C)).then_some(theme.danger);
     if let Some(list) = &form.live {
         page.live_rows(list, rest);
-        page.live_effect(list);
+        page.change_effect(list);
     } else if let Some(offer) = form.offer() {
         page.rows(rest);
         page.notes(offer);
@@ -508,7 +508,7 @@ impl FreeSpaceView<'_> {
     }
 
     /// Pins what the selection frees and loses.
-    fn live_effect(&mut self, list: &LiveList) {
+    fn change_effect(&mut self, list: &LiveList) {
         let theme = self.theme;
         let dialog = &mut self.dialog;
         if list.all.pending > 0 {

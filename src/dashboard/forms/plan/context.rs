@@ -10,7 +10,7 @@ use crate::dashboard::forms::state::DialogsView;
 use crate::dashboard::state::State;
 use crate::dashboard::state::world::ShownPlan;
 use crate::plan::loss::LossAccount;
-use crate::plan::{AdminPlan, BrokerResult, LivePlan, NothingFreed};
+use crate::plan::{AdminChange, AdminPlan, BrokerResult, NothingFreed};
 use crate::present::account;
 use crate::present::admin::freeing::{self, Freeing};
 use crate::present::admin::{OutcomeKind, ResultLine, change_text, result_lines};
@@ -33,22 +33,22 @@ impl State {
 
     /// Checks whether `plan` may be applied as a lasting change. Restoring an emergency setting of its topic would undo it.
     pub(crate) fn may_last(&self, plan: &AdminPlan) -> bool {
-        let is_free = |part: &LivePlan| {
+        let is_free = |part: &AdminChange| {
             part.topic().is_some()
                 && self.emergency_settings().all(|setting| setting.plan.keep_request() != part.keep_request())
         };
-        plan.parts().iter().any(LivePlan::is_temporary) && plan.parts().iter().all(is_free)
+        plan.parts().iter().any(AdminChange::is_temporary) && plan.parts().iter().all(is_free)
     }
 
     /// Returns the changes in effect that were made together with `change`, including itself.
-    pub(crate) fn made_with<'a>(&'a self, change: &'a LivePlan) -> &'a [LivePlan] {
+    pub(crate) fn made_with<'a>(&'a self, change: &'a AdminChange) -> &'a [AdminChange] {
         let parts = self.world.changes.combined.iter().find(|parts| parts.contains(change));
         parts.map_or(std::slice::from_ref(change), Vec::as_slice)
     }
 
     /// Checks whether `dialog` shows the result of a change that has yet to be kept or restored.
     pub(crate) fn may_keep(&self, dialog: &PlanDialog) -> bool {
-        let Some(plan) = dialog.live() else { return false };
+        let Some(plan) = dialog.single_change() else { return false };
         matches!(dialog.outcome, Some(Ok(_)))
             && plan.is_temporary()
             && self.world.changes.lasting.iter().all(|lasting| lasting.plan != *plan)
@@ -65,7 +65,7 @@ impl State {
         dialog: &PlanDialog,
         done: &[ResultLine],
     ) -> Vec<(OutcomeKind, &'static str, String)> {
-        let (Some(checked), Some(plan)) = (&dialog.change, dialog.live()) else {
+        let (Some(checked), Some(plan)) = (&dialog.change, dialog.single_change()) else {
             return Vec::new();
         };
         let loss = &checked.plan.loss;

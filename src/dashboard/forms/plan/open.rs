@@ -1,6 +1,6 @@
 //! Asks for a plan, and opens the plan dialog.
 
-use super::state::{LiveWork, PlanDialog, Review};
+use super::state::{AdminWork, PlanDialog, Review};
 use crate::dashboard::action::{Operation, OperationTarget};
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
@@ -16,7 +16,7 @@ use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::view::Pending;
 use crate::dashboard::state::world::{ActivityDuringRead, ShownPlan};
 use crate::dashboard::update::common::notify;
-use crate::plan::{ChangeRequest, PlanKind};
+use crate::plan::{AdminRequest, PlanKind};
 use crate::present::cleanup::request::CleanupRequest;
 use crate::present::offline::request::Request;
 use crate::present::review::PlanReview;
@@ -85,17 +85,17 @@ pub(crate) fn submit(state: &mut State, wanted: Submission, effects: &mut Effect
 }
 
 /// Requests the plan of a change, unless another request is in progress.
-pub(crate) fn plan_change(state: &mut State, request: impl Into<ChangeRequest>, effects: &mut Effects) {
+pub(crate) fn plan_change(state: &mut State, request: AdminRequest, effects: &mut Effects) {
     match operation::admin::busy(state) {
         Some(why) => notify(state, effects, NoticeLevel::Warn, &why),
-        None => ask_brokers(state, Effect::PlanChange(request.into()), effects),
+        None => ask_brokers(state, Effect::PlanChange(request), effects),
     }
 }
 
 /// Requests a plan with the effect that makes it.
 pub(crate) fn ask_brokers(state: &mut State, make: Effect, effects: &mut Effects) {
     state.view.overlays.clear();
-    state.world.live_work = Some(LiveWork { what: "preparing a plan".to_owned(), since: state.now });
+    state.world.admin_work = Some(AdminWork { what: "preparing a plan".to_owned(), since: state.now });
     let text = "Asking the brokers for the effect of the change…";
     state.view.tell(NoticeLevel::Note, text, state.now);
     effects.push(make);

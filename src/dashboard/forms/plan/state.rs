@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use crate::dashboard::kit::Prompt;
-use crate::plan::{AdminPlan, LiveAction, LivePlan};
+use crate::plan::{AdminAction, AdminChange, AdminPlan};
 use crate::present::admin::ResultLine;
 use crate::present::confirm::Confirmation;
 use crate::present::plan_line::PlanLine;
@@ -120,8 +120,8 @@ impl PlanDialog {
     }
 
     /// Returns the plan if it is one change to a topic, a quota or a log dir. Only then does the dialog show the result.
-    pub(crate) fn live(&self) -> Option<&LivePlan> {
-        Some(self.change.as_ref()?.plan.live()?)
+    pub(crate) fn single_change(&self) -> Option<&AdminChange> {
+        self.change.as_ref()?.plan.single_change()
     }
 }
 
@@ -141,12 +141,12 @@ pub(crate) struct ActiveChanges {
     /// Those that are meant to stay.
     pub(crate) lasting: Vec<TemporaryChange>,
     /// The changes in effect of each plan for several topics.
-    pub(crate) combined: Vec<Vec<LivePlan>>,
+    pub(crate) combined: Vec<Vec<AdminChange>>,
 }
 
 /// The request to the cluster that is in progress.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LiveWork {
+pub struct AdminWork {
     /// The description of the request.
     pub what: String,
     pub since: Timestamp,
@@ -156,7 +156,7 @@ pub struct LiveWork {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct TemporaryChange {
     /// The plan that made it.
-    pub plan: LivePlan,
+    pub plan: AdminChange,
     pub since: Timestamp,
 }
 
@@ -164,7 +164,7 @@ impl TemporaryChange {
     /// Returns the topic whose settings it changed.
     pub(crate) fn topic(&self) -> Option<&String> {
         match &self.plan.act {
-            LiveAction::TopicConfigs { topic, .. } => Some(topic),
+            AdminAction::TopicConfigs { topic, .. } => Some(topic),
             _ => None,
         }
     }

@@ -8,7 +8,7 @@ use tui_input::InputRequest;
 
 use super::open::{self, ALREADY_APPLIED, ask_brokers, forget, offline_obstacle, plan_change};
 use super::state::{
-    ActiveChanges, Blocker, CheckedChange, EnabledBy, LiveWork, PlanDialog, Review, TemporaryChange, Unfolded,
+    ActiveChanges, AdminWork, Blocker, CheckedChange, EnabledBy, PlanDialog, Review, TemporaryChange, Unfolded,
 };
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::{Effect, Effects, LogLineSource};
@@ -22,8 +22,9 @@ use crate::dashboard::panes::{mirror, records, segments, volumes};
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::update::common::{self, notify};
+use crate::engine::AdminFolder;
 use crate::plan::volumes::{NEARLY_FULL, Pressure};
-use crate::plan::{AdminChange, AdminPlan, BrokerResult, ChangeRequest, LiveAction, LivePlan, PlanFormat, PlanKind};
+use crate::plan::{AdminAction, AdminChange, AdminPlan, BrokerResult, PlanKind};
 use crate::present::admin::freeing::Freeing;
 use crate::present::admin::review::action_text;
 use crate::present::admin::{self, ResultLine};
@@ -315,9 +316,9 @@ pub(crate) fn step_back(state: &mut State) {
 /// Plans the balance on screen again, with the next lower throttle. After the lowest comes none.
 fn next_throttle(state: &mut State, effects: &mut Effects) {
     if let Some(dialog) = state.view.plan_dialog()
-        && let Some(LivePlan { act: LiveAction::Balance(planned), .. }) = dialog.live()
+        && let Some(AdminChange { act: AdminAction::Balance(planned), .. }) = dialog.single_change()
         && !dialog.applied
-        && state.world.live_work.is_none()
+        && state.world.admin_work.is_none()
     {
         let is_lower = |rate: &u64| planned.throttle.is_none_or(|throttle| *rate < throttle);
         let request = Effect::PlanBalance { broker: planned.broker, throttle: THROTTLES.into_iter().find(is_lower) };
@@ -330,12 +331,12 @@ fn next_throttle(state: &mut State, effects: &mut Effects) {
 
 /// Shows a plan for the running cluster that was just made.
 pub(crate) fn show_admin_plan(state: &mut State, checked: &Arc<CheckedChange>, effects: &mut Effects) {
-    state.world.live_work = None;
+    state.world.admin_work = None;
     let plan = &checked.plan;
     state.view.dialogs.checked_plans.insert(plan.hash.clone(), Arc::clone(checked));
     let is_lasting_fix = state.view.dialogs.lasting_request.take().is_some_and(|request| request.is_met_by(plan));
     let is_calm_change = matches!(state.view.dialogs.origin, Some(Overlay::WhatIf))
-        && !plan.parts().iter().any(LivePlan::purges)
+        && !plan.parts().iter().any(AdminChange::purges)
         && !is_short_of_space(state);
     state.view.dialogs.is_lasting = (is_lasting_fix || is_calm_change) && state.may_last(plan);
     open_admin(state, checked, admin_obstacle(state, checked), effects);
@@ -375,7 +376,7 @@ fn open_admin(state: &mut State, checked: &Arc<CheckedChange>, refused: Option<S
 fn keep(state: &mut State, effects: &mut Effects) {
     if let Some(dialog) = state.view.plan_dialog()
         && state.may_keep(dialog)
-        && let Some(request) = dialog.live().and_then(LivePlan::keep_request)
+        && let Some(request) = dialog.single_change().and_then(AdminChange::keep_request)
     {
         plan_change(state, request, effects);
     }
@@ -383,7 +384,7 @@ fn keep(state: &mut State, effects: &mut Effects) {
 
 /// Reports why no plan for the running cluster could be made.
 pub(crate) fn on_plan_failed(state: &mut State, cause: &str, effects: &mut Effects) {
-    state.world.live_work = None;
+    state.world.admin_work = None;
     notify(state, effects, NoticeLevel::Error, cause);
 }
 
@@ -401,9 +402,9 @@ fn apply_admin(state: &mut State, plan: &AdminPlan, effects: &mut Effects) {
         // A demo's hint describes the cluster before the change.
         state.view.hint = None;
     }
-    state.world.live_work = Some(LiveWork { what: action_text(plan), since: state.now });
+    state.world.admin_work = Some(AdminWork { what: action_text(plan), since: state.now });
     let is_lasting = state.view.dialogs.is_lasting;
-    effects.push(Effect::ApplyChange { hash: plan.hash.clone(), format: plan.format(), is_lasting });
+    effects.push(Effect::ApplyChange { hash: plan.hash.clone(), folder: AdminFolder::of_plan(plan), is_lasting });
 }
 
 /// Reports the result of a plan that was applied to the running cluster.
@@ -413,19 +414,14 @@ pub(crate) fn on_applied(
     result: Result<Vec<ResultLine>, String>,
     effects: &mut Effects,
 ) {
-    state.world.live_work = None;
+    state.world.admin_work = None;
     let texts = |lines: &[ResultLine]| lines.iter().map(|line| line.text().to_owned()).collect::<Vec<_>>();
     let (level, text) = match &result {
         Ok(lines) => (NoticeLevel::Note, format!("Applied: {}", texts(lines).join("; "))),
         Err(cause) => (NoticeLevel::Error, cause.clone()),
     };
     effects.push(Effect::Log { target: LogLineSource::Audit, level, text: text.clone() });
-    let is_combined = state
-        .view
-        .dialogs
-        .checked_plans
-        .get(hash)
-        .is_some_and(|checked| matches!(checked.plan.change, AdminChange::Combined(_)));
+    let is_combined = state.view.dialogs.checked_plans.get(hash).is_some_and(|checked| checked.plan.is_combined());
     // The result of several changes does not fit in a notice.
     let needs_dialog = is_combined && state.view.overlays.is_empty() && state.route().run.is_none();
     match result_dialog(state, hash) {
@@ -449,13 +445,12 @@ pub(crate) fn on_applied(
     }
     // The verdict on a stopped broker depends on the leaders.
     let checked = state.view.dialogs.checked_plans.get(hash);
-    let may_change_leaders = checked.is_some_and(|checked| checked.plan.format() == PlanFormat::Cluster);
+    let may_change_leaders = checked.is_some_and(|checked| checked.plan.single_change().is_none());
     // A move, a limit or a quota changes the next step for a volume.
     let logs = &state.world.logs;
-    let is_about_space = logs
-        .advice()
-        .is_some_and(|advice| matches!(advice.step.change(), Some(ChangeRequest::Live(_) | ChangeRequest::Topics(_))))
-        || logs.report().is_some_and(|report| report.pressure.iter().any(Pressure::is_tight));
+    let is_about_space =
+        logs.advice().is_some_and(|advice| advice.step.change().is_some_and(|request| !request.is_task()))
+            || logs.report().is_some_and(|report| report.pressure.iter().any(Pressure::is_tight));
     if is_about_space || may_change_leaders && state.world.presence() == Some(&BrokerRunState::Down) {
         state.world.logs.on_check_started();
         effects.push(Effect::List);
@@ -528,7 +523,7 @@ pub(crate) fn show_freed(state: &mut State, effects: &mut Effects) {
 /// Returns the open dialog of the plan `hash`, if it can show the result.
 fn result_dialog<'a>(state: &'a mut State, hash: &str) -> Option<&'a mut PlanDialog> {
     let mut dialogs = state.view.overlays.iter_mut().filter_map(Overlay::as_plan_mut);
-    dialogs.find(|dialog| dialog.hash == hash && dialog.live().is_some())
+    dialogs.find(|dialog| dialog.hash == hash && dialog.single_change().is_some())
 }
 
 /// Returns the number of result lines, if the dialog on top shows a result.

@@ -25,8 +25,8 @@ use crate::dashboard::kit::view::{
     BACK, CANCEL, CLOSE, Dialog, KeyHint, NEXT_STEP, Theme, add_aligned, add_labelled, input_spans,
 };
 use crate::dashboard::state::State;
+use crate::plan::AdminAction;
 use crate::plan::HandOver;
-use crate::plan::LiveAction;
 use crate::present::admin::OutcomeKind;
 use crate::present::confirm::Phrase;
 use crate::present::plan_line::{Tone, line};
@@ -64,7 +64,9 @@ fn add_outcome(dialog: &mut Dialog, plan: &PlanDialog, state: &State, theme: &Th
         }
         Some(Ok(done)) => {
             for (kind, label, mut text) in state.result_lines(plan, done) {
-                if kind == OutcomeKind::Next && plan.live().is_some_and(|live| live.restore_request().is_some()) {
+                if kind == OutcomeKind::Next
+                    && plan.single_change().is_some_and(|change| change.restore_request().is_some())
+                {
                     "Close this dialog and press U.".clone_into(&mut text);
                 }
                 let tone = match kind {
@@ -164,8 +166,8 @@ impl PlanView<'_> {
         } else {
             KeyHint::new("w", "Enable changes")
         };
-        let switch = match self.plan.live() {
-            Some(live) if matches!(live.act, LiveAction::Balance(_)) => Some("Throttle"),
+        let switch = match self.plan.single_change() {
+            Some(change) if matches!(change.act, AdminAction::Balance(_)) => Some("Throttle"),
             None if let Some(wanted) = limits::of_plan(self.state) => {
                 Some(if wanted.is_sent { "Only this once" } else { "Also set the limit" })
             }

@@ -7,7 +7,7 @@ use crate::dashboard::panes::segments::state::outlook::{LimitsImpact, SegmentSum
 use crate::dashboard::state::State;
 use crate::dashboard::state::world::ShownPlan;
 use crate::plan::retention::{WhatIf, WhatIfScope};
-use crate::plan::{ChangeRequest, PendingLimit};
+use crate::plan::{AdminRequest, PendingLimit};
 use crate::present::cleanup::request::{RequestedCleanup, Shorten};
 use crate::present::facts::BrokerRunState;
 use crate::present::offline::request::Request;
@@ -40,8 +40,8 @@ pub(crate) enum RetentionObstacle {
 
 impl RetentionForm {
     /// Returns the change of all chosen topics.
-    pub(crate) fn change_request(&self) -> ChangeRequest {
-        ChangeRequest::topic_configs(
+    pub(crate) fn change_request(&self) -> AdminRequest {
+        AdminRequest::topic_configs(
             self.topic_limits().into_iter().map(|(topic, limits)| (topic, settings(limits))).collect(),
         )
     }

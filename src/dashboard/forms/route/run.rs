@@ -11,14 +11,14 @@ use crate::check::report::{BrokerState, Stage};
 use crate::dashboard::effect::{Effect, Effects, LogLineSource};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::open::verify;
-use crate::dashboard::forms::plan::state::LiveWork;
+use crate::dashboard::forms::plan::state::AdminWork;
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::VerifyScope;
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::world::ShownPlan;
 use crate::dashboard::verdict::HostVerdict;
 use crate::dashboard::verdict::wording::sentence;
-use crate::engine::JobOutcome;
+use crate::engine::{AdminFolder, JobOutcome};
 use crate::plan::{PendingLimit, RunRecord};
 use crate::present::facts::BrokerRunState;
 use crate::present::route::limits_title;
@@ -114,7 +114,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
         other => !other.is_form(),
     };
     // The operator may be about to change something too.
-    let is_busy = world.busy().is_some() || world.logs.is_at_gate() || world.live_work.is_some();
+    let is_busy = world.busy().is_some() || world.logs.is_at_gate() || world.admin_work.is_some();
     if active.phase.step().is_some() || is_busy || !state.view.overlays.iter().all(is_route_or_help) {
         return;
     }
@@ -289,13 +289,13 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
         }
         RouteEvent::ChangeReady { checked, cost } => {
             let hash = checked.plan.hash.clone();
-            let format = checked.plan.format();
+            let folder = AdminFolder::of_plan(&checked.plan);
             if let Some(step) = begin(state, cost, &hash) {
                 let is_lasting = step.cost.limits.iter().any(PendingLimit::deletes_records)
                     || matches!(step.code.as_deref(), Some(PENDING_LIMIT | KEEP_COMPACTED));
                 state.view.dialogs.checked_plans.insert(hash.clone(), checked);
-                state.world.live_work = Some(LiveWork { what: step.title, since: state.now });
-                effects.push(Effect::ApplyChange { hash, format, is_lasting });
+                state.world.admin_work = Some(AdminWork { what: step.title, since: state.now });
+                effects.push(Effect::ApplyChange { hash, folder, is_lasting });
             }
         }
         RouteEvent::Needless => {

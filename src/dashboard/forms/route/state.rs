@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::dashboard::forms::plan::state::CheckedChange;
 use crate::dashboard::kit::Prompt;
 use crate::dashboard::state::advice::PlanFacts;
-use crate::plan::{ChangeRequest, PendingLimit, RecoveryPlan, RunRecord};
+use crate::plan::{AdminRequest, PendingLimit, RecoveryPlan, RunRecord};
 use crate::present::service::ServiceAction;
 use crate::route::outline::{Outline, OutlineStep, OutlineTask, StepCost};
 use crate::route::run::{Consent, Halt, Run};
@@ -142,7 +142,7 @@ pub(crate) enum RouteTask {
     PlanChange {
         step: Box<OutlineStep>,
         consent: Box<Consent>,
-        request: ChangeRequest,
+        request: AdminRequest,
     },
     /// Runs the command of the service. The text is the verdict for the audit log.
     Service(ServiceAction, String),

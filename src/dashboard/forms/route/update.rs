@@ -23,7 +23,7 @@ use crate::terms::broker_login::LOGIN_KEY;
 
 /// Returns why the outline cannot be run now, in full sentences.
 pub(crate) fn obstacle(state: &State) -> Option<String> {
-    let is_busy = state.world.busy().is_some() || state.world.logs.is_at_gate() || state.world.live_work.is_some();
+    let is_busy = state.world.busy().is_some() || state.world.logs.is_at_gate() || state.world.admin_work.is_some();
     if let Some(refusal) = state.session.refusal() {
         return Some(refusal);
     }

@@ -2,7 +2,7 @@
 
 use super::state::Viewer;
 use crate::dashboard::state::State;
-use crate::plan::LiveAction;
+use crate::plan::AdminAction;
 use crate::plan::loss::{LossAccount, LossEntry};
 use crate::present::records::{WindowBatch, WindowRow};
 
@@ -27,8 +27,8 @@ impl Viewer {
 
     /// Returns the producer whose transaction the plan aborts. The records of other producers in its range stay.
     fn aborted_producer(&self) -> Option<i64> {
-        match &self.covered.last()?.as_plan()?.live()?.act {
-            LiveAction::AbortTransaction(abort) => Some(abort.producer_id.0),
+        match &self.covered.last()?.as_plan()?.single_change()?.act {
+            AdminAction::AbortTransaction(abort) => Some(abort.producer_id.0),
             _ => None,
         }
     }

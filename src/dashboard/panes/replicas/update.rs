@@ -11,7 +11,7 @@ use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::open;
 use crate::dashboard::kit::FOLD_KEY;
 use crate::dashboard::state::{ScreenSource, State};
-use crate::plan::ClusterRequest;
+use crate::plan::AdminRequest;
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::Timestamp;
 
@@ -102,7 +102,7 @@ pub(crate) fn selected_partition(state: &State) -> Option<String> {
 
 /// Plans an election for every partition that has no leader.
 pub(crate) fn elect_all(state: &mut State, effects: &mut Effects) {
-    open::plan_change(state, ClusterRequest::Elect(Vec::new()), effects);
+    open::plan_change(state, AdminRequest::Elect(Vec::new()), effects);
 }
 
 pub(crate) fn move_by(state: &mut State, rows: isize) {

@@ -258,7 +258,7 @@ pub(crate) fn operation_of(state: &State, step: &AdviceStep) -> Option<Operation
     };
     let world = state.shown();
     let is_running = world.retention.as_ref().is_some_and(|facts| facts.host.is_served);
-    let operation = Operation::Change(request.clone().into());
+    let operation = Operation::Change(request.clone());
     let is_reachable = is_running || world.cluster.facts.is_some();
     (is_reachable && operation::rules::refusal(state, &operation).is_none()).then_some(operation)
 }

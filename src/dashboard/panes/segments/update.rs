@@ -21,7 +21,7 @@ use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::update::sample;
 use crate::plan::retention::RetainedLog;
 use crate::plan::retention::compacted_size::{KeyBytes, is_compacted};
-use crate::plan::{LiveAction, LivePlan, Verdict};
+use crate::plan::{AdminAction, AdminChange, Verdict};
 use crate::present::facts::BrokerRunState;
 use crate::present::retention;
 use crate::terms::Timestamp;
@@ -386,7 +386,7 @@ impl State {
                     Verdict::Recover | Verdict::Ask(_) | Verdict::Truncate(_) | Verdict::Salvage(_)
                 )
         });
-        let is_config = |part: &LivePlan| matches!(part.act, LiveAction::TopicConfigs { .. });
+        let is_config = |part: &AdminChange| matches!(part.act, AdminAction::TopicConfigs { .. });
         OpenPlan {
             loss: self.plan_loss().unwrap_or_default(),
             recovered: recovered.map(|log| log.dir_name.as_str()).collect(),

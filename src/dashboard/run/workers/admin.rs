@@ -12,7 +12,7 @@ use super::message::{Message, spawn_event};
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::plan::state::{ActiveChanges, CheckedChange, TemporaryChange};
 use crate::dashboard::state::notice::NoticeLevel;
-use crate::engine::{Confirmed, LiveStore};
+use crate::engine::{AdminFolder, AdminStore, Confirmed};
 use crate::host::{BrokerCandidate, Host, HostAccess};
 use crate::ops::admin::apply::AppliedPlan;
 use crate::ops::admin::cluster_admin::{ClusterAdmin, find_plan, store_plan};
@@ -26,7 +26,7 @@ use crate::ops::mirror::failover::failover_checklist;
 use crate::ops::mirror::{failover_client, make_failover_plan};
 use crate::ops::{Context, OpError};
 use crate::plan::balance::DEFAULT_TOLERANCE;
-use crate::plan::{AdminPlan, ChangeRequest, DeletionTimes, LiveAction, MoveLimits, PlanFormat};
+use crate::plan::{AdminAction, AdminPlan, AdminRequest, DeletionTimes, MoveLimits};
 use crate::present::admin::ResultLine;
 use crate::present::admin::freeing::Freeing;
 use crate::present::admin::review::nothing_text;
@@ -42,14 +42,14 @@ const BALANCING: &str = "the moves have begun, and the Replicas pane shows them;
 pub(crate) fn plan_change(
     context: &Arc<Context>,
     candidate: Option<BrokerCandidate>,
-    request: ChangeRequest,
+    request: AdminRequest,
     messages: &UnboundedSender<Message>,
 ) {
     let context = Arc::clone(context);
     spawn_planning(messages, move || {
         with_cluster(&context, candidate, async |live| {
-            let route = live.route(&context);
-            store_and_check(route, route.plan(&request).await?).await
+            let admin = live.admin(&context);
+            store_and_check(admin, admin.plan(&request).await?).await
         })
     });
 }
@@ -66,7 +66,7 @@ pub(crate) fn plan_balance(
         with_cluster(&context, candidate, async |live| {
             let pace = MoveLimits { throttle, ..MoveLimits::default() };
             let plan = log_dirs::plan_balance(&live.client, broker, DEFAULT_TOLERANCE, pace).await?;
-            store_and_check(live.route(&context), plan.into()).await
+            store_and_check(live.admin(&context), plan.into()).await
         })
     });
 }
@@ -77,7 +77,7 @@ pub(crate) fn plan_failover(context: &Context, request: FailoverRequest, message
     spawn_planning(messages, move || {
         let plan = make_failover_plan(&context, &request)?.into();
         let live = client_for(&context, None, &plan)?;
-        block_on(store_and_check(live.route(&context), plan))?
+        block_on(store_and_check(live.admin(&context), plan))?
     });
 }
 
@@ -92,15 +92,15 @@ fn spawn_planning(
 }
 
 /// Stores a plan unless the session is read-only, and asks the gate about it.
-pub(super) async fn store_and_check(route: ClusterAdmin<'_>, plan: AdminPlan) -> Result<CheckedChange, OpError> {
+pub(super) async fn store_and_check(admin: ClusterAdmin<'_>, plan: AdminPlan) -> Result<CheckedChange, OpError> {
     if let Some(text) = nothing_text(&plan) {
         return Err(plan.notes().iter().fold(OpError::refused(text), OpError::hint));
     }
-    store_plan(route.context, &plan)?;
-    let refusal = route.gate(&plan, None).check(Confirmed::Typed).await.err();
-    let command = match plan.request() {
-        Some(request) => krescue_command(route.context, &shell::join(request.arguments())),
-        None => route.kafka_command(&plan),
+    store_plan(admin.context, &plan)?;
+    let refusal = admin.gate(&plan, None).check(Confirmed::Typed).await.err();
+    let command = match plan.task() {
+        Some(task) => krescue_command(admin.context, &shell::join(task.request.arguments())),
+        None => admin.kafka_command(&plan),
     };
     let refusal = refusal.map(|reason| format!("This plan cannot be applied: {}", one_line(&reason)));
     Ok(CheckedChange { plan, command, refusal })
@@ -111,14 +111,14 @@ pub(crate) fn apply_change(
     context: &Arc<Context>,
     candidate: Option<BrokerCandidate>,
     hash: String,
-    format: PlanFormat,
+    folder: AdminFolder,
     is_lasting: bool,
     messages: &UnboundedSender<Message>,
 ) {
     let context = Arc::clone(context);
     let listener = messages.clone();
     spawn_event(messages, move || {
-        let applied = find_plan(&context, format, &hash)
+        let applied = find_plan(&context, folder, &hash)
             .and_then(|plan| apply(&context, candidate.clone(), &plan, is_lasting, &listener));
         let _ = listener.send(Message::Event(Event::ChangesListed(active_changes(&context))));
         let result = applied.map_err(|error| one_line(&error)).map(|applied| {
@@ -153,18 +153,18 @@ fn apply(
             let _ = messages.send(Message::Event(event));
         }
     };
-    let end = match plan.live().map(|live| &live.act) {
-        Some(LiveAction::Balance(_)) => MoveEnd::Follow(&mut on_progress),
+    let end = match plan.single_change().map(|change| &change.act) {
+        Some(AdminAction::Balance(_)) => MoveEnd::Follow(&mut on_progress),
         _ => MoveEnd::LeaveRunning,
     };
-    let mut applied = block_on(live.route(context).apply(plan, Confirmed::Typed, None, end))??;
+    let mut applied = block_on(live.admin(context).apply(plan, Confirmed::Typed, None, end))??;
     let left = &mut applied.result.left;
     // No dialog shows the result of such a plan, and the notice of a success is easy to miss.
-    if plan.format() == PlanFormat::Cluster && !left.is_empty() {
+    if plan.single_change().is_none() && !left.is_empty() {
         return Err(OpError::failed(format!("Not finished: {}", left.join("; "))));
     }
-    let store = LiveStore::new(&context.state_dir()?.value);
-    if is_lasting && let Err(error) = plan.parts().iter().try_for_each(|part| store.mark_lasting(&part.hash())) {
+    let store = AdminStore::new(&context.state_dir()?.value);
+    if is_lasting && let Err(error) = store.mark_lasting(plan) {
         left.push(format!("the change counts as temporary: {}", error.sentence()));
     }
     Ok(applied)
@@ -252,7 +252,7 @@ pub(crate) fn send_active_changes(context: &Arc<Context>, messages: &UnboundedSe
     let notices = messages.clone();
     spawn_event(messages, move || {
         let dir = context.settings.state_dir.iter();
-        let unreadable = dir.flat_map(|dir| LiveStore::new(&dir.value).unreadable());
+        let unreadable = dir.flat_map(|dir| AdminStore::new(&dir.value).unreadable());
         for text in unreadable.chain(apply_balance::reminders(&context)) {
             let level = NoticeLevel::Warn;
             let _ = notices.send(Message::Event(Event::Notice { level, text }));
@@ -266,7 +266,7 @@ pub(crate) fn active_changes(context: &Context) -> ActiveChanges {
     let Some(dir) = &context.settings.state_dir else {
         return changes;
     };
-    let store = LiveStore::new(&dir.value);
+    let store = AdminStore::new(&dir.value);
     let all = store.active_changes();
     changes.combined = store.by_plan(&all).into_iter().filter(|parts| parts.len() > 1).collect();
     for active in all {
@@ -295,8 +295,8 @@ fn own_client(context: &Context, candidate: Option<BrokerCandidate>) -> Result<L
 
 /// Returns a client of the cluster that a plan changes.
 fn client_for(context: &Context, candidate: Option<BrokerCandidate>, plan: &AdminPlan) -> Result<LiveClient, OpError> {
-    match plan.live().map(|live| &live.act) {
-        Some(LiveAction::GroupPositions(positions)) => failover_client(context, positions),
+    match plan.single_change().map(|change| &change.act) {
+        Some(AdminAction::GroupPositions(positions)) => failover_client(context, positions),
         _ => own_client(context, candidate),
     }
 }

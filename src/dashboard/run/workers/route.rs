@@ -17,7 +17,7 @@ use crate::ops::preflight::stop::check_shutdown;
 use crate::ops::service::control;
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::RowName;
-use crate::plan::{ChangeRequest, PendingLimit, RecoveryPlan};
+use crate::plan::{AdminRequest, PendingLimit, RecoveryPlan};
 use crate::present::confirm::Phrase;
 use crate::present::offline::has_work;
 use crate::present::offline::request::Request;
@@ -90,7 +90,7 @@ impl StepPlanner {
 pub(crate) fn plan_change(
     context: &Context,
     host: &Host,
-    request: &ChangeRequest,
+    request: &AdminRequest,
     step: &OutlineStep,
     consent: &Consent,
 ) -> RouteEvent {
@@ -101,8 +101,8 @@ pub(crate) fn plan_change(
         recounted = Some(cost::recount_limits(context, &host, limits, &consent.log_ends()));
     }
     let planned = with_cluster(context, Some(host.candidate.clone()), async |live| {
-        let route = live.route(context);
-        let plan = route.plan(request).await?;
+        let admin = live.admin(context);
+        let plan = admin.plan(request).await?;
         if plan.changes_nothing() {
             return Ok(RouteEvent::Needless);
         }
@@ -110,7 +110,7 @@ pub(crate) fn plan_change(
         if let Some(excess) = consent.excess(step, &cost) {
             return Ok(halted(excess));
         }
-        Ok(match store_and_check(route, plan).await? {
+        Ok(match store_and_check(admin, plan).await? {
             checked if checked.refusal.is_none() => RouteEvent::ChangeReady { checked: Arc::new(checked), cost },
             checked => RouteEvent::Ended(RouteRunEnd::Failed(checked.refusal.unwrap_or_default())),
         })

@@ -13,7 +13,7 @@ use crate::ops::admin::facts::unknown_partition;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::balance::{Balance, DirLoad};
 use crate::plan::budget::VolumeBudget;
-use crate::plan::{CORDONED_LOG_DIRS, LiveAction, LivePlan, MoveLimits, ReplicaMove, ReplicaMoves, is_cordoned};
+use crate::plan::{AdminAction, AdminChange, CORDONED_LOG_DIRS, MoveLimits, ReplicaMove, ReplicaMoves, is_cordoned};
 use crate::present::balance::BalanceReport;
 use crate::present::text;
 use crate::terms::{CommandLine, Order, Placeholder, TopicPartition};
@@ -24,7 +24,7 @@ pub(super) async fn plan_move(
     partition: &TopicPartition,
     broker: i32,
     to: Option<&str>,
-) -> Result<LivePlan, OpError> {
+) -> Result<AdminChange, OpError> {
     let metadata = client.metadata(Some(std::slice::from_ref(&partition.topic))).await?;
     if !metadata.partitions.contains_key(partition) {
         return Err(unknown_partition(partition));
@@ -83,7 +83,7 @@ pub(super) async fn plan_move(
             to.to_owned()
         }
     };
-    let act = LiveAction::MoveReplica { partition: partition.clone(), broker, from, to };
+    let act = AdminAction::MoveReplica { partition: partition.clone(), broker, from, to };
     Ok(lossless_plan(metadata.cluster_id, act, None))
 }
 
@@ -99,7 +99,7 @@ fn known_dir<'a>(dirs: &'a [LogDirReport], broker: i32, dir: &str) -> Result<&'a
 }
 
 /// Plans to cordon a log dir, or to uncordon it if `on` is false.
-pub(super) async fn plan_cordon(client: &Client, broker: i32, dir: &str, on: bool) -> Result<LivePlan, OpError> {
+pub(super) async fn plan_cordon(client: &Client, broker: i32, dir: &str, on: bool) -> Result<AdminChange, OpError> {
     let metadata = client.metadata(Some(&[])).await?;
     let dirs = client.log_dirs(broker).await?;
     known_dir(&dirs, broker, dir)?;
@@ -121,7 +121,7 @@ pub(super) async fn plan_cordon(client: &Client, broker: i32, dir: &str, on: boo
     if on {
         wanted.push(dir);
     }
-    let act = LiveAction::Cordon {
+    let act = AdminAction::Cordon {
         broker,
         dir: dir.to_owned(),
         on,
@@ -157,12 +157,12 @@ pub(crate) async fn cordoned(client: &Client, broker: i32) -> Result<Option<Stri
 }
 
 /// Returns the balance of `broker`, and its plan if it has any move.
-pub(crate) async fn plan_live_balance(
+pub(crate) async fn survey_and_plan_balance(
     client: &Client,
     broker: i32,
     tolerance: u8,
     limits: MoveLimits,
-) -> Result<(BalanceReport, Option<LivePlan>), OpError> {
+) -> Result<(BalanceReport, Option<AdminChange>), OpError> {
     let metadata = client.metadata(None).await?;
     let dirs = client.log_dirs(broker).await?;
     let mut replicas = dirs.iter().flat_map(|dir| &dir.replicas);
@@ -213,7 +213,7 @@ pub(crate) async fn plan_live_balance(
     let moves: Vec<_> = moves.collect();
     let plan = (!moves.is_empty()).then(|| {
         let act =
-            LiveAction::Balance(ReplicaMoves { broker, moves, at_once: limits.at_once, throttle: limits.throttle });
+            AdminAction::Balance(ReplicaMoves { broker, moves, at_once: limits.at_once, throttle: limits.throttle });
         lossless_plan(metadata.cluster_id, act, None)
     });
     let lacks_dir = dirs.iter().any(|dir| dir.error.is_some());
@@ -226,8 +226,8 @@ pub(crate) async fn plan_balance(
     broker: i32,
     tolerance: u8,
     limits: MoveLimits,
-) -> Result<LivePlan, OpError> {
-    let (report, plan) = plan_live_balance(client, broker, tolerance, limits).await?;
+) -> Result<AdminChange, OpError> {
+    let (report, plan) = survey_and_plan_balance(client, broker, tolerance, limits).await?;
     let mut plan = plan.ok_or_else(|| OpError::refused(report.explanation()))?;
     plan.notes.push(report.explanation());
     Ok(plan)

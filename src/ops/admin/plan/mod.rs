@@ -7,46 +7,57 @@ mod records;
 mod settings;
 
 use crate::client::{Alter, Client, ClientError};
-use crate::ops::admin::abort;
 use crate::ops::admin::apply::config_changes_of;
-use crate::ops::admin::loss::LiveDraft;
+use crate::ops::admin::cluster_admin::ClusterAdmin;
+use crate::ops::admin::{abort, keep};
+use crate::ops::leaders::{elect, reassignments, reset};
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::{AdminRequest, LiveAction, LiveLoss, LiveMirrors, LivePlan, MoveLimits};
+use crate::plan::{AdminAction, AdminChange, AdminLoss, AdminMirrors, AdminPlan, AdminRequest, MoveLimits};
 
 pub(crate) use log_dirs::cordoned;
-pub(crate) use records::plan_deletions;
-pub(crate) use settings::{nothing_to_restore, plan_quota, plan_topics, saved_topic_changes, unreadable_changes};
+pub(crate) use settings::{nothing_to_restore, saved_topic_changes, unreadable_changes};
 
-/// Makes the plan of a request, with its loss account. The brokers validate a config change first, without applying it.
-///
-/// # Errors
-///
-/// No broker answers, or the request is invalid or cannot be met.
-pub(crate) async fn plan_request(
-    context: &Context,
-    client: &Client,
-    request: &AdminRequest,
-) -> Result<LiveDraft, OpError> {
-    let LiveDraft { mut plan, loss } = match request {
-        AdminRequest::Configs { topic, set, reset } => settings::plan_set_configs(client, topic, set, reset).await?,
-        AdminRequest::Restore { topic } => settings::plan_restore_configs(context, client, topic).await?,
-        AdminRequest::DeleteRecords { .. } | AdminRequest::DeleteTopicRecords { .. } => {
-            return Err(OpError::usage("a deletion of records cannot share a plan with another change"));
-        }
-        AdminRequest::Move { partition, broker, to } => {
-            log_dirs::plan_move(client, partition, *broker, to.as_deref()).await?.into()
+/// Makes the plan of a request, with its loss account.
+pub(super) async fn plan_request(admin: ClusterAdmin<'_>, request: &AdminRequest) -> Result<AdminPlan, OpError> {
+    let ClusterAdmin { context, client, .. } = admin;
+    let plan_of = |change| async move { validated(context, client, change).await.map(AdminPlan::from) };
+    match request {
+        AdminRequest::Configs { .. } | AdminRequest::Restore { .. } => {
+            settings::plan_topic(context, client, request).await
         }
         AdminRequest::Quota { client_id, cap } => {
-            return Ok(settings::plan_client_quota(context, client, client_id.as_deref(), *cap).await?.into());
+            settings::plan_quota(context, client, client_id.as_deref(), *cap).await
         }
-        AdminRequest::Cordon { broker, dir, on } => log_dirs::plan_cordon(client, *broker, dir, *on).await?.into(),
+        AdminRequest::Several(requests) if requests.first().and_then(AdminRequest::deletion_parts).is_none() => {
+            settings::plan_topics(context, client, requests).await
+        }
+        AdminRequest::DeleteRecords { .. } | AdminRequest::DeleteTopicRecords { .. } | AdminRequest::Several(_) => {
+            records::plan_deletions(client, request.parts()).await
+        }
+        AdminRequest::Move { partition, broker, to } => {
+            plan_of(log_dirs::plan_move(client, partition, *broker, to.as_deref()).await?).await
+        }
+        AdminRequest::Cordon { broker, dir, on } => {
+            plan_of(log_dirs::plan_cordon(client, *broker, dir, *on).await?).await
+        }
         AdminRequest::AbortTransaction { partition, start_offset } => {
-            abort::plan(client, partition, *start_offset).await?.into()
+            plan_of(abort::plan(client, partition, *start_offset).await?).await
         }
         AdminRequest::Balance { broker, tolerance } => {
-            log_dirs::plan_balance(client, *broker, *tolerance, MoveLimits::default()).await?.into()
+            plan_of(log_dirs::plan_balance(client, *broker, *tolerance, MoveLimits::default()).await?).await
         }
-    };
+        AdminRequest::Elect(named) | AdminRequest::ElectBroker(_, named) => elect::plan(admin, request, named).await,
+        AdminRequest::ResetGroups(groups) => reset::plan(admin, request, groups, &[]).await,
+        AdminRequest::ResetCommits { groups, only } => reset::plan(admin, request, groups, only).await,
+        AdminRequest::CancelReassignments(named) => reassignments::plan(client, request, named).await,
+        AdminRequest::KeepConfigs(_) | AdminRequest::KeepTopics(_) | AdminRequest::KeepQuota(_) => {
+            keep::plan(admin, request).await
+        }
+    }
+}
+
+/// Adds the id of its topic to a change. The brokers validate a config change, without applying it.
+async fn validated(context: &Context, client: &Client, mut plan: AdminChange) -> Result<AdminChange, OpError> {
     if plan.restores.is_some() {
         // The unreadable change may be newer than the one that this plan restores.
         plan.notes.extend(unreadable_changes(context));
@@ -68,7 +79,7 @@ pub(crate) async fn plan_request(
             other => other.into(),
         })?;
     }
-    Ok(LiveDraft { plan, loss })
+    Ok(plan)
 }
 
 /// Returns a topic's id, or `None` if the brokers do not report it.
@@ -78,24 +89,24 @@ pub(crate) async fn topic_id(client: &Client, topic: &str) -> Result<Option<Stri
 }
 
 /// Returns whether the plan was made for an earlier topic with the same name and a different id.
-pub(crate) fn is_recreated(plan: &LivePlan, id: Option<&String>) -> bool {
+pub(crate) fn is_recreated(plan: &AdminChange, id: Option<&String>) -> bool {
     plan.topic_id.as_ref().zip(id).is_some_and(|(then, now)| then != now)
 }
 
 /// Returns a plan that deletes nothing.
-pub(crate) fn lossless_plan(cluster_id: Option<String>, act: LiveAction, restores: Option<String>) -> LivePlan {
-    LivePlan {
+pub(crate) fn lossless_plan(cluster_id: Option<String>, act: AdminAction, restores: Option<String>) -> AdminChange {
+    AdminChange {
         schema: 1,
         topic_id: None,
         made_anew: false,
         cluster_id,
         act,
         restores,
-        loss: LiveLoss { bytes: Some(0), records: Some(0) },
+        loss: AdminLoss { bytes: Some(0), records: Some(0) },
         groups: Vec::new(),
         groups_unasked: Vec::new(),
         notes: Vec::new(),
         deletes_later: false,
-        mirrors: LiveMirrors::default(),
+        mirrors: AdminMirrors::default(),
     }
 }

@@ -1,7 +1,6 @@
 //! Plans to delete records from the start of partitions. Each leader is asked about all of its partitions at once.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use super::lossless_plan;
 use crate::client::{Client, ClusterMetadata, FirstSince, OffsetResult, OffsetSpec};
@@ -12,16 +11,14 @@ use crate::ops::admin::unread_records::{Mirrors, Readers, groups_below};
 use crate::ops::{ErrorCode, OpError, clock};
 use crate::plan::loss::{LossAccount, Unchecked};
 use crate::plan::retention::surprise::USUAL_SKEW_MS;
-use crate::plan::{
-    AdminChange, AdminPlan, AdminRequest, CombinedPlan, LiveAction, LiveLoss, LivePlan, RecordsTo, share_of,
-};
+use crate::plan::{AdminAction, AdminChange, AdminLoss, AdminPlan, AdminPlanKind, AdminRequest, RecordsTo, share_of};
 use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition, broker_login};
 
 /// The point up to which each partition loses its records.
 type Wanted = BTreeMap<TopicPartition, RecordsTo>;
 
 /// Plans the deletions of `requests` as one. A partition without a leader is skipped, unless none has one.
-pub(crate) async fn plan_deletions(client: &Client, requests: &[AdminRequest]) -> Result<AdminPlan, OpError> {
+pub(super) async fn plan_deletions(client: &Client, requests: &[AdminRequest]) -> Result<AdminPlan, OpError> {
     let topics = requests.iter().filter_map(|request| match request {
         AdminRequest::DeleteRecords { partition, .. } => Some(partition.topic.clone()),
         AdminRequest::DeleteTopicRecords { topic, .. } => Some(topic.clone()),
@@ -55,14 +52,14 @@ pub(crate) async fn plan_deletions(client: &Client, requests: &[AdminRequest]) -
         loss.unchecked.insert(Unchecked::Retention);
     }
     let parts = parts(client, &metadata, cuts, readers).await?;
-    loss.merge(parts.iter().flat_map(|part| LossAccount::of_admin_plan(part).entries));
+    loss.merge(parts.iter().flat_map(|part| LossAccount::of_admin_change(part).entries));
     name_split_transactions(client, &metadata, &mut loss).await;
     name_offline_replicas(client, &metadata, &mut loss).await;
-    let change = match (requests, parts.as_slice()) {
-        ([AdminRequest::DeleteRecords { .. }], [only]) => AdminChange::Live(Arc::new(only.clone())),
-        _ => AdminChange::Combined(Arc::new(CombinedPlan { parts, quotas: Vec::new(), skipped })),
+    let kind = match (requests, parts.as_slice()) {
+        ([AdminRequest::DeleteRecords { .. }], [only]) => AdminPlanKind::Single(Box::new(only.clone())),
+        _ => AdminPlanKind::Deletions { parts, skipped },
     };
-    Ok(AdminPlan::new(change, loss))
+    Ok(AdminPlan::new(kind, loss))
 }
 
 fn wanted(metadata: &ClusterMetadata, requests: &[AdminRequest]) -> Result<Wanted, OpError> {
@@ -98,7 +95,7 @@ async fn parts(
     metadata: &ClusterMetadata,
     cuts: BTreeMap<TopicPartition, Cut>,
     readers: Option<Readers>,
-) -> Result<Vec<LivePlan>, OpError> {
+) -> Result<Vec<AdminChange>, OpError> {
     let losing = cuts.iter().filter(|(_, cut)| cut.before > cut.log_start);
     let ranges: DeletedRanges = losing.map(|(of, cut)| (of.clone(), (cut.log_start, cut.before))).collect();
     let groups = groups_below(client, Some(&ranges), readers.map(|readers| readers.commits)).await?;
@@ -132,19 +129,19 @@ struct Cut {
 }
 
 impl Cut {
-    fn into_plan(self, partition: &TopicPartition, metadata: &ClusterMetadata) -> LivePlan {
+    fn into_plan(self, partition: &TopicPartition, metadata: &ClusterMetadata) -> AdminChange {
         let Self { to, log_start, before, bytes, .. } = self;
         let found_by = (to != RecordsTo::Offset(before)).then_some(to);
-        let act = LiveAction::DeleteRecords { partition: partition.clone(), before, log_start, found_by };
+        let act = AdminAction::DeleteRecords { partition: partition.clone(), before, log_start, found_by };
         let unblocks = self.unblocks.map(|offset| {
             format!(
                 "The record at offset {offset} has a future timestamp, which blocks retention. Without it, Kafka also \
                  deletes the expired segments from offset {before} on, and this plan does not count those."
             )
         });
-        LivePlan {
+        AdminChange {
             topic_id: metadata.topic_ids.get(&partition.topic).map(ToString::to_string),
-            loss: LiveLoss { bytes, records: Some(records_between(log_start, before)) },
+            loss: AdminLoss { bytes, records: Some(records_between(log_start, before)) },
             notes: self
                 .doubt
                 .map(|why| format!("No record is deleted, because {why}."))

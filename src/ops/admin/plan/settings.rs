@@ -3,46 +3,55 @@
 //! The changes of several topics form one plan. A quota is changed on the level that wins.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use super::{lossless_plan, plan_request};
+use super::{lossless_plan, validated};
 use crate::client::{Client, ConfigEntry};
 use crate::context::clock;
-use crate::engine::{ActiveChange, LiveStore};
+use crate::engine::{ActiveChange, AdminStore};
 use crate::ops::admin::facts::{key_change, producer_quotas, quota_enforcer, topic_values};
 use crate::ops::admin::gate::broken_rules;
-use crate::ops::admin::loss::{ChangedSettings, LiveDraft, loss_of, name_offline_replicas, name_split_transactions};
+use crate::ops::admin::loss::{ChangedSettings, loss_of, name_offline_replicas, name_split_transactions};
 use crate::ops::admin::topic_limits::{lower_limit, resolve_inherited};
 use crate::ops::admin::unread_records::{groups_below, mirrors_below};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::loss::{LossAccount, Unchecked};
 use crate::plan::{
-    AdminChange, AdminPlan, AdminRequest, CombinedPlan, KeyChange, LiveAction, LivePlan, QuotaChange, QuotaEnforcer,
+    AdminAction, AdminChange, AdminPlan, AdminPlanKind, AdminRequest, KeyChange, QuotaChange, QuotaEnforcer,
     QuotaLevel, QuotaLimit,
 };
 use crate::present::admin::{inherited_text, other_quotas_text, quota_change_note, quota_doubt_text};
 use crate::present::text::sentence;
 
+/// Plans to change or to restore the config of one topic.
+pub(super) async fn plan_topic(
+    context: &Context,
+    client: &Client,
+    request: &AdminRequest,
+) -> Result<AdminPlan, OpError> {
+    match request {
+        AdminRequest::Configs { topic, set, reset } => plan_set_configs(context, client, topic, set, reset).await,
+        AdminRequest::Restore { topic } => plan_restore_configs(context, client, topic).await,
+        _ => Err(OpError::usage("only changes of topic configs can share a plan with each other")),
+    }
+}
+
 /// Plans to set the configs in `set` and to remove the topic's own values of those in `reset`.
-pub(super) async fn plan_set_configs(
+async fn plan_set_configs(
+    context: &Context,
     client: &Client,
     topic: &str,
     set: &[(String, String)],
     reset: &[String],
-) -> Result<LiveDraft, OpError> {
+) -> Result<AdminPlan, OpError> {
     let values = topic_values(client, topic).await?;
     let set = set.iter().map(|(key, value)| key_change(&values, key, Some(value.clone())));
     let reset = reset.iter().map(|key| key_change(&values, key, None));
     let changes = set.chain(reset).collect();
-    plan_config_changes(client, topic, values, changes, None).await
+    plan_config_changes(context, client, topic, values, changes, None).await
 }
 
 /// Plans to restore the values from before krescue's last change of the topic.
-pub(super) async fn plan_restore_configs(
-    context: &Context,
-    client: &Client,
-    topic: &str,
-) -> Result<LiveDraft, OpError> {
+async fn plan_restore_configs(context: &Context, client: &Client, topic: &str) -> Result<AdminPlan, OpError> {
     let kept = saved_topic_changes(context, topic);
     let cluster_id = client.metadata(Some(&[])).await?.cluster_id;
     // The newest change is the one in effect, so it is restored first.
@@ -50,22 +59,23 @@ pub(super) async fn plan_restore_configs(
     let last = last.ok_or_else(|| {
         nothing_to_restore(context, format!("no previous settings of topic {topic} are saved on this host"))
     })?;
-    let Some(LiveAction::TopicConfigs { changes, .. }) = last.plan.inverse() else {
+    let Some(AdminAction::TopicConfigs { changes, .. }) = last.plan.inverse() else {
         return Err(OpError::failed("the saved plan cannot be reversed").code(ErrorCode::CannotUndo));
     };
     let values = topic_values(client, topic).await?;
     let changes = changes.into_iter().map(|change| key_change(&values, &change.key, change.value)).collect();
     let hash = Some(last.hash.clone());
-    plan_config_changes(client, topic, values, changes, hash).await
+    plan_config_changes(context, client, topic, values, changes, hash).await
 }
 
 async fn plan_config_changes(
+    context: &Context,
     client: &Client,
     topic: &str,
     mut values: BTreeMap<String, ConfigEntry>,
     changes: Vec<KeyChange>,
     restores: Option<String>,
-) -> Result<LiveDraft, OpError> {
+) -> Result<AdminPlan, OpError> {
     let metadata = client.metadata(Some(&[topic.to_owned()])).await?;
     reject_duplicates(&changes)?;
     resolve_inherited(client, &mut values, &changes).await;
@@ -83,12 +93,12 @@ async fn plan_config_changes(
         let text = "the config can delete further records, which other groups may not have read";
         groups.unchecked.push(text.to_owned());
     }
-    let mut plan = LivePlan {
+    let mut plan = AdminChange {
         schema: 1,
         topic_id: None,
         made_anew: false,
         cluster_id: metadata.cluster_id.clone(),
-        act: LiveAction::TopicConfigs { topic: topic.to_owned(), changes },
+        act: AdminAction::TopicConfigs { topic: topic.to_owned(), changes },
         restores,
         deletes_later: false,
         loss: deleted.amount,
@@ -106,7 +116,7 @@ async fn plan_config_changes(
     }
     // The brokers may have listed no partition of the topic.
     if deleted.ranges.is_none() && loss.is_empty() {
-        loss = LossAccount::of_admin_plan(&plan);
+        loss = LossAccount::of_admin_change(&plan);
     }
     loss.unchecked.extend(deleted.is_partial.then_some(Unchecked::Config));
     if let Some(limit) = lowered {
@@ -115,7 +125,7 @@ async fn plan_config_changes(
     }
     name_split_transactions(client, &metadata, &mut loss).await;
     name_offline_replicas(client, &metadata, &mut loss).await;
-    Ok(LiveDraft { plan, loss })
+    Ok(AdminPlan::of_change(validated(context, client, plan).await?, loss))
 }
 
 /// Returns the changes of a topic whose old values are saved, oldest first.
@@ -123,8 +133,8 @@ pub(crate) fn saved_topic_changes(context: &Context, topic: &str) -> Vec<ActiveC
     let Some(dir) = &context.settings.state_dir else {
         return Vec::new();
     };
-    let mut kept = LiveStore::new(&dir.value).active_changes();
-    kept.retain(|kept| matches!(&kept.plan.act, LiveAction::TopicConfigs { topic: of, .. } if of == topic));
+    let mut kept = AdminStore::new(&dir.value).active_changes();
+    kept.retain(|kept| matches!(&kept.plan.act, AdminAction::TopicConfigs { topic: of, .. } if of == topic));
     kept
 }
 
@@ -138,7 +148,7 @@ fn reject_duplicates(changes: &[KeyChange]) -> Result<(), OpError> {
 }
 
 /// Plans the quota of `client_id`, or of all clients without their own. A default for users that overrides it changes too.
-pub(crate) async fn plan_quota(
+pub(super) async fn plan_quota(
     context: &Context,
     client: &Client,
     client_id: Option<&str>,
@@ -164,7 +174,7 @@ pub(crate) async fn plan_quota(
             let (kept, changed) = saved
                 .pop()
                 .ok_or_else(|| nothing_to_restore(context, "no previous quota is saved on this host".to_owned()))?;
-            let Some(LiveAction::ProducerQuota { bytes_per_s, .. }) = kept.plan.inverse() else {
+            let Some(AdminAction::ProducerQuota { bytes_per_s, .. }) = kept.plan.inverse() else {
                 return Err(OpError::failed("the saved plan cannot be reversed").code(ErrorCode::CannotUndo));
             };
             levels = changed.into_iter().map(|quota| (quota.level, quota.before)).collect();
@@ -175,7 +185,7 @@ pub(crate) async fn plan_quota(
         levels.into_iter().map(|(level, bytes_per_s)| QuotaChange { before: all.get(&level), level, bytes_per_s });
     let quotas: Vec<_> = quotas.filter(|quota| quota.before != quota.bytes_per_s).collect();
     let before = all.get(&QuotaLevel::of_client(client_id));
-    let act = LiveAction::ProducerQuota { client_id: client_id.map(str::to_owned), bytes_per_s, before };
+    let act = AdminAction::ProducerQuota { client_id: client_id.map(str::to_owned), bytes_per_s, before };
     let mut plan = lossless_plan(cluster_id, act, restores);
     all.apply(&plan.act, &quotas);
     plan.notes.extend(quotas.iter().map(quota_change_note));
@@ -192,22 +202,7 @@ pub(crate) async fn plan_quota(
     if quotas.is_empty() {
         return Ok(plan.into());
     }
-    let combined = CombinedPlan { parts: vec![plan], quotas, skipped: Vec::new() };
-    Ok(AdminPlan::new(AdminChange::Combined(Arc::new(combined)), LossAccount::default()))
-}
-
-/// Like [`plan_quota`], for a single [`LivePlan`], which cannot hold the quota of a user.
-pub(super) async fn plan_client_quota(
-    context: &Context,
-    client: &Client,
-    client_id: Option<&str>,
-    cap: QuotaLimit,
-) -> Result<LivePlan, OpError> {
-    plan_quota(context, client, client_id, cap).await?.live().map(|plan| LivePlan::clone(plan)).ok_or_else(|| {
-        OpError::refused("a default quota for users overrides the quota of a client id")
-            .code(ErrorCode::RequestRejected)
-            .hint("The quota command changes both.")
-    })
+    Ok(AdminPlan::new(AdminPlanKind::Quota { change: Box::new(plan), levels: quotas }, LossAccount::default()))
 }
 
 /// Returns the saved changes of this client's quota, oldest first, each with its other levels.
@@ -219,10 +214,10 @@ fn saved_quota_changes(
     let Some(dir) = &context.settings.state_dir else {
         return Vec::new();
     };
-    let store = LiveStore::new(&dir.value);
+    let store = AdminStore::new(&dir.value);
     let ours = store.active_changes().into_iter().filter(|kept| {
         let same =
-            matches!(&kept.plan.act, LiveAction::ProducerQuota { client_id: of, .. } if of.as_deref() == client_id);
+            matches!(&kept.plan.act, AdminAction::ProducerQuota { client_id: of, .. } if of.as_deref() == client_id);
         same && kept.plan.cluster_id.as_ref() == cluster_id
     });
     let with_levels = |kept: ActiveChange| {
@@ -233,7 +228,7 @@ fn saved_quota_changes(
 }
 
 /// Plans the changes or the restores of several topics as one.
-pub(crate) async fn plan_topics(
+pub(super) async fn plan_topics(
     context: &Context,
     client: &Client,
     requests: &[AdminRequest],
@@ -243,8 +238,8 @@ pub(crate) async fn plan_topics(
     let mut loss = LossAccount::default();
     for request in requests {
         if !matches!(request, AdminRequest::Restore { topic } if skipped.contains(topic)) {
-            let draft = plan_request(context, client, request).await?;
-            parts.push(draft.plan);
+            let draft = plan_topic(context, client, request).await?;
+            parts.extend_from_slice(draft.parts());
             loss.merge(draft.loss.entries);
             loss.unchecked.extend(draft.loss.unchecked);
             loss.lower_limits.extend(draft.loss.lower_limits);
@@ -254,7 +249,7 @@ pub(crate) async fn plan_topics(
         let text = "no previous settings of these topics are saved on this host";
         return Err(nothing_to_restore(context, text.to_owned()));
     }
-    Ok(AdminPlan::new(AdminChange::Combined(Arc::new(CombinedPlan { parts, quotas: Vec::new(), skipped })), loss))
+    Ok(AdminPlan::new(AdminPlanKind::Topics { parts, skipped }, loss))
 }
 
 /// Returns the topics of a restore that have no saved change, or only one from before the plan that is being undone.
@@ -269,7 +264,7 @@ async fn not_to_restore(context: &Context, client: &Client, requests: &[AdminReq
         return Ok(topics);
     }
     let cluster_id = client.metadata(Some(&[])).await?.cluster_id;
-    let store = LiveStore::new(&context.state_dir()?.value);
+    let store = AdminStore::new(&context.state_dir()?.value);
     let mut newest = BTreeMap::new();
     for saved in store.active_changes().iter().filter(|change| change.plan.cluster_id == cluster_id) {
         if let Some(topic) = topics.iter().find(|topic| saved.plan.topic() == Some(topic.as_str())) {
@@ -288,7 +283,7 @@ async fn not_to_restore(context: &Context, client: &Client, requests: &[AdminReq
 /// Returns a message for each saved change that cannot be read.
 pub(crate) fn unreadable_changes(context: &Context) -> Vec<String> {
     let dir = context.settings.state_dir.as_ref();
-    dir.map_or_else(Vec::new, |dir| LiveStore::new(&dir.value).unreadable())
+    dir.map_or_else(Vec::new, |dir| AdminStore::new(&dir.value).unreadable())
 }
 
 /// Returns the error of a restore that found no saved value. `text` applies only if all saved changes could be read.

@@ -18,7 +18,7 @@ fn f_plans_the_deletion_that_unblocks_retention() {
         partition: TopicPartition::new("clicks", 0),
         to: RecordsTo::Offset(Offset(2000)),
     };
-    assert_eq!(session.take_acts(), [Effect::PlanChange(request.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(request)]);
 }
 
 #[test]

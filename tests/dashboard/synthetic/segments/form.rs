@@ -12,9 +12,9 @@ use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::metadata::LogConfig;
+use crate::plan::AdminRequest;
 use crate::plan::cleanup::BackupVolume;
 use crate::plan::retention::WhatIf;
-use crate::plan::{AdminRequest, ChangeRequest};
 use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup, Shorten};
 use crate::present::facts::BrokerRunState;
 use crate::present::offline::request::Request;
@@ -277,7 +277,7 @@ fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
         set: vec![("retention.ms".to_owned(), "86400000".to_owned())],
         reset: Vec::new(),
     };
-    assert_eq!(session.take_acts(), [Effect::PlanChange(change.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(change)]);
 }
 
 #[test]
@@ -295,7 +295,7 @@ fn a_comma_adds_a_topic_to_the_plan() {
         set: vec![("retention.ms".to_owned(), "86400000".to_owned())],
         reset: Vec::new(),
     });
-    assert_eq!(session.take_acts(), [Effect::PlanChange(ChangeRequest::Topics(changes.into()))]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(AdminRequest::Several(changes.into()))]);
 }
 
 #[test]

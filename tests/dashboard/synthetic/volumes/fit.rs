@@ -89,5 +89,5 @@ fn one_plan_shortens_the_topics_that_the_operator_has_not_left_out() {
     let [Effect::PlanChange(request)] = &session.take()[..] else { panic!("{}", session.screen(80, 24)) };
     // A week of audit leaves 1,104 GiB, or 4.6 days of the others.
     let limit = |topic: &str| (topic.to_owned(), vec![("retention.ms".to_owned(), "388800000".to_owned())]);
-    assert_eq!(*request, crate::plan::ChangeRequest::topic_configs(vec![limit("clicks"), limit("orders")]));
+    assert_eq!(*request, crate::plan::AdminRequest::topic_configs(vec![limit("clicks"), limit("orders")]));
 }

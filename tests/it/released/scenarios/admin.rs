@@ -1,6 +1,6 @@
 //! Admin plans, saved settings and their audit, as written for running Kafka 4.4.0 brokers.
 
-use krescue::testing::engine::LiveStore;
+use krescue::testing::engine::AdminStore;
 use serde_json::Value;
 use test_support::namespace::inside_with;
 use test_support::program::run;
@@ -11,7 +11,7 @@ use super::{archives, archives_since, assert_includes};
 fn every_kind_of_admin_plan_is_found_by_its_hash() {
     for archive in archives("live") {
         let (folder, _) = archive.with_files(&["planned/"], "--version");
-        let store = LiveStore::new(&folder.path().join("planned/state"));
+        let store = AdminStore::new(&folder.path().join("planned/state"));
         for (name, action) in [
             ("abort-transaction", "abort_transaction"),
             ("balance", "balance"),
@@ -25,7 +25,7 @@ fn every_kind_of_admin_plan_is_found_by_its_hash() {
             ("topic-configs", "topic_configs"),
         ] {
             let hash = archive.plan_hash(name);
-            let (found, plan) = store.find(&hash[..8]).unwrap();
+            let (found, plan) = store.find_change(&hash[..8]).unwrap();
             assert_eq!(found, hash);
             let read = serde_json::to_value(&plan).unwrap();
             assert_eq!(read["act"]["act"], action);
@@ -38,7 +38,7 @@ fn every_kind_of_admin_plan_is_found_by_its_hash() {
 fn assert_saved(host: &str, plans: &[&str]) {
     for archive in archives("live") {
         let (folder, _) = archive.with_files(&[host], "--version");
-        let saved = LiveStore::new(&folder.path().join(host).join("state")).active_changes();
+        let saved = AdminStore::new(&folder.path().join(host).join("state")).active_changes();
         assert_eq!(saved.len(), plans.len());
         for hash in plans.iter().map(|name| archive.plan_hash(name)) {
             let change = saved.iter().find(|change| change.hash == hash).unwrap();

@@ -1,6 +1,6 @@
 //! The saves of deleted records, the lasting settings and the status of a running Kafka 4.4.0 broker.
 
-use krescue::testing::engine::LiveStore;
+use krescue::testing::engine::AdminStore;
 use serde_json::Value;
 use test_support::program::run;
 
@@ -66,7 +66,7 @@ fn preflight_names_the_save_of_a_removed_segment() {
 #[test]
 fn a_lasting_change_keeps_its_old_values_and_is_not_reported_as_temporary() {
     with_each_release(|archive| {
-        let saved = LiveStore::new(&folder(HOST).join("state")).active_changes();
+        let saved = AdminStore::new(&folder(HOST).join("state")).active_changes();
         assert_eq!(saved.len(), 2);
         for (change, lasting) in saved.iter().zip([Some(Value::Bool(true)), None]) {
             let stored = archive.text(&format!("{HOST}/state/live/in-force/{}.json", change.hash));

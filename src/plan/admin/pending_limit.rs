@@ -1,0 +1,104 @@
+//! A change that waits for a broker, because Kafka takes a topic's settings only while it is running.
+
+use serde::{Deserialize, Serialize};
+
+use super::AdminRequest;
+use crate::plan::retention::WhatIf;
+use crate::plan::volumes::VolumeChange;
+
+const RETENTION_KEYS: [&str; 2] = ["retention.ms", "retention.bytes"];
+/// A proposed limit is not needed if the topic's own exceeds it by at most one part in this many.
+const TOLERANCE_DIVISOR: i64 = 8;
+
+/// New settings of one topic that have not been sent yet.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PendingLimit {
+    pub(crate) topic: String,
+    /// The keys and their values.
+    pub(crate) set: Vec<(String, String)>,
+    /// Whether krescue has sized it. Another host may have set a lower one by the time that it can be sent.
+    pub(crate) is_proposed: bool,
+}
+
+impl PendingLimit {
+    /// The settings that can wait.
+    pub(crate) const KEYS: [&str; 4] = ["retention.ms", "retention.bytes", "segment.ms", "segment.bytes"];
+
+    /// Returns the settings of each topic in `request`.
+    pub(crate) fn of(request: &AdminRequest, is_proposed: bool) -> Vec<Self> {
+        let limit = |request: &AdminRequest| match request {
+            AdminRequest::Configs { topic, set, .. } => {
+                Some(Self { topic: topic.clone(), set: set.clone(), is_proposed })
+            }
+            _ => None,
+        };
+        request.parts().iter().filter_map(limit).collect()
+    }
+
+    /// Returns the one request that sends all `limits`.
+    pub(crate) fn request(limits: &[Self]) -> AdminRequest {
+        AdminRequest::topic_configs(limits.iter().map(|limit| (limit.topic.clone(), limit.set.clone())).collect())
+    }
+
+    pub(crate) fn value(&self, key: &str) -> Option<i64> {
+        self.set.iter().find(|(own, _)| own == key)?.1.parse().ok()
+    }
+
+    pub(crate) fn deletes_records(&self) -> bool {
+        RETENTION_KEYS.iter().any(|key| self.value(key).is_some_and(|value| value >= 0))
+    }
+
+    /// Checks whether it is for the topic of `other`, and sets no limit that is lower or that `other` lacks.
+    pub(crate) fn keeps_as_much_as(&self, other: &Self) -> bool {
+        let is_no_lower = |key: &&str| match (self.value(key), other.value(key)) {
+            (None | Some(..0), _) => true,
+            (Some(own), Some(shown @ 0..)) => own >= shown,
+            (Some(_), _) => false,
+        };
+        self.topic == other.topic && RETENTION_KEYS.iter().all(is_no_lower)
+    }
+
+    pub(crate) fn what_if(&self) -> WhatIf {
+        WhatIf { retention_ms: self.value("retention.ms"), retention_bytes: self.value("retention.bytes") }
+    }
+
+    /// Returns its effect on a volume.
+    pub(crate) fn change(&self) -> VolumeChange {
+        VolumeChange {
+            limits: [(self.topic.clone(), self.what_if())].into(),
+            segment_bytes: self.value("segment.bytes").and_then(|bytes| bytes.try_into().ok()),
+            skips_delete_delay: self.value("file.delete.delay.ms") == Some(0),
+            ..VolumeChange::default()
+        }
+    }
+
+    /// Checks whether there is nothing left to send, given the `current` value of each key.
+    pub(crate) fn is_met(&self, current: impl Fn(&str) -> Option<i64>) -> bool {
+        self.set.iter().all(|(key, _)| match (current(key), self.value(key)) {
+            (Some(now), Some(wanted)) if self.is_proposed => {
+                (0..=wanted.saturating_add(wanted / TOLERANCE_DIVISOR)).contains(&now)
+            }
+            (Some(now), Some(wanted)) => now == wanted,
+            _ => false,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proposed_limit_never_raises_one_that_another_host_has_set() {
+        let set = vec![("retention.bytes".to_owned(), "800".to_owned())];
+        let proposed = PendingLimit { topic: "clicks".to_owned(), set, is_proposed: true };
+        let typed = PendingLimit { is_proposed: false, ..proposed.clone() };
+        for (current, meets_proposed, meets_typed) in
+            [(-1, false, false), (500, true, false), (800, true, true), (900, true, false), (901, false, false)]
+        {
+            assert_eq!(proposed.is_met(|_| Some(current)), meets_proposed, "{current}");
+            assert_eq!(typed.is_met(|_| Some(current)), meets_typed, "{current}");
+        }
+        assert!(!proposed.is_met(|_| None));
+    }
+}
