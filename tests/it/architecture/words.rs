@@ -30,7 +30,7 @@ const TYPED_TEXT: &[&str] = &["dashboard/panes/replicas/state/table.rs", "dashbo
 const STORED_SENTENCES: &[&str] = &[
     "check/cluster_facts.rs",
     "log/finding.rs",
-    "plan/admin/plan.rs",
+    "plan/admin/change.rs",
     "plan/version_source.rs",
     "present/metadata.rs",
     "terms/io_failure.rs",
