@@ -139,7 +139,7 @@ fn narrow(invocation: &mut Invocation) -> Result<(), OpError> {
         Some(Command::Segments(args)) => (&args.names, &mut args.partition),
         Some(Command::Recover(args)) => (&args.names, &mut args.partition),
         Some(Command::Cleanup(args)) if !args.names.is_empty() => {
-            let only = args.what.past_retention.as_mut().ok_or_else(|| {
+            let only = args.past_retention.as_mut().ok_or_else(|| {
                 OpError::usage("only cleanup --past-retention can be narrowed to a topic or partition")
                     .hint("With --free, --from-topic TOPIC names the topic that may lose valid records.")
             })?;

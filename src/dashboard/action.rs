@@ -13,8 +13,8 @@ use crate::dashboard::panes::volumes::state::items::VolumeColumn;
 use crate::dashboard::query::ReportCommand;
 use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::logs::row::LogId;
+use crate::plan::cleanup::CleanupRequest;
 use crate::plan::{AdminRequest, HandOver, OnLoss, TruncationTarget};
-use crate::present::cleanup::request::RequestedCleanup;
 use crate::present::mirror::FailoverRequest;
 use crate::present::offline::request::Request;
 use crate::present::service::ServiceAction;
@@ -258,7 +258,7 @@ pub enum Operation {
     /// Opens the form that frees disk space.
     AskFree,
     /// Opens the plan of a cleanup.
-    CleanUp(RequestedCleanup),
+    CleanUp(Box<CleanupRequest>),
     /// Opens the plan that evens out the log dirs, offline or through the running broker.
     Balance,
     /// Lists the applied plans, to undo one.

@@ -209,7 +209,7 @@ pub enum Event {
     /// The broker's server log has changed, or cannot be read.
     KafkaLog(LogRead),
     CleanupCandidates(Arc<CleanupCandidates>),
-    CleanupAlternatives(Box<FreeOffer>),
+    ManualRemedies(Box<FreeOffer>),
     FreeFacts(Box<FreeFacts>),
     BackupPlace(BackupVolume),
     /// What a form has submitted has a result.

@@ -157,8 +157,8 @@ impl NextStep {
                 bytes(*missing),
                 path.display()
             ),
-            StepKind::ChooseWay { has_ways } => {
-                let choice = if *has_ways { " choose one of the listed ways," } else { "" };
+            StepKind::ChooseRemedy { has_remedies } => {
+                let choice = if *has_remedies { " choose one of the listed ways," } else { "" };
                 format!("Enlarge the volume,{choice} or stop the broker and run this command again.")
             }
             StepKind::ExplainRefusal { remedy, command } => {

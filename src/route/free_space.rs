@@ -17,7 +17,7 @@ use super::{AttemptOutcome, Cleanups, RouteAttempt, RouteStep, ShortVolume, Spac
 use crate::log::FindingCode;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{
-    Also, Candidates, Choices, CleanerNeed, CleanupChoice, DeletionCost, Marks, Remedy, Selection, VolumeGoal,
+    Also, Candidates, Choices, CleanerNeed, DeletionCost, Marks, Remedy, SelectedSegments, Selection, VolumeGoal,
     VolumeList,
 };
 use crate::plan::volumes::MIN_KEPT_DIVISOR;
@@ -50,8 +50,8 @@ impl VolumeCleanup {
         let deleted = deleted_segments(list, &selection);
         let stale_bytes = stale_bytes(list, &selection);
         let budget = list.others.budget.clone();
-        let blocked = list.others.ways.iter().filter(|way| way.lacks() > 0);
-        let blocked_compaction = blocked.min_by_key(|way| way.lacks()).cloned();
+        let blocked = list.others.remedies.iter().filter(|remedy| remedy.lacks() > 0);
+        let blocked_compaction = blocked.min_by_key(|remedy| remedy.lacks()).cloned();
         Self {
             dir: dir.to_owned(),
             target,
@@ -74,7 +74,7 @@ impl VolumeCleanup {
     }
 
     pub(super) fn moves_growth(&self) -> bool {
-        let mut moved = self.selection.marked().filter(|way| way.is_move()).filter_map(Remedy::topic);
+        let mut moved = self.selection.marked().filter(|remedy| remedy.is_move()).filter_map(Remedy::topic);
         moved
             .any(|topic| self.budget.topic() == Some(topic) || self.budget.growers.iter().any(|grower| grower == topic))
     }
@@ -91,8 +91,8 @@ pub(crate) struct DeletedSegments {
 }
 
 pub(super) fn deleted_segments(list: &Candidates<'_>, selection: &Selection) -> Vec<DeletedSegments> {
-    let deleted = selection.plan.segments().into_iter().filter_map(|(log, (count, cost))| {
-        let log = list.logs.get(log)?;
+    let deleted = selection.plan.segments.iter().filter_map(|(at, &SelectedSegments { count, cost, .. })| {
+        let log = list.logs.get(*at)?;
         let segments = log.segments.get(..count)?;
         let times = segments.iter().map(|segment| segment.largest_timestamp);
         Some(DeletedSegments {
@@ -106,10 +106,7 @@ pub(super) fn deleted_segments(list: &Candidates<'_>, selection: &Selection) -> 
 }
 
 pub(super) fn stale_bytes(list: &Candidates<'_>, selection: &Selection) -> u64 {
-    let stale = selection.plan.choices.iter().filter_map(|choice| match choice {
-        CleanupChoice::Leftover(at) => list.stale.get(*at),
-        CleanupChoice::Segments { .. } => None,
-    });
+    let stale = selection.plan.stale.iter().filter_map(|at| list.stale.get(*at));
     stale.map(|files| files.allocated).sum()
 }
 
@@ -235,7 +232,7 @@ fn one_plan(mut volumes: Vec<VolumeCleanup>, space: SpaceOptions<'_>) -> Vec<Vol
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Size {
     Exact,
-    /// Only what the repairs lack, if records must be deleted. More ways may be open after them.
+    /// Only what the repairs lack, if records must be deleted. More remedies may be open after them.
     ForRepair,
     /// Also room for new records.
     WithHeadroom,
@@ -282,7 +279,7 @@ impl VolumePlanner<'_> {
         }
     }
 
-    /// Returns the ways that the cleanup may take by itself.
+    /// Returns the remedies that the cleanup may take by itself.
     fn allowed(&self) -> Choices {
         Choices { topics: self.space.choices.topics(), ..Choices::all(true) }
     }
@@ -352,7 +349,7 @@ impl VolumePlanner<'_> {
         })
     }
 
-    /// Returns how much to free, and by which ways. A running broker must be stopped if only moves spare its records.
+    /// Returns how much to free, and by which remedies. A running broker must be stopped if only moves spare its records.
     fn amount(&self, steps: &mut Vec<RouteStep>) -> Stage<ChosenCleanup> {
         let amount = choose(&self.list.list(), self.needed, self.size, &self.allowed());
         if !self.space.broker.is_running || !amount.choices.also.contains(&Also::Moves) {
@@ -429,7 +426,8 @@ pub(super) fn with_records(list: &Candidates<'_>, choices: &Choices) -> Choices 
 
 /// A compaction cannot be undone, so one that frees less than the headroom is taken only to spare records.
 fn is_compaction_small(list: &Candidates<'_>) -> bool {
-    let freed: u64 = list.others.ways.iter().filter(|way| way.is_compaction()).map(|way| way.freed).sum();
+    let freed: u64 =
+        list.others.remedies.iter().filter(|remedy| remedy.is_compaction()).map(|remedy| remedy.freed).sum();
     freed > 0 && freed < list.others.budget.headroom()
 }
 
@@ -461,7 +459,7 @@ impl Chooser<'_> {
         self.list.select(target, choices, &Marks::default())
     }
 
-    /// Returns the lossless selection for `target`, and its choices. They allow only the kinds of ways that it takes.
+    /// Returns the lossless selection for `target`, and its choices. They allow only the kinds of remedies that it takes.
     fn lossless(&self, target: u64) -> (Selection, Choices) {
         let choices = Choices { is_lossless: true, ..self.allowed.clone() };
         let selection = self.select(target, &choices);
@@ -599,7 +597,7 @@ fn culprit<'a>(list: &Candidates<'a>, needed: u64, allowed: &Choices) -> Option<
 }
 
 fn other_files<'a>(list: &Candidates<'a>) -> impl Iterator<Item = &'a Remedy> + use<'a> {
-    list.others.ways.iter().filter(|way| way.also().is_none())
+    list.others.remedies.iter().filter(|remedy| remedy.also().is_none())
 }
 
 /// Returns the files that are not Kafka's. An unrecognized one may be needed, so it is worth a question only if it

@@ -36,7 +36,7 @@ pub(crate) fn best_for_amount(list: &RemedyList, choices: &Choices) -> Option<us
     let budget = VolumeBudget::of(&list.pressure);
     let missing = list.target.saturating_sub(list.pending);
     let worth = budget.least_step().min(missing);
-    let find = |is_wanted: &dyn Fn(&Remedy) -> bool| list.ways.iter().position(is_wanted);
+    let find = |is_wanted: &dyn Fn(&Remedy) -> bool| list.remedies.iter().position(is_wanted);
     if missing > 0
         && let Some(harmless) = find(&|row| row.is_harmless() && row.freed >= worth)
     {
@@ -66,7 +66,7 @@ pub(crate) fn best_for_amount(list: &RemedyList, choices: &Choices) -> Option<us
 /// Returns the step after a list: its best row, or a wait for Kafka.
 pub(crate) fn after_list(list: &RemedyList) -> RouteStep {
     let dir = list.dir.clone();
-    if let Some(remedy) = list.best_way() {
+    if let Some(remedy) = list.best_remedy() {
         return RouteStep::Relieve(ClusterChange { dir, remedy: remedy.clone() });
     }
     if list.pending > 0 {
@@ -74,7 +74,7 @@ pub(crate) fn after_list(list: &RemedyList) -> RouteStep {
     }
     match &list.rolling {
         Some(topic) => StepKind::AwaitRoll { topic: topic.clone(), dir, amount: list.target }.into(),
-        None => StepKind::ChooseWay { has_ways: !list.ways.is_empty() }.into(),
+        None => StepKind::ChooseRemedy { has_remedies: !list.remedies.is_empty() }.into(),
     }
 }
 

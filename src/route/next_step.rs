@@ -161,8 +161,8 @@ pub(crate) enum StepKind {
         undo: CommandLine,
     },
     /// Chooses from a list that the operator has asked for, and that has no best row.
-    ChooseWay {
-        has_ways: bool,
+    ChooseRemedy {
+        has_remedies: bool,
     },
     /// Finds out why the best remedy cannot be planned.
     ExplainRefusal {
@@ -486,7 +486,7 @@ impl StepKind {
             | Self::ReleaseSpace { .. }
             | Self::ResumeCleanup { .. }
             | Self::MakeRoomForUndo { .. }
-            | Self::ChooseWay { .. }
+            | Self::ChooseRemedy { .. }
             | Self::ExplainRefusal { .. }
             | Self::StopWriter { .. } => "no_space",
             Self::StopProducers { then, .. } if matches!(then.kind, Self::Start(_)) => NextStep::STOP_PRODUCERS,

@@ -423,8 +423,9 @@ impl<'a> Driver<'a> {
             }
             let logs = self.inspection.iter().flat_map(|inspection| &inspection.logs);
             let logs: Vec<_> = logs.filter(|log| log.log_dir == *dir).collect();
-            for (log, (count, _)) in selection.plan.segments() {
-                segments.push(OldestSegments { replica: replica_of(&logs[log].topic_partition), count });
+            for (&log, selected) in &selection.plan.segments {
+                segments
+                    .push(OldestSegments { replica: replica_of(&logs[log].topic_partition), count: selected.count });
             }
             moves.extend(selection.marked().filter_map(replica_move));
         }

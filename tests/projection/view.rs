@@ -265,7 +265,7 @@ impl View<'_> {
         }
         let mut list = RemedyList {
             deletable,
-            ways: self.file_remedies(volume),
+            remedies: self.file_remedies(volume),
             file_in_use: self.file_in_use(volume),
             pending_ms: (RETENTION_DELAY * 1000.0) as u64,
             is_moving_away: !leaving.is_empty(),
@@ -327,7 +327,7 @@ impl View<'_> {
         let volume = volume_of(&budget.dirs[0]);
         let ordinary = budget.pressure.as_ref().and_then(Pressure::ordinary_growth);
         let mut remedies = VolumeRemedies {
-            ways: self.file_remedies(volume),
+            remedies: self.file_remedies(volume),
             file_in_use: self.file_in_use(volume),
             rooms: rooms.to_vec(),
             budget: VolumeBudget { ordinary, ..budget.clone() },
@@ -345,7 +345,7 @@ impl View<'_> {
                 let action = RemedyAction::Move { partition: name, from: dir(volume), to: room.dir.clone(), catch_up };
                 let remedy = Remedy::new(action, replica.log.bytes as u64);
                 if (1..=room.bytes).contains(&remedy.gain()) {
-                    remedies.ways.push(remedy);
+                    remedies.remedies.push(remedy);
                 }
             }
         }

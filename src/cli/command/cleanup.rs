@@ -1,7 +1,7 @@
 //! `cleanup`: frees disk space, starting with the safest deletions.
 //!
 //! A bare `cleanup` lists what each kind of cleanup would free. For a volume that a running broker serves,
-//! `cleanup --free` lists the ways to free it.
+//! `cleanup --free` lists the remedies that free it.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -21,8 +21,8 @@ use crate::engine::CleanupDraft;
 use crate::host::{Host, HostAccess, names};
 use crate::log::{Finding, FindingCode, Severity, UsageKind};
 use crate::ops::cleanup::{
-    CleanupInspection, depends_on_given_time, dirs_of_volume, is_served, live_ways, space_needs, still_missing,
-    way_command, ways_for,
+    CleanupInspection, depends_on_given_time, dirs_of_volume, is_served, remedies_for, remedy_command, served_remedies,
+    space_needs, still_missing,
 };
 use crate::ops::deleted::ends_deleted_topic;
 use crate::ops::next_step::Advisor;
@@ -31,15 +31,15 @@ use crate::ops::offline::prepare::{Observer, Unobserved};
 use crate::ops::volumes::pressure::pressures;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::cleanup::{
-    Also, Choices, DeletionCost, Remedy, RemedyAction, RemedyList, RowName, StaleProof, VolumeGoal,
+    Also, BackupChoice, Choices, CleanupGoal, CleanupRequest, DeletionCost, Remedy, RemedyAction, RemedyList, RowName,
+    StaleProof, VolumeGoal,
 };
 use crate::plan::loss::LossEvidence;
 use crate::plan::retention::WhatIf;
 use crate::plan::volumes::Fit;
 use crate::plan::{Class, GroupBelow, RecoveryPlan};
-use crate::present::cleanup::list::{self, CleanupList, CleanupRow};
-use crate::present::cleanup::offer::{FreeLine, FreeOffer};
-use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup, Shorten};
+use crate::present::cleanup::list::{self, CleanupList};
+use crate::present::cleanup::offer::FreeOffer;
 use crate::present::cleanup::summary::{CleanupSummary, DeletionGroup, empty_headline, headline, record_class};
 use crate::present::cleanup::{self, shared_cost_text, short_dir};
 use crate::present::confirm::class_label;
@@ -62,11 +62,16 @@ Examples:
 {plan}
 ";
 
-/// What to delete. At most one field is set, because `--select` is enough to say what is deleted.
-#[derive(Debug, Clone, ClapArgs)]
+#[derive(Debug, ClapArgs)]
+#[command(
+    group = ArgGroup::new("what").args(["free", "leftovers", "past_retention", "strays"]),
+    group = ArgGroup::new("goal")
+        .args(["free", "leftovers", "past_retention", "strays", "select"])
+        .multiple(true)
+        .required(true)
+)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-#[group(multiple = false)]
-pub(crate) struct CleanupWhat {
+pub(crate) struct CleanupArgs {
     /// Free at least this much (50GiB, 10%) on the volume of --on: stale files first, valid records last
     #[arg(long, value_name = "SIZE", value_parser = parse_size, requires = "on")]
     pub free: Option<u64>,
@@ -79,20 +84,6 @@ pub(crate) struct CleanupWhat {
     /// Delete -stray dirs that this host's cluster metadata proves to be strays
     #[arg(long)]
     pub strays: bool,
-}
-
-#[derive(Debug, ClapArgs)]
-#[command(
-    group = ArgGroup::new("goal")
-        .args(["free", "leftovers", "past_retention", "strays", "select"])
-        .multiple(true)
-        .required(true)
-)]
-#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub(crate) struct CleanupArgs {
-    /// The files or segments to delete.
-    #[command(flatten)]
-    pub what: CleanupWhat,
     /// A log dir or its mount point [default: the broker's only log dir]
     #[arg(long, value_name = "DIR")]
     pub on: Option<PathBuf>,
@@ -149,33 +140,46 @@ pub(crate) struct CleanupArgs {
 }
 
 impl CleanupArgs {
-    fn choices(&self) -> Choices {
-        let added = self.also_topic.iter().map(|topic| (topic.clone(), true));
-        let left_out = self.except_topic.iter().map(|topic| (topic.clone(), false));
-        Choices {
-            topics: added.chain(left_out).collect(),
-            also: self.also.iter().copied().collect(),
-            is_lossless: self.lossless,
-            rows: self.select.clone(),
-            topic: self.from_topic.clone(),
-            volumes: self.and_free.clone(),
-        }
-    }
-
-    pub(crate) fn request(&self) -> CleanupRequest {
+    fn request(&self, context: &Context) -> Result<CleanupRequest, OpError> {
         let copies = match self.quarantine {
             Some(QuarantineSetting::None) => BackupChoice::None,
             Some(QuarantineSetting::Dir(_)) | None => BackupChoice::Kept,
         };
-        let ask = match (self.what.past_retention.clone(), self.what_if, self.what.free) {
-            (_, _, None) if !self.select.is_empty() => RequestedCleanup::Marked(Vec::new()),
-            (Some(names), Some(limits), _) => RequestedCleanup::Shorten(Shorten { names, limits, copies }),
-            (Some(names), None, _) => RequestedCleanup::PastRetention(names),
-            (None, _, Some(bytes)) => RequestedCleanup::Free(bytes),
-            (None, _, None) if self.what.strays => RequestedCleanup::Strays,
-            (None, _, None) => RequestedCleanup::Leftovers,
+        let goal = match (self.past_retention.clone(), self.what_if, self.free) {
+            (_, _, None) if !self.select.is_empty() => CleanupGoal::Marked(Vec::new()),
+            (Some(names), Some(limits), _) => CleanupGoal::Shorten { names, limits },
+            (Some(names), None, _) => CleanupGoal::PastRetention(names),
+            (None, _, Some(bytes)) => CleanupGoal::Free(bytes),
+            (None, _, None) if self.strays => CleanupGoal::Strays,
+            (None, _, None) => CleanupGoal::Leftovers,
         };
-        CleanupRequest { ask, on: self.on.clone(), copies }
+        let added = self.also_topic.iter().map(|topic| (topic.clone(), true));
+        let left_out = self.except_topic.iter().map(|topic| (topic.clone(), false));
+        let choices = Choices {
+            topics: added.chain(left_out).collect(),
+            also: self.also.iter().copied().collect(),
+            is_lossless: self.lossless,
+            rows: self.selected_rows(context)?,
+            topic: self.from_topic.clone(),
+            volumes: self.and_free.clone(),
+        };
+        Ok(CleanupRequest { goal, on: self.on.clone(), copies, choices, beside_broker: self.beside_broker })
+    }
+
+    /// Returns the rows of `--select`, with one move for each partition of a saved list.
+    fn selected_rows(&self, context: &Context) -> Result<Vec<RowName>, OpError> {
+        let mut rows = Vec::new();
+        for row in &self.select {
+            if let RowName::Move(name) = row
+                && let Some(hash) = names::parse_name(name)
+            {
+                let list = names::load(context, hash)?;
+                rows.extend(list.iter().map(|partition| RowName::Move(partition.to_string())));
+            } else {
+                rows.push(row.clone());
+            }
+        }
+        Ok(rows)
     }
 }
 
@@ -194,25 +198,14 @@ fn parse_kind(text: &str) -> Result<Also, String> {
 /// How many partitions of a group are named without `--verbose`.
 const MAX_NAMES: usize = 4;
 
-/// How many of a running broker's ways of one kind are listed without `--verbose`.
-const MAX_LIVE_WAYS: usize = 2;
+/// How many of a running broker's remedies of one kind are listed without `--verbose`.
+const MAX_SERVED_REMEDIES: usize = 2;
 
 pub(in crate::cli) fn cleanup(context: &Context, args: &CleanupArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let mut choices = args.choices();
-    for row in std::mem::take(&mut choices.rows) {
-        if let RowName::Move(name) = &row
-            && let Some(hash) = names::parse_name(name)
-        {
-            let list = names::load(context, hash)?;
-            choices.rows.extend(list.iter().map(|partition| RowName::Move(partition.to_string())));
-        } else {
-            choices.rows.push(row);
-        }
-    }
-    let request = Request::Cleanup { request: args.request(), choices, beside_broker: args.beside_broker };
+    let request = Request::Cleanup(args.request(context)?);
     let mut run = PlanRun::new(context, request, &args.answers, args.json, out);
     run.cleanup = Some(CleanupReports {
-        before_planning: report_live_ways,
+        before_planning: report_served_remedies,
         on_draft: report_draft,
         after_apply: report_afterwards,
     });
@@ -226,7 +219,7 @@ fn report_draft(
     cleanup: &CleanupInspection,
     made: &CleanupDraft,
 ) -> Result<(), OpError> {
-    let Request::Cleanup { request, choices, .. } = run.request.clone() else {
+    let Request::Cleanup(request) = run.request.clone() else {
         return Ok(());
     };
     // "Nothing to delete" is not an all-clear while a topic's retention is unknown.
@@ -239,8 +232,7 @@ fn report_draft(
     write_offer(run, host, &request, cleanup, made)?;
     // No step can be planned for a time of --now.
     if run.live_step.is_none() && !depends_on_given_time(run.context, made) {
-        let better =
-            Advisor::new(run.context, host, None, &mut Unobserved).with_less_loss((&request, &choices), cleanup);
+        let better = Advisor::new(run.context, host, None, &mut Unobserved).with_less_loss(&request, cleanup);
         run.better_step = better.map(|proposal| proposal.shown);
     }
     if depends_on_given_time(run.context, made) {
@@ -250,14 +242,14 @@ fn report_draft(
     Ok(())
 }
 
-/// Prints the ways that need no stop, if the request is for an amount on a volume that the broker serves.
-fn report_live_ways(run: &mut PlanRun<'_>, host: &Host) -> Result<(), OpError> {
-    let Some(ways) = ways_for(run.context, host, &run.request) else {
+/// Prints the remedies that need no stop, if the request is for an amount on a volume that the broker serves.
+fn report_served_remedies(run: &mut PlanRun<'_>, host: &Host) -> Result<(), OpError> {
+    let Some(remedies) = remedies_for(run.context, host, &run.request) else {
         return Ok(());
     };
-    let write = if run.json { write_live_ways_json } else { write_live_ways_text };
-    write(run.out, run.context, &ways)?;
-    run.live_step = Some(Advisor::new(run.context, host, None, &mut Unobserved).after_list(&ways).shown);
+    let write = if run.json { write_served_json } else { write_served_text };
+    write(run.out, run.context, &remedies)?;
+    run.live_step = Some(Advisor::new(run.context, host, None, &mut Unobserved).after_list(&remedies).shown);
     Ok(())
 }
 
@@ -271,8 +263,8 @@ fn write_offer(
     let first = cleanup.dirs().first().map(PathBuf::as_path);
     let dir = request.on.as_deref().or(first).unwrap_or(Path::new(""));
     let mut offer = cleanup.offer(run.context, host, made, dir);
-    cleanup.add_alternatives(run.context, host, &mut offer);
-    offer.notes.extend(shared_cost_text(&cleanup.list(), &offer.lines));
+    cleanup.add_manual_remedies(run.context, host, &mut offer);
+    offer.notes.extend(shared_cost_text(&cleanup.list(), offer.deletions.iter()));
     let mut shortfall = cleanup.shortfall_text();
     offer.notes.extend(shortfall.take_if(|_| run.json || !cleanup.selection.is_empty()));
     let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();
@@ -281,23 +273,19 @@ fn write_offer(
         Some((need.dirs.first()?.as_path(), finding))
     });
     let too_full: Vec<_> = too_full.collect();
-    let is_listed = matches!(request.ask, RequestedCleanup::Free(_) | RequestedCleanup::Marked(_));
+    let is_listed = request.goal.has_list();
     if run.json && is_listed {
-        offer.ways = cleanup.single_commands(made, offer.target);
-        offer.costless.extend(cleanup.selection.ways.iter().filter_map(file_finding));
+        offer.commands = cleanup.single_commands(made, offer.target);
+        offer.costless.extend(cleanup.selection.remedies.iter().filter_map(file_finding));
     } else if is_listed && cleanup.selection.deletes_records() {
         // The rows that lose records can push the dump's row out of the list.
-        let ways = cleanup.selection.ways.iter();
-        let dumps = ways.filter(|way| way.is_heap_dump() && !way.is_marked);
+        let remedies = cleanup.selection.remedies.iter();
+        let dumps = remedies.filter(|remedy| remedy.is_heap_dump() && !remedy.is_marked);
         let largest = dumps.max_by_key(|dump| dump.freed);
         offer.costless.extend(largest.and_then(file_finding));
     }
-    let list = CleanupList {
-        lines: &offer.lines,
-        ways: &cleanup.selection.ways,
-        candidates: Some(cleanup.list()),
-        now: run.context.now,
-    };
+    let rows = Remedy::list(cleanup.selection.remedies.clone(), std::mem::take(&mut offer.deletions));
+    let list = CleanupList { remedies: &rows, candidates: Some(cleanup.list()), now: run.context.now };
     // The findings about the topics' settings are printed with the plan.
     let findings = cleanup.findings.iter();
     let findings = findings.filter(|(_, finding)| !host.topics().findings.contains(finding));
@@ -306,7 +294,7 @@ fn write_offer(
         let findings: Vec<_> = findings.chain(too_full.iter().map(|(_, finding)| finding)).collect();
         let text = CleanupText {
             least_risk: if ends_deleted_topic(run.context, host, &run.request) { Class::B } else { Class::A },
-            ask: &request.ask,
+            goal: &request.goal,
             why_empty: shortfall.as_deref(),
             made,
             offer: &offer,
@@ -329,7 +317,19 @@ fn write_offer(
     for finding in &offer.costless {
         json.finding(Some(&offer.dir), None, finding)?;
     }
-    write_offer_json(&mut json, &offer, is_listed.then_some(&list))?;
+    if is_listed {
+        write_list_json(&mut json, &list)?;
+    }
+    for remedy in &offer.commands {
+        let line = RemedyCommandLine {
+            class: cleanup.command_class(remedy),
+            allocated: remedy.freed,
+            text: list::remedy_title(remedy),
+            command: list::single_command(remedy).unwrap_or_default(),
+        };
+        json.line_of("way", &line)?;
+    }
+    write_offer_json(&mut json, &offer)?;
     for (dir, finding) in &too_full {
         json.finding(Some(dir), None, finding)?;
     }
@@ -337,13 +337,13 @@ fn write_offer(
 }
 
 /// Returns the finding that names a file. Only one of the broker's dumps comes with the command that deletes it.
-fn file_finding(way: &Remedy) -> Option<Finding> {
-    let Some(RowName::File(path)) = way.name() else {
+fn file_finding(remedy: &Remedy) -> Option<Finding> {
+    let Some(RowName::File(path)) = remedy.name() else {
         return None;
     };
-    let text = format!("{} is used by {path}, which is not Kafka's", bytes(way.freed));
+    let text = format!("{} is used by {path}, which is not Kafka's", bytes(remedy.freed));
     let finding = Finding::new(FindingCode::Volume, Severity::Routine, text);
-    if way.is_unrecognized() {
+    if remedy.is_unrecognized() {
         return Some(finding.next("Ask its owner whether it is still needed."));
     }
     Some(finding.next(format!("rm {}", shell::quote(&path))))
@@ -352,12 +352,12 @@ fn file_finding(way: &Remedy) -> Option<Finding> {
 /// Measures the volumes again after a cleanup was applied, and says how much space the broker still lacks.
 /// It also names the settings that keep them from filling in the same way.
 fn report_afterwards(run: &mut PlanRun<'_>, host: &Host, plan: &RecoveryPlan) -> Result<(), OpError> {
-    let Request::Cleanup { request, choices, .. } = &run.request else {
+    let Request::Cleanup(request) = &run.request else {
         return Ok(());
     };
-    let volume = if choices.volumes.is_empty() { request.on.as_deref() } else { None };
+    let volume = if request.choices.volumes.is_empty() { request.on.as_deref() } else { None };
     let on = dirs_of_volume(host, volume)?;
-    let is_for_amount = matches!(request.ask, RequestedCleanup::Free(_));
+    let is_for_amount = matches!(request.goal, CleanupGoal::Free(_));
     for finding in plan.partitions().flat_map(|log| &log.findings).filter(|finding| finding.code == FindingCode::Volume)
     {
         run.note(&output::lines(["", finding.text.as_str(), finding.next.as_str()]))?;
@@ -393,7 +393,7 @@ impl Observer for Freeable {
 pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<(), OpError> {
     let host = match stopped_broker(context) {
         Ok(host) => host,
-        Err(error) if error.code == ErrorCode::BrokerRunning && list_live_ways(context, on, err)? => {
+        Err(error) if error.code == ErrorCode::BrokerRunning && list_served_remedies(context, on, err)? => {
             return Ok(());
         }
         Err(error) => {
@@ -407,9 +407,9 @@ pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &
         }
     };
     let mut choices = vec![
-        ("Stale files", RequestedCleanup::Leftovers, on),
-        ("Past retention", RequestedCleanup::PastRetention(Vec::new()), on),
-        ("Stray partitions", RequestedCleanup::Strays, on),
+        ("Stale files", CleanupGoal::Leftovers, on),
+        ("Past retention", CleanupGoal::PastRetention(Vec::new()), on),
+        ("Stray partitions", CleanupGoal::Strays, on),
     ];
     let dirs = match on {
         Some(dir) => vec![dir],
@@ -417,18 +417,19 @@ pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &
     };
     let volumes = dirs.into_iter().filter_map(|dir| Some((dir, VolumeSpace::of(dir).ok()?)));
     if let Some((dir, space)) = volumes.min_by_key(|(_, space)| space.free) {
-        let ask = RequestedCleanup::Free((space.total / 10).next_multiple_of(1 << 20));
-        choices.push(("Up to a tenth of the volume, without loss", ask, Some(dir)));
+        let goal = CleanupGoal::Free((space.total / 10).next_multiple_of(1 << 20));
+        choices.push(("Up to a tenth of the volume, without loss", goal, Some(dir)));
     }
-    for (label, ask, on) in choices {
-        // Its plan lists the other ways too, so it helps even if it frees nothing.
-        let has_list = matches!(ask, RequestedCleanup::Free(_));
+    for (label, goal, on) in choices {
+        // Its plan lists the other remedies too, so it helps even if it frees nothing.
+        let has_list = goal.has_list();
         let attempt = |copies| {
-            let request = Request::Cleanup {
-                request: CleanupRequest { ask: ask.clone(), on: on.map(Path::to_owned), copies },
+            let request = Request::Cleanup(CleanupRequest {
+                on: on.map(Path::to_owned),
+                copies,
                 choices: Choices { is_lossless: has_list, ..Choices::default() },
-                beside_broker: false,
-            };
+                ..CleanupRequest::new(goal.clone())
+            });
             let mut found = Freeable::default();
             try_plan(context, &host, &request, &mut found).map(|_| (request, found))
         };
@@ -453,22 +454,22 @@ pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &
     Ok(paragraph(err, 0, "Each command only shows a plan.")?)
 }
 
-/// Lists the ways to free the volume of `on`, or the fullest one. Returns `false` if the broker does not serve it.
-fn list_live_ways(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<bool, OpError> {
+/// Lists the remedies that free the volume of `on`, or the fullest one. Returns `false` if the broker does not serve it.
+fn list_served_remedies(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<bool, OpError> {
     let host = Host::find(context, HostAccess::FILES)?;
     let volumes = pressures(context, &host);
     let fullest = volumes.first().and_then(|volume| volume.dirs.first()).map(PathBuf::as_path);
     let Some(dir) = on.or(fullest).filter(|dir| is_served(&host, dir)) else {
         return Ok(false);
     };
-    write_live_way_rows(err, context, &live_ways(context, &host, dir, None)?)?;
+    write_served_rows(err, context, &served_remedies(context, &host, dir, None)?)?;
     writeln!(err, "\nEach command only shows a plan.")?;
     Ok(true)
 }
 
 /// A cleanup as it is shown to people.
 struct CleanupText<'a> {
-    ask: &'a RequestedCleanup,
+    goal: &'a CleanupGoal,
     /// The first line of a plan that frees nothing of the requested amount.
     why_empty: Option<&'a str>,
     made: &'a CleanupDraft,
@@ -480,25 +481,26 @@ struct CleanupText<'a> {
 }
 
 impl CleanupText<'_> {
-    /// Writes the answer, what is deleted and kept, the alternatives, and the warnings.
+    /// Writes the answer, what is deleted and kept, the other remedies, and the warnings.
     fn write(&self, out: &mut dyn Write) -> io::Result<()> {
         let made = self.made;
         let offer = self.offer;
         let summary = CleanupSummary::of(&made.chosen, &made.leftovers, &made.logs);
         let has_warnings = !self.findings.is_empty() || !offer.notes.is_empty();
-        if made.chosen.choices.is_empty() && !self.list.ways.iter().any(|way| way.is_marked) {
-            let is_about_segments = !matches!(self.ask, RequestedCleanup::Leftovers | RequestedCleanup::Strays);
+        if made.chosen.is_empty() && !self.list.remedies.iter().any(|remedy| remedy.is_marked) {
+            let is_about_segments = self.goal.takes_segments();
             let has_exceptions = (is_about_segments && has_warnings) || !offer.kept.is_empty();
-            let answer = self.why_empty.unwrap_or_else(|| empty_headline(self.ask, has_exceptions));
+            let answer = self.why_empty.unwrap_or_else(|| empty_headline(self.goal, has_exceptions));
             output::verdict::write(out, Style::Heading, answer)?;
         } else {
             let class = record_class(&made.chosen, &made.leftovers).max(self.least_risk);
-            let claim = LossEvidence::of_selection(class, self.list.ways.iter().filter(|way| way.is_marked)).claim();
+            let claim =
+                LossEvidence::of_selection(class, self.list.remedies.iter().filter(|remedy| remedy.is_marked)).claim();
             output::verdict::write(out, risk_style(claim.class()), headline(made.chosen.freed, &claim))?;
         }
-        if let RequestedCleanup::Free(_) | RequestedCleanup::Marked(_) = self.ask {
+        if self.goal.has_list() {
             write_list(out, &self.list)?;
-            self.write_alternatives(out)?;
+            self.write_manual_remedies(out)?;
         } else {
             write_groups(out, "Will be deleted", &summary.selected, self.least_risk)?;
         }
@@ -517,15 +519,15 @@ impl CleanupText<'_> {
         output::detail(out, format!("The next startup {}.", cleanup::startup_needs(offer)))
     }
 
-    fn write_alternatives(&self, out: &mut dyn Write) -> io::Result<()> {
+    fn write_manual_remedies(&self, out: &mut dyn Write) -> io::Result<()> {
         if self.offer.costless.is_empty() {
             return Ok(());
         }
         Foldable::Detail(0).write(out, |out| {
             writeln!(out, "\n{}", output::heading("Other ways to free space"))?;
-            for way in &self.offer.costless {
-                paragraph(out, 2, sentence(&way.text))?;
-                writeln!(out, "    {}", output::command(&way.next))?;
+            for remedy in &self.offer.costless {
+                paragraph(out, 2, sentence(&remedy.text))?;
+                writeln!(out, "    {}", output::command(&remedy.next))?;
             }
             Ok(())
         })
@@ -578,24 +580,24 @@ fn write_list(out: &mut dyn Write, list: &CleanupList<'_>) -> io::Result<()> {
     let mut table = Table::new(&columns);
     for group in rows.chunk_by(|a, b| a.group() == b.group()) {
         let mut group = group.to_vec();
-        group.order_by_key(|row| !row.is_marked());
+        group.order_by_key(|row| !row.is_marked);
         for (index, row) in group.iter().enumerate() {
-            let (risk, class) = row.risk();
-            let name = shell::quote(name_of(*row));
+            let (risk, class) = list::remedy_risk(row);
+            let name = shell::quote(name_of(row));
             table.row(vec![
-                if row.is_marked() { "[x]" } else { "[ ]" }.to_owned(),
-                bytes(row.freed()),
+                if row.is_marked { "[x]" } else { "[ ]" }.to_owned(),
+                bytes(row.freed),
                 risk_style(class).paint(risk).to_string(),
-                row.what(),
-                list.remark(*row).map_or(name.clone(), |remark| format!("{name} ({remark})")),
+                list::remedy_object(row),
+                list.remark(row).map_or(name.clone(), |remark| format!("{name} ({remark})")),
             ]);
-            table.fold(Foldable::Item(match (row.is_marked(), class) {
+            table.fold(Foldable::Item(match (row.is_marked, class) {
                 (true, Class::C) => index / 4,
                 (true, _) => 2 * index,
                 (false, Class::C) => 6 + 14 * index,
                 (false, _) => 2 + 6 * index,
             }));
-            for (label, text) in output::verbose().then(|| list.details(*row)).into_iter().flatten() {
+            for (label, text) in output::verbose().then(|| list.details(row)).into_iter().flatten() {
                 table.under(format!("     {label}: {text}"));
             }
         }
@@ -629,8 +631,8 @@ fn write_kept(out: &mut dyn Write, offer: &FreeOffer) -> io::Result<()> {
     })
 }
 
-fn has_command(way: &Remedy) -> bool {
-    way.fit().is_none() || way.request().is_some()
+fn has_command(remedy: &Remedy) -> bool {
+    remedy.fit().is_none() || remedy.request().is_some()
 }
 
 fn write_fit(out: &mut dyn Write, fit: &Fit) -> io::Result<()> {
@@ -644,11 +646,11 @@ fn write_fit(out: &mut dyn Write, fit: &Fit) -> io::Result<()> {
     paragraph(out, 4, format!("{}{} {choice}", level.unwrap_or_default(), list::needed_size_text(fit)))
 }
 
-/// Writes the ways of a running broker, each with its command. Returns how many are hidden.
-fn write_live_way_rows(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<usize> {
+/// Writes the remedies of a running broker, each with its command. Returns how many are hidden.
+fn write_served_rows(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<usize> {
     let size = bytes(list.target);
     let dir = list.dir.display();
-    let title = if list.ways.is_empty() {
+    let title = if list.remedies.is_empty() {
         format!("krescue found no way to free {dir} while the broker is running.")
     } else {
         format!("Ways to free {size} in {dir} while the broker is running, least loss first:")
@@ -657,43 +659,43 @@ fn write_live_way_rows(out: &mut dyn Write, context: &Context, list: &RemedyList
         paragraph(out, 0, output::warning(text))?;
     }
     paragraph(out, 0, output::heading(title))?;
-    let limit = if output::verbose() { usize::MAX } else { MAX_LIVE_WAYS };
-    let groups = list.ways.chunk_by(|a, b| live_way_kind(a) == live_way_kind(b));
+    let limit = if output::verbose() { usize::MAX } else { MAX_SERVED_REMEDIES };
+    let groups = list.remedies.chunk_by(|a, b| served_kind(a) == served_kind(b));
     let shown: Vec<&Remedy> = groups.flat_map(|group| group.iter().take(limit)).collect();
-    for way in &shown {
-        let earlier = shown.iter().take_while(|other| !std::ptr::eq(**other, *way));
-        let rank = earlier.filter(|other| live_way_kind(other) == live_way_kind(way)).count();
+    for remedy in &shown {
+        let earlier = shown.iter().take_while(|other| !std::ptr::eq(**other, *remedy));
+        let rank = earlier.filter(|other| served_kind(other) == served_kind(remedy)).count();
         Foldable::Detail(rank).write(out, |out| {
-            let (risk, class) = list::remedy_risk(way);
-            let what = sentence(&list::remedy_title(way));
+            let (risk, class) = list::remedy_risk(remedy);
+            let what = sentence(&list::remedy_title(remedy));
             let risk = risk_style(class).paint(capitalized(risk));
             writeln!(out)?;
             paragraph(out, 2, what)?;
-            if let Some(fit) = way.fit() {
+            if let Some(fit) = remedy.fit() {
                 write_fit(out, fit)?;
             }
-            if !has_command(way) {
+            if !has_command(remedy) {
                 return Ok(());
             }
-            let size = list::remedy_frees(way);
-            let when = list::remedy_when(way);
-            let brokers = list::remedy_brokers(way);
-            let effect = if way.deletes_only_later() {
+            let size = list::remedy_frees(remedy);
+            let when = list::remedy_when(remedy);
+            let brokers = list::remedy_brokers(remedy);
+            let effect = if remedy.deletes_only_later() {
                 "No record here is that old yet".to_owned()
             } else {
                 format!("Frees {size} {when}")
             };
             paragraph(out, 4, format!("{risk}. {effect}. Affects {brokers}."))?;
-            let command = way_command(context, &list.dir, way);
+            let command = remedy_command(context, &list.dir, remedy);
             writeln!(out, "    {}", output::command(command))
         })?;
     }
-    Ok(list.ways.len() - shown.len())
+    Ok(list.remedies.len() - shown.len())
 }
 
-fn write_live_ways_text(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
-    let hidden = write_live_way_rows(out, context, list)?;
-    if list.ways.iter().map(|way| way.freed).max().is_some_and(|most| most < list.target) {
+fn write_served_text(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
+    let hidden = write_served_rows(out, context, list)?;
+    if list.remedies.iter().map(|remedy| remedy.freed).max().is_some_and(|most| most < list.target) {
         writeln!(out, "\n{}", output::warning(format!("No single way frees {}.", bytes(list.target))))?;
     }
     if output::verbose() {
@@ -707,9 +709,9 @@ fn write_live_ways_text(out: &mut dyn Write, context: &Context, list: &RemedyLis
     paragraph(out, 0, output::dim(format!("Add --verbose to see {more}the plan for a stopped broker.")))
 }
 
-/// A way to free space while the broker runs.
+/// A remedy while the broker runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct LiveWayLine<'a> {
+struct ServedRemedyLine<'a> {
     what: &'static str,
     text: String,
     topic: Option<&'a str>,
@@ -748,63 +750,74 @@ impl<'a> FitFields<'a> {
     }
 }
 
-fn live_way_kind(way: &Remedy) -> &'static str {
-    match way.action {
-        RemedyAction::Files { .. } | RemedyAction::Backup { .. } => "other_files",
-        RemedyAction::Balance(_) | RemedyAction::Move { .. } => "move",
-        RemedyAction::Compact { .. } => "compaction",
-        RemedyAction::Replica { .. } => "replica",
-        RemedyAction::LocalRetention { .. } => "local_retention",
-        RemedyAction::Roll { .. } => "roll",
-        RemedyAction::CompactionLag { .. } => "compaction_lag",
-        RemedyAction::KeepCompacted { .. } => "keep_compacted",
-        RemedyAction::Fit(_) => "fit",
-        RemedyAction::Retention(_) => "retention",
-        RemedyAction::DeleteRecords(_) => "delete_records",
-    }
+/// Returns the kind of a remedy of a running broker. That list counts a backup among the other files.
+fn served_kind(remedy: &Remedy) -> &'static str {
+    if remedy.is_outside_kafka() { "other_files" } else { list::remedy_kind(remedy) }
 }
 
-fn write_live_ways_json(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
+fn write_served_json(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
     let mut report = JsonReport::new(out);
-    for (at, way) in list.ways.iter().enumerate().filter(|(_, way)| has_command(way)) {
+    for (at, remedy) in list.remedies.iter().enumerate().filter(|(_, remedy)| has_command(remedy)) {
         report.line_of(
             "live_way",
-            &LiveWayLine {
-                what: live_way_kind(way),
-                text: list::remedy_title(way),
-                topic: way.topic(),
-                class: list::remedy_risk(way).1,
-                allocated: way.freed,
-                within_ms: way.within_ms,
-                brokers: &way.brokers,
+            &ServedRemedyLine {
+                what: served_kind(remedy),
+                text: list::remedy_title(remedy),
+                topic: remedy.topic(),
+                class: list::remedy_risk(remedy).1,
+                allocated: remedy.freed,
+                within_ms: remedy.within_ms,
+                brokers: &remedy.brokers,
                 best: list.recommended() == Some(at),
-                fit: way.fit().map(FitFields::of),
-                command: way_command(context, &list.dir, way).arguments(),
+                fit: remedy.fit().map(FitFields::of),
+                command: remedy_command(context, &list.dir, remedy).arguments(),
             },
         )?;
     }
     Ok(())
 }
 
-/// Writes the warnings of an offer and what the next startup needs. With a `list`, its rows and the other ways
-/// to free space come first.
-fn write_offer_json(report: &mut JsonReport<'_>, offer: &FreeOffer, list: Option<&CleanupList<'_>>) -> io::Result<()> {
-    if let Some(list) = list {
-        let mut total = 0_u64;
-        let name_of = list.names();
-        for row in list.rows() {
-            match row {
-                CleanupRow::Line(at, line) => {
-                    total = total.saturating_add(line.freed());
-                    report.line_of("freeable", &freeable_line(&name_of(row), (at, line), total))?;
-                }
-                CleanupRow::Way(_, way) => report.line_of("freeable_other", &other_line(list, row, way))?,
-            }
-        }
-        for line in alternative_lines(offer) {
-            report.line_of("way", &line)?;
-        }
+/// Writes the rows of the list, least loss first.
+fn write_list_json(report: &mut JsonReport<'_>, list: &CleanupList<'_>) -> io::Result<()> {
+    let first_deletion = list.remedies.iter().position(|remedy| remedy.deletion().is_some()).unwrap_or(0);
+    let name_of = list.names();
+    let mut total = 0_u64;
+    for (at, remedy) in list.indexed_rows() {
+        let Some(deletion) = remedy.deletion() else {
+            report.line_of("freeable_other", &other_line(list, remedy))?;
+            continue;
+        };
+        total = total.saturating_add(deletion.freed());
+        let shown = deletion.marked_or_whole();
+        let is_segments = deletion.log_start.is_some();
+        let line = FreeableLine {
+            rank: (at - first_deletion) as u64 + 1,
+            order: remedy.order(),
+            row: name_of(remedy),
+            dir: path(&deletion.log_dir),
+            dir_name: &deletion.dir_name,
+            cost: list::remedy_kind(remedy),
+            leftover: if let DeletionCost::Leftover(kind) = deletion.cost { Some(kind) } else { None },
+            class: deletion.cost.class(),
+            chosen: remedy.is_marked,
+            allocated: remedy.freed,
+            total,
+            segments: is_segments.then_some(shown.marked as u64),
+            segments_of: is_segments.then_some(deletion.pieces.len() as u64),
+            log_start_offset: shown.next_start().map(|offset| offset.0),
+            lost_bytes: shown.lost(),
+            loses: list::loses(&shown),
+            elsewhere: deletion.elsewhere.as_deref(),
+            groups: shown.groups_below(),
+            at_boot: list::startup_effect(&shown),
+        };
+        report.line_of("freeable", &line)?;
     }
+    Ok(())
+}
+
+/// Writes the warnings of an offer and what the next startup needs.
+fn write_offer_json(report: &mut JsonReport<'_>, offer: &FreeOffer) -> io::Result<()> {
     for text in &offer.notes {
         report.line_of("doubt", &WarningLine { text })?;
     }
@@ -857,7 +870,7 @@ struct FreeableLine<'a> {
 
 /// Another command that frees space.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct AlternativeLine {
+struct RemedyCommandLine {
     class: Class,
     allocated: u64,
     text: String,
@@ -905,79 +918,28 @@ struct FileFields {
     recognized: bool,
 }
 
-fn other_line(list: &CleanupList<'_>, row: CleanupRow<'_>, way: &Remedy) -> OtherLine {
-    let (what, modified, to) = match &way.action {
-        RemedyAction::Backup { at, .. } => ("backup", Some(*at), None),
-        RemedyAction::Files { modified, .. } => ("other_files", Some(*modified), None),
-        RemedyAction::Move { to, .. } => ("move", None, Some(path(to))),
-        RemedyAction::Compact { .. } => ("compaction", None, None),
-        _ => ("replica", None, None),
+fn other_line(list: &CleanupList<'_>, remedy: &Remedy) -> OtherLine {
+    let modified = match remedy.action {
+        RemedyAction::Backup { at, .. } | RemedyAction::Files { modified: at, .. } => Some(at),
+        _ => None,
     };
-    let loses = list.details(row).into_iter().next();
+    let to = if let RemedyAction::Move { to, .. } = &remedy.action { Some(path(to)) } else { None };
+    let loses = list.details(remedy).into_iter().next();
     OtherLine {
-        order: row.order(),
-        row: way.name().map_or_default(|name| name.to_string()),
-        what,
-        chosen: way.is_marked,
-        allocated: way.freed,
-        gain: way.gain(),
+        order: remedy.order(),
+        row: remedy.name().map_or_default(|name| name.to_string()),
+        what: list::remedy_kind(remedy),
+        chosen: remedy.is_marked,
+        allocated: remedy.freed,
+        gain: remedy.gain(),
         loses: loses.map_or_default(|(_, text)| text),
         modified: modified.map(Timestamp::rfc3339),
         to,
-        files: match &way.action {
+        files: match &remedy.action {
             RemedyAction::Files { owner, is_recognized, .. } => {
                 Some(FileFields { owner: owner.clone(), recognized: *is_recognized })
             }
             _ => None,
         },
     }
-}
-
-/// Returns a line of the offer. `total` is what the plan has freed up to it.
-fn freeable_line<'a>(name: &str, (at, line): (usize, &'a FreeLine), total: u64) -> FreeableLine<'a> {
-    let shown = selected_or_whole(line);
-    let (cost, leftover) = match line.cost {
-        DeletionCost::Leftover(kind) => ("leftover", Some(kind)),
-        DeletionCost::Uploaded => ("uploaded", None),
-        DeletionCost::Stray => ("stray", None),
-        DeletionCost::PastRetention => ("past_retention", None),
-        DeletionCost::Records => ("oldest_records", None),
-    };
-    let row = CleanupRow::Line(at, line);
-    let is_segments = line.log_start.is_some();
-    FreeableLine {
-        rank: at as u64 + 1,
-        order: row.order(),
-        row: name.to_string(),
-        dir: path(&line.log_dir),
-        dir_name: &line.dir_name,
-        cost,
-        leftover,
-        class: line.cost.class(),
-        chosen: line.marked > 0,
-        allocated: shown.freed(),
-        total,
-        segments: is_segments.then_some(shown.marked as u64),
-        segments_of: is_segments.then_some(line.pieces.len() as u64),
-        log_start_offset: shown.next_start().map(|offset| offset.0),
-        lost_bytes: shown.lost(),
-        loses: cleanup::loses(&shown),
-        elsewhere: line.elsewhere.as_deref(),
-        groups: shown.groups_below(),
-        at_boot: cleanup::startup_effect(&shown),
-    }
-}
-
-/// Returns the other ways of an offer.
-fn alternative_lines(offer: &FreeOffer) -> Vec<AlternativeLine> {
-    let line = |way| {
-        let (text, command) = cleanup::way(way);
-        AlternativeLine { class: way.class, allocated: way.freed, text, command }
-    };
-    offer.ways.iter().map(line).collect()
-}
-
-/// Returns the part of a line that the plan selects, or the whole line if it selects none.
-fn selected_or_whole(line: &FreeLine) -> FreeLine {
-    if line.marked > 0 { line.clone() } else { line.whole_line() }
 }

@@ -140,7 +140,7 @@ impl<'a> PlanRun<'a> {
         }
         let reading = match self.request {
             Request::Salvage(..) => Reading::Everything,
-            Request::Cleanup { .. } | Request::Move { .. } | Request::Balance { .. } | Request::Evacuate(_) => {
+            Request::Cleanup(_) | Request::Move { .. } | Request::Balance { .. } | Request::Evacuate(_) => {
                 Reading::Structure
             }
             _ => Reading::AsBoot,
@@ -464,7 +464,7 @@ impl<'a> PlanRun<'a> {
     fn print_plan(&mut self, shown: PrintablePlan<'_>) -> Result<(), OpError> {
         let PrintablePlan { host, plan, .. } = shown;
         // These two start with their own answer.
-        let has_answer = matches!(self.request, Request::Cleanup { .. })
+        let has_answer = matches!(self.request, Request::Cleanup(_))
             || matches!(self.request, Request::Balance { .. }) && self.answers.stored().is_none();
         if !self.json && !has_answer {
             let is_preview = !self.answers.apply;

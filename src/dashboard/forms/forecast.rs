@@ -44,11 +44,11 @@ impl VolumePreview {
     pub(crate) fn of_selection(state: &State, form: &FreeDialog) -> Option<Self> {
         let row = row_of(&state.shown().volumes.as_ref()?.report, &form.dir)?;
         if let Some(list) = &form.live {
-            let change = list.selected().fold(VolumeChange::default(), |change, way| way.added_to(change));
-            return Self::of(state, row, &list.all.pressure, &change);
+            let change = form.marked().fold(VolumeChange::default(), |change, remedy| remedy.added_to(change));
+            return Self::of(state, row, &list.pressure, &change);
         }
         let startup = form.candidates.as_ref()?.others.budget.startup;
-        let files: u64 = form.marked_ways().map(Remedy::gain).sum();
+        let files: u64 = form.marked().filter(|remedy| remedy.deletion().is_none()).map(Remedy::gain).sum();
         let change =
             VolumeChange { records: form.gain().saturating_sub(files), files, startup, ..VolumeChange::default() };
         Self::of(state, row, state.view.volumes.loads.of(row)?, &change)

@@ -17,8 +17,8 @@ use crate::dashboard::selection::{selected_partition, selected_topic, selected_v
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::PartitionDir;
 use crate::dashboard::state::logs::row::PartitionRow;
+use crate::plan::cleanup::{CleanupGoal, CleanupRequest};
 use crate::plan::{AdminRequest, Class, OnLoss};
-use crate::present::cleanup::request::{BackupChoice, RequestedCleanup};
 use crate::present::confirm::class_label;
 use crate::present::facts::BrokerRunState;
 use crate::present::offline::request::{EvacuationRequest, Request};
@@ -82,8 +82,8 @@ fn menu(state: &State) -> Vec<MenuItem> {
         }
         PaneId::Replicas => operation::admin::items(state),
         PaneId::Segments => {
-            let shorten = tried(state, BackupChoice::Kept).map(RequestedCleanup::Shorten);
-            let shorten = shorten.map(|request| item(state, 'X', Operation::CleanUp(request)));
+            let shorten = tried(state).map(CleanupRequest::new);
+            let shorten = shorten.map(|request| item(state, 'X', Operation::CleanUp(Box::new(request))));
             let offline = of_partition();
             let live = operation::admin::items(state);
             let is_stopped = state.world.presence() == Some(&BrokerRunState::Down);
@@ -153,9 +153,9 @@ fn partition_menu(state: &State, row: &PartitionRow) -> Vec<MenuItem> {
 fn log_dir_menu(state: &State) -> Vec<MenuItem> {
     let mut items = vec![
         item(state, 'f', Operation::AskFree),
-        item(state, 's', Operation::CleanUp(RequestedCleanup::Leftovers)),
-        item(state, 'r', Operation::CleanUp(RequestedCleanup::PastRetention(Vec::new()))),
-        item(state, 't', Operation::CleanUp(RequestedCleanup::Strays)),
+        item(state, 's', Operation::CleanUp(Box::new(CleanupRequest::new(CleanupGoal::Leftovers)))),
+        item(state, 'r', Operation::CleanUp(Box::new(CleanupRequest::new(CleanupGoal::PastRetention(Vec::new()))))),
+        item(state, 't', Operation::CleanUp(Box::new(CleanupRequest::new(CleanupGoal::Strays)))),
         item(state, 'b', Operation::Balance),
     ];
     let logs = &state.world.logs;

@@ -15,8 +15,8 @@ use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::ShownPlan;
 use crate::dashboard::update::common;
 use crate::dashboard::{operation, selection};
+use crate::plan::cleanup::CleanupGoal;
 use crate::plan::retention::WhatIfScope;
-use crate::present::cleanup::request::BackupChoice;
 use crate::present::command_line::{command_of, short_hash};
 use crate::present::offline::repair_options::option_name;
 use crate::terms::{CommandLine, shell};
@@ -180,12 +180,12 @@ fn segment_lines(state: &State, line: &dyn Fn(&[&str]) -> String) -> Vec<String>
     }
     let mut lines = vec!["# List these segments".to_owned(), line(&words)];
     let scope = state.shown().retention.as_ref().map(|facts| view.scope(facts));
-    if let Some(of) = operation::rules::tried(state, BackupChoice::Kept) {
+    if let Some(CleanupGoal::Shorten { names, .. }) = operation::rules::tried(state) {
         let mut words = vec!["cleanup", "--past-retention"];
         let names: Vec<String> = match &scope {
             // `a-1` would select a topic of that name.
             Some(WhatIfScope::Partition(partition)) => vec![format!("{}:{}", partition.topic, partition.partition)],
-            _ => of.names.iter().map(|name| shell::name_argument(name)).collect(),
+            _ => names.iter().map(|name| shell::name_argument(name)).collect(),
         };
         words.extend(names.iter().map(String::as_str));
         words.extend(["--what-if", &values]);

@@ -5,9 +5,9 @@ use crate::dashboard::action::{CHANGES_NOTHING, MenuItem, Operation, OperationTa
 use crate::dashboard::selection::selected_volume;
 use crate::dashboard::state::logs::row::{LogId, PartitionRow};
 use crate::dashboard::state::{ScreenSource, State};
+use crate::plan::cleanup::CleanupGoal;
 use crate::plan::retention::WhatIfScope;
 use crate::plan::{AdminRequest, Class, OnLoss, Verdict};
-use crate::present::cleanup::request::{BackupChoice, RequestedCleanup, Shorten};
 use crate::present::confirm::class_label;
 use crate::present::facts::BrokerRunState;
 use crate::present::offline::repair_options::{OPTIONS, option_label};
@@ -16,7 +16,7 @@ use crate::present::review::PlanReview;
 use crate::present::text::{self, with_period};
 
 /// Returns the retention limits that the Segments pane previews, with their scope.
-pub(crate) fn tried(state: &State, copies: BackupChoice) -> Option<Shorten> {
+pub(crate) fn tried(state: &State) -> Option<CleanupGoal> {
     if state.view.pane != PaneId::Segments {
         return None;
     }
@@ -28,7 +28,7 @@ pub(crate) fn tried(state: &State, copies: BackupChoice) -> Option<Shorten> {
         WhatIfScope::Topic(topic) => [&[topic], view.more_topics()].concat(),
         WhatIfScope::Host => Vec::new(),
     };
-    (error.is_none() && !limits.is_empty()).then_some(Shorten { names, limits, copies })
+    (error.is_none() && !limits.is_empty()).then_some(CleanupGoal::Shorten { names, limits })
 }
 
 /// Returns the repair options of a partition, each with the reason why it is not available.
@@ -84,7 +84,7 @@ fn describe(state: &State, act: &Operation) -> String {
         Operation::AskTruncate(id) | Operation::Truncate(id, _) => format!("Truncate {}", name(id)),
         Operation::Balance => "Even out the log dirs".to_owned(),
         Operation::AskFree => "Free disk space".to_owned(),
-        Operation::CleanUp(ask) => describe_cleanup(state, ask),
+        Operation::CleanUp(request) => describe_cleanup(state, &request.goal),
         Operation::ListKept => "Undo an applied plan".to_owned(),
         Operation::Change(AdminRequest::Cordon { broker, dir, on }) => {
             let verb = if *on { "Cordon" } else { "Uncordon" };
@@ -114,18 +114,16 @@ fn describe(state: &State, act: &Operation) -> String {
     }
 }
 
-fn describe_cleanup(state: &State, ask: &RequestedCleanup) -> String {
-    let what = match ask {
-        RequestedCleanup::Shorten(of) if of.names.is_empty() => {
-            return format!("Delete from all topics by {}", of.limits);
+fn describe_cleanup(state: &State, goal: &CleanupGoal) -> String {
+    let what = match goal {
+        CleanupGoal::Shorten { names, limits } if names.is_empty() => {
+            return format!("Delete from all topics by {limits}");
         }
-        RequestedCleanup::Shorten(of) => {
-            return format!("Delete from {} by {}", of.names.join(", "), of.limits);
-        }
-        RequestedCleanup::Leftovers => "stale files",
-        RequestedCleanup::Strays => "stray partitions",
-        RequestedCleanup::PastRetention(_) => "expired segments",
-        RequestedCleanup::Free(_) | RequestedCleanup::Marked(_) => "the marked items",
+        CleanupGoal::Shorten { names, limits } => return format!("Delete from {} by {limits}", names.join(", ")),
+        CleanupGoal::Leftovers => "stale files",
+        CleanupGoal::Strays => "stray partitions",
+        CleanupGoal::PastRetention(_) => "expired segments",
+        CleanupGoal::Free(_) | CleanupGoal::Marked(_) => "the marked items",
     };
     let logs = &state.world.logs;
     let dir = selected_volume(state).and_then(|path| logs.dirs.get(logs.dir_at(&path)?));
@@ -143,11 +141,13 @@ fn risk(state: &State, act: &Operation) -> &'static str {
         | Operation::Records(..)
         | Operation::Export(..)
         | Operation::Report(_) => CHANGES_NOTHING,
-        Operation::AskTruncate(_)
-        | Operation::Truncate(..)
-        | Operation::CleanUp(RequestedCleanup::Strays | RequestedCleanup::Shorten(_)) => class_label(Some(Class::C)),
-        Operation::CleanUp(RequestedCleanup::Leftovers) | Operation::AskMove(_) => class_label(Some(Class::A)),
-        Operation::CleanUp(RequestedCleanup::PastRetention(_)) => class_label(Some(Class::B)),
+        Operation::AskTruncate(_) | Operation::Truncate(..) => class_label(Some(Class::C)),
+        Operation::AskMove(_) => class_label(Some(Class::A)),
+        Operation::CleanUp(request) if !request.goal.has_list() => class_label(Some(match request.goal {
+            CleanupGoal::Leftovers => Class::A,
+            CleanupGoal::PastRetention(_) => Class::B,
+            _ => Class::C,
+        })),
         Operation::AskFree
         | Operation::Recover(_)
         | Operation::Decide(..)

@@ -127,7 +127,7 @@ fn dispatch(state: &mut State, event: Event, effects: &mut Effects) {
         Event::Service(event) => service::update::on_service(state, event, effects),
         Event::Answered(answer) => operations::on_answer(state, answer),
         Event::CleanupCandidates(candidates) => free_space::update::on_candidates(state, candidates),
-        Event::CleanupAlternatives(offer) => free_space::update::on_alternatives(state, *offer),
+        Event::ManualRemedies(offer) => free_space::update::on_manual_remedies(state, *offer),
         Event::FreeFacts(facts) => free_space::update::on_facts(state, *facts, effects),
         Event::BackupPlace(place) => state.view.segments.backup_place = Some(place),
         Event::FormAnswered(submission, result) => overlays::on_form_result(state, submission, *result, effects),

@@ -21,9 +21,9 @@ use crate::dashboard::state::world::ShownPlan;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::{operation, selection};
 use crate::plan::balance::DEFAULT_TOLERANCE;
+use crate::plan::cleanup::CleanupRequest;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{AdminRequest, HandOver, OnLoss, PlanKind, StopState, TruncationTarget, parse_partition};
-use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup};
 use crate::present::facts::BrokerRunState;
 use crate::present::offline::effect::startup_text;
 use crate::present::offline::request::{RecoverRequest, Request};
@@ -59,13 +59,9 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
         Operation::Decide(id, on_loss) => decide(state, id, on_loss, effects),
         Operation::Balance => balance(state, effects),
         Operation::AskFree => free_space::update::open(state, None, None, effects),
-        Operation::CleanUp(ask) => {
-            let copies = match &ask {
-                RequestedCleanup::Shorten(of) => of.copies,
-                _ => BackupChoice::Kept,
-            };
+        Operation::CleanUp(request) => {
             let on = selection::selected_volume(state);
-            clean_up(state, CleanupRequest { ask, on, copies }, effects);
+            clean_up(state, CleanupRequest { on, ..*request }, effects);
         }
         Operation::Change(request) => plan_change(state, request, effects),
         Operation::Failover(request) => open::ask_brokers(state, Effect::PlanFailover(request), effects),

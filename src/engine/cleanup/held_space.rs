@@ -59,7 +59,7 @@ impl HeldSpace {
     fn check<'a>(&mut self, storage: &dyn Storage, dir: &Path, names: impl Iterator<Item = &'a String>) {
         let listed =
             names.map(|name| CleanupLog::new(name.clone(), &storage.list(&dir.join(name)).unwrap_or_default(), None));
-        self.discount_files(CleanupGoal::PastRetention, dir, &mut listed.collect::<Vec<_>>());
+        self.discount_files(&CleanupGoal::PastRetention(Vec::new()), dir, &mut listed.collect::<Vec<_>>());
     }
 
     /// Checks the partitions that a running broker serves from the log dirs `on`, and lowers what their segments free.
@@ -93,10 +93,10 @@ impl HeldSpace {
     }
 
     /// Lowers the allocated size of each file in a log dir to what its deletion frees.
-    pub(in crate::engine) fn discount_files(&mut self, goal: CleanupGoal, log_dir: &Path, logs: &mut [CleanupLog]) {
+    pub(in crate::engine) fn discount_files(&mut self, goal: &CleanupGoal, log_dir: &Path, logs: &mut [CleanupLog]) {
         let visible = HolderSearch::visible_extents(log_dir);
         let opened = MAX_OPENED.div_ceil(logs.len().max(1));
-        let takes_segments = matches!(goal, CleanupGoal::Free(_) | CleanupGoal::PastRetention);
+        let takes_segments = goal.takes_segments();
         for log in logs.iter_mut().filter(|log| !log.parsed.is_cluster_metadata()) {
             let dir = log_dir.join(&log.name);
             let find = |file: &ListedEntry, extents: Extents| {
@@ -133,7 +133,7 @@ impl HeldSpace {
     }
 
     /// Lowers what each segment frees. A request for space gives up no valid record whose space stays in use.
-    pub(in crate::engine) fn discount_segments(&self, goal: CleanupGoal, mut log: FreeableLog) -> FreeableLog {
+    pub(in crate::engine) fn discount_segments(&self, goal: &CleanupGoal, mut log: FreeableLog) -> FreeableLog {
         let Some(dir) = self.dirs.get(&log.log_dir.join(&log.dir_name)) else {
             return log;
         };
@@ -141,7 +141,7 @@ impl HeldSpace {
         for segment in &mut log.segments {
             segment.freed = segment.freed.saturating_sub(held(segment).0);
         }
-        if let CleanupGoal::Free(_) = goal {
+        if goal.has_list() {
             let reachable = log.segments.iter().take_while(|segment| segment.past_retention || !held(segment).1);
             let useful = (1..).zip(reachable).filter(|(_, segment)| !held(segment).1);
             let count = useful.last().map_or(0, |(count, _)| count);

@@ -24,8 +24,8 @@ use crate::engine::{EngineError, ReplicaLookup};
 use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::UsageKind;
 use crate::plan::cleanup::{
-    CleanupChoice, CleanupGoal, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, PartitionBytes, Selection,
-    StaleFiles, StaleProof, plan_cleanup,
+    CleanupGoal, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, PartitionBytes, Selection, StaleFiles,
+    StaleProof, plan_cleanup,
 };
 use crate::plan::preflight::log_need;
 use crate::plan::{CheckpointEntry, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
@@ -46,9 +46,7 @@ pub struct CleanupSpec {
     pub log_dirs: Vec<PathBuf>,
     /// The log dirs in which files may be deleted: those on the volume to be freed.
     pub on: Vec<PathBuf>,
-    pub wish: CleanupGoal,
-    /// Restricts the stale files to delete, by log dir, directory name and kind; `None` allows all.
-    pub only: Option<BTreeSet<(PathBuf, String, UsageKind)>>,
+    pub goal: CleanupGoal,
     /// The partitions whose oldest segments may be deleted.
     pub logs: Vec<FreeableLog>,
     /// The Kafka release that will start on these log dirs.
@@ -75,7 +73,7 @@ impl fmt::Debug for CleanupSpec {
         f.debug_struct("CleanupSpec")
             .field("log_dirs", &self.log_dirs)
             .field("on", &self.on)
-            .field("wish", &self.wish)
+            .field("goal", &self.goal)
             .finish_non_exhaustive()
     }
 }
@@ -115,7 +113,7 @@ pub struct StartupNeeds {
 /// A log dir cannot be listed.
 pub fn make_cleanup(storage: &dyn Storage, spec: &CleanupSpec) -> Result<CleanupDraft, EngineError> {
     let files = CleanupFiles::read(storage, spec)?;
-    let chosen = plan_cleanup(spec.wish, &files.leftovers, &files.logs);
+    let chosen = plan_cleanup(&spec.goal, &files.leftovers, &files.logs);
     let groups = if moves_a_log_start(&chosen) { (spec.groups)() } else { GroupCommits::skipped() };
     let selection = Selection { plan: chosen, ..Selection::default() };
     files.draft(storage, spec, &selection, groups)
@@ -123,8 +121,7 @@ pub fn make_cleanup(storage: &dyn Storage, spec: &CleanupSpec) -> Result<Cleanup
 
 /// Checks whether a selection needs the commits of the consumer groups. Reading them scans all of `__consumer_offsets`.
 pub(crate) fn moves_a_log_start(chosen: &CleanupPlan) -> bool {
-    let mut segments = chosen.segments().into_values();
-    segments.any(|(count, cost)| count > 0 && cost != DeletionCost::Uploaded)
+    chosen.costs().any(|cost| cost != DeletionCost::Uploaded)
 }
 
 /// The files of the log dirs, and those among them that a cleanup may delete.
@@ -149,10 +146,10 @@ impl CleanupFiles {
         // The gate refuses an offline log dir in which any file is open.
         let mut held = if spec.beside_broker { HeldSpace::default() } else { HeldSpace::new(&spec.log_dirs) };
         for dir in dirs.iter_mut().filter(|dir| spec.on.contains(&dir.facts.path)) {
-            held.discount_files(spec.wish, &dir.facts.path, &mut dir.logs);
+            held.discount_files(&spec.goal, &dir.facts.path, &mut dir.logs);
         }
         let mut elsewhere = BTreeSet::new();
-        if let CleanupGoal::Free(_) = spec.wish {
+        if spec.goal.has_list() {
             for dir in dirs.iter().filter(|dir| spec.on.contains(&dir.facts.path)) {
                 elsewhere.extend(dir.on_other_devices(storage)?);
             }
@@ -164,11 +161,7 @@ impl CleanupFiles {
             .filter(|of| {
                 let dir = of.log_dir.join(&of.dir_name);
                 let is_held = of.allocated == 0 && held.bytes_in(&dir) > 0;
-                !(elsewhere.contains(&dir) || is_held && matches!(spec.wish, CleanupGoal::Free(_)))
-            })
-            .filter(|of| {
-                let key = (of.log_dir.clone(), of.dir_name.clone(), of.kind);
-                spec.only.as_ref().is_none_or(|only| only.contains(&key))
+                !(elsewhere.contains(&dir) || is_held && spec.goal.has_list())
             })
             .collect();
         let unfinished: BTreeSet<(PathBuf, String)> = dirs
@@ -183,7 +176,7 @@ impl CleanupFiles {
             .filter(|log| spec.on.contains(&log.log_dir))
             .filter(|log| !unfinished.contains(&(log.log_dir.clone(), log.dir_name.clone())))
             .filter(|log| !elsewhere.contains(&log.log_dir.join(&log.dir_name)))
-            .map(|log| held.discount_segments(spec.wish, with_evidence(spec, log)))
+            .map(|log| held.discount_segments(&spec.goal, with_evidence(spec, log)))
             .collect();
         let mut files = Self { dirs, leftovers, logs, active: BTreeMap::new(), elsewhere, held };
         files.check_active_segments();
@@ -213,7 +206,7 @@ impl CleanupFiles {
         let chosen = selection.plan.clone();
         tracing::debug!(
             target: "engine",
-            goal = ?spec.wish, stale = self.leftovers.len(), partitions = self.logs.len(), chosen = chosen.choices.len(),
+            goal = ?spec.goal, stale = self.leftovers.len(), partitions = self.logs.len(), chosen = chosen.stale.len() + chosen.segments.len(),
             "Planned a cleanup"
         );
         let boot = self.dirs.iter().fold(StartupNeeds::default(), |sum, dir| {
@@ -240,9 +233,11 @@ impl CleanupFiles {
             beside_broker: spec.beside_broker,
             log_dirs,
         };
-        let partitions = self
-            .partitions(&spec.on)
-            .map(|log| PartitionBytes { partition: log.partition.clone(), allocated: log.allocated });
+        let partitions = self.partitions(&spec.on).map(|log| PartitionBytes {
+            log_dir: log.log_dir.to_owned(),
+            partition: log.partition.clone(),
+            allocated: log.allocated,
+        });
         Ok(CleanupDraft {
             made: DraftPlan { plan, staging: None },
             chosen,
@@ -463,17 +458,12 @@ impl<'a> ChosenDeletions<'a> {
         groups: &'a GroupCommits,
     ) -> Self {
         let mut by_dir: HashMap<DirKey<'a>, Vec<&StaleFiles>> = HashMap::new();
-        for choice in &chosen.choices {
-            if let CleanupChoice::Leftover(number) = choice
-                && let Some(stale) = leftovers.get(*number)
-            {
-                let place = (stale.log_dir.as_path(), stale.dir_name.as_str());
-                by_dir.entry(place).or_default().push(stale);
-            }
+        for stale in chosen.stale.iter().filter_map(|at| leftovers.get(*at)) {
+            by_dir.entry((stale.log_dir.as_path(), stale.dir_name.as_str())).or_default().push(stale);
         }
-        let segments = chosen.segments().into_iter().filter_map(|(number, (count, cost))| {
-            let log = logs.get(number)?;
-            Some(((log.log_dir.as_path(), log.dir_name.as_str()), (log, count, cost)))
+        let segments = chosen.segments.iter().filter_map(|(at, segments)| {
+            let log = logs.get(*at)?;
+            Some(((log.log_dir.as_path(), log.dir_name.as_str()), (log, segments.count, segments.cost)))
         });
         Self { leftovers: by_dir, segments: segments.collect(), groups }
     }
@@ -511,8 +501,7 @@ mod tests {
         let mut spec = CleanupSpec {
             log_dirs: vec![dir.clone()],
             on: vec![dir.clone()],
-            wish: CleanupGoal::Free(1),
-            only: None,
+            goal: CleanupGoal::Free(1),
             logs: vec![FreeableLog {
                 log_dir: dir,
                 dir_name: "t-0".to_owned(),
@@ -545,10 +534,10 @@ mod tests {
             }),
         };
         let made = make_cleanup(&RealStorage, &spec).unwrap();
-        assert_eq!((made.logs.len(), made.chosen.choices.len()), (1, 1));
+        assert_eq!((made.logs.len(), made.chosen.stale.len(), made.chosen.segments.len()), (1, 1, 0));
         assert!(made.groups.is_unasked);
         assert_eq!(asked.load(Ordering::Relaxed), 0);
-        spec.wish = CleanupGoal::Free(9000);
+        spec.goal = CleanupGoal::Free(9000);
         let made = make_cleanup(&RealStorage, &spec).unwrap();
         assert!(!made.groups.is_unasked);
         assert_eq!(asked.load(Ordering::Relaxed), 1);

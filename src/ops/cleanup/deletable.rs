@@ -22,11 +22,10 @@ use crate::ops::retention::host_logs::{Extent, ask_and_read};
 use crate::ops::retention::{HostLogs, Unsure};
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::{
-    Choices, CleanupGoal, FreeableLog, MirrorCopy, RowName, freeable, past_retention, uploaded_segments,
+    CleanupGoal, CleanupRequest, FreeableLog, MirrorCopy, RowName, freeable, past_retention, uploaded_segments,
     with_active_segment,
 };
 use crate::plan::retention::{LogRole, PolicyEvidence, RetainedLog, RetentionLimits, WhatIf, plan_retention};
-use crate::present::cleanup::request::RequestedCleanup;
 use crate::present::text::{bytes, duration, plural, topic_list};
 use crate::terms::{CommandLine, Timestamp, TopicPartition};
 
@@ -41,8 +40,7 @@ const SYNCS_PREFIX: &str = "mm2-offset-syncs.";
 
 /// The question which segments can be deleted.
 pub(super) struct SegmentQuery<'a> {
-    pub(super) ask: &'a RequestedCleanup,
-    pub(super) choices: &'a Choices,
+    pub(super) request: &'a CleanupRequest,
     /// The log dirs on the volume to be freed.
     pub(super) on: &'a [PathBuf],
     pub(super) may_read: bool,
@@ -52,22 +50,22 @@ pub(super) struct SegmentQuery<'a> {
 impl SegmentQuery<'_> {
     /// Returns the topics that the operator allows to lose valid records.
     pub(super) fn topics(&self) -> impl Iterator<Item = &str> {
-        let others = self.choices.volumes.iter().filter_map(|volume| volume.topic.as_deref());
-        others.chain(self.choices.topic.as_deref())
+        let others = self.request.choices.volumes.iter().filter_map(|volume| volume.topic.as_deref());
+        others.chain(self.request.choices.topic.as_deref())
     }
 
     /// Reads the partitions with the best settings that can be found, and selects their deletable segments.
     pub(super) fn answer(&self, context: &Context, own: &Host) -> Result<(HostLogs, Deletable), OpError> {
         let substitute = own.with_substitute_settings();
         let host = substitute.as_ref().unwrap_or(own);
-        let (shortened, limits) = match self.ask {
-            RequestedCleanup::Shorten(shorten) => (shorten.names.as_slice(), shorten.limits),
+        let (shortened, limits) = match &self.request.goal {
+            CleanupGoal::Shorten { names, limits } => (names.as_slice(), *limits),
             _ => (&[][..], WhatIf::default()),
         };
         let mut read = ask_and_read(context, host, None, Extent::Cleanup(shortened, limits, self.ends))?;
         let is_here = |topic: &str| read.host.logs.iter().any(|log| log.facts.topic_partition.topic == topic);
         if let Some(topic) =
-            self.topics().chain(self.choices.topics.keys().map(String::as_str)).find(|topic| !is_here(topic))
+            self.topics().chain(self.request.choices.topics.keys().map(String::as_str)).find(|topic| !is_here(topic))
         {
             return Err(OpError::usage(format!("this broker has no partition of topic {topic}"))
                 .hint(format!("{} lists its topics.", CommandLine::segments())));
@@ -88,7 +86,7 @@ impl SegmentQuery<'_> {
         }
         let mut deletable = deletable_logs(context, host, self, &read)?;
         let image = substitute.as_ref().and_then(|host| host.topics().image.as_deref());
-        let image = if matches!(self.ask, RequestedCleanup::PastRetention(_)) { None } else { image };
+        let image = if matches!(self.request.goal, CleanupGoal::PastRetention(_)) { None } else { image };
         for log in &mut deletable.logs {
             let topic = log.topic_partition.topic.as_str();
             if named.contains(topic) || image.is_some_and(|image| image.topic(topic).is_some()) {
@@ -99,7 +97,7 @@ impl SegmentQuery<'_> {
         notes.extend(substitute.iter().map(|host| {
             format!("This host's metadata log is incomplete, so the topic settings are from {}.", host.topics().source)
         }));
-        if !unnamed.is_empty() && named.is_empty() && matches!(self.ask, RequestedCleanup::Free(_)) {
+        if !unnamed.is_empty() && named.is_empty() && matches!(self.request.goal, CleanupGoal::Free(_)) {
             notes.insert(
                 "To delete records of a topic that no metadata describes, name it with --from-topic TOPIC.".to_owned(),
             );
@@ -160,13 +158,13 @@ fn deletable_logs(
     query: &SegmentQuery<'_>,
     read: &HostLogs,
 ) -> Result<Deletable, OpError> {
-    let SegmentQuery { ask, on, may_read, .. } = *query;
+    let SegmentQuery { request, on, may_read, .. } = *query;
     let listed = listed_with_active_segments(query, &read.host.logs);
-    let by_retention = ask.goal() == CleanupGoal::PastRetention;
+    let by_retention = request.goal.is_by_retention();
     let mut selection = Selection::new(Clock::new(context.now, read.newest_write));
-    let (names, what_if) = match ask {
-        RequestedCleanup::PastRetention(names) => (names.as_slice(), None),
-        RequestedCleanup::Shorten(shorten) => (shorten.names.as_slice(), Some(shorten.limits)),
+    let (names, what_if) = match &request.goal {
+        CleanupGoal::PastRetention(names) => (names.as_slice(), None),
+        CleanupGoal::Shorten { names, limits } => (names.as_slice(), Some(*limits)),
         _ => (&[][..], None),
     };
     let mut logs = Vec::new();
@@ -219,7 +217,7 @@ fn listed_with_active_segments<'a>(query: &SegmentQuery<'_>, logs: &'a [Retained
         let size = sizes.entry(topic(log)).or_default();
         *size += log.facts.segments.last().map_or(0, |segment| segment.freed);
         let is_row = |row: &RowName| matches!(row, RowName::Segments(name, _) if *name == log.facts.dir_name);
-        let is_named = query.topics().any(|name| name == topic(log)) || query.choices.rows.iter().any(is_row);
+        let is_named = query.topics().any(|name| name == topic(log)) || query.request.choices.rows.iter().any(is_row);
         if is_named || *size >= MIN_LISTED_ACTIVE {
             listed.insert(topic(log));
         }

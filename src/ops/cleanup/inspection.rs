@@ -9,31 +9,30 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::deletable::{Deletable, SegmentQuery, first_mirror_dir, is_ahead_of_leader};
-use super::running_broker::{outside_ways, spares_broker};
+use super::remedies::{
+    CompactionGoal, CompactionRequest, KeyReading, RemedyFinder, add_deleted_by_leader, check_named_compactions,
+};
+use super::running_broker::{outside_remedies, spares_broker};
 use super::space::{Followers, followers, space_needs, unknown_catch_up};
 use super::stale_files::StaleDirCheck;
-use super::ways::{
-    CompactionGoal, CompactionRequest, KeyReading, WayFinder, add_deleted_by_leader, check_named_compactions,
-};
 use crate::disk::{CachedStorage, ReadRateLimiter, map_while_waiting, pool_of};
 use crate::engine::{
     CleanupFiles, CleanupSpec, CommitReach, EndNeed, UNREAD_END, moves_a_log_start, read_log_end, read_segment_time,
 };
 use crate::host::{Host, HostBrokerState};
-use crate::log::{Finding, UsageKind};
+use crate::log::Finding;
 use crate::ops::offline::account::{DiskReading, Inventory, commits_within};
 use crate::ops::retention::Unsure;
 use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::budget::DoubtfulCatchUp;
 use crate::plan::cleanup::{
-    Also, Alternative, Candidates, Choices, CleanupGoal, FreeableLog, GroupCommits, MAX_SUGGESTIONS, Marks, Remedy,
-    RowName, Selection, StaleProof, VolumeGoal, VolumePart, VolumeRemedies, can_shorten, retention_alternatives,
+    Also, BackupChoice, Candidates, Choices, CleanupGoal, CleanupRequest, FreeableLog, GroupCommits, MAX_SUGGESTIONS,
+    Remedy, RowName, Selection, VolumeGoal, VolumePart, VolumeRemedies, can_shorten, shorter_retentions,
 };
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::retention::{RetainedLog, plan_retention};
-use crate::present::cleanup::offer::free_lines;
-use crate::present::cleanup::request::{BackupChoice, CleanupRequest, FreeChoice, FreeWhat, RequestedCleanup};
+use crate::present::cleanup::offer::dir_deletions;
 use crate::route::free_space;
 use crate::terms::{CommandLine, Order, Timestamp, TopicPartition};
 
@@ -45,7 +44,7 @@ pub(crate) struct CleanupInspection {
     pub(super) files: CleanupFiles,
     /// The partitions whose deletable segments are in tiered storage.
     pub(super) uploaded: BTreeSet<TopicPartition>,
-    /// The ways of the first volume.
+    /// The remedies of the first volume.
     pub(super) others: VolumeRemedies,
     /// The volumes of a request for an amount.
     pub(crate) parts: Vec<VolumePart>,
@@ -76,26 +75,19 @@ pub(crate) struct CleanupInspection {
 
 impl CleanupInspection {
     /// Inspects the log dirs for `request`, selects what to free, and changes nothing.
-    ///
-    /// With `beside_broker`, the plan covers only the requested volume, which a running broker must have taken offline.
-    pub(crate) fn read(
-        context: &Context,
-        host: &Host,
-        asked: (&CleanupRequest, &Choices),
-        beside_broker: bool,
-    ) -> Result<Self, OpError> {
-        Ok(Self::read_ends_when(context, host, asked, beside_broker, (EndNeed::Now, KeyReading::ForRequest))?.0)
+    pub(crate) fn read(context: &Context, host: &Host, request: &CleanupRequest) -> Result<Self, OpError> {
+        Self::read_for_proposal(context, host, request, KeyReading::ForRequest)
     }
 
     /// Works like [`Self::read`] for a list from which the amount is chosen later.
     pub(crate) fn read_for_proposal(
         context: &Context,
         host: &Host,
-        asked: (&CleanupRequest, &Choices),
-        beside_broker: bool,
+        request: &CleanupRequest,
         keys: KeyReading,
     ) -> Result<Self, OpError> {
-        Ok(Self::read_ends_when(context, host, asked, beside_broker, (EndNeed::Now, keys))?.0)
+        let (inspection, _) = Self::read_ends_when(context, host, request, EndNeed::Now, keys)?;
+        Ok(inspection)
     }
 
     /// Works like [`Self::read`], and also returns what the loss account would otherwise read again. The result is
@@ -103,43 +95,43 @@ impl CleanupInspection {
     pub(crate) fn read_with_facts(
         context: &Context,
         host: &Host,
-        asked: (&CleanupRequest, &Choices),
-        beside_broker: bool,
+        request: &CleanupRequest,
     ) -> Result<(Self, DiskReading), OpError> {
-        if can_select_without_ends(host, asked.0, asked.1) {
-            let mut read =
-                Self::read_ends_when(context, host, asked, beside_broker, (EndNeed::Later, KeyReading::ForRequest))?;
-            if read.0.read_listed_ends(host).is_some() {
-                return Ok(read);
+        if can_select_without_ends(host, request) {
+            let (mut inspection, on_disk) =
+                Self::read_ends_when(context, host, request, EndNeed::Later, KeyReading::ForRequest)?;
+            if inspection.read_listed_ends(host).is_some() {
+                return Ok((inspection, on_disk));
             }
         }
-        Self::read_ends_when(context, host, asked, beside_broker, (EndNeed::Now, KeyReading::ForRequest))
+        Self::read_ends_when(context, host, request, EndNeed::Now, KeyReading::ForRequest)
     }
 
     fn read_ends_when(
         context: &Context,
         host: &Host,
-        (request, choices): (&CleanupRequest, &Choices),
-        beside_broker: bool,
-        (ends, keys): (EndNeed, KeyReading),
+        request: &CleanupRequest,
+        ends: EndNeed,
+        keys: KeyReading,
     ) -> Result<(Self, DiskReading), OpError> {
+        let choices = &request.choices;
         let mut from_files = None;
         let mut unlisted = Vec::new();
-        let mut spec = cleanup_spec(context, host, request, beside_broker)?;
+        let mut spec = cleanup_spec(context, host, request)?;
         let mut parts = Vec::new();
-        if let CleanupGoal::Free(bytes) = spec.wish {
+        if let Some(bytes) = request.goal.amount() {
             parts = volume_parts(host, &spec.on, bytes, choices)?;
             spec.on = parts.iter().flat_map(|part| part.log_dirs.clone()).collect();
         }
         // This reads the small files of all partitions in parallel, so that the later steps find them in memory.
         let facts = host.startup();
-        let may_read = (host.presence.is_down() || beside_broker) && !host.skips_batches();
+        let may_read = (host.presence.is_down() || request.beside_broker) && !host.skips_batches();
         let mut deletable = Deletable::default();
         let mut findings = Vec::new();
         let mut logs = Vec::new();
-        let is_served = beside_broker && spares_broker(host, request, &choices.rows);
-        if let (CleanupGoal::Free(_) | CleanupGoal::PastRetention, false) = (spec.wish, is_served) {
-            let query = SegmentQuery { ask: &request.ask, choices, on: &spec.on, may_read, ends };
+        let is_served = request.beside_broker && spares_broker(host, request);
+        if request.goal.takes_segments() && !is_served {
+            let query = SegmentQuery { request, on: &spec.on, may_read, ends };
             let read;
             (read, deletable) = query.answer(context, host)?;
             from_files = read.sources.asked.is_none().then(|| read.clone());
@@ -157,9 +149,8 @@ impl CleanupInspection {
         own_needs.retain(|need| !is_served && need.dirs.iter().any(|dir| spec.on.contains(dir)));
         (deletable.notes).extend(unknown_catch_up(host, &facts, &own_needs));
         spec.logs = deletable.logs;
-        let is_listed = matches!(spec.wish, CleanupGoal::Free(_));
         let deleted_by_leader =
-            if is_listed { add_deleted_by_leader(&mut spec, &logs, &followers) } else { BTreeSet::new() };
+            if request.goal.has_list() { add_deleted_by_leader(&mut spec, &logs, &followers) } else { BTreeSet::new() };
         let mut files = CleanupFiles::read(host.disk(), &spec)?;
         deletable.notes.extend(files.held.warnings());
         files.held.discount_facts(&mut logs);
@@ -170,12 +161,19 @@ impl CleanupInspection {
         let mut others = VolumeRemedies { active: files.active.clone(), ..VolumeRemedies::default() };
         if let (Some(dir), true) = (&request.on, is_served) {
             files.leftovers.clear();
-            others.ways = outside_ways(context, host, dir, &mut deletable.notes);
+            others.remedies = outside_remedies(context, host, dir, &mut deletable.notes);
         } else {
             for part in &mut parts {
                 let on = &part.log_dirs;
-                let finder =
-                    WayFinder { context, host, spec: &spec, on, files: &files, followers: &followers, needs: &needs };
+                let finder = RemedyFinder {
+                    context,
+                    host,
+                    spec: &spec,
+                    on,
+                    files: &files,
+                    followers: &followers,
+                    needs: &needs,
+                };
                 part.others = finder.find(deleted_by_leader.clone(), &mut deletable.notes);
                 let unlimited = ReadRateLimiter::unlimited();
                 let found = finder.compactions(&CompactionRequest {
@@ -185,7 +183,7 @@ impl CleanupInspection {
                     goal: CompactionGoal::new(keys, choices, part, &files),
                     pace: may_read.then(|| live_pace.as_ref().unwrap_or(&unlimited)),
                 });
-                part.others.ways.extend(found.ways);
+                part.others.remedies.extend(found.remedies);
                 part.others.unread_compacted_bytes = found.unread_bytes;
                 uncompactable.extend(found.refusals);
                 deletable.notes.extend(found.warnings);
@@ -215,27 +213,20 @@ impl CleanupInspection {
             is_served,
             live_pace,
         };
-        read.choose(context, host, request, choices)?;
-        let logs = from_files;
-        Ok((read, DiskReading { inventory, logs }))
+        read.choose(context, host, choices)?;
+        Ok((read, DiskReading { inventory, logs: from_files }))
     }
 
     /// Makes the selection, and reads the commits and the timestamps that it depends on.
-    fn choose(
-        &mut self,
-        context: &Context,
-        host: &Host,
-        request: &CleanupRequest,
-        choices: &Choices,
-    ) -> Result<(), OpError> {
-        self.selection = self.select(request, choices)?;
+    fn choose(&mut self, context: &Context, host: &Host, choices: &Choices) -> Result<(), OpError> {
+        self.selection = self.select(choices)?;
         if host.skips_batches() {
             return Ok(());
         }
         if self.selection.deletes_records() {
             self.read_groups(context, host, CommitReach::All);
             let lossless = Choices { is_lossless: true, ..choices.clone() };
-            let taken = self.select(request, &lossless)?;
+            let taken = self.select(&lossless)?;
             for (part, gain) in self.parts.clone().iter().zip(self.gains(&taken, &lossless)) {
                 let may_lose = |log: &FreeableLog| {
                     part.log_dirs.contains(&log.log_dir)
@@ -243,15 +234,15 @@ impl CleanupInspection {
                 };
                 self.read_ages_beyond(&taken, part.goal.bytes.saturating_sub(gain), may_lose);
             }
-            self.selection = self.select(request, choices)?;
+            self.selection = self.select(choices)?;
         } else if moves_a_log_start(&self.selection.plan)
-            && (matches!(request.ask, RequestedCleanup::Shorten(ref shorten) if !shorten.limits.is_empty())
+            && (matches!(&self.spec.goal, CleanupGoal::Shorten { limits, .. } if !limits.is_empty())
                 || CommitReach::is_cheap(host.disk(), &host.log_dirs))
         {
             self.read_groups(context, host, CommitReach::Recent);
         }
-        let counts = self.selection.plan.segments();
-        self.read_ages(|log| counts.get(&log).map_or(0, |(count, _)| *count));
+        let plan = self.selection.plan.clone();
+        self.read_ages(|log| plan.segment_count(log));
         Ok(())
     }
 
@@ -277,17 +268,17 @@ impl CleanupInspection {
         };
     }
 
-    fn select(&self, request: &CleanupRequest, choices: &Choices) -> Result<Selection, OpError> {
+    fn select(&self, choices: &Choices) -> Result<Selection, OpError> {
         let list = self.list();
-        let CleanupGoal::Free(target) = self.spec.wish else {
-            return Ok(list.select_for(self.spec.wish));
+        let Some(target) = self.spec.goal.amount() else {
+            return Ok(list.select_for(&self.spec.goal));
         };
         if self.parts.len() > 1 {
             return Ok(list.select_on(&self.parts, choices).0);
         }
         let mut marks = list.marks(&choices.rows).map_err(unknown_row)?;
-        if let RequestedCleanup::Marked(marked) = &request.ask {
-            add_marks(&list, marked, &mut marks);
+        if let CleanupGoal::Marked(marked) = &self.spec.goal {
+            list.add_marks(marked, &mut marks);
         }
         let mut choices = choices.clone();
         if self.spec.beside_broker {
@@ -389,7 +380,6 @@ impl CleanupInspection {
             return;
         }
         let sources = self.sources();
-        let taken = lossless.plan.segments();
         let whole = lossless.marked().filter_map(Remedy::partition);
         let whole: BTreeSet<_> = whole.map(|(_, partition)| partition).collect();
         let mut rank = |log: usize, index: usize, before: Timestamp| {
@@ -404,7 +394,7 @@ impl CleanupInspection {
         while missing > 0
             && let Some(Reverse((_, newest, log, index, freed))) = next.pop()
         {
-            if taken.get(&log).is_none_or(|(count, _)| index >= *count) {
+            if index >= lossless.plan.segment_count(log) {
                 missing = missing.saturating_sub(freed);
             }
             next.extend(rank(log, index + 1, newest));
@@ -412,7 +402,7 @@ impl CleanupInspection {
     }
 
     /// Returns the topics whose shorter retention frees the most. A topic is read only while it can be among them.
-    pub(super) fn shorter_retention(&self, target: u64) -> Vec<Alternative> {
+    pub(super) fn shorter_retention(&self, target: u64) -> Vec<Remedy> {
         let on = &self.spec.on;
         let now = self.spec.now;
         let mut by_topic: BTreeMap<&str, Vec<&RetainedLog>> = BTreeMap::new();
@@ -428,7 +418,7 @@ impl CleanupInspection {
         let mut topics: Vec<_> =
             by_topic.iter().map(|(topic, logs)| ((Reverse(at_most(logs)), *topic), logs)).collect();
         topics.order_by_key(|(rank, _)| *rank);
-        let mut best: BTreeMap<(Reverse<u64>, &str), Alternative> = BTreeMap::new();
+        let mut best: BTreeMap<(Reverse<u64>, &str), Remedy> = BTreeMap::new();
         for (rank @ (Reverse(bytes), topic), logs) in topics {
             if bytes == 0 || best.keys().nth(MAX_SUGGESTIONS - 1).is_some_and(|last| *last < rank) {
                 break;
@@ -440,8 +430,8 @@ impl CleanupInspection {
                     read_segment_time(&self.disk, self.live_pace.as_ref(), facts, index);
                 }
             }
-            for way in retention_alternatives(&logs, on, now, target) {
-                best.insert((Reverse(way.freed.min(target)), topic), way);
+            for remedy in shorter_retentions(&logs, on, now, target) {
+                best.insert((Reverse(remedy.freed.min(target)), topic), remedy);
             }
         }
         best.into_values().take(MAX_SUGGESTIONS).collect()
@@ -450,7 +440,7 @@ impl CleanupInspection {
     /// Completes the chosen and the listed partitions. Returns `None` if a log end can change the selection or the list.
     fn read_listed_ends(&mut self, host: &Host) -> Option<()> {
         let chosen = &self.selection.plan;
-        let lines = free_lines(&[], &self.files.logs, (chosen, &self.groups), |_| None);
+        let lines = dir_deletions(&[], &self.files.logs, (chosen, &self.groups), |_| None);
         let listed: HashSet<_> = lines.iter().map(|line| line.dir_name.as_str()).collect();
         let may_be_gone_on_leader = |log: &&FreeableLog| {
             let leader = host.cluster().and_then(|cluster| cluster.leaders.get(&log.topic_partition));
@@ -507,7 +497,7 @@ pub(crate) fn dirs_of_volume(host: &Host, on: Option<&Path>) -> Result<Vec<PathB
     Ok(host.log_dirs.iter().filter(same).cloned().collect())
 }
 
-/// Returns the volumes of a request for an amount, without their ways. `first` has the log dirs of the first one.
+/// Returns the volumes of a request for an amount, without their remedies. `first` has the log dirs of the first one.
 fn volume_parts(host: &Host, first: &[PathBuf], bytes: u64, choices: &Choices) -> Result<Vec<VolumePart>, OpError> {
     let goal = VolumeGoal { dir: first.first().cloned().unwrap_or_default(), bytes, topic: choices.topic.clone() };
     let mut parts = vec![VolumePart { goal, log_dirs: first.to_vec(), others: VolumeRemedies::default() }];
@@ -534,12 +524,8 @@ fn own_dirs(host: &Host, on: Option<&Path>) -> Result<Vec<PathBuf>, OpError> {
 }
 
 /// Returns the planner's input for `request`, without any segments.
-pub(super) fn cleanup_spec(
-    context: &Context,
-    host: &Host,
-    request: &CleanupRequest,
-    beside_broker: bool,
-) -> Result<CleanupSpec, OpError> {
+pub(super) fn cleanup_spec(context: &Context, host: &Host, request: &CleanupRequest) -> Result<CleanupSpec, OpError> {
+    let beside_broker = request.beside_broker;
     let on = own_dirs(host, request.on.as_deref())?;
     let may_read = host.presence == HostBrokerState::Down || beside_broker;
     let judge = StaleDirCheck::of(host);
@@ -547,8 +533,7 @@ pub(super) fn cleanup_spec(
     Ok(CleanupSpec {
         log_dirs: if beside_broker { on.clone() } else { host.log_dirs.clone() },
         on,
-        wish: request.ask.goal(),
-        only: None,
+        goal: request.goal.clone(),
         logs: Vec::new(),
         kafka_version: host.version.version,
         version_source: host.version.source.clone(),
@@ -573,32 +558,10 @@ fn unknown_row(row: RowName) -> OpError {
         .hint("To see the whole list, replace --select with --free SIZE --verbose.")
 }
 
-/// Marks the stale files and the segments that were selected in the dashboard.
-fn add_marks(list: &Candidates<'_>, marked: &[FreeChoice], marks: &mut Marks) {
-    let mut stale = BTreeSet::new();
-    let mut counts = BTreeMap::new();
-    for choice in marked {
-        let place = (&choice.log_dir, &choice.dir_name);
-        match choice.what {
-            FreeWhat::Leftover(kind) => stale.extend([(place, kind)]),
-            FreeWhat::Segments(count) => counts.extend([(place, count)]),
-        }
-    }
-    for (at, files) in list.stale.iter().enumerate() {
-        let is_offered = files.proof == StaleProof::Proved && files.kind != UsageKind::StrayDirs;
-        if is_offered && stale.contains(&((&files.log_dir, &files.dir_name), files.kind)) {
-            marks.stale.insert(at);
-        }
-    }
-    for (at, log) in list.logs.iter().enumerate() {
-        let count = counts.get(&(&log.log_dir, &log.dir_name));
-        marks.segments.extend(count.map(|count| (at, *count)));
-    }
-}
-
 /// Checks whether the selection can be made without the ends. They matter for a named active segment, and for a mirror.
-fn can_select_without_ends(host: &Host, request: &CleanupRequest, choices: &Choices) -> bool {
-    matches!(request.ask, RequestedCleanup::Free(_) | RequestedCleanup::PastRetention(_))
+fn can_select_without_ends(host: &Host, request: &CleanupRequest) -> bool {
+    let choices = &request.choices;
+    matches!(request.goal, CleanupGoal::Free(_) | CleanupGoal::PastRetention(_))
         && choices.rows.is_empty()
         && choices.topic.is_none()
         && choices.volumes.is_empty()

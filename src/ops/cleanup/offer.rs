@@ -1,6 +1,5 @@
-//! Collects what both front ends show about a cleanup: the ranked candidates, the warnings and the alternatives.
-//!
-//! An alternative is a way to gain space that only the operator can take, such as growing the file system.
+//! Collects what both front ends show about a cleanup: the ranked candidates, the warnings and the remedies
+//! that only the operator can take, such as growing the file system.
 
 use std::path::Path;
 
@@ -13,15 +12,13 @@ use crate::ops::Context;
 use crate::ops::deleted::deleted_topics;
 use crate::ops::offline::planning_options;
 use crate::ops::volumes::usage::{self, growable};
-use crate::plan::cleanup::{
-    Also, Alternative, Choices, CleanupGoal, Remedy, SelectionObstacle, StaleProof, move_alternatives,
-};
+use crate::plan::cleanup::{Also, Choices, CleanupGoal, Remedy, SelectionObstacle, StaleProof, single_moves};
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::volumes::{OpenDeletedFiles, VolumeReport, VolumeRow};
 use crate::plan::{Class, Verdict};
 use crate::present::account::cleanup_copies_text;
 use crate::present::cleanup::lasts_sentence;
-use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer, KeptLeftover, ranked_lines};
+use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer, KeptLeftover, ranked_deletions};
 use crate::present::cleanup::summary::{obstacle_text, unselected_compactions_text};
 use crate::present::text::bytes;
 use crate::terms::{CommandLine, GlobalOptions, TopicPartition, shell};
@@ -40,10 +37,7 @@ impl CleanupInspection {
     /// Returns what can be deleted from the volume of `dir`, what `made` selects, and what the next startup needs.
     pub(crate) fn offer(&self, context: &Context, host: &Host, made: &CleanupDraft, dir: &Path) -> FreeOffer {
         let spec = &self.spec;
-        let target = match spec.wish {
-            CleanupGoal::Free(target) => Some(target),
-            _ => None,
-        };
+        let target = spec.goal.amount();
         let mut notes = self.warnings.clone();
         if !made.leftovers.is_empty() {
             notes.extend(deleted_topics(context, host, host.topics().image.as_deref()).map(|topics| topics.text()));
@@ -64,9 +58,9 @@ impl CleanupInspection {
             target: target.unwrap_or(0),
             space: space.into_iter().find_map(|facts| facts.space),
             costless: Vec::new(),
-            lines: ranked_lines(&self.list(), &made.chosen, |partition| self.other_replicas(partition)),
-            ways: Vec::new(),
-            kept: kept(made, spec.wish),
+            deletions: ranked_deletions(&self.list(), &made.chosen, |partition| self.other_replicas(partition)),
+            commands: Vec::new(),
+            kept: kept(made, &spec.goal),
             boot_free: needed.max().unwrap_or(made.boot.free),
             boot_reads: made.boot.reads,
             boot_rate: STARTUP_READ_RATE,
@@ -76,22 +70,26 @@ impl CleanupInspection {
         }
     }
 
-    /// Adds the ways to free the requested amount that are not in the list. This can be slow: it inspects all processes.
-    pub(crate) fn add_alternatives(&self, context: &Context, host: &Host, offer: &mut FreeOffer) {
-        if let CleanupGoal::Free(1..) = self.spec.wish {
+    /// Adds the remedies for the requested amount that are not in the list. This can be slow: it inspects all processes.
+    pub(crate) fn add_manual_remedies(&self, context: &Context, host: &Host, offer: &mut FreeOffer) {
+        if let CleanupGoal::Free(1..) = self.spec.goal {
             offer.costless = without_data_loss(context, host, &offer.dir);
         }
     }
 
     /// Returns shorter retentions and the best moves as commands of their own, which only JSON lists.
-    pub(crate) fn single_commands(&self, made: &CleanupDraft, target: u64) -> Vec<Alternative> {
-        let class = |partition: &TopicPartition| {
-            let evidence = (self.spec.replicas)(partition)?;
-            Some(evidence.others_text().map_or(Class::C, |_| Class::B))
-        };
-        let mut ways = if target > 0 { self.shorter_retention(target) } else { Vec::new() };
-        ways.extend(move_alternatives(&made.partitions, &self.others.rooms, target, class));
-        ways
+    pub(crate) fn single_commands(&self, made: &CleanupDraft, target: u64) -> Vec<Remedy> {
+        let is_known = |partition: &TopicPartition| (self.spec.replicas)(partition).is_some();
+        let mut remedies = if target > 0 { self.shorter_retention(target) } else { Vec::new() };
+        remedies.extend(single_moves(&made.partitions, &self.others.rooms, target, is_known));
+        remedies
+    }
+
+    /// Returns the risk of one of the [`Self::single_commands`]. A move is a lower risk if another broker has a copy.
+    pub(crate) fn command_class(&self, remedy: &Remedy) -> Class {
+        let evidence = remedy.partition().and_then(|(_, partition)| (self.spec.replicas)(partition));
+        let has_copy = evidence.is_some_and(|evidence| evidence.others_text().is_some());
+        if has_copy { Class::B } else { Class::C }
     }
 
     /// Returns the need of each volume, with the bytes that it still lacks once `made` is applied.
@@ -139,9 +137,9 @@ impl CleanupInspection {
         let (part, _) = parts.find(|(part, gain)| *gain < part.goal.bytes)?;
         let logs = self.logs.iter().chain(&self.unlisted).filter(|log| part.log_dirs.contains(&log.facts.log_dir));
         let choices = Choices { topic: part.goal.topic.clone(), ..self.choices.clone() };
-        let compactions = part.others.ways.iter().filter(|way| way.is_compaction());
-        let is_selected = |way: &&Remedy| self.selection.marked().any(|marked| marked.name() == way.name());
-        let unselected: Vec<&Remedy> = compactions.filter(|way| !is_selected(way)).collect();
+        let compactions = part.others.remedies.iter().filter(|remedy| remedy.is_compaction());
+        let is_selected = |remedy: &&Remedy| self.selection.marked().any(|marked| marked.name() == remedy.name());
+        let unselected: Vec<&Remedy> = compactions.filter(|remedy| !is_selected(remedy)).collect();
         let is_allowed = choices.also.contains(&Also::Compaction);
         let why = match self.list().obstacle(logs, &choices, &self.selection) {
             _ if let Some(text) = unselected_compactions_text(&unselected, is_allowed) => text,
@@ -184,16 +182,16 @@ fn running_broker_text(dir: &Path, target: Option<u64>, options: &GlobalOptions)
 }
 
 /// Returns the stale files that are not deleted, each with the reason.
-fn kept(made: &CleanupDraft, goal: CleanupGoal) -> Vec<KeptLeftover> {
+fn kept(made: &CleanupDraft, goal: &CleanupGoal) -> Vec<KeptLeftover> {
     let requested = made.leftovers.iter().filter(|leftover| match goal {
-        CleanupGoal::Leftovers | CleanupGoal::Free(_) => true,
+        CleanupGoal::Leftovers | CleanupGoal::Free(_) | CleanupGoal::Marked(_) => true,
         CleanupGoal::Strays => leftover.kind == UsageKind::StrayDirs,
-        CleanupGoal::PastRetention => false,
+        CleanupGoal::PastRetention(_) | CleanupGoal::Shorten { .. } => false,
     });
     let kept = requested.filter_map(|leftover| {
         let why = match (&leftover.proof, leftover.kind) {
             (StaleProof::Missing(why), _) => why.clone(),
-            (StaleProof::Proved, UsageKind::StrayDirs) if goal != CleanupGoal::Strays => {
+            (StaleProof::Proved, UsageKind::StrayDirs) if *goal != CleanupGoal::Strays => {
                 format!("Confirmed stray partitions need a separate plan: {}", CommandLine::cleanup().strays())
             }
             _ => return None,
@@ -203,7 +201,7 @@ fn kept(made: &CleanupDraft, goal: CleanupGoal) -> Vec<KeptLeftover> {
     kept.collect()
 }
 
-/// Returns the ways to gain space on the volume of `dir` without deleting Kafka's data. Each has a command for the
+/// Returns the remedies that gain space on the volume of `dir` without deleting Kafka's data. Each has a command for the
 /// operator to run.
 pub(super) fn without_data_loss(context: &Context, host: &Host, dir: &Path) -> Vec<Finding> {
     let report = VolumeReport::of(usage::with_failures(host, &[]), &[], context.now, 100);

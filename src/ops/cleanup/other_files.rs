@@ -34,16 +34,16 @@ pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Remedy> {
         matches!(backup.ended, Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. }))
             && pool_of(&backup.dir) == pool_of(dir)
     });
-    let ways = here.map(|backup| {
+    let remedies = here.map(|backup| {
         let freed = backup.freed_bytes();
         let plan = backup.plan;
         let dir = backup.dir;
         let at = backup.at;
         Remedy::new(RemedyAction::Backup { plan, dir, at }, freed)
     });
-    let mut ways: Vec<Remedy> = ways.filter(|way| way.freed > 0).collect();
-    ways.order_by_key(|way| Reverse(way.freed));
-    ways
+    let mut remedies: Vec<Remedy> = remedies.filter(|remedy| remedy.freed > 0).collect();
+    remedies.order_by_key(|remedy| Reverse(remedy.freed));
+    remedies
 }
 
 /// The files on a volume that are not Kafka's.
@@ -103,11 +103,11 @@ pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut V
         by_dir.entry(log.dir.clone()).or_default().push(log);
     }
     let groups = single.into_iter().map(|file| vec![file]);
-    let ways = groups.chain(by_dir.into_values()).filter_map(|files| way_of(files, &broker));
-    let mut ways: Vec<Remedy> = ways.filter(|way| way.freed >= MIN_RECLAIMABLE_BYTES).collect();
-    ways.order_by_key(|way| (way.is_unrecognized(), Reverse(way.freed)));
-    ways.truncate(MAX_ROWS);
-    OtherFiles { remedies: ways, in_use }
+    let remedies = groups.chain(by_dir.into_values()).filter_map(|files| remedy_of(files, &broker));
+    let mut remedies: Vec<Remedy> = remedies.filter(|remedy| remedy.freed >= MIN_RECLAIMABLE_BYTES).collect();
+    remedies.order_by_key(|remedy| (remedy.is_unrecognized(), Reverse(remedy.freed)));
+    remedies.truncate(MAX_ROWS);
+    OtherFiles { remedies, in_use }
 }
 
 /// Returns the largest of the `files` if it is a current log, or if a process has it open.
@@ -206,7 +206,7 @@ fn drop_open_files(files: &mut Vec<OtherFile>) {
 }
 
 /// Returns the row for files of one kind in one directory.
-fn way_of(files: Vec<OtherFile>, broker: &BrokerFiles<'_>) -> Option<Remedy> {
+fn remedy_of(files: Vec<OtherFile>, broker: &BrokerFiles<'_>) -> Option<Remedy> {
     let first = files.first().filter(|file| file.dir.to_str().is_some())?;
     let dir = first.dir.clone();
     let kind = first.kind;

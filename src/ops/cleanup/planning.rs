@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::inspection::CleanupInspection;
-use super::ways::plan_moves;
+use super::remedies::plan_moves;
 use crate::disk::{VolumeSpace, pool_of};
 use crate::engine::{CleanupDraft, EngineError, add_moves, make_cleanup, moves_a_log_start};
 use crate::host::Host;
@@ -13,10 +13,9 @@ use crate::ops::cleanup::inspection::cleanup_spec;
 use crate::ops::offline::backups::usable_bytes;
 use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, DataOrigin, OpError};
-use crate::plan::cleanup::{Also, BackupObstacle, BackupVolume, CleanupBackup, CleanupChoice, CleanupGoal, Remedy};
+use crate::plan::cleanup::{Also, BackupObstacle, BackupVolume, CleanupBackup, CleanupGoal, CleanupRequest, Remedy};
 use crate::plan::volumes::{DirProblem, VolumeFacts};
 use crate::plan::{Class, Verdict};
-use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup};
 
 /// Why a cleanup could not be planned.
 #[derive(Debug)]
@@ -128,10 +127,10 @@ impl CleanupInspection {
 
     /// Checks whether the operator must give up the backup explicitly.
     fn needs_backup(&self, made: &CleanupDraft) -> bool {
-        let mut ways = self.selection.marked();
+        let mut remedies = self.selection.marked();
         moves_a_log_start(&made.chosen)
             || made.made.plan.deletes_kept_data()
-            || ways.any(|way| way.also() == Some(Also::Replicas))
+            || remedies.any(|remedy| remedy.also() == Some(Also::Replicas))
     }
 
     /// Returns the quarantine dir if it is on a volume that `made` frees, or may free by another selection.
@@ -141,7 +140,7 @@ impl CleanupInspection {
             let mut planned = made.made.plan.log_dirs.iter().filter(|dir| dir.path == **log_dir);
             planned.any(|dir| dir.partitions.iter().any(|log| !log.steps.is_empty()))
         };
-        let is_list = matches!(self.spec.wish, CleanupGoal::Free(_));
+        let is_list = self.spec.goal.has_list();
         let freed = self.spec.on.iter().filter(|dir| is_list || has_steps(dir));
         place_of(dir, &self.spec.on).shares_volume_with(freed).then_some(dir)
     }
@@ -193,17 +192,14 @@ pub(crate) fn reclaimable(context: &Context, host: &Host, walked: &[VolumeFacts]
         if facts.usage.by_kind().sum(is_stale).files == 0 {
             return Some(0);
         }
-        let request = CleanupRequest { ask: RequestedCleanup::Leftovers, on: None, copies: BackupChoice::Kept };
-        let mut spec = cleanup_spec(context, host, &request, false).ok()?;
+        let request = CleanupRequest::new(CleanupGoal::Leftovers);
+        let mut spec = cleanup_spec(context, host, &request).ok()?;
         spec.on = vec![facts.dir.clone()];
         spec.log_dirs = vec![facts.dir.clone()];
         let made = make_cleanup(host.disk(), &spec).ok()?;
         let elsewhere = facts.usage.logs.iter().filter(|log| log.elsewhere);
         let elsewhere: BTreeSet<&String> = elsewhere.map(|log| &log.name).collect();
-        let chosen = made.chosen.choices.iter().filter_map(|choice| match choice {
-            CleanupChoice::Leftover(index) => made.leftovers.get(*index),
-            CleanupChoice::Segments { .. } => None,
-        });
+        let chosen = made.chosen.stale.iter().filter_map(|at| made.leftovers.get(*at));
         let here = chosen.filter(|log| !elsewhere.contains(&log.dir_name));
         Some(here.map(|log| log.allocated).sum())
     };

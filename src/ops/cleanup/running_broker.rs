@@ -22,12 +22,12 @@ use crate::ops::volumes::usage::cordoned;
 use crate::ops::{Context, OpError};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{
-    Choices, Remedy, RemedyList, RowName, ServedVolume, Tombstones, can_shorten, cleaned_record_bytes,
+    Choices, CleanupGoal, CleanupRequest, Remedy, RemedyList, RowName, ServedVolume, Tombstones, can_shorten,
+    cleaned_record_bytes,
 };
 use crate::plan::retention::{CompactionFacts, LogFacts, RetainedLog, WhatIf};
 use crate::plan::volumes::Pressure;
 use crate::present::cleanup::list::cleaner_obstacle_text;
-use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup};
 use crate::present::offline::request::Request;
 use crate::present::text::capitalized;
 use crate::route;
@@ -43,10 +43,11 @@ pub(crate) fn is_served(host: &Host, dir: &Path) -> bool {
 }
 
 /// Checks whether a cleanup is on a served volume and selects no file of Kafka, so that the broker can keep running.
-pub(crate) fn spares_broker(host: &Host, request: &CleanupRequest, rows: &[RowName]) -> bool {
+pub(crate) fn spares_broker(host: &Host, request: &CleanupRequest) -> bool {
+    let rows = &request.choices.rows;
     let is_outside = |row: &RowName| matches!(row, RowName::File(_) | RowName::Logs(_) | RowName::Backup(_));
-    let marks_nothing = matches!(&request.ask, RequestedCleanup::Marked(marked) if marked.is_empty());
-    (marks_nothing || matches!(request.ask, RequestedCleanup::Free(_)))
+    let marks_nothing = matches!(&request.goal, CleanupGoal::Marked(marked) if marked.is_empty());
+    (marks_nothing || matches!(request.goal, CleanupGoal::Free(_)))
         && !rows.is_empty()
         && rows.iter().all(is_outside)
         && request.on.as_ref().is_some_and(|dir| is_served(host, dir))
@@ -54,37 +55,26 @@ pub(crate) fn spares_broker(host: &Host, request: &CleanupRequest, rows: &[RowNa
 
 /// Returns the cleanup that deletes `files` from the volume of `dir` while the broker runs.
 pub(crate) fn files_request(dir: &Path, files: &Remedy) -> Request {
-    Request::Cleanup {
-        request: CleanupRequest {
-            ask: RequestedCleanup::Marked(Vec::new()),
-            on: Some(dir.to_owned()),
-            copies: BackupChoice::Kept,
-        },
-        choices: Choices { rows: files.name().into_iter().collect(), ..Choices::default() },
-        beside_broker: true,
-    }
+    let rows = files.name().into_iter().collect();
+    Request::Cleanup(CleanupRequest { on: Some(dir.to_owned()), beside_broker: true, ..CleanupRequest::for_rows(rows) })
 }
 
 /// Returns the arguments after `krescue` that plan a row of the volume of `dir`.
-pub(crate) fn way_command(context: &Context, dir: &Path, way: &Remedy) -> CommandLine {
-    if way.is_outside_kafka() {
-        return files_request(dir, way).command_line(context);
+pub(crate) fn remedy_command(context: &Context, dir: &Path, remedy: &Remedy) -> CommandLine {
+    if remedy.is_outside_kafka() {
+        return files_request(dir, remedy).command_line(context);
     }
-    let line = way.request().map_or_else(|| CommandLine::dashboard().build(), |request| request.command_line());
-    line.lasting(way.is_lasting()).with(&planning_options(context))
+    let line = remedy.request().map_or_else(|| CommandLine::dashboard().build(), |request| request.command_line());
+    line.lasting(remedy.is_lasting()).with(&planning_options(context))
 }
 
-/// Returns the ways for a cleanup that asks for an amount on a served volume, within the loss that its flags allow.
-pub(crate) fn ways_for(context: &Context, host: &Host, request: &Request) -> Option<RemedyList> {
-    let Request::Cleanup {
-        request: asked @ CleanupRequest { ask: RequestedCleanup::Free(target @ 1..), on, .. },
-        choices,
-        beside_broker,
-    } = request
+/// Returns the remedies for a cleanup that asks for an amount on a served volume, within the loss that its flags allow.
+pub(crate) fn remedies_for(context: &Context, host: &Host, request: &Request) -> Option<RemedyList> {
+    let Request::Cleanup(request @ CleanupRequest { goal: CleanupGoal::Free(target @ 1..), on, choices, .. }) = request
     else {
         return None;
     };
-    if *beside_broker && spares_broker(host, asked, &choices.rows) {
+    if request.beside_broker && spares_broker(host, request) {
         return None;
     }
     let dir = on.as_ref().filter(|dir| is_served(host, dir))?;
@@ -96,21 +86,20 @@ pub(crate) fn ways_for(context: &Context, host: &Host, request: &Request) -> Opt
     if !choices.topics.keys().all(is_known) {
         return None;
     }
-    let mut ways = read_ways(context, host, dir, Some(*target), choices).ok()?;
+    let mut remedies = read_remedies(context, host, dir, Some(*target), choices).ok()?;
     let by_hand = without_data_loss(context, host, dir);
-    ways.warnings
-        .extend(by_hand.iter().map(|alternative| format!("{}: {}", capitalized(&alternative.text), alternative.next)));
-    Some(ways)
+    remedies.warnings.extend(by_hand.iter().map(|advice| format!("{}: {}", capitalized(&advice.text), advice.next)));
+    Some(remedies)
 }
 
-/// Returns the ways to free `target` bytes on the volume of the log dir `dir`. Without a target, it proposes one.
-pub(crate) fn live_ways(
+/// Returns the remedies that free `target` bytes on the volume of the log dir `dir`. Without a target, it proposes one.
+pub(crate) fn served_remedies(
     context: &Context,
     host: &Host,
     dir: &Path,
     target: Option<u64>,
 ) -> Result<RemedyList, OpError> {
-    let mut list = read_ways(context, host, dir, target, &Choices::default())?;
+    let mut list = read_remedies(context, host, dir, target, &Choices::default())?;
     if target.is_none() {
         let budgets: Vec<_> = pressures(context, host).iter().map(VolumeBudget::of).collect();
         let ask_brokers =
@@ -125,10 +114,10 @@ pub(crate) fn live_ways(
 
 /// Returns the remedies for the volume of `dir`, without a choice among them.
 pub(crate) fn remedies(context: &Context, host: &Host, dir: &Path) -> Result<RemedyList, OpError> {
-    read_ways(context, host, dir, None, &Choices::default())
+    read_remedies(context, host, dir, None, &Choices::default())
 }
 
-fn read_ways(
+fn read_remedies(
     context: &Context,
     host: &Host,
     dir: &Path,
@@ -175,14 +164,14 @@ fn read_ways(
         deleted_dirs: on.iter().flat_map(|log_dir| deleted_dirs(host, log_dir)).collect(),
         tombstones,
     };
-    let mut ways = volume.ways(dir, target, choices);
-    warnings.extend(ways.cleaner_obstacle.as_ref().map(cleaner_obstacle_text));
-    ways.warnings = warnings;
-    ways.file_in_use = other_files.in_use;
+    let mut remedies = volume.remedies(dir, target, choices);
+    warnings.extend(remedies.cleaner_obstacle.as_ref().map(cleaner_obstacle_text));
+    remedies.warnings = warnings;
+    remedies.file_in_use = other_files.in_use;
     if target.is_some() {
-        ways.best = route::best_for_amount(&ways, choices);
+        remedies.best = route::best_for_amount(&remedies, choices);
     }
-    Ok(ways)
+    Ok(remedies)
 }
 
 /// Reads when each closed segment in the log dirs `on` ends. That decides which topic loses its oldest records first.
@@ -208,7 +197,7 @@ fn deleted_dirs(host: &Host, log_dir: &Path) -> Vec<(u64, Timestamp)> {
 }
 
 /// Returns the rows that touch no file of Kafka.
-pub(super) fn outside_ways(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> Vec<Remedy> {
+pub(super) fn outside_remedies(context: &Context, host: &Host, dir: &Path, warnings: &mut Vec<String>) -> Vec<Remedy> {
     [files(context, host, dir, warnings).remedies, backups(context, dir)].concat()
 }
 

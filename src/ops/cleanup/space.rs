@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use super::ways::compaction_limits;
+use super::remedies::compaction_limits;
 use crate::disk::ReadOptions;
 use crate::engine::{CompactionReader, PlanStore, ReadBounds, ReadGoal, estimate_compaction, read_standing_records};
 use crate::format::file_name::{DirName, PartitionFile};

@@ -22,9 +22,9 @@ use crate::log::{FindingCode, Severity};
 use crate::metadata::{ConfigSource, MetadataImage};
 use crate::ops::offline::planning_options;
 use crate::ops::retention::EffectiveConfig;
+use crate::plan::cleanup::CleanupGoal;
 use crate::plan::loss::{LossAccount, RecordState};
 use crate::plan::preflight::{METADATA_LOG_DIR, MetadataStore, Problem, ProblemKind, StartupEffect};
-use crate::present::cleanup::request::RequestedCleanup;
 use crate::present::deleted::{
     DeletedTopics, QuarantinedCopies, RemovedSegments, lowered_retention, pending_retention,
 };
@@ -166,7 +166,7 @@ fn topic_id(disk: &dyn Storage, dir: &Path) -> Option<Uuid> {
 
 /// Checks whether `request` is for the stale files, while the records of a deleted topic can still be saved.
 pub(crate) fn ends_deleted_topic(context: &Context, host: &Host, request: &Request) -> bool {
-    matches!(request, Request::Cleanup { request, .. } if matches!(request.ask, RequestedCleanup::Leftovers))
+    matches!(request, Request::Cleanup(cleanup) if cleanup.goal == CleanupGoal::Leftovers)
         && deleted_topics(context, host, host.topics().image.as_deref()).is_some()
 }
 

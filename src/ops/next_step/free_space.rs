@@ -19,7 +19,7 @@ use crate::ops::admin::cluster_admin::{ClusterAdmin, change_step, lasting_step, 
 use crate::ops::admin::facts::{producer_quotas, quota_enforcer, retention_check_interval, topic_values};
 use crate::ops::admin::gate::largest_fetch;
 use crate::ops::admin::pending_limits;
-use crate::ops::cleanup::{CleanupInspection, KeyReading, files_request, way_command};
+use crate::ops::cleanup::{CleanupInspection, KeyReading, files_request, remedy_command};
 use crate::ops::cluster::of_host;
 use crate::ops::offline::gate::{GateRefusal, check_dirs_offline};
 use crate::ops::offline::{location_options, repeated_options, resume_command};
@@ -29,12 +29,12 @@ use crate::ops::{ErrorCode, OpError};
 use crate::plan::PlanCommand;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{
-    Also, Choices, DeletionCost, Marks, Remedy, RemedyAction, RemedyList, RowName, Selection, VolumeGoal,
+    Also, Choices, CleanupRequest, DeletionCost, Marks, Remedy, RemedyAction, RemedyList, RowName, Selection,
+    VolumeGoal,
 };
 use crate::plan::preflight::{Problem, StartupFacts, missing_inodes};
 use crate::plan::volumes::{CleanerSettings, RESCUE_SECONDS, SizeLimits};
 use crate::plan::{AdminPlan, AdminRequest, PendingLimit, QuotaEnforcer, QuotaLimit, RecoveryPlan};
-use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup};
 use crate::present::cleanup::summary::{compacted_count_text, unselected_compactions_text};
 use crate::present::cleanup::{list, refill_remark, size};
 use crate::present::confirm::PlanSummary;
@@ -94,10 +94,8 @@ impl Advisor<'_> {
         let others = goals.into_iter().filter(|goal| !host.is_foreign_dir(&goal.dir));
         let others = others.map(|goal| VolumeGoal { bytes: 0, ..goal }).collect();
         let choices = Choices { volumes: others, ..Choices::default() };
-        let asked = (&amount_request(&dir, 0), &choices);
-        let inspection =
-            CleanupInspection::read_for_proposal(&self.context, host, asked, host.presence.is_running(), keys)
-                .map_err(refusal)?;
+        let request = amount_request(host, &dir, 0, choices);
+        let inspection = CleanupInspection::read_for_proposal(&self.context, host, &request, keys).map_err(refusal)?;
         let mut volumes = Vec::new();
         for part in &inspection.parts {
             let mut part = part.clone();
@@ -108,7 +106,7 @@ impl Advisor<'_> {
                 _ if inspection.unnamed.is_empty() => BTreeMap::new(),
                 1 => inspection.unnamed.clone(),
                 // The question about such a topic is about one volume.
-                _ => self.inspect(host, &part.goal.dir, &Choices::default()).map_err(refusal)?.unnamed,
+                _ => self.inspect(host, &part.goal.dir, Choices::default()).map_err(refusal)?.unnamed,
             };
             let unread_active_bytes = if host.skips_batches() { inspection.active_bytes(&part.log_dirs) } else { 0 };
             volumes.push(ShortVolume { part, unread_active_bytes, unknown_topics });
@@ -133,8 +131,8 @@ impl Advisor<'_> {
         self.host.reopen(access).map(Some).map_err(|error| Box::new(Proposal::outside(&error).shown))
     }
 
-    fn inspect(&self, host: &Host, dir: &Path, choices: &Choices) -> Result<CleanupInspection, OpError> {
-        CleanupInspection::read(&self.context, host, (&amount_request(dir, 0), choices), host.presence.is_running())
+    fn inspect(&self, host: &Host, dir: &Path, choices: Choices) -> Result<CleanupInspection, OpError> {
+        CleanupInspection::read(&self.context, host, &amount_request(host, dir, 0, choices))
     }
 
     /// Runs `prepare` on the host that the `cleanups` were read from.
@@ -165,7 +163,7 @@ impl Advisor<'_> {
             choices.volumes.push(VolumeGoal { dir: other.dir.clone(), bytes: other.target, topic });
         }
         let step = self.step(self.cleanup_request(&first.dir, first.target, choices));
-        let blocked = first.blocked_compaction.as_ref().and_then(|way| unselected_compactions_text(&[way], true));
+        let blocked = first.blocked_compaction.as_ref().and_then(|remedy| unselected_compactions_text(&[remedy], true));
         let mut obstacle = match first.choices.topic.clone() {
             _ if let Some(text) = blocked.clone() => CleanupObstacle::Refused(text),
             Some(topic) => CleanupObstacle::TopicFills { topic, any_topic: self.any_cleanup(&first.dir, first.target) },
@@ -216,7 +214,7 @@ impl Advisor<'_> {
     /// Makes the plan that takes records of a `topic` with unknown settings. A script gets no command for it.
     pub(super) fn prepare_named_topic(&mut self, dir: &Path, needed: u64, topic: &str) -> PreparedStep {
         let named = Choices { topic: Some(topic.to_owned()), ..Choices::all(true) };
-        let inspection = self.inspect(self.host, dir, &named).map_err(|_| NoPlan::Unavailable)?;
+        let inspection = self.inspect(self.host, dir, named.clone()).map_err(|_| NoPlan::Unavailable)?;
         let list = inspection.list();
         let amount = free_space::choose(&list, needed, Size::WithHeadroom, &named);
         let choices = Choices { topic: named.topic, ..amount.choices };
@@ -273,20 +271,20 @@ impl Advisor<'_> {
 
     /// Returns the step that moves the smallest partitions away until the volume of `dir` has enough free inodes.
     pub(super) fn free_inodes(&mut self, facts: &StartupFacts, dir: &Path) -> Option<Proposal> {
-        let read = self.inspect(self.host, dir, &Choices::default()).ok()?;
+        let read = self.inspect(self.host, dir, Choices::default()).ok()?;
         let list = read.list();
-        let mut moves: Vec<&Remedy> = list.others.ways.iter().filter(|remedy| remedy.is_move()).collect();
+        let mut moves: Vec<&Remedy> = list.others.remedies.iter().filter(|remedy| remedy.is_move()).collect();
         moves.order_by_key(|remedy| remedy.gain());
         let mut missing = missing_inodes(facts, dir);
         let mut choices = Choices { is_lossless: true, ..Choices::default() };
-        for way in moves {
+        for remedy in moves {
             let mut logs =
-                (facts.dirs.iter()).flat_map(|dir| dir.logs().filter(|log| way.takes(&dir.path, &log.dir_name)));
+                (facts.dirs.iter()).flat_map(|dir| dir.logs().filter(|log| remedy.takes(&dir.path, &log.dir_name)));
             if missing > 0
                 && let Some(log) = logs.next()
             {
                 missing = missing.saturating_sub(log.entries.len() as u64 + 1);
-                choices.rows.extend(way.name());
+                choices.rows.extend(remedy.name());
             }
         }
         let count = plural(choices.rows.len() as u64, "partition", "partitions");
@@ -301,24 +299,14 @@ impl Advisor<'_> {
     pub(super) fn finish_compaction(&self, guard: &Problem) -> Option<RepairCandidate> {
         let name = guard.partition.clone()?;
         let action = format!("finish the interrupted compaction of {name}");
-        let step = self.step(Request::Cleanup {
-            request: CleanupRequest {
-                ask: RequestedCleanup::Marked(Vec::new()),
-                on: guard.dir.clone(),
-                copies: BackupChoice::Kept,
-            },
-            choices: Choices { rows: vec![RowName::Compact(name)], ..Choices::default() },
-            beside_broker: false,
-        });
+        let request =
+            CleanupRequest { on: guard.dir.clone(), ..CleanupRequest::for_rows(vec![RowName::Compact(name)]) };
+        let step = self.step(Request::Cleanup(request));
         Some(RepairCandidate::untried(step, action, guard.finding.code))
     }
 
     fn cleanup_request(&self, dir: &Path, bytes: u64, choices: Choices) -> Request {
-        Request::Cleanup {
-            request: amount_request(dir, bytes),
-            choices,
-            beside_broker: self.host.presence.is_running(),
-        }
+        Request::Cleanup(amount_request(self.host, dir, bytes, choices))
     }
 
     /// Returns the cleanup that may take the records of any topic.
@@ -335,7 +323,7 @@ impl Advisor<'_> {
             RouteStep::Manual(step) => Some(step.into()),
             _ => None,
         };
-        let choice = || NextStep::from(StepKind::ChooseWay { has_ways: !list.ways.is_empty() }).into();
+        let choice = || NextStep::from(StepKind::ChooseRemedy { has_remedies: !list.remedies.is_empty() }).into();
         self.naming_this_broker(proposal.unwrap_or_else(choice))
     }
 
@@ -365,7 +353,7 @@ impl Advisor<'_> {
                 let within_ms = remedy.within_ms.unwrap_or(list.pending_ms);
                 return Ok(NextStep::from(StepKind::AwaitFreeing { dir, bytes: remedy.freed, within_ms }).into());
             }
-            let command = way_command(context, &change.dir, remedy);
+            let command = remedy_command(context, &change.dir, remedy);
             return Ok(NextStep::from(StepKind::ExplainRefusal { remedy: Box::new(remedy.clone()), command }).into());
         };
         self.note_admin(&plan, &request, remedy.is_lasting());
@@ -497,8 +485,8 @@ impl Advisor<'_> {
     }
 }
 
-fn amount_request(dir: &Path, bytes: u64) -> CleanupRequest {
-    CleanupRequest { ask: RequestedCleanup::Free(bytes), on: Some(dir.to_owned()), copies: BackupChoice::Kept }
+fn amount_request(host: &Host, dir: &Path, bytes: u64, choices: Choices) -> CleanupRequest {
+    CleanupRequest { choices, beside_broker: host.presence.is_running(), ..CleanupRequest::for_amount(dir, bytes) }
 }
 
 /// Describes what a cleanup does, as a command in lower case.
@@ -507,8 +495,8 @@ fn cleanup_action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
     let losing = volumes.iter().filter(|volume| volume.selection.deletes_records());
     let topics: Option<BTreeSet<&str>> = losing.map(|volume| volume.choices.topic.as_deref()).collect();
     let of = topics.map_or_default(|topics| format!(" of {}", Vec::from_iter(topics).join(" and ")));
-    let mut segments = selections().flat_map(|selection| selection.plan.segments().into_values());
-    let has_expired = segments.any(|(_, cost)| cost == DeletionCost::PastRetention);
+    let mut costs = selections().flat_map(|selection| selection.plan.costs());
+    let has_expired = costs.any(|cost| cost == DeletionCost::PastRetention);
     let moves = selections().flat_map(Selection::marked).filter(|remedy| remedy.is_move()).count() as u64;
     let emptied: u64 = volumes.iter().map(|volume| volume.emptied as u64).sum();
     let how = match moves {

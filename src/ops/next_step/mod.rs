@@ -26,7 +26,7 @@ use crate::check::report::{BrokerState, HostReport};
 use crate::disk::{pool_of, release_free_memory};
 use crate::engine::{DraftPlan, EarlierScan, PlanHandle, Shortage};
 use crate::host::{Host, HostBrokerState, names};
-use crate::ops::cleanup::{CleanupInspection, budgets, remedies, ways_for};
+use crate::ops::cleanup::{CleanupInspection, budgets, remedies, remedies_for};
 use crate::ops::cluster::of_host;
 use crate::ops::metadata::recommended_request;
 use crate::ops::offline::backups::first_to_undo;
@@ -35,8 +35,9 @@ use crate::ops::offline::repeated_options;
 use crate::ops::service;
 use crate::plan::RecoveryPlan;
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::{Also, Choices, DeletionCost, RemedyList, RowName, VolumeGoal};
-use crate::present::cleanup::request::{CleanupRequest, RequestedCleanup};
+use crate::plan::cleanup::{
+    Also, Choices, CleanupGoal, CleanupRequest, DeletionCost, Remedy, RemedyList, RowName, VolumeGoal,
+};
 use crate::present::command_line::short_hash;
 use crate::present::offline::has_work;
 use crate::present::offline::repair_options::PartitionRepairs;
@@ -533,7 +534,7 @@ impl<'a> Advisor<'a> {
         };
         // Deleting records to restore others gains nothing, and can make the undo impossible.
         let deletes =
-            |step: &RequestStep| matches!(&step.request, Request::Cleanup { choices, .. } if !choices.is_lossless);
+            |step: &RequestStep| matches!(&step.request, Request::Cleanup(cleanup) if !cleanup.choices.is_lossless);
         if let Some(room) = self.make_room(&shortage.path, shortage.bytes, Size::WithHeadroom)
             && !room.step.as_ref().is_some_and(deletes)
         {
@@ -546,30 +547,22 @@ impl<'a> Advisor<'a> {
 
     /// Returns the step that frees the amount of a refused cleanup while the broker runs, or with less loss.
     fn instead_of_cleanup(&mut self, refused: &Request) -> Option<Proposal> {
-        if let Some(ways) = ways_for(&self.context, self.host, refused) {
-            return Some(self.after_list(&ways));
+        if let Some(list) = remedies_for(&self.context, self.host, refused) {
+            return Some(self.after_list(&list));
         }
-        let Request::Cleanup {
-            request: request @ CleanupRequest { ask: RequestedCleanup::Free(_), .. },
-            choices,
-            beside_broker,
-        } = refused
-        else {
+        let Request::Cleanup(request @ CleanupRequest { goal: CleanupGoal::Free(_), .. }) = refused else {
             return None;
         };
-        let read = CleanupInspection::read(&self.context, self.host, (request, choices), *beside_broker).ok()?;
-        self.with_less_loss((request, choices), &read)
+        let read = CleanupInspection::read(&self.context, self.host, request).ok()?;
+        self.with_less_loss(request, &read)
     }
 
     /// Returns the step that frees the requested amount with less loss than `cleanup`, which takes what its flags allow.
-    pub(crate) fn with_less_loss(
-        &mut self,
-        (request, choices): (&CleanupRequest, &Choices),
-        cleanup: &CleanupInspection,
-    ) -> Option<Proposal> {
-        let (&RequestedCleanup::Free(target), Some(dir)) = (&request.ask, cleanup.dirs().first()) else {
+    pub(crate) fn with_less_loss(&mut self, request: &CleanupRequest, cleanup: &CleanupInspection) -> Option<Proposal> {
+        let (&CleanupGoal::Free(target), Some(dir)) = (&request.goal, cleanup.dirs().first()) else {
             return None;
         };
+        let choices = &request.choices;
         let list = cleanup.list();
         let chosen = &cleanup.selection;
         // Only the name of a topic can be missing from a request that allows a loss and frees nothing.
@@ -582,12 +575,12 @@ impl<'a> Advisor<'a> {
             best.choices.topic?;
             return self.make_room(dir, target, Size::Exact).filter(|proposal| proposal.step.is_some());
         }
-        let has_chosen_files = chosen.marked().any(|remedy| remedy.also().is_none());
+        let has_chosen_files = chosen.marked().any(Remedy::is_files);
         let flood = if choices.topic.is_none() { best.choices.topic.as_ref() } else { None };
         let budget = &list.others.budget;
-        let takes_from_bystander = chosen.plan.segments().into_iter().any(|(at, (_, cost))| {
-            let topics = list.logs.get(at).map(|log| &log.topic_partition.topic).zip(flood);
-            cost == DeletionCost::Records
+        let takes_from_bystander = chosen.plan.segments.iter().any(|(at, segments)| {
+            let topics = list.logs.get(*at).map(|log| &log.topic_partition.topic).zip(flood);
+            segments.cost == DeletionCost::Records
                 && topics.is_some_and(|(topic, flood)| {
                     topic != flood && (budget.topic().is_some() || !budget.growers.contains(topic))
                 })
@@ -614,7 +607,8 @@ impl<'a> Advisor<'a> {
         }
         let outside = Proposal::outside(&refusal.error).shown;
         let mut ways = Vec::new();
-        if let Request::Cleanup { request, choices, .. } = &step.request {
+        if let Request::Cleanup(request) = &step.request {
+            let choices = &request.choices;
             let offline = request.on.is_some() && choices.volumes.is_empty() && self.host.presence.is_running();
             // Beside a running broker the same request would delete records in place of the moves.
             let is_move = |row: &RowName| matches!(row, RowName::Move(_));
@@ -622,11 +616,7 @@ impl<'a> Advisor<'a> {
                 return Err(NoPlan::blocked(outside));
             }
             let beside = RequestStep {
-                request: Request::Cleanup {
-                    request: request.clone(),
-                    choices: choices.clone(),
-                    beside_broker: offline,
-                },
+                request: Request::Cleanup(CleanupRequest { beside_broker: offline, ..request.clone() }),
                 ..step.clone()
             };
             ways.extend(offline.then(|| beside.clone()));

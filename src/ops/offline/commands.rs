@@ -10,18 +10,17 @@ use crate::host::chosen_node;
 use crate::host::names::{self, topic_arguments};
 use crate::ops::Context;
 use crate::plan::balance::DEFAULT_TOLERANCE;
-use crate::plan::cleanup::RowName;
+use crate::plan::cleanup::{BackupChoice, RowName};
 use crate::plan::metadata::MetadataMethod;
 use crate::plan::salvage::{SalvageChoices, TransactionOutcome};
 use crate::plan::{OnLoss, RecoveryPlan, Verdict};
 use crate::present::cleanup::cleanup_command;
-use crate::present::cleanup::request::BackupChoice;
 use crate::present::command_line::{command_of, hand_over_value, short_hash, truncation};
 use crate::present::offline::repair_options::option_name;
 use crate::present::offline::request::{MetadataAction, MetadataInputs, REST_BEST, RecoverRequest, Request, Rest};
 use crate::settings::{QuarantineSetting, SettingSource, Sourced, broker_login};
 use crate::terms::command_line::Builder;
-use crate::terms::command_line::grammar::{Cleanup, Evacuate, MetadataPlan, Recover, Salvage, Verify};
+use crate::terms::command_line::grammar::{Evacuate, MetadataPlan, Recover, Salvage, Verify};
 use crate::terms::{CommandLine, GlobalOptions, KafkaVersion, TopicPartition};
 
 impl Request {
@@ -30,7 +29,7 @@ impl Request {
         match self {
             Self::Recover(recovery) => recovery.set_aside(),
             Self::RebuildIndexes(partitions, _) => partitions.iter().cloned().collect(),
-            Self::Cleanup { choices, .. } => names::moved_by(&choices.rows),
+            Self::Cleanup(cleanup) => names::moved_by(&cleanup.choices.rows),
             _ => BTreeSet::new(),
         }
     }
@@ -43,7 +42,7 @@ impl Request {
     /// Returns the command that makes the same plan again, without `--apply`.
     pub(crate) fn command_line(&self, context: &Context) -> CommandLine {
         let line = self.with_choices().with(&planning_options(context));
-        let is_said = matches!(self, Self::Cleanup { request, .. } if request.copies == BackupChoice::None);
+        let is_said = matches!(self, Self::Cleanup(cleanup) if cleanup.copies == BackupChoice::None);
         let quarantine = flag(context.settings.quarantine.as_ref());
         let place = if self.takes_quarantine() && !is_said { quarantine.map(quarantine_word) } else { None };
         place.into_iter().fold(line, CommandLine::quarantine)
@@ -57,12 +56,12 @@ impl Request {
             Self::Salvage(partition, _) => CommandLine::salvage().partition(partition).build(),
             Self::Fix => CommandLine::preflight().fix().build(),
             Self::RebuildIndexes(..) => CommandLine::verify().fix().build(),
-            Self::Cleanup { request, choices, beside_broker } => {
-                let mut choices = choices.clone();
+            Self::Cleanup(cleanup) => {
+                let mut cleanup = cleanup.clone();
                 if let Some(name) = names::name_of(&self.listed()) {
-                    choices.rows = vec![RowName::Move(name)];
+                    cleanup.choices.rows = vec![RowName::Move(name)];
                 }
-                cleanup_command(request, &choices).when(*beside_broker, Builder::<Cleanup>::while_running).build()
+                cleanup_command(&cleanup).build()
             }
             Self::Move { partition, to } => CommandLine::move_replica().partition(partition).to(to).build(),
             Self::Evacuate(request) => request.subcommand().build(),

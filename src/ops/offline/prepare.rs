@@ -27,14 +27,13 @@ use crate::ops::metadata::{MetadataRequest, inspect_for_plan};
 use crate::ops::preflight::rules::startup_problems;
 use crate::ops::verify::plan_index_repair;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::cleanup::Choices;
+use crate::plan::cleanup::CleanupRequest;
 use crate::plan::loss::LossAccount;
 use crate::plan::metadata::NodeFacts;
 use crate::plan::salvage::SalvageChoices;
 use crate::plan::saved_scan::UnusedReason;
 use crate::plan::{HandOver, OnLoss, PartitionPlan, RecoveryPlan};
 use crate::present::balance::BalanceReport;
-use crate::present::cleanup::request::CleanupRequest;
 use crate::present::offline::repair_options::{OPTIONS, PartitionRepairs, compare, damaged, may_apply};
 use crate::present::offline::request::{MetadataAction, RecoverRequest, Request, Rest};
 use crate::terms::{CommandLine, TopicPartition};
@@ -101,7 +100,7 @@ pub(crate) fn check_request(context: &Context, request: &Request, purpose: PlanP
         Request::Truncate { partition, .. } => check_truncatable(partition),
         Request::Salvage(partition, _) => check_salvageable(partition),
         Request::Move { partition, .. } => check_movable(partition),
-        Request::Cleanup { .. } if purpose != PlanPurpose::Review => check_real_clock(context),
+        Request::Cleanup(_) if purpose != PlanPurpose::Review => check_real_clock(context),
         _ => Ok(()),
     }
 }
@@ -121,7 +120,7 @@ pub(crate) fn open_host(context: &Context, request: &Request) -> Result<Host, Op
 /// Returns what the plan of `request` may read.
 pub(crate) fn access_of(request: &Request) -> HostAccess {
     match request {
-        Request::Cleanup { .. } => HostAccess::PLAN_WITH_METADATA,
+        Request::Cleanup(_) => HostAccess::PLAN_WITH_METADATA,
         Request::Metadata(..) | Request::Undo(_) => HostAccess::FILES,
         _ => HostAccess::PLAN,
     }
@@ -130,12 +129,12 @@ pub(crate) fn access_of(request: &Request) -> HostAccess {
 /// Refuses `request` if the broker's state or version rules it out.
 pub(crate) fn check_before_planning(host: &Host, request: &Request, purpose: PlanPurpose) -> Result<(), OpError> {
     match request {
-        Request::Cleanup { request, choices, beside_broker: true } if spares_broker(host, request, &choices.rows) => {}
-        Request::Cleanup { request, beside_broker: true, .. } => {
-            check_dirs_offline(host, &dirs_of_volume(host, request.on.as_deref())?)?;
+        Request::Cleanup(cleanup) if cleanup.beside_broker && spares_broker(host, cleanup) => {}
+        Request::Cleanup(cleanup) if cleanup.beside_broker => {
+            check_dirs_offline(host, &dirs_of_volume(host, cleanup.on.as_deref())?)?;
         }
         // A cleanup can be reviewed while the broker is running, and a metadata repair words its own refusal.
-        Request::Cleanup { .. } if purpose == PlanPurpose::Review => {}
+        Request::Cleanup(_) if purpose == PlanPurpose::Review => {}
         Request::Metadata(..) => {}
         _ => check_stopped(host)?,
     }
@@ -230,9 +229,7 @@ impl OfflinePlanner<'_> {
                 let (made, loss) = plan_acceptance(context, host, &scan.plan)?;
                 return Ok(Some(UnstoredPlan { loss: Some(loss), ..made.into() }));
             }
-            Request::Cleanup { request, choices, beside_broker } => {
-                return self.cleanup((request, choices), *beside_broker).map(Some);
-            }
+            Request::Cleanup(cleanup) => return self.cleanup(cleanup).map(Some),
             Request::Move { partition, to } => plan_move(context, host, partition, destination(host, to)?)?,
             Request::Balance { tolerance } => {
                 let (report, made) = plan_balance(context, host, *tolerance)?;
@@ -305,14 +302,11 @@ impl OfflinePlanner<'_> {
         Ok(made)
     }
 
-    fn cleanup(
-        &mut self,
-        (request, choices): (&CleanupRequest, &Choices),
-        beside_broker: bool,
-    ) -> Result<UnstoredPlan, OpError> {
+    fn cleanup(&mut self, request: &CleanupRequest) -> Result<UnstoredPlan, OpError> {
+        let choices = &request.choices;
         let context = self.context;
         let host = self.host;
-        let (mut read, on_disk) = CleanupInspection::read_with_facts(context, host, (request, choices), beside_broker)?;
+        let (mut read, on_disk) = CleanupInspection::read_with_facts(context, host, request)?;
         release_free_memory();
         let made = read.plan(context, host)?;
         self.observer.on_cleanup(&read, &made)?;
@@ -323,7 +317,7 @@ impl OfflinePlanner<'_> {
         if must_be_enough && let Some(shortfall) = shortfall {
             return Err(shortfall_refusal(&shortfall, if choices.volumes.is_empty() { made.chosen.freed } else { 0 }));
         }
-        let is_in_use = !host.presence.is_down() && !beside_broker;
+        let is_in_use = !host.presence.is_down() && !request.beside_broker;
         let account = || {
             if made.made.plan.is_outside_only() {
                 LossAccount::default()

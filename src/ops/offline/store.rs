@@ -14,6 +14,7 @@ use crate::host::{BrokerCandidate, Host, HostAccess, chosen_node};
 use crate::log::FindingCode;
 use crate::ops::state_dir::is_usable;
 use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::cleanup::CleanupRequest;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::salvage::TransactionOutcome;
 use crate::plan::{HandOver, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, TruncationTarget, Verdict};
@@ -151,7 +152,7 @@ pub(crate) fn check_stored(context: &Context, request: &Request, stored: &Stored
             check_act(stored, PlanKind::Mend)?;
             check(plan.accepts_losses() == (*request == Request::AcceptLoss))?;
         }
-        Request::Cleanup { beside_broker, .. } => {
+        Request::Cleanup(CleanupRequest { beside_broker, .. }) => {
             check(plan.act == PlanKind::CleanUp && plan.undoes.is_none() && plan.beside_broker == *beside_broker)?;
         }
         Request::Move { partition, to } => {

@@ -1,12 +1,10 @@
-//! The inputs of a cleanup: the goal, the stale files, and the segments of each log that it may delete.
+//! The inputs of a cleanup: the stale files, and the segments of each log that it may delete.
 //!
 //! The segments follow from the log's retention verdicts. They include those that the leader has deleted from its copy,
 //! and those that are in tiered storage. Deleting a segment that is in tiered storage loses nothing, and the log start
 //! offset stays.
 
 use std::path::PathBuf;
-
-use serde::{Deserialize, Serialize};
 
 use crate::log::UsageKind;
 use crate::log::catch_up::LeaderOnDisk;
@@ -15,20 +13,6 @@ use crate::plan::retention::{
     is_internal,
 };
 use crate::terms::{Offset, Timestamp, TopicPartition};
-
-/// The goal of a cleanup.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum CleanupGoal {
-    /// Delete all files that are confirmed to be stale.
-    Leftovers,
-    /// Delete all directories that the metadata confirms to be stray.
-    Strays,
-    /// Delete the segments that the next retention pass would delete.
-    PastRetention,
-    /// Free at least this many more bytes, least risky first.
-    Free(u64),
-}
 
 /// Whether files are confirmed to be stale.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -16,9 +16,11 @@
 mod backup;
 mod cleaner;
 mod deletion;
+mod dir_deletion;
 mod groups;
 mod inputs;
 mod remedy;
+mod request;
 mod selection;
 mod served;
 
@@ -31,19 +33,22 @@ pub(crate) use deletion::{
     Compaction, CompactionNeed, DeletionCost, DeletionTotals, SegmentRewrite, finishing_step, guard_name,
     guarded_segment, is_outside_dir, outside_name, unfinished_compaction,
 };
+pub(crate) use dir_deletion::{DeletionPiece, DirDeletion};
 pub(crate) use groups::groups_text;
 pub(crate) use inputs::{
     LeaderCopy, MirrorCopy, StaleFiles, freeable, past_retention, uploaded_segments, with_active_segment,
 };
 pub(crate) use remedy::{
-    Also, Alternative, AlternativeAction, FileInUse, MAX_SUGGESTIONS, MoveDestination, PartitionBytes, Remedy,
-    RemedyAction, RollEffect, RowName, VolumeRemedies, can_shorten, move_alternatives, retention_alternatives,
+    Also, FileInUse, MAX_SUGGESTIONS, MoveDestination, PartitionBytes, Remedy, RemedyAction, RollEffect, RowName,
+    VolumeRemedies, can_shorten, shorter_retentions, single_moves,
 };
+pub(crate) use request::{BackupChoice, Choices, CleanupRequest, MarkedRow, VolumeGoal};
 pub(crate) use selection::{
-    Candidates, Choices, CleanupChoice, CleanupPlan, Marks, RecordRisk, Selection, SelectionObstacle, VolumeGoal,
-    VolumeList, VolumePart, plan_cleanup,
+    Candidates, CleanupPlan, Marks, RecordRisk, SelectedSegments, Selection, SelectionObstacle, VolumeList, VolumePart,
+    plan_cleanup,
 };
 pub(crate) use served::{RemedyList, ServedVolume};
 
 pub use groups::GroupCommits;
-pub use inputs::{CleanupGoal, FreeableLog, FreeableSegment, StaleProof};
+pub use inputs::{FreeableLog, FreeableSegment, StaleProof};
+pub use request::CleanupGoal;

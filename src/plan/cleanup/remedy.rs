@@ -1,7 +1,6 @@
-//! The ways to free space on a volume, apart from Kafka's stale files and the oldest segments of a stopped broker.
+//! A [`Remedy`] is anything that frees space on a volume, whether its broker is stopped or running.
 //!
-//! The command line selects a row of the list by a [`RowName`], such as `move:orders-1`. An [`Alternative`] replaces a
-//! cleanup: a shorter retention for a topic, or the move of a partition to another volume.
+//! The command line selects a row of the list by a [`RowName`], such as `move:orders-1`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -9,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
 
-use super::{Compaction, DeleteDelay, past_retention};
+use super::{Compaction, DeleteDelay, DeletionCost, DirDeletion, past_retention};
 use crate::format::other_file::OtherFileKind;
 use crate::plan::balance::{DEFAULT_TOLERANCE, PlannedMove};
 use crate::plan::budget::VolumeBudget;
@@ -29,7 +28,7 @@ pub(crate) const MAX_SUGGESTIONS: usize = 3;
 const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;
 
-/// The kinds of ways that a cleanup takes by itself if it is allowed to. Files that are not Kafka's are not among them.
+/// The kinds of remedies that a cleanup takes by itself if it is allowed to. Files that are not Kafka's are not among them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Also {
     Backups,
@@ -52,7 +51,7 @@ impl Also {
     }
 }
 
-/// One way to free space.
+/// Something that frees space.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Remedy {
     pub(crate) action: RemedyAction,
@@ -65,10 +64,13 @@ pub(crate) struct Remedy {
     pub(crate) brokers: Vec<i32>,
 }
 
-/// What a remedy does. Compacting and dropping a replica need a stopped broker, and the variants after them a running
-/// one.
+/// What a remedy does. The variants from `Balance` on need a running broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RemedyAction {
+    /// Deletes stale files or the oldest segments of a partition dir.
+    Delete(Box<DirDeletion>),
+    /// Deletes what these shorter retention limits would delete from a topic. It needs a cleanup of its own.
+    Shorten { topic: String, limits: WhatIf },
     /// Deletes the backup of an applied plan.
     Backup { plan: String, dir: PathBuf, at: Timestamp },
     /// Deletes files that are not Kafka's, or moves them to the quarantine.
@@ -151,6 +153,32 @@ impl Remedy {
         Self { action, freed, is_marked: false, within_ms: Some(0), brokers: Vec::new() }
     }
 
+    /// Returns the remedy that frees the marked pieces of `deletion`, or all of them if none is marked.
+    fn of_deletion(deletion: DirDeletion) -> Self {
+        let marked = deletion.marked;
+        let mut remedy = Self::new(RemedyAction::Delete(Box::new(deletion)), 0);
+        remedy.mark_pieces(marked);
+        remedy
+    }
+
+    /// Returns the list of a volume that no broker serves. The `others` keep their indexes.
+    pub(crate) fn list(mut others: Vec<Self>, deletions: Vec<DirDeletion>) -> Vec<Self> {
+        others.extend(deletions.into_iter().map(Self::of_deletion));
+        others
+    }
+
+    pub(crate) fn deletion(&self) -> Option<&DirDeletion> {
+        if let RemedyAction::Delete(deletion) = &self.action { Some(deletion) } else { None }
+    }
+
+    /// Marks up to `count` of the first pieces of a deletion. Any other remedy stays as it is.
+    pub(crate) fn mark_pieces(&mut self, count: usize) {
+        let RemedyAction::Delete(deletion) = &mut self.action else { return };
+        deletion.marked = count.min(deletion.pieces.len());
+        self.is_marked = deletion.marked > 0;
+        self.freed = if self.is_marked { deletion.freed() } else { deletion.whole() };
+    }
+
     /// Returns by how much the volume has more space once the broker has caught up.
     pub(crate) fn gain(&self) -> u64 {
         match self.action {
@@ -160,7 +188,7 @@ impl Remedy {
         }
     }
 
-    /// Returns the permission that an automatic selection needs for it; `None` if only the operator may select it.
+    /// Returns the value of `--also` that lets an automatic selection take it, if there is one.
     pub(crate) fn also(&self) -> Option<Also> {
         match self.action {
             RemedyAction::Backup { .. } => Some(Also::Backups),
@@ -186,9 +214,13 @@ impl Remedy {
         self.partition().is_some_and(|(dir, partition)| dir == log_dir && partition.to_string() == dir_name)
     }
 
-    /// Checks whether it deletes files that may be another program's data. No next step selects such a way.
+    /// Checks whether it deletes files that may be another program's data. No next step selects such a remedy.
     pub(crate) fn is_unrecognized(&self) -> bool {
         matches!(self.action, RemedyAction::Files { is_recognized: false, .. })
+    }
+
+    pub(crate) fn is_files(&self) -> bool {
+        matches!(self.action, RemedyAction::Files { .. })
     }
 
     pub(crate) fn is_heap_dump(&self) -> bool {
@@ -218,6 +250,28 @@ impl Remedy {
         matches!(self.action, RemedyAction::Files { .. } | RemedyAction::Backup { .. })
     }
 
+    /// Returns its place in the list of a volume that is not served, from 1 for the least loss to 6 for valid records.
+    pub(crate) fn order(&self) -> u8 {
+        match &self.action {
+            RemedyAction::Delete(deletion) => match deletion.cost {
+                DeletionCost::Leftover(_) => 1,
+                DeletionCost::Uploaded | DeletionCost::PastRetention => 3,
+                DeletionCost::Stray | DeletionCost::Records => 6,
+            },
+            RemedyAction::Backup { .. } => 1,
+            RemedyAction::Files { .. } => 2,
+            RemedyAction::Compact { .. } => 3,
+            RemedyAction::Move { .. } => 4,
+            RemedyAction::Replica { .. } => 5,
+            _ => 6,
+        }
+    }
+
+    /// Returns its group in that list, where the compactions follow the expired segments.
+    pub(crate) fn group(&self) -> (u8, bool) {
+        (self.order(), self.is_compaction())
+    }
+
     /// Returns its place in the list of a served volume.
     pub(super) fn order_of_loss(&self) -> u8 {
         match self.action {
@@ -229,8 +283,8 @@ impl Remedy {
             RemedyAction::LocalRetention { .. } => 2,
             RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } | RemedyAction::KeepCompacted { .. } => 3,
             RemedyAction::Fit(_) => 4,
-            RemedyAction::Retention(_) => 5,
-            RemedyAction::DeleteRecords(_) => 6,
+            RemedyAction::Retention(_) | RemedyAction::Shorten { .. } => 5,
+            RemedyAction::DeleteRecords(_) | RemedyAction::Delete(_) => 6,
         }
     }
 
@@ -259,7 +313,9 @@ impl Remedy {
             AdminRequest::Configs { topic: topic.to_owned(), set, reset: Vec::new() }
         };
         let request = match &self.action {
-            RemedyAction::Backup { .. }
+            RemedyAction::Delete(_)
+            | RemedyAction::Shorten { .. }
+            | RemedyAction::Backup { .. }
             | RemedyAction::Files { .. }
             | RemedyAction::Compact { .. }
             | RemedyAction::Replica { .. } => return None,
@@ -342,7 +398,14 @@ impl Remedy {
     }
 
     pub(crate) fn loses_records(&self) -> bool {
-        matches!(self.action, RemedyAction::Fit(_) | RemedyAction::Retention(_) | RemedyAction::DeleteRecords(_))
+        match &self.action {
+            RemedyAction::Delete(deletion) => deletion.cost.class() == Class::C,
+            RemedyAction::Shorten { .. }
+            | RemedyAction::Fit(_)
+            | RemedyAction::Retention(_)
+            | RemedyAction::DeleteRecords(_) => true,
+            _ => false,
+        }
     }
 
     /// Returns the one topic that it changes.
@@ -355,7 +418,8 @@ impl Remedy {
                 let (first, _) = cuts.first()?;
                 cuts.iter().all(|(other, _)| other.topic == first.topic).then_some(&first.topic)
             }
-            RemedyAction::LocalRetention { topic, .. }
+            RemedyAction::Shorten { topic, .. }
+            | RemedyAction::LocalRetention { topic, .. }
             | RemedyAction::Roll { topic, .. }
             | RemedyAction::CompactionLag { topic, .. }
             | RemedyAction::KeepCompacted { topic, .. }
@@ -418,11 +482,11 @@ pub(crate) struct FileInUse {
     pub(crate) bytes: u64,
 }
 
-/// The ways of a volume, and the facts that rank its segments.
+/// The remedies of a volume, and the facts that rank its segments.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct VolumeRemedies {
-    /// The ways, the largest of each kind first.
-    pub(crate) ways: Vec<Remedy>,
+    /// The remedies, the largest of each kind first.
+    pub(crate) remedies: Vec<Remedy>,
     /// The largest file in use on the volume.
     pub(crate) file_in_use: Option<FileInUse>,
     /// What the log dirs on other volumes can take, one log dir for each volume.
@@ -500,46 +564,19 @@ impl FromStr for RowName {
     }
 }
 
-/// An alternative way to free space.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Alternative {
-    pub class: Class,
-    pub freed: u64,
-    pub act: AlternativeAction,
-}
-
-/// An action that frees space without a cleanup.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum AlternativeAction {
-    /// Apply shorter retention limits to a topic.
-    Shorten {
-        /// The topic whose retention would be shortened.
-        topic: String,
-        /// The suggested limits.
-        limits: WhatIf,
-    },
-    /// Move a partition to another log dir.
-    Move { partition: TopicPartition, to: PathBuf },
-}
-
 /// Returns the topics whose retention could be shortened, those that free the most first.
 ///
 /// For each topic, `retention.ms` is halved until it frees `target` bytes in the log dirs `on`. If no value does, the
 /// one that frees the most is suggested.
-pub(crate) fn retention_alternatives(
-    logs: &[RetainedLog],
-    on: &[PathBuf],
-    now: Timestamp,
-    target: u64,
-) -> Vec<Alternative> {
+pub(crate) fn shorter_retentions(logs: &[RetainedLog], on: &[PathBuf], now: Timestamp, target: u64) -> Vec<Remedy> {
     let mut logs: Vec<&RetainedLog> = logs.iter().filter(|log| can_shorten(log, on)).collect();
     let topic = |log: &RetainedLog| log.facts.topic_partition.topic.clone();
     logs.order_by_key(|log| topic(log));
     let by_topic = logs.chunk_by(|a, b| topic(a) == topic(b));
-    let mut ways: Vec<Alternative> = by_topic.filter_map(|logs| shorter_retention(logs, now, target)).collect();
-    ways.order_by_key(|way| std::cmp::Reverse(way.freed.min(target)));
-    ways.truncate(MAX_SUGGESTIONS);
-    ways
+    let mut remedies: Vec<Remedy> = by_topic.filter_map(|logs| shorter_retention(logs, now, target)).collect();
+    remedies.order_by_key(|remedy| std::cmp::Reverse(remedy.freed.min(target)));
+    remedies.truncate(MAX_SUGGESTIONS);
+    remedies
 }
 
 /// Checks whether a shorter retention of `log` may be suggested to free the log dirs `on`.
@@ -554,7 +591,7 @@ pub(crate) fn can_shorten(log: &RetainedLog, on: &[PathBuf]) -> bool {
         && !log.limits.may_be_tiered()
 }
 
-fn shorter_retention(logs: &[&RetainedLog], now: Timestamp, target: u64) -> Option<Alternative> {
+fn shorter_retention(logs: &[&RetainedLog], now: Timestamp, target: u64) -> Option<Remedy> {
     let freed = |overrides: WhatIf| -> u64 {
         let of_log = |log: &&RetainedLog| {
             let limits = log.limits.what_if(overrides);
@@ -588,12 +625,13 @@ fn shorter_retention(logs: &[&RetainedLog], now: Timestamp, target: u64) -> Opti
     }
     let (freed, limits) = best.filter(|(freed, _)| *freed > 0)?;
     let topic = logs.first()?.facts.topic_partition.topic.clone();
-    Some(Alternative { class: Class::C, freed, act: AlternativeAction::Shorten { topic, limits } })
+    Some(Remedy::new(RemedyAction::Shorten { topic, limits }, freed))
 }
 
 /// A partition and its disk usage.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionBytes {
+    pub log_dir: PathBuf,
     pub partition: TopicPartition,
     /// The disk space that all of its files occupy, in bytes.
     pub allocated: u64,
@@ -609,15 +647,14 @@ pub(crate) struct MoveDestination {
 
 /// Returns partitions that could move to the destination with the most free space.
 ///
-/// Those that free `target` bytes alone come first, smallest first. The others that fit follow, largest first. `class`
-/// returns the risk class of a move, or `None` if the partition's other replicas are unknown; such a partition is
-/// skipped.
-pub(crate) fn move_alternatives(
+/// Those that free `target` bytes alone come first, smallest first. The others that fit follow, largest first. A
+/// partition is skipped unless `is_known` says that its other replicas are known.
+pub(crate) fn single_moves(
     partitions: &[PartitionBytes],
     destinations: &[MoveDestination],
     target: u64,
-    class: impl Fn(&TopicPartition) -> Option<Class>,
-) -> Vec<Alternative> {
+    is_known: impl Fn(&TopicPartition) -> bool,
+) -> Vec<Remedy> {
     let Some(destination) = destinations.iter().max_by_key(|destination| destination.bytes) else {
         return Vec::new();
     };
@@ -628,18 +665,16 @@ pub(crate) fn move_alternatives(
         let rank = if enough { of.allocated } else { u64::MAX - of.allocated };
         (!enough, rank, of.partition.clone())
     });
-    let to: &Path = &destination.dir;
-    fitting
-        .into_iter()
-        .filter_map(|of| {
-            Some(Alternative {
-                class: class(&of.partition)?,
-                freed: of.allocated,
-                act: AlternativeAction::Move { partition: of.partition.clone(), to: to.to_owned() },
-            })
-        })
-        .take(MAX_SUGGESTIONS)
-        .collect()
+    let remedy = |source: &PartitionBytes| {
+        let action = RemedyAction::Move {
+            partition: source.partition.clone(),
+            from: source.log_dir.clone(),
+            to: destination.dir.clone(),
+            catch_up: 0,
+        };
+        Remedy::new(action, source.allocated)
+    };
+    fitting.into_iter().filter(|source| is_known(&source.partition)).take(MAX_SUGGESTIONS).map(remedy).collect()
 }
 
 #[cfg(test)]
@@ -667,23 +702,27 @@ mod tests {
 
     #[test]
     fn the_smallest_sufficient_partition_that_fits_comes_first() {
-        let of = |name: &str, allocated| PartitionBytes { partition: TopicPartition::new(name, 0), allocated };
+        let of = |name: &str, allocated| PartitionBytes {
+            log_dir: "/d1".into(),
+            partition: TopicPartition::new(name, 0),
+            allocated,
+        };
         let partitions = [of("a", 10), of("b", 90), of("c", 60), of("d", 30), of("e", 500)];
         let destination = |dir: &str, bytes| MoveDestination { dir: dir.into(), bytes };
         let destinations = [destination("/d2", 20), destination("/d3", 100)];
-        let names = |ways: Vec<Alternative>| -> Vec<String> {
-            let name = |way: Alternative| match way.act {
-                AlternativeAction::Move { partition, to } => {
+        let names = |remedies: Vec<Remedy>| -> Vec<String> {
+            let name = |remedy: Remedy| match remedy.action {
+                RemedyAction::Move { partition, to, .. } => {
                     format!("{partition} {}", to.display())
                 }
-                AlternativeAction::Shorten { .. } => panic!("{way:?}"),
+                other => panic!("{other:?}"),
             };
-            ways.into_iter().map(name).collect()
+            remedies.into_iter().map(name).collect()
         };
-        let ways = |target| names(move_alternatives(&partitions, &destinations, target, |_| Some(Class::B)));
-        assert_eq!(ways(50), ["c-0 /d3", "b-0 /d3", "d-0 /d3"]);
-        assert_eq!(ways(95), ["b-0 /d3", "c-0 /d3", "d-0 /d3"]);
-        assert!(move_alternatives(&partitions, &[], 1, |_| Some(Class::B)).is_empty());
-        assert!(move_alternatives(&partitions, &destinations, 1, |_| None).is_empty());
+        let remedies = |target| names(single_moves(&partitions, &destinations, target, |_| true));
+        assert_eq!(remedies(50), ["c-0 /d3", "b-0 /d3", "d-0 /d3"]);
+        assert_eq!(remedies(95), ["b-0 /d3", "c-0 /d3", "d-0 /d3"]);
+        assert!(single_moves(&partitions, &[], 1, |_| true).is_empty());
+        assert!(single_moves(&partitions, &destinations, 1, |_| false).is_empty());
     }
 }

@@ -6,19 +6,17 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::fmt;
 use std::path::{Path, PathBuf};
 
 use super::inputs::is_protected;
 use super::remedy::{Also, RowName};
 use super::{
-    CleanupGoal, DeletionCost, FreeableLog, FreeableSegment, GroupCommits, MoveDestination, Remedy, RemedyAction,
-    StaleFiles, StaleProof, VolumeRemedies,
+    Choices, CleanupGoal, DeletionCost, FreeableLog, FreeableSegment, GroupCommits, MarkedRow, MoveDestination, Remedy,
+    RemedyAction, StaleFiles, StaleProof, VolumeGoal, VolumeRemedies,
 };
 use crate::log::UsageKind;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::retention::{PolicyEvidence, RetainedLog};
-use crate::plan::volumes::TopicChoices;
 use crate::terms::{Offset, Order as _, Timestamp, TopicPartition};
 
 /// Everything that can be selected.
@@ -32,113 +30,73 @@ pub(crate) struct Candidates<'a> {
     pub(crate) others: &'a VolumeRemedies,
 }
 
-/// What the operator adds to a request for an amount of space.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Choices {
-    /// The kinds of ways that are taken before any valid record.
-    pub(crate) also: BTreeSet<Also>,
-    /// Whether the selection ends before the valid records, even if it frees less than the amount.
-    pub(crate) is_lossless: bool,
-    /// The rows that are selected whatever the amount is.
-    pub(crate) rows: Vec<RowName>,
-    /// The only topic whose valid records are selected for the amount.
-    pub(crate) topic: Option<String>,
-    /// The topics that keep their valid records, and those that may be shortened although they are protected.
-    pub(crate) topics: TopicChoices,
-    /// The other volumes that the same plan frees.
-    pub(crate) volumes: Vec<VolumeGoal>,
-}
-
-impl Choices {
-    /// Checks whether the operator has kept the valid records of `topic` out of the selection.
-    pub(crate) fn spares(&self, topic: &str) -> bool {
-        self.topic.as_ref().is_some_and(|only| only != topic) || self.topics.get(topic) == Some(&false)
-    }
-
-    /// Returns the choices that allow every automatic way.
-    pub(crate) fn all(is_lossless: bool) -> Self {
-        Self { also: Also::ALL.into(), is_lossless, ..Self::default() }
-    }
-
-    pub(crate) fn without(mut self, kind: Also) -> Self {
-        self.also.remove(&kind);
-        self
-    }
-}
-
 /// The rows that are selected before the automatic selection begins, by their indexes in [`Candidates`].
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Marks {
     pub(crate) stale: BTreeSet<usize>,
     /// The number of oldest segments of each log.
     pub(crate) segments: BTreeMap<usize, usize>,
-    ways: BTreeSet<usize>,
+    remedies: BTreeSet<usize>,
 }
 
 /// The result of a selection.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Selection {
-    /// Kafka's stale files and segments. Its totals include the ways.
+    /// Kafka's stale files and segments. Its totals include the remedies.
     pub(crate) plan: CleanupPlan,
-    /// All ways, with their marks and the destinations of the moves.
-    pub(crate) ways: Vec<Remedy>,
+    /// All remedies, with their marks and the destinations of the moves.
+    pub(crate) remedies: Vec<Remedy>,
     /// By how much the volume has more space once the broker has caught up.
     pub(crate) gain: u64,
 }
 
 impl Selection {
     pub(crate) fn marked(&self) -> impl Iterator<Item = &Remedy> + Clone {
-        self.ways.iter().filter(|remedy| remedy.is_marked)
+        self.remedies.iter().filter(|remedy| remedy.is_marked)
     }
 
-    /// Returns the kinds of the marked ways.
+    /// Returns the kinds of the marked remedies.
     pub(crate) fn also(&self) -> BTreeSet<Also> {
         self.marked().filter_map(Remedy::also).collect()
     }
 
     pub(crate) fn deletes_records(&self) -> bool {
-        let mut costs = self.plan.segments().into_values();
-        costs.any(|(_, cost)| cost == DeletionCost::Records)
+        self.plan.costs().any(|cost| cost == DeletionCost::Records)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.plan.choices.is_empty() && self.marked().next().is_none()
+        self.plan.is_empty() && self.marked().next().is_none()
     }
 
     /// Takes the space of the selected moves from `rooms`, which all volumes of a plan share.
     pub(crate) fn occupy(&self, rooms: &mut [MoveDestination]) {
-        for way in self.marked() {
-            if let RemedyAction::Move { to, .. } = &way.action
+        for remedy in self.marked() {
+            if let RemedyAction::Move { to, .. } = &remedy.action
                 && let Some(room) = rooms.iter_mut().find(|room| room.dir == *to)
             {
-                room.bytes = room.bytes.saturating_sub(way.gain());
+                room.bytes = room.bytes.saturating_sub(remedy.gain());
             }
         }
     }
 }
 
-/// One item that a cleanup deletes.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum CleanupChoice {
-    /// The stale file or directory at this index of the input.
-    Leftover(usize),
-    /// The oldest segments of one log.
-    Segments {
-        /// The index of the log in the input.
-        log: usize,
-        /// The number of segments, including those of cheaper choices for the same log.
-        count: usize,
-        /// The risk of deleting these segments.
-        cost: DeletionCost,
-        freed: u64,
-    },
+/// The oldest segments that a cleanup deletes from one log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SelectedSegments {
+    pub count: usize,
+    /// The highest cost among them.
+    pub cost: DeletionCost,
+    /// The bytes that those with valid records free.
+    pub freed_by_records: u64,
 }
 
-/// The items that a cleanup deletes, least risky first.
+/// The stale files and the segments that a cleanup deletes, by their indexes in [`Candidates`].
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct CleanupPlan {
-    /// The items in the order of selection.
-    pub choices: Vec<CleanupChoice>,
+    /// The stale files, in the order of selection.
+    pub stale: Vec<usize>,
+    /// The segments of each log.
+    pub segments: BTreeMap<usize, SelectedSegments>,
     pub freed: u64,
     /// The requested bytes that cannot be freed.
     pub missing: u64,
@@ -147,16 +105,18 @@ pub struct CleanupPlan {
 }
 
 impl CleanupPlan {
-    /// Returns, by log index, the number of oldest segments to delete and their highest cost.
-    pub fn segments(&self) -> BTreeMap<usize, (usize, DeletionCost)> {
-        let mut by_log: BTreeMap<usize, (usize, DeletionCost)> = BTreeMap::new();
-        for choice in &self.choices {
-            if let CleanupChoice::Segments { log, count, cost, .. } = choice {
-                let of_log = by_log.entry(*log).or_insert((0, *cost));
-                *of_log = (of_log.0.max(*count), of_log.1.max(*cost));
-            }
-        }
-        by_log
+    pub(crate) fn is_empty(&self) -> bool {
+        self.stale.is_empty() && self.segments.is_empty()
+    }
+
+    /// Returns how many of the oldest segments of log `index` are deleted.
+    pub(crate) fn segment_count(&self, index: usize) -> usize {
+        self.segments.get(&index).map_or(0, |segments| segments.count)
+    }
+
+    /// Returns the highest cost of each log's deleted segments.
+    pub(crate) fn costs(&self) -> impl Iterator<Item = DeletionCost> {
+        self.segments.values().map(|segments| segments.cost)
     }
 
     /// Returns the cost of the segments of log `index` that are marked as past retention.
@@ -221,8 +181,9 @@ impl<'a> Candidates<'a> {
     /// Returns the first name that is not in the list.
     pub(crate) fn marks(&self, names: &[RowName]) -> Result<Marks, RowName> {
         let mut marks = Marks::default();
-        let ways = self.others.ways.iter().enumerate();
-        let ways: BTreeMap<RowName, usize> = ways.filter_map(|(at, remedy)| Some((remedy.name()?, at))).collect();
+        let remedies = self.others.remedies.iter().enumerate();
+        let remedies: BTreeMap<RowName, usize> =
+            remedies.filter_map(|(at, remedy)| Some((remedy.name()?, at))).collect();
         for name in names {
             let unknown = || name.clone();
             match name {
@@ -240,11 +201,32 @@ impl<'a> Candidates<'a> {
                     *marked = (*marked).max(*count);
                 }
                 _ => {
-                    marks.ways.insert(*ways.get(name).ok_or_else(unknown)?);
+                    marks.remedies.insert(*remedies.get(name).ok_or_else(unknown)?);
                 }
             }
         }
         Ok(marks)
+    }
+
+    /// Marks the stale files and the segments that were selected in the dashboard. It skips those that are gone.
+    pub(crate) fn add_marks(&self, rows: &[MarkedRow], marks: &mut Marks) {
+        let mut stale = BTreeSet::new();
+        let mut counts = BTreeMap::new();
+        for row in rows {
+            match row {
+                MarkedRow::Stale { log_dir, dir_name, kind } => stale.extend([(log_dir, dir_name, *kind)]),
+                MarkedRow::Segments { log_dir, dir_name, count } => counts.extend([((log_dir, dir_name), *count)]),
+            }
+        }
+        for (at, files) in self.stale.iter().enumerate() {
+            if is_offered(files) && stale.contains(&(&files.log_dir, &files.dir_name, files.kind)) {
+                marks.stale.insert(at);
+            }
+        }
+        for (at, log) in self.logs.iter().enumerate() {
+            let count = counts.get(&(&log.log_dir, &log.dir_name));
+            marks.segments.extend(count.map(|count| (at, *count)));
+        }
     }
 
     /// Adds rows to `marks` until the volume gains `target` bytes. A marked move that no volume has room for is
@@ -268,22 +250,22 @@ impl<'a> Candidates<'a> {
         for (at, count) in &marks.segments {
             selector.take_segments(*at, *count);
         }
-        for at in &marks.ways {
-            selector.take_way(*at);
+        for at in &marks.remedies {
+            selector.take_remedy(*at);
         }
-        let ways = |selector: &mut Selector<'_>, kind| {
+        let remedies = |selector: &mut Selector<'_>, kind| {
             if choices.also.contains(&kind) {
-                selector.fill_with_ways(kind);
+                selector.fill_with_remedies(kind);
             }
         };
         selector.fill_with_stale_files();
-        ways(&mut selector, Also::Backups);
+        remedies(&mut selector, Also::Backups);
         selector.fill_with_given_up_segments();
         if choices.also.contains(&Also::Compaction) {
             selector.fill_with_compactions();
         }
-        ways(&mut selector, Also::Moves);
-        ways(&mut selector, Also::Replicas);
+        remedies(&mut selector, Also::Moves);
+        remedies(&mut selector, Also::Replicas);
         if !choices.is_lossless {
             selector.fill_with_records(choices);
             if let Some(topic) = choices.topic.as_ref().filter(|topic| !choices.spares(topic)) {
@@ -294,12 +276,16 @@ impl<'a> Candidates<'a> {
     }
 
     /// Selects for a goal, with no choices of the operator.
-    pub(crate) fn select_for(&self, goal: CleanupGoal) -> Selection {
+    pub(crate) fn select_for(&self, goal: &CleanupGoal) -> Selection {
         let mut candidates = *self;
         let mut marks = Marks::default();
         let target = match goal {
-            CleanupGoal::Free(target) => return self.select(target, &Choices::default(), &marks),
-            CleanupGoal::PastRetention => {
+            CleanupGoal::Free(target) => return self.select(*target, &Choices::default(), &marks),
+            CleanupGoal::Marked(rows) => {
+                self.add_marks(rows, &mut marks);
+                0
+            }
+            CleanupGoal::PastRetention(_) | CleanupGoal::Shorten { .. } => {
                 candidates.stale = &[];
                 u64::MAX
             }
@@ -327,10 +313,9 @@ impl<'a> Candidates<'a> {
         choices: &Choices,
         selection: &Selection,
     ) -> Option<(SelectionObstacle, &'l str, u64)> {
-        let selected = selection.plan.segments();
         let mut counts = HashMap::new();
         for (at, log) in self.logs.iter().enumerate() {
-            let taken = selected.get(&at).map_or(0, |(count, _)| *count);
+            let taken = selection.plan.segment_count(at);
             counts.insert(log.log_dir.join(&log.dir_name), (taken, log.segments.len()));
         }
         let mut kept: BTreeMap<(SelectionObstacle, &str), u64> = BTreeMap::new();
@@ -340,10 +325,10 @@ impl<'a> Candidates<'a> {
             if choices.spares(topic) || is_taken_whole() {
                 continue;
             }
-            let is_its_compaction = |way: &&Remedy| matches!(&way.action, RemedyAction::Compact { partition, .. } if *partition == facts.topic_partition);
-            if let Some(way) = selection.marked().find(is_its_compaction) {
+            let is_its_compaction = |remedy: &&Remedy| matches!(&remedy.action, RemedyAction::Compact { partition, .. } if *partition == facts.topic_partition);
+            if let Some(remedy) = selection.marked().find(is_its_compaction) {
                 let size: u64 = facts.segments.iter().map(|segment| segment.allocated).sum();
-                *kept.entry((SelectionObstacle::Protected, topic)).or_default() += size.saturating_sub(way.freed);
+                *kept.entry((SelectionObstacle::Protected, topic)).or_default() += size.saturating_sub(remedy.freed);
                 continue;
             }
             let (taken, offered) = counts.get(&facts.log_dir.join(&facts.dir_name)).copied().unwrap_or((0, 0));
@@ -389,8 +374,8 @@ impl<'a> Candidates<'a> {
 
     /// Returns the logs that `selection` leaves without a record.
     pub(crate) fn emptied(&self, selection: &Selection) -> Vec<&'a FreeableLog> {
-        let selected = selection.plan.segments().into_iter();
-        selected.filter_map(|(at, (count, _))| self.logs.get(at).filter(|log| count > self.closed(log).len())).collect()
+        let is_emptied = |(at, log): &(usize, &FreeableLog)| selection.plan.segment_count(*at) > self.closed(log).len();
+        self.logs.iter().enumerate().filter(is_emptied).map(|(_, log)| log).collect()
     }
 
     /// Returns the candidates of one volume, whose moves can use `rooms`.
@@ -422,7 +407,7 @@ impl<'a> Candidates<'a> {
 
 /// Selects items until the request is met, least risky first. Among items of equal risk, the largest stale files and
 /// the oldest segments come first.
-pub(crate) fn plan_cleanup(request: CleanupGoal, leftovers: &[StaleFiles], logs: &[FreeableLog]) -> CleanupPlan {
+pub(crate) fn plan_cleanup(goal: &CleanupGoal, leftovers: &[StaleFiles], logs: &[FreeableLog]) -> CleanupPlan {
     let candidates = Candidates {
         stale: leftovers,
         logs,
@@ -430,7 +415,7 @@ pub(crate) fn plan_cleanup(request: CleanupGoal, leftovers: &[StaleFiles], logs:
         groups: &GroupCommits::default(),
         others: &VolumeRemedies::default(),
     };
-    candidates.select_for(request).plan
+    candidates.select_for(goal).plan
 }
 
 /// Checks whether stale files are in the list. A stray dir needs a plan of its own.
@@ -453,7 +438,7 @@ fn freed_by(log: &FreeableLog, count: usize) -> u64 {
 #[derive(Debug, Clone, Copy, Default)]
 struct Taken {
     gain: u64,
-    /// Whether a way takes the directory whole, which replaces everything else.
+    /// Whether a remedy takes the directory whole, which replaces everything else.
     is_whole: bool,
 }
 
@@ -466,7 +451,7 @@ struct Selector<'a> {
     /// The selected stale files, in the order of selection.
     stale: Vec<usize>,
     segments: BTreeMap<usize, usize>,
-    ways: Vec<Remedy>,
+    remedies: Vec<Remedy>,
     rooms: Vec<MoveDestination>,
 }
 
@@ -479,7 +464,7 @@ impl<'a> Selector<'a> {
             dirs: HashMap::new(),
             stale: Vec::new(),
             segments: BTreeMap::new(),
-            ways: all.others.ways.clone(),
+            remedies: all.others.remedies.clone(),
             rooms: all.others.rooms.clone(),
         }
     }
@@ -492,7 +477,7 @@ impl<'a> Selector<'a> {
         self.dirs.get(&(log_dir, name)).copied().unwrap_or_default()
     }
 
-    /// Counts a part of a directory. Returns `false` if a way has taken the directory whole.
+    /// Counts a part of a directory. Returns `false` if a remedy has taken the directory whole.
     fn add_part(&mut self, log_dir: &'a Path, name: &str, freed: u64) -> bool {
         let taken = self.dirs.entry((log_dir, name.to_owned())).or_default();
         if !taken.is_whole {
@@ -526,37 +511,37 @@ impl<'a> Selector<'a> {
         }
     }
 
-    /// Returns what a way adds to the selection, or `None` if it cannot be taken.
+    /// Returns what a remedy adds to the selection, or `None` if it cannot be taken.
     fn added_by(&self, at: usize) -> Option<u64> {
-        let way = self.all.others.ways.get(at)?;
-        let taken = way.partition();
+        let remedy = self.all.others.remedies.get(at)?;
+        let taken = remedy.partition();
         let taken = taken.map(|(dir, partition)| self.taken(dir, partition.to_string()));
         let taken = taken.unwrap_or_default();
-        let fits = !way.is_move() || self.rooms.iter().any(|room| room.bytes >= way.gain());
-        (fits && !taken.is_whole && !self.ways.get(at)?.is_marked).then(|| way.gain().saturating_sub(taken.gain))
+        let fits = !remedy.is_move() || self.rooms.iter().any(|room| room.bytes >= remedy.gain());
+        (fits && !taken.is_whole && !self.remedies.get(at)?.is_marked).then(|| remedy.gain().saturating_sub(taken.gain))
     }
 
-    fn take_way(&mut self, at: usize) {
-        let (Some(_), Some(way)) = (self.added_by(at), self.all.others.ways.get(at)) else {
+    fn take_remedy(&mut self, at: usize) {
+        let (Some(_), Some(remedy)) = (self.added_by(at), self.all.others.remedies.get(at)) else {
             return;
         };
-        let gain = way.gain();
-        if let RemedyAction::Compact { partition, log_dir, .. } = &way.action {
+        let gain = remedy.gain();
+        if let RemedyAction::Compact { partition, log_dir, .. } = &remedy.action {
             let is_taken = self.add_part(log_dir, &partition.to_string(), gain);
-            self.ways.get_mut(at).into_iter().for_each(|way| way.is_marked = is_taken);
+            self.remedies.get_mut(at).into_iter().for_each(|remedy| remedy.is_marked = is_taken);
             return;
         }
-        if let Some((dir, partition)) = way.partition() {
+        if let Some((dir, partition)) = remedy.partition() {
             let whole = Taken { gain, is_whole: true };
             let replaced = self.dirs.insert((dir, partition.to_string()), whole);
             self.gain = self.gain.saturating_sub(replaced.map_or(0, |taken| taken.gain));
         }
         self.gain = self.gain.saturating_add(gain);
-        let Some(way) = self.ways.get_mut(at) else {
+        let Some(remedy) = self.remedies.get_mut(at) else {
             return;
         };
-        way.is_marked = true;
-        if let RemedyAction::Move { to, .. } = &mut way.action
+        remedy.is_marked = true;
+        if let RemedyAction::Move { to, .. } = &mut remedy.action
             && let Some(room) = self.rooms.iter_mut().max_by_key(|room| room.bytes)
         {
             room.bytes = room.bytes.saturating_sub(gain);
@@ -601,19 +586,19 @@ impl<'a> Selector<'a> {
 
     /// Takes the largest compaction that has room to run, until they are enough. Each one makes room for others.
     fn fill_with_compactions(&mut self) {
-        let ways = self.all.others.ways.iter().enumerate();
-        let mut left: Vec<_> = ways.filter(|(_, way)| way.is_compaction()).collect();
-        left.order_by_key(|(_, way)| Reverse(way.freed));
+        let remedies = self.all.others.remedies.iter().enumerate();
+        let mut left: Vec<_> = remedies.filter(|(_, remedy)| remedy.is_compaction()).collect();
+        left.order_by_key(|(_, remedy)| Reverse(remedy.freed));
         while !self.is_done()
-            && let Some(next) = left.iter().position(|(_, way)| way.lacks() <= self.gain)
+            && let Some(next) = left.iter().position(|(_, remedy)| remedy.lacks() <= self.gain)
         {
-            self.take_way(left.remove(next).0);
+            self.take_remedy(left.remove(next).0);
         }
     }
 
-    /// Takes the largest ways of a kind, and ends with the smallest one that is enough.
-    fn fill_with_ways(&mut self, kind: Also) {
-        let of_kind = self.all.others.ways.iter().enumerate();
+    /// Takes the largest remedies of a kind, and ends with the smallest one that is enough.
+    fn fill_with_remedies(&mut self, kind: Also) {
+        let of_kind = self.all.others.remedies.iter().enumerate();
         let of_kind = of_kind.filter(|(_, remedy)| remedy.also() == Some(kind));
         let mut order: Vec<_> = of_kind.filter_map(|(at, _)| Some((Reverse(self.added_by(at)?), at))).collect();
         order.sort_unstable();
@@ -627,7 +612,7 @@ impl<'a> Selector<'a> {
             let missing = self.target - self.gain;
             let is_enough = |at: &usize| self.added_by(*at).is_some_and(|added| added >= missing);
             let smallest = (*added >= missing).then(|| order.iter().rev().map(|(_, at)| *at).find(is_enough));
-            self.take_way(smallest.flatten().unwrap_or(*at));
+            self.take_remedy(smallest.flatten().unwrap_or(*at));
         }
     }
 
@@ -675,10 +660,10 @@ impl<'a> Selector<'a> {
 
     fn finish(mut self) -> Selection {
         let all = self.all;
-        for way in &mut self.ways {
-            if let RemedyAction::Compact { partition, log_dir, .. } = &way.action {
+        for remedy in &mut self.remedies {
+            if let RemedyAction::Compact { partition, log_dir, .. } = &remedy.action {
                 let taken = self.dirs.get(&(log_dir.as_path(), partition.to_string()));
-                way.is_marked &= taken.is_some_and(|taken| !taken.is_whole);
+                remedy.is_marked &= taken.is_some_and(|taken| !taken.is_whole);
             }
         }
         let mut plan = CleanupPlan { missing: self.target.saturating_sub(self.gain), ..CleanupPlan::default() };
@@ -690,48 +675,26 @@ impl<'a> Selector<'a> {
             if let Some(stale) = all.stale.get(*at)
                 && !self.taken(&stale.log_dir, stale.dir_name.clone()).is_whole
             {
-                plan.choices.push(CleanupChoice::Leftover(*at));
+                plan.stale.push(*at);
                 sizes.push(stale.allocated);
             }
         }
-        let mut parts = Vec::new();
         for (at, count) in &self.segments {
             let is_open = |log: &&'a FreeableLog| !self.taken(&log.log_dir, log.dir_name.clone()).is_whole;
             let Some(log) = all.logs.get(*at).filter(is_open) else {
                 continue;
             };
             let harmless = given_up(log).min(*count);
-            let first = freed_by(log, harmless);
             let whole = freed_by(log, *count);
-            parts.extend((harmless > 0).then(|| (plan.harmless_cost(*at), *at, harmless, first)));
-            let records = (DeletionCost::Records, *at, *count, whole - first);
-            parts.extend((*count > harmless).then_some(records));
+            let cost = if *count > harmless { DeletionCost::Records } else { plan.harmless_cost(*at) };
+            let freed_by_records = whole - freed_by(log, harmless);
+            plan.segments.insert(*at, SelectedSegments { count: *count, cost, freed_by_records });
             sizes.push(whole);
         }
-        parts.sort_unstable();
-        let segments = |(cost, log, count, freed)| CleanupChoice::Segments { log, count, cost, freed };
-        plan.choices.extend(parts.into_iter().map(segments));
-        let marked = self.ways.iter().filter(|remedy| remedy.is_marked);
+        let marked = self.remedies.iter().filter(|remedy| remedy.is_marked);
         sizes.extend(marked.map(|remedy| remedy.freed));
         plan.freed = sizes.into_iter().fold(0, u64::saturating_add);
-        Selection { plan, ways: self.ways, gain: self.gain }
-    }
-}
-
-/// The amount to free on one volume.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct VolumeGoal {
-    /// A log dir on the volume.
-    pub(crate) dir: PathBuf,
-    pub(crate) bytes: u64,
-    /// The topic that loses valid records there, in place of [`Choices::topic`].
-    pub(crate) topic: Option<String>,
-}
-
-impl fmt::Display for VolumeGoal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let topic = self.topic.as_ref().map_or_default(|topic| format!(",{topic}"));
-        write!(f, "{}{topic}:{}", self.bytes, self.dir.display())
+        Selection { plan, remedies: self.remedies, gain: self.gain }
     }
 }
 
@@ -760,31 +723,27 @@ impl VolumeList<'_> {
 
     /// Takes `files` out of the list, and gives the volume their space.
     pub(crate) fn delete(&mut self, files: &Remedy) {
-        self.others.ways.retain(|way| way != files);
+        self.others.remedies.retain(|remedy| remedy != files);
         let budget = &mut self.others.budget;
         *budget =
             VolumeBudget { repairs: budget.repairs.saturating_sub(files.gain()), ..budget.without_files(files.gain()) };
     }
 
     pub(crate) fn keep_unknown_files(&mut self) {
-        self.others.ways.retain(|way| !way.is_unrecognized());
+        self.others.remedies.retain(|remedy| !remedy.is_unrecognized());
     }
 
     /// Adds a selection from this list to one from the list of all volumes.
     fn add_to(&self, joint: &mut Selection, own: Selection) {
         let log_index = |at: usize| self.log_indexes.get(at).copied();
-        joint.plan.choices.extend(own.plan.choices.into_iter().filter_map(|mut choice| {
-            match &mut choice {
-                CleanupChoice::Leftover(at) => *at = *self.stale_indexes.get(*at)?,
-                CleanupChoice::Segments { log, .. } => *log = log_index(*log)?,
-            }
-            Some(choice)
-        }));
+        joint.plan.stale.extend(own.plan.stale.iter().filter_map(|at| self.stale_indexes.get(*at)));
+        let segments = own.plan.segments.into_iter();
+        joint.plan.segments.extend(segments.filter_map(|(at, segments)| Some((log_index(at)?, segments))));
         joint.plan.uploaded.extend(own.plan.uploaded.into_iter().filter_map(log_index));
         joint.plan.freed = joint.plan.freed.saturating_add(own.plan.freed);
         joint.plan.missing = joint.plan.missing.saturating_add(own.plan.missing);
         joint.gain = joint.gain.saturating_add(own.gain);
-        joint.ways.extend(own.ways);
+        joint.remedies.extend(own.remedies);
     }
 }
 
@@ -870,10 +829,10 @@ mod tests {
         fn select(&self, target: u64, choices: &Choices) -> String {
             let marks = self.candidates().marks(&choices.rows).unwrap();
             let selected = self.candidates().select(target, choices, &marks);
-            let segments = selected.plan.segments().into_iter();
-            let segments = segments.map(|(at, (count, _))| format!("{}:{count}", self.logs[at].dir_name));
-            let ways = selected.marked().map(|remedy| remedy.name().unwrap().to_string());
-            segments.chain(ways).collect::<Vec<_>>().join(" ")
+            let segments = selected.plan.segments.iter();
+            let segments = segments.map(|(at, segments)| format!("{}:{}", self.logs[*at].dir_name, segments.count));
+            let remedies = selected.marked().map(|remedy| remedy.name().unwrap().to_string());
+            segments.chain(remedies).collect::<Vec<_>>().join(" ")
         }
     }
 
@@ -897,7 +856,7 @@ mod tests {
         let replica =
             RemedyAction::Replica { partition: partition("follower"), log_dir: "/d1".into(), leader: 2, refetch: 25 };
         let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
-        volume.others.ways = vec![
+        volume.others.remedies = vec![
             Remedy::new(backup, 5),
             file("dump", OtherFileKind::HeapDump, 1000),
             moved("m", 20, 0),
@@ -908,11 +867,11 @@ mod tests {
         assert_eq!(select(5), "backup:0123abcd");
         assert_eq!(select(15), "a-0:1 backup:0123abcd");
         assert_eq!(select(35), "a-0:1 backup:0123abcd move:m-0");
-        let ways = "backup:0123abcd move:m-0 replica:follower-0";
-        assert_eq!(select(40), format!("a-0:1 {ways}"));
+        let remedies = "backup:0123abcd move:m-0 replica:follower-0";
+        assert_eq!(select(40), format!("a-0:1 {remedies}"));
         // The replica counts with only the 5 bytes that do not come back.
-        assert_eq!(select(41), format!("a-0:2 {ways}"));
-        assert_eq!(volume.select(999, &Choices::all(true)), format!("a-0:1 {ways}"));
+        assert_eq!(select(41), format!("a-0:2 {remedies}"));
+        assert_eq!(volume.select(999, &Choices::all(true)), format!("a-0:1 {remedies}"));
         assert_eq!(volume.select(15, &Choices::default()), "a-0:2");
         let by_hand = Choices { rows: vec!["file:/dump".parse().unwrap()], ..Choices::all(false) };
         assert_eq!(volume.select(41, &by_hand), "file:/dump");
@@ -923,7 +882,7 @@ mod tests {
         let replica =
             RemedyAction::Replica { partition: partition("a"), log_dir: "/d1".into(), leader: 2, refetch: 19 };
         let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
-        volume.others.ways = vec![Remedy::new(replica, 30)];
+        volume.others.remedies = vec![Remedy::new(replica, 30)];
         assert_eq!(volume.select(11, &Choices::all(false)), "replica:a-0");
         assert_eq!(volume.select(12, &Choices::all(false)), "a-0:2");
     }
@@ -931,7 +890,7 @@ mod tests {
     #[test]
     fn moves_copy_little_and_fit_their_destinations() {
         let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
-        volume.others.ways =
+        volume.others.remedies =
             vec![moved("huge", 500, 0), moved("lagging", 10, 80), moved("a", 40, 0), moved("small", 8, 0)];
         volume.others.rooms = vec![room("/d2", 50), room("/d3", 100)];
         let select = |target| volume.select(target, &Choices::all(true));
@@ -977,7 +936,7 @@ mod tests {
     #[test]
     fn a_dump_goes_before_a_move_that_would_fill_its_destination() {
         let mut volume = Volume::default();
-        volume.others.ways = vec![file("core.1", OtherFileKind::CoreDump, 186), moved("a", 20, 0)];
+        volume.others.remedies = vec![file("core.1", OtherFileKind::CoreDump, 186), moved("a", 20, 0)];
         volume.others.budget = VolumeBudget::of_size(300, 300);
         for (free, files) in [(24, 1), (500, 0)] {
             volume.others.rooms = vec![room("/d2", free)];
@@ -990,7 +949,7 @@ mod tests {
     fn the_operator_is_asked_about_files_before_a_record_is_proposed() {
         let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
         let unknown = file("data.tar", OtherFileKind::Unknown, 15);
-        volume.others.ways = vec![unknown.clone()];
+        volume.others.remedies = vec![unknown.clone()];
         volume.others.budget = VolumeBudget::of_size(2000, 2000);
         let propose = |volume: &Volume, needed| {
             let chosen = choose(&volume.candidates(), needed, Size::WithHeadroom, &Choices::all(false));
@@ -1000,7 +959,7 @@ mod tests {
         assert_eq!(propose(&volume, 25), (25, true, vec![unknown]));
         assert_eq!(propose(&volume, 26), (26, false, vec![]));
         let dump = file("a.hprof", OtherFileKind::HeapDump, 1);
-        volume.others.ways.push(dump.clone());
+        volume.others.remedies.push(dump.clone());
         assert_eq!(propose(&volume, 30), (30, true, vec![dump]));
     }
 
@@ -1048,14 +1007,17 @@ mod tests {
             leftover(UsageKind::StrayDirs, 50, StaleProof::Proved),
         ];
         let logs = [log_with_segments("a", &[(1, 5, false)])];
-        let choices = |request| plan_cleanup(request, &leftovers, &logs).choices;
-        let both = vec![CleanupChoice::Leftover(1), CleanupChoice::Leftover(0)];
-        assert_eq!(choices(CleanupGoal::Leftovers), both);
-        assert_eq!(choices(CleanupGoal::Strays), [CleanupChoice::Leftover(3)]);
-        assert_eq!(choices(CleanupGoal::Free(25)), [CleanupChoice::Leftover(1)]);
-        let all = plan_cleanup(CleanupGoal::Free(44), &leftovers, &logs);
-        assert_eq!((all.freed, all.missing, all.choices.len()), (45, 0, 3));
-        let more = plan_cleanup(CleanupGoal::Free(50), &leftovers, &logs);
+        let stale = |goal| {
+            let plan = plan_cleanup(&goal, &leftovers, &logs);
+            assert!(plan.segments.is_empty());
+            plan.stale
+        };
+        assert_eq!(stale(CleanupGoal::Leftovers), [1, 0]);
+        assert_eq!(stale(CleanupGoal::Strays), [3]);
+        assert_eq!(stale(CleanupGoal::Free(25)), [1]);
+        let all = plan_cleanup(&CleanupGoal::Free(44), &leftovers, &logs);
+        assert_eq!((all.freed, all.missing, all.stale.len(), all.segments.len()), (45, 0, 2, 1));
+        let more = plan_cleanup(&CleanupGoal::Free(50), &leftovers, &logs);
         assert_eq!((more.freed, more.missing), (45, 5));
     }
 
@@ -1068,10 +1030,10 @@ mod tests {
             log_with_segments("c", &[(58, 10, false), (1, 10, false)]),
         ];
         let plan = |bytes| {
-            let plan = plan_cleanup(CleanupGoal::Free(bytes), &[], &logs);
+            let plan = plan_cleanup(&CleanupGoal::Free(bytes), &[], &logs);
             let mut of_logs: Vec<(usize, usize)> = Vec::new();
-            for (log, (count, _)) in plan.segments() {
-                of_logs.push((log, count));
+            for (log, segments) in plan.segments {
+                of_logs.push((log, segments.count));
             }
             (plan.freed, of_logs)
         };
@@ -1081,8 +1043,8 @@ mod tests {
         assert_eq!(plan(50), (50, vec![(0, 1), (1, 3), (2, 1)]));
         assert_eq!(plan(60), (60, vec![(0, 1), (1, 3), (2, 2)]));
         assert_eq!(plan(70), (70, vec![(0, 2), (1, 3), (2, 2)]));
-        let costs = plan_cleanup(CleanupGoal::Free(70), &[], &logs).segments();
-        assert_eq!(costs[&1], (3, DeletionCost::Records));
+        let segments = plan_cleanup(&CleanupGoal::Free(70), &[], &logs).segments;
+        assert_eq!(segments[&1], SelectedSegments { count: 3, cost: DeletionCost::Records, freed_by_records: 10 });
     }
 
     #[test]
@@ -1098,8 +1060,8 @@ mod tests {
             let cheap = log.segments.iter().take_while(|of| of.past_retention);
             assert_eq!(cheap.count(), count, "{copied:?}");
             assert_eq!(log.mirrors[0].uncopied(Offset(0), Offset(20)), uncopied);
-            let plan = plan_cleanup(CleanupGoal::Free(20), &[], &[log]);
-            let (taken, cost) = plan.segments()[&0];
+            let plan = plan_cleanup(&CleanupGoal::Free(20), &[], &[log]);
+            let SelectedSegments { count: taken, cost, .. } = plan.segments[&0];
             assert_eq!(taken, 2);
             let want = if count == 2 { DeletionCost::PastRetention } else { DeletionCost::Records };
             assert_eq!(cost, want, "{copied:?}");
@@ -1122,12 +1084,12 @@ mod tests {
         ) {
             let logs: Vec<FreeableLog> = segments.iter().map(|of| log_with_segments("t", of)).collect();
             let all: u64 = segments.iter().flatten().map(|(_, freed, _)| freed).sum();
-            let plan = plan_cleanup(CleanupGoal::Free(wanted), &[], &logs);
+            let plan = plan_cleanup(&CleanupGoal::Free(wanted), &[], &logs);
             prop_assert!(plan.freed >= wanted.min(all));
             prop_assert_eq!(plan.missing, wanted.saturating_sub(all));
             // Each choice is a prefix, and without the last segment it would not be enough.
-            let counted: u64 = plan.segments().iter().map(|(number, (count, _))| {
-                logs[*number].segments[..*count].iter().map(|of| of.freed).sum::<u64>()
+            let counted: u64 = plan.segments.iter().map(|(number, selected)| {
+                logs[*number].segments[..selected.count].iter().map(|of| of.freed).sum::<u64>()
             }).sum();
             prop_assert_eq!(counted, plan.freed);
             prop_assert!(plan.freed < wanted + 20);

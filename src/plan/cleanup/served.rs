@@ -1,4 +1,4 @@
-//! Finds, sizes and lists the ways to free a volume while a running broker keeps serving it.
+//! Finds, sizes and lists the remedies that free a volume while a running broker keeps serving it.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -37,7 +37,7 @@ pub(crate) struct RemedyList {
     /// The bytes that the rows are sized for.
     pub(crate) target: u64,
     /// The rows, least loss first.
-    pub(crate) ways: Vec<Remedy>,
+    pub(crate) remedies: Vec<Remedy>,
     /// The row that the route takes now. There is none while waiting is enough, or if only the operator can choose.
     pub(crate) best: Option<usize>,
     /// The bytes that Kafka is already moving or deleting, if they are worth waiting for.
@@ -70,7 +70,7 @@ impl RemedyList {
             dir,
             pressure,
             target: 0,
-            ways: Vec::new(),
+            remedies: Vec::new(),
             best: None,
             pending: 0,
             pending_ms: 0,
@@ -107,13 +107,13 @@ impl RemedyList {
         budget.used().saturating_sub(budget.total / 100 * percent).max(for_growth)
     }
 
-    pub(crate) fn best_way(&self) -> Option<&Remedy> {
-        self.ways.get(self.best?)
+    pub(crate) fn best_remedy(&self) -> Option<&Remedy> {
+        self.remedies.get(self.best?)
     }
 
     /// Returns the row that a front end may recommend. An unrecognized file is only worth a question.
     pub(crate) fn recommended(&self) -> Option<usize> {
-        if self.best_way()?.is_unrecognized() {
+        if self.best_remedy()?.is_unrecognized() {
             return None;
         }
         self.best
@@ -125,13 +125,13 @@ impl RemedyList {
             let is_same_kind = discriminant(&row.action) == discriminant(&remedy.action);
             is_same_kind && row.topic() == remedy.topic() && row.name() == remedy.name()
         };
-        if let Some(at) = self.ways.iter().position(is_same_change) {
-            let replaced = self.ways.remove(at);
+        if let Some(at) = self.remedies.iter().position(is_same_change) {
+            let replaced = self.remedies.remove(at);
             remedy.brokers = replaced.brokers;
         }
-        self.ways.insert(0, remedy.clone());
-        self.ways.order_by_key(Remedy::order_of_loss);
-        self.best = self.ways.iter().position(|row| *row == remedy);
+        self.remedies.insert(0, remedy.clone());
+        self.remedies.order_by_key(Remedy::order_of_loss);
+        self.best = self.remedies.iter().position(|row| *row == remedy);
     }
 }
 
@@ -171,7 +171,7 @@ impl TopicLogs<'_> {
 
 impl ServedVolume<'_> {
     /// Returns the rows for the `asked` bytes. Without an amount, it proposes one. It marks no row as the best.
-    pub(crate) fn ways(&self, dir: &Path, asked: Option<u64>, choices: &Choices) -> RemedyList {
+    pub(crate) fn remedies(&self, dir: &Path, asked: Option<u64>, choices: &Choices) -> RemedyList {
         let budget = VolumeBudget::of(self.pressure);
         let (leaving, staying) = self.replicas();
         let (pending, pending_ms) = self.pending(&leaving, &staying);
@@ -182,13 +182,13 @@ impl ServedVolume<'_> {
         let topics = by_topic(&staying, source);
         let movable = staying.iter().map(|log| (log.facts.topic_partition.clone(), self.unheld(log)));
 
-        let mut ways: Vec<Remedy> =
+        let mut remedies: Vec<Remedy> =
             self.files.iter().map(|files| self.local(files.action.clone(), files.freed, 0)).collect();
-        ways.extend(self.moves(&staying, amount));
+        remedies.extend(self.moves(&staying, amount));
         let rows = |row: &dyn Fn(&TopicLogs<'_>) -> Option<Remedy>| -> Vec<Remedy> {
             topics.iter().filter_map(row).take(MAX_TOPICS).collect()
         };
-        ways.extend(rows(&|topic| self.local_retention(topic, amount)));
+        remedies.extend(rows(&|topic| self.local_retention(topic, amount)));
         let least = budget.least_step().min(amount).max(MIB);
         let mut hastening = rows(&|topic| self.keep_compacted(topic));
         hastening.extend(rows(&|topic| self.roll(topic, least, budget.topic() == Some(topic.name))));
@@ -203,16 +203,16 @@ impl ServedVolume<'_> {
             .iter()
             .filter(|topic| with_room.iter().all(|row| row.topic() != Some(topic.name)))
             .find_map(|topic| self.cleaner_obstacle(topic, &without_room));
-        ways.extend(with_room);
+        remedies.extend(with_room);
         let has_culprit = source.is_some_and(|topic| !choices.spares(topic));
         if !has_culprit {
-            ways.extend(self.fit(choices, asked));
+            remedies.extend(self.fit(choices, asked));
         }
-        ways.extend(rows(&|topic| self.retention(topic, amount)));
-        ways.extend(rows(&|topic| self.deleted_records(topic, amount)));
+        remedies.extend(rows(&|topic| self.retention(topic, amount)));
+        remedies.extend(rows(&|topic| self.deleted_records(topic, amount)));
         let is_spared =
             |remedy: &Remedy| choices.is_lossless || remedy.topic().is_some_and(|topic| choices.spares(topic));
-        ways.retain(|remedy| !(remedy.loses_records() && is_spared(remedy)));
+        remedies.retain(|remedy| !(remedy.loses_records() && is_spared(remedy)));
 
         let worth = budget.least_step().min(asked.unwrap_or_else(|| list.needed()).saturating_sub(pending));
         let rolling = topics.iter().find(|of| {
@@ -229,7 +229,7 @@ impl ServedVolume<'_> {
         RemedyList {
             rolling: rolling.map(|topic| topic.name.to_owned()),
             cleaner_obstacle,
-            ways,
+            remedies,
             pending_ms,
             is_moving_away: !leaving.is_empty(),
             movable: movable.filter(|(_, freed)| *freed > 0).collect(),

@@ -105,11 +105,11 @@ impl LossEvidence {
     }
 
     /// Returns the evidence for the selected rows of a cleanup. `class` is that of the rows with Kafka's own files.
-    pub(crate) fn of_selection<'a>(class: Class, mut ways: impl Iterator<Item = &'a Remedy> + Clone) -> Self {
+    pub(crate) fn of_selection<'a>(class: Class, mut remedies: impl Iterator<Item = &'a Remedy> + Clone) -> Self {
         Self {
-            class: if ways.clone().any(Remedy::is_compaction) { class.max(Class::B) } else { class },
-            deletes_unrecognized: ways.clone().any(Remedy::is_unrecognized),
-            deletes_backup: ways.any(|way| matches!(way.action, RemedyAction::Backup { .. })),
+            class: if remedies.clone().any(Remedy::is_compaction) { class.max(Class::B) } else { class },
+            deletes_unrecognized: remedies.clone().any(Remedy::is_unrecognized),
+            deletes_backup: remedies.any(|remedy| matches!(remedy.action, RemedyAction::Backup { .. })),
             has_lost_records: false,
             missing: BTreeSet::new(),
         }

@@ -1,191 +1,249 @@
-//! The list of everything that frees space on a volume, least loss first, as both front ends show it.
-//!
-//! It includes the ways to free a volume while its broker runs.
+//! The text of each remedy, and the list of them as both front ends show it, least loss first.
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::offer::FreeLine;
-use super::{contents, groups, loses, short_dir, startup_effect, summary};
+use super::{short_dir, summary};
 use crate::format::file_name::DirName;
 use crate::format::other_file::OtherFileKind;
 use crate::format::quantity::short_list;
+use crate::log::UsageKind;
 use crate::plan::Class;
 use crate::plan::cleanup::{
-    Candidates, CleanerObstacle, DeleteDelay, DeletionCost, RecordRisk, Remedy, RemedyAction, RowName,
+    Candidates, CleanerObstacle, DeleteDelay, DeletionCost, DirDeletion, RecordRisk, Remedy, RemedyAction, RowName,
+    groups_text,
 };
 use crate::plan::retention::is_internal;
 use crate::plan::volumes::{Fit, FitTopic, ProtectionReason, SizeLimit};
 use crate::present::command_line::short_hash;
 use crate::present::text::{self, age, bytes, duration, plural};
 use crate::present::volumes::rough_duration;
-use crate::terms::{Order, Timestamp, shell};
+use crate::terms::{CommandLine, Order, Timestamp, shell};
 
 /// Up to this many brokers are named.
 const MAX_BROKERS: usize = 3;
 
 const MAX_TOPICS: usize = 3;
 
-/// A row, with its index among the lines or the ways.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum CleanupRow<'a> {
-    Line(usize, &'a FreeLine),
-    Way(usize, &'a Remedy),
-}
-
-impl CleanupRow<'_> {
-    /// Returns its group, from 1 for the least loss to 6 for valid records.
-    pub(crate) fn order(self) -> u8 {
-        match self {
-            Self::Line(_, line) => match line.cost {
-                DeletionCost::Leftover(_) => 1,
-                DeletionCost::Uploaded | DeletionCost::PastRetention => 3,
-                DeletionCost::Stray | DeletionCost::Records => 6,
-            },
-            Self::Way(_, way) => match way.action {
-                RemedyAction::Backup { .. } => 1,
-                RemedyAction::Files { .. } => 2,
-                RemedyAction::Compact { .. } => 3,
-                RemedyAction::Move { .. } => 4,
-                RemedyAction::Replica { .. } => 5,
-                _ => 6,
-            },
-        }
-    }
-
-    /// Returns its group in a list for people, where the compactions follow the expired segments.
-    pub(crate) fn group(self) -> (u8, bool) {
-        (self.order(), matches!(self, Self::Way(_, way) if way.is_compaction()))
-    }
-
-    pub(crate) fn is_marked(self) -> bool {
-        match self {
-            Self::Line(_, line) => line.marked > 0,
-            Self::Way(_, way) => way.is_marked,
-        }
-    }
-
-    /// Returns the bytes that its marked part frees, or all of it if it is not marked.
-    pub(crate) fn freed(self) -> u64 {
-        match self {
-            Self::Line(_, line) if line.marked > 0 => line.freed(),
-            Self::Line(_, line) => line.whole(),
-            Self::Way(_, way) => way.freed,
-        }
-    }
-
-    /// Returns what it costs in few enough words for a column, and how serious that is.
-    pub(crate) fn risk(self) -> (&'static str, Class) {
-        const LOSSLESS: (&str, Class) = ("no data loss", Class::A);
-        match self {
-            Self::Line(_, line) => match line.cost.class() {
-                Class::A => LOSSLESS,
-                Class::B => ("same as Kafka", Class::B),
-                Class::C => ("DATA LOSS", Class::C),
-            },
-            Self::Way(_, way) => match way.action {
-                RemedyAction::Backup { .. } => ("ends an undo", Class::B),
-                RemedyAction::Files { is_recognized: false, .. } => ("MAY BE NEEDED", Class::C),
-                RemedyAction::Files { .. } => ("not Kafka's", Class::B),
-                RemedyAction::Compact { .. } => ("same as Kafka", Class::B),
-                RemedyAction::Move { .. } => LOSSLESS,
-                RemedyAction::Replica { .. } => ("fetched again", Class::B),
-                _ => remedy_risk(way),
-            },
-        }
-    }
-
-    /// Returns what it deletes or moves.
-    pub(crate) fn what(self) -> String {
-        let way = match self {
-            Self::Line(_, line) => return contents(line),
-            Self::Way(_, way) => way,
-        };
-        match &way.action {
-            RemedyAction::Backup { .. } => "krescue's backup".to_owned(),
-            RemedyAction::Files { kind, names, .. } => kind_text(*kind, names.len()),
-            RemedyAction::Compact { .. } => "overwritten records".to_owned(),
-            RemedyAction::Move { .. } => "move the partition".to_owned(),
-            RemedyAction::Replica { .. } => "follower replica".to_owned(),
-            _ => remedy_title(way),
-        }
-    }
-
-    /// Returns the partition, the file or the plan that it is about.
-    pub(crate) fn place(self) -> String {
-        let way = match self {
-            Self::Line(_, line) => return short_dir(&line.dir_name),
-            Self::Way(_, way) => way,
-        };
-        match &way.action {
-            RemedyAction::Backup { plan, .. } => format!("plan {}", short_hash(plan)),
-            RemedyAction::Files { dir, names, kind, .. } => match names.first() {
-                Some(name) if *kind != OtherFileKind::OldLogs => name.clone(),
-                _ => dir.display().to_string(),
-            },
-            RemedyAction::Compact { partition, .. }
-            | RemedyAction::Move { partition, .. }
-            | RemedyAction::Replica { partition, .. } => partition.to_string(),
-            _ => way.topic().unwrap_or_default().to_owned(),
-        }
+/// Returns the kind of a remedy, as JSON names it.
+pub(crate) fn remedy_kind(remedy: &Remedy) -> &'static str {
+    match &remedy.action {
+        RemedyAction::Delete(deletion) => match deletion.cost {
+            DeletionCost::Leftover(_) => "leftover",
+            DeletionCost::Uploaded => "uploaded",
+            DeletionCost::Stray => "stray",
+            DeletionCost::PastRetention => "past_retention",
+            DeletionCost::Records => "oldest_records",
+        },
+        RemedyAction::Backup { .. } => "backup",
+        RemedyAction::Files { .. } => "other_files",
+        RemedyAction::Balance(_) | RemedyAction::Move { .. } => "move",
+        RemedyAction::Compact { .. } => "compaction",
+        RemedyAction::Replica { .. } => "replica",
+        RemedyAction::LocalRetention { .. } => "local_retention",
+        RemedyAction::Roll { .. } => "roll",
+        RemedyAction::CompactionLag { .. } => "compaction_lag",
+        RemedyAction::KeepCompacted { .. } => "keep_compacted",
+        RemedyAction::Fit(_) => "fit",
+        RemedyAction::Retention(_) | RemedyAction::Shorten { .. } => "retention",
+        RemedyAction::DeleteRecords(_) => "delete_records",
     }
 }
 
-/// The rows of a volume, and the facts that describe them.
+/// Returns what a remedy costs in few enough words for a column, and how serious that is.
+pub(crate) fn remedy_risk(remedy: &Remedy) -> (&'static str, Class) {
+    const SAME_AS_KAFKA: (&str, Class) = ("same as Kafka", Class::B);
+    if remedy.deletes_only_later() {
+        return ("LOSS LATER", Class::C);
+    }
+    if remedy.loses_records() {
+        return ("DATA LOSS", Class::C);
+    }
+    if remedy.hastens_kafka() || remedy.is_compaction() {
+        return SAME_AS_KAFKA;
+    }
+    match &remedy.action {
+        RemedyAction::Delete(deletion) if deletion.cost.class() == Class::B => SAME_AS_KAFKA,
+        RemedyAction::Backup { .. } => ("ends an undo", Class::B),
+        RemedyAction::Files { is_recognized: false, .. } => ("MAY BE NEEDED", Class::C),
+        RemedyAction::Files { .. } => ("not Kafka's", Class::B),
+        RemedyAction::Replica { .. } => ("fetched again", Class::B),
+        _ => ("no data loss", Class::A),
+    }
+}
+
+/// Returns what a remedy deletes or moves.
+pub(crate) fn remedy_object(remedy: &Remedy) -> String {
+    match &remedy.action {
+        RemedyAction::Delete(deletion) => contents(deletion),
+        RemedyAction::Backup { .. } => "krescue's backup".to_owned(),
+        RemedyAction::Files { kind, names, .. } => kind_text(*kind, names.len()),
+        RemedyAction::Compact { .. } => "overwritten records".to_owned(),
+        RemedyAction::Move { .. } => "move the partition".to_owned(),
+        RemedyAction::Replica { .. } => "follower replica".to_owned(),
+        _ => remedy_title(remedy),
+    }
+}
+
+/// Returns the partition, the file or the plan that a remedy is about.
+pub(crate) fn remedy_place(remedy: &Remedy) -> String {
+    match &remedy.action {
+        RemedyAction::Delete(deletion) => short_dir(&deletion.dir_name),
+        RemedyAction::Backup { plan, .. } => format!("plan {}", short_hash(plan)),
+        RemedyAction::Files { dir, names, kind, .. } => match names.first() {
+            Some(name) if *kind != OtherFileKind::OldLogs => name.clone(),
+            _ => dir.display().to_string(),
+        },
+        RemedyAction::Compact { partition, .. }
+        | RemedyAction::Move { partition, .. }
+        | RemedyAction::Replica { partition, .. } => partition.to_string(),
+        _ => remedy.topic().unwrap_or_default().to_owned(),
+    }
+}
+
+/// Returns the command that plans a shorter retention or a move by itself.
+pub(crate) fn single_command(remedy: &Remedy) -> Option<String> {
+    match &remedy.action {
+        RemedyAction::Shorten { topic, limits } => {
+            let line = CommandLine::cleanup().past_retention().name(shell::name_argument(topic));
+            Some(line.what_if(limits.to_string()).to_string())
+        }
+        RemedyAction::Move { partition, to, .. } => {
+            Some(CommandLine::move_replica().partition(partition).to(to).to_string())
+        }
+        _ => None,
+    }
+}
+
+/// Returns what a deletion removes: a kind of stale files, or a number of segments.
+fn contents(deletion: &DirDeletion) -> String {
+    let marked = deletion.marked;
+    let all = deletion.pieces.len();
+    let name = match deletion.cost {
+        DeletionCost::Leftover(UsageKind::DeleteDirs) => "deleted partition",
+        DeletionCost::Leftover(UsageKind::DeletedFiles) => "deleted segments",
+        DeletionCost::Leftover(UsageKind::FutureDirs) => "abandoned move",
+        DeletionCost::Leftover(UsageKind::OrphanIndexes) => "orphan indexes",
+        DeletionCost::Leftover(UsageKind::IndexCache) => "index cache",
+        DeletionCost::Leftover(_) => "stale files",
+        DeletionCost::Stray => "stray partition",
+        _ if (1..all).contains(&marked) => return format!("{marked} of {all} segments"),
+        DeletionCost::Uploaded => {
+            return plural(all as u64, "uploaded segment", "uploaded segments");
+        }
+        DeletionCost::PastRetention => {
+            return plural(all as u64, "expired segment", "expired segments");
+        }
+        DeletionCost::Records => {
+            return plural(all as u64, "oldest segment", "oldest segments");
+        }
+    };
+    name.to_owned()
+}
+
+/// Returns what deleting the marked pieces of a deletion loses.
+pub(crate) fn loses(deletion: &DirDeletion) -> String {
+    match deletion.cost {
+        DeletionCost::Leftover(UsageKind::FutureDirs) => "no record, but the move is cancelled".to_owned(),
+        DeletionCost::Leftover(_) => "nothing that Kafka still uses".to_owned(),
+        DeletionCost::Uploaded => "nothing, because the records are in tiered storage".to_owned(),
+        DeletionCost::Stray => "a replica that is not in the metadata".to_owned(),
+        DeletionCost::PastRetention => "only records that retention would delete anyway".to_owned(),
+        DeletionCost::Records if deletion.marked == 0 => "nothing while no segment is selected".to_owned(),
+        DeletionCost::Records => format!("{} of valid records", bytes(deletion.lost())),
+    }
+}
+
+/// Returns which consumer groups have not read the marked pieces of a deletion; `None` for stale files.
+fn groups(deletion: &DirDeletion) -> Option<String> {
+    if matches!(deletion.cost, DeletionCost::Leftover(_) | DeletionCost::Stray | DeletionCost::Uploaded) {
+        return None;
+    }
+    if deletion.groups_unasked {
+        return Some("not checked yet; a plan that deletes segments lists them".to_owned());
+    }
+    Some(match deletion.groups_below() {
+        None => "unknown, because this host has no usable __consumer_offsets".to_owned(),
+        Some(below) if below.is_empty() => "no group known on this host still needs these records".to_owned(),
+        Some(below) => format!("still unread by {}", groups_text(&below)),
+    })
+}
+
+/// Returns what Kafka does at startup after the marked pieces are deleted.
+pub(crate) fn startup_effect(deletion: &DirDeletion) -> String {
+    match (deletion.cost, deletion.next_start().or(deletion.log_start)) {
+        (DeletionCost::Leftover(UsageKind::FutureDirs), _) => {
+            "Kafka starts the move again if it is still wanted".to_owned()
+        }
+        (DeletionCost::Leftover(UsageKind::IndexCache), _) => "Kafka fetches it from remote storage again".to_owned(),
+        (DeletionCost::Leftover(_) | DeletionCost::Stray, _) => "Kafka starts as usual".to_owned(),
+        (DeletionCost::Uploaded, _) => {
+            "the log start offset stays, and consumers read these records from tiered storage".to_owned()
+        }
+        (_, Some(start)) => format!(
+            "the partition starts at offset {}; if this broker leads it, the followers delete the same records",
+            text::offset(start)
+        ),
+        (_, None) => "the partition starts at its first segment".to_owned(),
+    }
+}
+
+/// The remedies of a volume that no broker serves, and the facts that describe them.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CleanupList<'a> {
-    pub(crate) lines: &'a [FreeLine],
-    pub(crate) ways: &'a [Remedy],
+    pub(crate) remedies: &'a [Remedy],
     pub(crate) candidates: Option<Candidates<'a>>,
     pub(crate) now: Timestamp,
 }
 
 impl<'a> CleanupList<'a> {
-    /// Returns the rows, least loss first.
-    pub(crate) fn rows(&self) -> Vec<CleanupRow<'a>> {
-        let lines = self.lines.iter().enumerate().map(|(at, line)| CleanupRow::Line(at, line));
-        let ways = self.ways.iter().enumerate().map(|(at, way)| CleanupRow::Way(at, way));
-        let mut rows: Vec<CleanupRow<'a>> = lines.chain(ways).collect();
-        rows.order_by_key(|row| row.group());
+    /// Returns the remedies with their indexes, least loss first. In each group, the deletions come first.
+    pub(crate) fn indexed_rows(&self) -> Vec<(usize, &'a Remedy)> {
+        let mut rows: Vec<_> = self.remedies.iter().enumerate().collect();
+        rows.order_by_key(|(_, remedy)| (remedy.group(), remedy.deletion().is_none()));
         rows
     }
 
+    /// Returns the remedies, least loss first.
+    pub(crate) fn rows(&self) -> Vec<&'a Remedy> {
+        self.indexed_rows().into_iter().map(|(_, remedy)| remedy).collect()
+    }
+
     /// Returns the lookup of the name that selects the marked part of a row, or all of it if it is not marked.
-    pub(crate) fn names(&self) -> impl Fn(CleanupRow<'_>) -> String + 'a {
-        let mut by_name: HashMap<&str, Vec<&FreeLine>> = HashMap::new();
-        for line in self.lines.iter().filter(|line| line.log_start.is_some()) {
-            by_name.entry(&line.dir_name).or_default().push(line);
+    pub(crate) fn names(&self) -> impl Fn(&Remedy) -> String + 'a {
+        let mut by_name: HashMap<&str, Vec<&DirDeletion>> = HashMap::new();
+        for deletion in
+            self.remedies.iter().filter_map(Remedy::deletion).filter(|deletion| deletion.log_start.is_some())
+        {
+            by_name.entry(&deletion.dir_name).or_default().push(deletion);
         }
-        move |row| match row {
-            CleanupRow::Way(_, way) => way.name().map_or_default(|name| name.to_string()),
-            CleanupRow::Line(_, line) if line.log_start.is_none() => RowName::Stale(line.dir_name.clone()).to_string(),
-            CleanupRow::Line(_, line) => {
-                let named = by_name.get(line.dir_name.as_str()).into_iter().flatten();
-                let before = named.filter(|other| other.cost < line.cost && other.is_same_partition(line));
-                let own = if line.marked > 0 { line.marked } else { line.pieces.len() };
-                RowName::Segments(line.dir_name.clone(), before.map(|other| other.pieces.len()).sum::<usize>() + own)
-                    .to_string()
+        move |remedy| {
+            let Some(deletion) = remedy.deletion() else {
+                return remedy.name().map_or_default(|name| name.to_string());
+            };
+            let dir_name = deletion.dir_name.clone();
+            if deletion.log_start.is_none() {
+                return RowName::Stale(dir_name).to_string();
             }
+            let named = by_name.get(dir_name.as_str()).into_iter().flatten();
+            let older = named.filter(|other| other.cost < deletion.cost && other.is_same_partition(deletion));
+            let before: usize = older.map(|other| other.pieces.len()).sum();
+            let own = if remedy.is_marked { deletion.marked } else { deletion.pieces.len() };
+            RowName::Segments(dir_name, before + own).to_string()
         }
     }
 
     /// Returns the one fact about a row that matters most beside its name, in two or three words.
-    pub(crate) fn remark(&self, row: CleanupRow<'_>) -> Option<String> {
-        let way = match row {
-            CleanupRow::Line(_, line) if line.cost == DeletionCost::Records && self.ends_with_active_segment(line) => {
-                return Some(
-                    self.line_remark(line)
-                        .map_or_else(|| "all records".to_owned(), |remark| format!("all records, {remark}")),
-                );
+    pub(crate) fn remark(&self, remedy: &Remedy) -> Option<String> {
+        Some(match &remedy.action {
+            RemedyAction::Delete(deletion) if remedy.loses_records() && self.ends_with_active_segment(deletion) => {
+                let remark = self.deletion_remark(deletion);
+                remark.map_or_else(|| "all records".to_owned(), |remark| format!("all records, {remark}"))
             }
-            CleanupRow::Line(_, line) => return self.line_remark(line).map(str::to_owned),
-            CleanupRow::Way(_, way) => way,
-        };
-        Some(match &way.action {
+            RemedyAction::Delete(deletion) => self.deletion_remark(deletion)?.to_owned(),
             RemedyAction::Files { is_recognized: false, owner, .. } => format!("owner {owner}"),
             RemedyAction::Backup { at, .. } | RemedyAction::Files { modified: at, .. } => age(*at, self.now),
-            RemedyAction::Move { to, .. } => {
-                let from = way.partition().and_then(|(from, _)| from.file_name());
-                let name = to.file_name().filter(|name| Some(*name) != from);
+            RemedyAction::Move { from, to, .. } => {
+                let name = to.file_name().filter(|name| Some(*name) != from.file_name());
                 format!("to {}", name.unwrap_or(to.as_os_str()).display())
             }
             RemedyAction::Compact { lacks: lacks @ 1.., .. } => format!("needs {} first", bytes(*lacks)),
@@ -195,9 +253,9 @@ impl<'a> CleanupList<'a> {
         })
     }
 
-    fn line_remark(&self, line: &FreeLine) -> Option<&'static str> {
-        match (line.cost, record_risk(&self.candidates?, line)) {
-            (DeletionCost::PastRetention, _) if self.is_deleted_by_leader(line) => Some("gone on the leader"),
+    fn deletion_remark(&self, deletion: &DirDeletion) -> Option<&'static str> {
+        match (deletion.cost, record_risk(&self.candidates?, deletion)) {
+            (DeletionCost::PastRetention, _) if self.is_deleted_by_leader(deletion) => Some("gone on the leader"),
             (_, Some(RecordRisk::Read)) => Some("read"),
             (_, Some(RecordRisk::SoleCopyRead)) => Some("only known copy, read"),
             (_, Some(RecordRisk::SoleCopyUnread)) => Some("only known copy"),
@@ -205,41 +263,40 @@ impl<'a> CleanupList<'a> {
         }
     }
 
-    /// Checks whether the marked part of a line, or all of it if it is not marked, leaves its partition empty.
-    fn ends_with_active_segment(&self, line: &FreeLine) -> bool {
-        let name = DirName::parse(&line.dir_name);
+    /// Checks whether the marked part of a deletion, or all of it if it is not marked, leaves its partition empty.
+    fn ends_with_active_segment(&self, deletion: &DirDeletion) -> bool {
+        let name = DirName::parse(&deletion.dir_name);
         let active =
             self.candidates.zip(name.partition()).and_then(|(all, partition)| all.others.active.get(partition));
-        let end = line.next_start().or_else(|| line.pieces.last()?.next_offset);
+        let end = deletion.next_start().or_else(|| deletion.pieces.last()?.next_offset);
         active.is_some_and(|base_offset| end > Some(*base_offset))
     }
 
-    fn is_deleted_by_leader(&self, line: &FreeLine) -> bool {
-        let name = DirName::parse(&line.dir_name);
+    fn is_deleted_by_leader(&self, deletion: &DirDeletion) -> bool {
+        let name = DirName::parse(&deletion.dir_name);
         let known = self.candidates.zip(name.partition());
         known.is_some_and(|(all, partition)| all.others.deleted_by_leader.contains(partition))
     }
 
     /// Returns what a row costs and what follows from it, as labelled phrases. The first one is the cost.
-    pub(crate) fn details(&self, row: CleanupRow<'_>) -> Vec<(&'static str, String)> {
-        let line = match row {
-            CleanupRow::Way(_, way) => return way_details(way, self.now),
-            CleanupRow::Line(_, line) if line.marked == 0 => &line.whole_line(),
-            CleanupRow::Line(_, line) => line,
+    pub(crate) fn details(&self, remedy: &Remedy) -> Vec<(&'static str, String)> {
+        let Some(deletion) = remedy.deletion() else {
+            return remedy_details(remedy, self.now);
         };
-        let loss = match line.cost {
-            DeletionCost::PastRetention if self.is_deleted_by_leader(line) => {
+        let deletion = &deletion.marked_or_whole();
+        let loss = match deletion.cost {
+            DeletionCost::PastRetention if self.is_deleted_by_leader(deletion) => {
                 "only records that the leader has already deleted".to_owned()
             }
-            _ => loses(line),
+            _ => loses(deletion),
         };
-        let mut facts = vec![("Loses", format!("{}: {loss}", short_dir(&line.dir_name)))];
-        if let Some(groups) = groups(line) {
-            let replicas = line.elsewhere.as_deref();
+        let mut facts = vec![("Loses", format!("{}: {loss}", short_dir(&deletion.dir_name)))];
+        if let Some(groups) = groups(deletion) {
+            let replicas = deletion.elsewhere.as_deref();
             let replicas = replicas.unwrap_or("unknown, because this host has no metadata");
             facts.extend([("Replicas", replicas.to_owned()), ("Consumers", groups)]);
         }
-        facts.push(("After", startup_effect(line)));
+        facts.push(("After", startup_effect(deletion)));
         facts
     }
 }
@@ -247,25 +304,26 @@ impl<'a> CleanupList<'a> {
 /// Chooses `count` of `rows` for a short list, and returns their indexes. Every group has a row before any has two.
 ///
 /// If not all rows fit, a group has only one, apart from the selected rows that lose records.
-pub(crate) fn digest(rows: &[CleanupRow<'_>], count: usize) -> Vec<usize> {
-    let indexed: Vec<(usize, CleanupRow<'_>)> = rows.iter().copied().enumerate().collect();
+pub(crate) fn digest(rows: &[&Remedy], count: usize) -> Vec<usize> {
+    let indexed: Vec<(usize, &Remedy)> = rows.iter().copied().enumerate().collect();
     let mut ranked = Vec::new();
-    for group in indexed.chunk_by(|a, b| a.1.group() == b.1.group()) {
-        let (marked, others): (Vec<_>, Vec<_>) = group.iter().copied().partition(|row| row.1.is_marked());
-        let places = marked.into_iter().chain(others).enumerate();
-        let places = places.filter(|(place, (_, row))| {
-            *place == 0 || rows.len() <= count || row.is_marked() && row.risk().1 == Class::C
-        });
-        ranked.extend(places.map(|(place, row)| (place > 0, !row.1.is_marked(), place, row.0)));
+    for group in indexed.chunk_by(|(_, first), (_, second)| first.group() == second.group()) {
+        let (marked, others): (Vec<_>, Vec<_>) = group.iter().copied().partition(|(_, remedy)| remedy.is_marked);
+        for (place, (index, remedy)) in marked.into_iter().chain(others).enumerate() {
+            let (_, class) = remedy_risk(remedy);
+            if place == 0 || rows.len() <= count || remedy.is_marked && class == Class::C {
+                ranked.push((place > 0, !remedy.is_marked, place, index));
+            }
+        }
     }
     ranked.sort_unstable();
-    let mut chosen: Vec<usize> = ranked.iter().take(count).map(|rank| rank.3).collect();
+    let mut chosen: Vec<usize> = ranked.into_iter().take(count).map(|(.., index)| index).collect();
     chosen.sort_unstable();
     chosen
 }
 
 /// Counts rows by their group: `2 moves, 5 with data loss`.
-pub(crate) fn counts_text(rows: &[CleanupRow<'_>]) -> String {
+pub(crate) fn counts_text(rows: &[&Remedy]) -> String {
     let groups = rows.chunk_by(|a, b| a.group() == b.group());
     let counts = groups.map(|group| {
         let (one, several) = match group.first().map(|row| row.group()) {
@@ -282,13 +340,13 @@ pub(crate) fn counts_text(rows: &[CleanupRow<'_>]) -> String {
     counts.collect::<Vec<_>>().join(", ")
 }
 
-/// Ranks the marked segments of a line of valid records, or its first segment if none is marked.
-pub(super) fn record_risk(candidates: &Candidates<'_>, line: &FreeLine) -> Option<RecordRisk> {
-    if line.cost != DeletionCost::Records {
+/// Ranks the marked segments of a deletion of valid records, or its first segment if none is marked.
+pub(super) fn record_risk(candidates: &Candidates<'_>, deletion: &DirDeletion) -> Option<RecordRisk> {
+    if deletion.cost != DeletionCost::Records {
         return None;
     }
-    let end = line.next_start().or_else(|| line.pieces.first()?.next_offset)?;
-    let name = DirName::parse(&line.dir_name);
+    let end = deletion.next_start().or_else(|| deletion.pieces.first()?.next_offset)?;
+    let name = DirName::parse(&deletion.dir_name);
     let partition = name.partition()?;
     Some(candidates.risk(partition, end))
 }
@@ -303,9 +361,9 @@ fn kind_text(kind: OtherFileKind, count: usize) -> String {
 }
 
 /// Names files that are not Kafka's, with their kind, size and age.
-pub(crate) fn files_text(way: &Remedy, now: Timestamp) -> String {
-    let RemedyAction::Files { dir, names, kind, modified, owner, is_recognized } = &way.action else {
-        return remedy_title(way);
+pub(crate) fn files_text(remedy: &Remedy, now: Timestamp) -> String {
+    let RemedyAction::Files { dir, names, kind, modified, owner, is_recognized } = &remedy.action else {
+        return remedy_title(remedy);
     };
     let path = match names.first() {
         Some(name) if *kind != OtherFileKind::OldLogs => dir.join(name),
@@ -316,7 +374,7 @@ pub(crate) fn files_text(way: &Remedy, now: Timestamp) -> String {
         "{} ({}, {}{owner}, written {})",
         shell::quote(path),
         kind_text(*kind, names.len()),
-        bytes(way.freed),
+        bytes(remedy.freed),
         age(*modified, now)
     )
 }
@@ -330,14 +388,14 @@ pub(crate) fn unrecognized_text(largest: &Remedy, now: Timestamp, list_command: 
     )
 }
 
-fn way_details(way: &Remedy, now: Timestamp) -> Vec<(&'static str, String)> {
-    let (loses, after) = match &way.action {
+fn remedy_details(remedy: &Remedy, now: Timestamp) -> Vec<(&'static str, String)> {
+    let (loses, after) = match &remedy.action {
         RemedyAction::Backup { plan, .. } => (
             format!("the undo of plan {}, and the bytes that it removed", short_hash(plan)),
             "Kafka starts as usual".to_owned(),
         ),
         RemedyAction::Files { is_recognized, .. } => (
-            format!("no record, only {}", files_text(way, now)),
+            format!("no record, only {}", files_text(remedy, now)),
             format!(
                 "{}a backup moves it to the quarantine, and without one it is deleted",
                 if *is_recognized { "" } else { "krescue does not know whether another program needs it; " }
@@ -358,17 +416,21 @@ fn way_details(way: &Remedy, now: Timestamp) -> Vec<(&'static str, String)> {
 }
 
 /// Returns what a row does, as a command in lower case.
-pub(crate) fn remedy_title(way: &Remedy) -> String {
-    let row = CleanupRow::Way(0, way);
-    match &way.action {
+pub(crate) fn remedy_title(remedy: &Remedy) -> String {
+    match &remedy.action {
         RemedyAction::Files { is_recognized: false, owner, .. } => {
-            format!("delete {} ({}, owner {owner})", row.place(), row.what())
+            format!("delete {} ({}, owner {owner})", remedy_place(remedy), remedy_object(remedy))
         }
-        RemedyAction::Files { .. }
+        RemedyAction::Delete(_)
+        | RemedyAction::Files { .. }
         | RemedyAction::Backup { .. }
         | RemedyAction::Compact { .. }
         | RemedyAction::Replica { .. } => {
-            format!("delete {} ({})", row.place(), row.what())
+            format!("delete {} ({})", remedy_place(remedy), remedy_object(remedy))
+        }
+        RemedyAction::Shorten { topic, limits } => {
+            let ms = limits.retention_ms.unwrap_or_default().unsigned_abs();
+            format!("shorten the retention of {topic} to {}", duration(ms / 1000))
         }
         RemedyAction::Balance(moves) => {
             format!("move {} to other log dirs", plural(moves.len() as u64, "partition", "partitions"))
@@ -496,20 +558,20 @@ pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
 }
 
 /// Returns the space that a row frees on this volume.
-pub(crate) fn remedy_frees(way: &Remedy) -> String {
-    match way.action {
-        RemedyAction::KeepCompacted { .. } if way.freed == 0 => "space".to_owned(),
+pub(crate) fn remedy_frees(remedy: &Remedy) -> String {
+    match remedy.action {
+        RemedyAction::KeepCompacted { .. } if remedy.freed == 0 => "space".to_owned(),
         RemedyAction::CompactionLag { .. } | RemedyAction::KeepCompacted { .. } => {
-            format!("about {}", bytes(way.freed))
+            format!("about {}", bytes(remedy.freed))
         }
-        RemedyAction::Roll { .. } => format!("up to {}", bytes(way.freed)),
-        _ => bytes(way.freed),
+        RemedyAction::Roll { .. } => format!("up to {}", bytes(remedy.freed)),
+        _ => bytes(remedy.freed),
     }
 }
 
 /// Returns when the space is free.
-pub(crate) fn remedy_when(way: &Remedy) -> String {
-    match (&way.action, way.within_ms) {
+pub(crate) fn remedy_when(remedy: &Remedy) -> String {
+    match (&remedy.action, remedy.within_ms) {
         (RemedyAction::Move { .. } | RemedyAction::Balance(_), _) => "after the copy".to_owned(),
         (_, None) => "after new writes".to_owned(),
         (_, Some(0)) => "now".to_owned(),
@@ -518,9 +580,9 @@ pub(crate) fn remedy_when(way: &Remedy) -> String {
 }
 
 /// Returns the brokers that gain space.
-pub(crate) fn remedy_brokers(way: &Remedy) -> String {
-    match way.brokers.as_slice() {
-        [] if way.topic().is_some() || way.fit().is_some() => "all replicas".to_owned(),
+pub(crate) fn remedy_brokers(remedy: &Remedy) -> String {
+    match remedy.brokers.as_slice() {
+        [] if remedy.topic().is_some() || remedy.fit().is_some() => "all replicas".to_owned(),
         [] => "this broker".to_owned(),
         [id] => format!("broker {id}"),
         ids if ids.len() > MAX_BROKERS => format!("{} brokers", ids.len()),
@@ -531,29 +593,18 @@ pub(crate) fn remedy_brokers(way: &Remedy) -> String {
     }
 }
 
-/// Returns what a row costs in few enough words for a column, and how serious that is.
-pub(crate) fn remedy_risk(way: &Remedy) -> (&'static str, Class) {
-    match &way.action {
-        RemedyAction::Files { .. } | RemedyAction::Backup { .. } => CleanupRow::Way(0, way).risk(),
-        _ if way.hastens_kafka() => ("same as Kafka", Class::B),
-        _ if way.deletes_only_later() => ("LOSS LATER", Class::C),
-        _ if way.loses_records() => ("DATA LOSS", Class::C),
-        _ => ("no data loss", Class::A),
-    }
-}
-
 /// Returns a row as the action of a next step.
-pub(crate) fn remedy_action(way: &Remedy) -> String {
-    if let Some(fit) = way.fit() {
+pub(crate) fn remedy_action(remedy: &Remedy) -> String {
+    if let Some(fit) = remedy.fit() {
         return fit_action(fit);
     }
-    if way.bounds_growth() {
-        return format!("{}. The log cleaner then runs in time, and has room for its copy", remedy_title(way));
+    if remedy.bounds_growth() {
+        return format!("{}. The log cleaner then runs in time, and has room for its copy", remedy_title(remedy));
     }
-    if way.is_lasting() && way.freed == 0 {
-        return format!("{}, beyond which Kafka deletes its oldest records", remedy_title(way));
+    if remedy.is_lasting() && remedy.freed == 0 {
+        return format!("{}, beyond which Kafka deletes its oldest records", remedy_title(remedy));
     }
-    let hides_loss = way.loses_records() && !matches!(way.action, RemedyAction::DeleteRecords(_));
+    let hides_loss = remedy.loses_records() && !matches!(remedy.action, RemedyAction::DeleteRecords(_));
     let loss = if hides_loss { "deletes its oldest records and " } else { "" };
-    format!("{}, which {loss}frees {} {}", remedy_title(way), remedy_frees(way), remedy_when(way))
+    format!("{}, which {loss}frees {} {}", remedy_title(remedy), remedy_frees(remedy), remedy_when(remedy))
 }

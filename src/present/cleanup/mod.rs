@@ -2,23 +2,24 @@
 //!
 //! It also says how long the freed space lasts, and what slows its use.
 
+pub(crate) mod backup;
 pub(crate) mod list;
 pub(crate) mod offer;
-pub(crate) mod request;
+
 pub(crate) mod summary;
 
 use std::collections::BTreeMap;
 
-use self::list::needed_size_text;
-use self::offer::FreeLine;
+use self::list::{needed_size_text, remedy_title, single_command};
 use super::confirm::class_label;
 use crate::format::argument::{parse_percent, share_of};
-use crate::log::UsageKind;
+use crate::plan::Class;
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::{Alternative, AlternativeAction, Candidates, Choices, DeletionCost, RowName, groups_text};
+use crate::plan::cleanup::{
+    BackupChoice, Candidates, CleanupGoal, CleanupRequest, DeletionCost, DirDeletion, MarkedRow,
+};
 use crate::plan::retention::parse_retention_bytes;
 use crate::present::cleanup::offer::FreeOffer;
-use crate::present::cleanup::request::{BackupChoice, CleanupRequest, FreeWhat, RequestedCleanup};
 use crate::present::text::{self, bytes, duration, finding_sentence, plural, sentence};
 use crate::present::volumes::rough_duration;
 use crate::terms::command_line::Builder;
@@ -82,100 +83,6 @@ pub(crate) fn short_dir(name: &str) -> String {
     }
 }
 
-/// Returns what a line of the form deletes: a kind of stale files, or a number of segments.
-pub(crate) fn contents(line: &FreeLine) -> String {
-    let marked = line.marked;
-    let all = line.pieces.len();
-    let name = match line.cost {
-        DeletionCost::Leftover(UsageKind::DeleteDirs) => "deleted partition",
-        DeletionCost::Leftover(UsageKind::DeletedFiles) => "deleted segments",
-        DeletionCost::Leftover(UsageKind::FutureDirs) => "abandoned move",
-        DeletionCost::Leftover(UsageKind::OrphanIndexes) => "orphan indexes",
-        DeletionCost::Leftover(UsageKind::IndexCache) => "index cache",
-        DeletionCost::Leftover(_) => "stale files",
-        DeletionCost::Stray => "stray partition",
-        _ if (1..all).contains(&marked) => return format!("{marked} of {all} segments"),
-        DeletionCost::Uploaded => {
-            return plural(all as u64, "uploaded segment", "uploaded segments");
-        }
-        DeletionCost::PastRetention => {
-            return plural(all as u64, "expired segment", "expired segments");
-        }
-        DeletionCost::Records => {
-            return plural(all as u64, "oldest segment", "oldest segments");
-        }
-    };
-    name.to_owned()
-}
-
-/// Returns what deleting the marked pieces of a line loses.
-pub(crate) fn loses(line: &FreeLine) -> String {
-    match line.cost {
-        DeletionCost::Leftover(UsageKind::FutureDirs) => "no record, but the move is cancelled".to_owned(),
-        DeletionCost::Leftover(_) => "nothing that Kafka still uses".to_owned(),
-        DeletionCost::Uploaded => "nothing, because the records are in tiered storage".to_owned(),
-        DeletionCost::Stray => "a replica that is not in the metadata".to_owned(),
-        DeletionCost::PastRetention => "only records that retention would delete anyway".to_owned(),
-        DeletionCost::Records if line.marked == 0 => "nothing while no segment is selected".to_owned(),
-        DeletionCost::Records => format!("{} of valid records", bytes(line.lost())),
-    }
-}
-
-/// Returns which consumer groups have not read the marked pieces of a line; `None` for stale files.
-pub(crate) fn groups(line: &FreeLine) -> Option<String> {
-    if matches!(line.cost, DeletionCost::Leftover(_) | DeletionCost::Stray | DeletionCost::Uploaded) {
-        return None;
-    }
-    if line.groups_unasked {
-        return Some("not checked yet; a plan that deletes segments lists them".to_owned());
-    }
-    Some(match line.groups_below() {
-        None => "unknown, because this host has no usable __consumer_offsets".to_owned(),
-        Some(below) if below.is_empty() => "no group known on this host still needs these records".to_owned(),
-        Some(below) => format!("still unread by {}", groups_text(&below)),
-    })
-}
-
-/// Returns another way to free space, and its command.
-pub(crate) fn way(way: &Alternative) -> (String, String) {
-    match &way.act {
-        AlternativeAction::Shorten { topic, limits } => {
-            let ms = limits.retention_ms.unwrap_or_default().unsigned_abs();
-            (
-                format!("shorten the retention of {topic} to {}", duration(ms / 1000)),
-                CommandLine::cleanup()
-                    .past_retention()
-                    .name(shell::name_argument(topic))
-                    .what_if(limits.to_string())
-                    .to_string(),
-            )
-        }
-        AlternativeAction::Move { partition, to } => (
-            format!("move {partition} to {}", to.display()),
-            CommandLine::move_replica().partition(partition).to(to).to_string(),
-        ),
-    }
-}
-
-/// Returns what Kafka does at startup after the marked pieces are deleted.
-pub(crate) fn startup_effect(line: &FreeLine) -> String {
-    match (line.cost, line.next_start().or(line.log_start)) {
-        (DeletionCost::Leftover(UsageKind::FutureDirs), _) => {
-            "Kafka starts the move again if it is still wanted".to_owned()
-        }
-        (DeletionCost::Leftover(UsageKind::IndexCache), _) => "Kafka fetches it from remote storage again".to_owned(),
-        (DeletionCost::Leftover(_) | DeletionCost::Stray, _) => "Kafka starts as usual".to_owned(),
-        (DeletionCost::Uploaded, _) => {
-            "the log start offset stays, and consumers read these records from tiered storage".to_owned()
-        }
-        (_, Some(start)) => format!(
-            "the partition starts at offset {}; if this broker leads it, the followers delete the same records",
-            text::offset(start)
-        ),
-        (_, None) => "the partition starts at its first segment".to_owned(),
-    }
-}
-
 /// Returns the free space and the time that the next startup needs.
 pub(crate) fn startup_needs(offer: &FreeOffer) -> String {
     format!(
@@ -208,20 +115,15 @@ impl CleanupNote {
     pub(crate) const STARTUP: &str = "Startup";
 }
 
-/// Returns the warnings of an offer, the other ways to free space, and the stale files that are kept.
+/// Returns the warnings of an offer, the other remedies, and the stale files that are kept.
 pub(crate) fn notes(offer: &FreeOffer) -> Vec<CleanupNote> {
     let note = |label, text: String, command| CleanupNote { label, text, command };
     let warnings = offer.notes.iter().map(|finding| note(CleanupNote::WARNING, finding_sentence(finding), None));
     let costless = offer.costless.iter();
     let costless = costless.map(|remedy| note("Or", sentence(&remedy.text), Some(remedy.next.clone())));
-    let ways = offer.ways.iter().map(|alternative| {
-        let (what, command) = way(alternative);
-        let freed = bytes(alternative.freed);
-        let risk = match alternative.act {
-            AlternativeAction::Move { .. } => class_label(None),
-            AlternativeAction::Shorten { .. } => class_label(Some(alternative.class)),
-        };
-        note("Or", format!("Free {freed}: {what} ({risk})."), Some(command))
+    let commands = offer.commands.iter().map(|remedy| {
+        let risk = class_label(remedy.loses_records().then_some(Class::C));
+        note("Or", format!("Free {}: {} ({risk}).", bytes(remedy.freed), remedy_title(remedy)), single_command(remedy))
     });
     let kept = offer.kept.iter().take(MAX_KEPT_NOTES).map(|kept| {
         let name = short_dir(&kept.dir_name);
@@ -233,46 +135,39 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<CleanupNote> {
         note("Kept", text, Some(CommandLine::cleanup().stale_files().to_string()))
     });
     let startup = note(CleanupNote::STARTUP, format!("Kafka {}.", startup_needs(offer)), None);
-    let all = warnings.chain(costless).chain(ways).chain(kept).chain(more);
+    let all = warnings.chain(costless).chain(commands).chain(kept).chain(more);
     all.chain([startup]).collect()
 }
 
-/// Returns the command without the choices. Marked rows become `--free`, if it is given how much they free.
-fn base_command(request: &CleanupRequest, freed: Option<u64>) -> Builder<Cleanup> {
-    let line = CommandLine::cleanup();
+/// Returns the arguments of `krescue` for the same plan, with the rows that were selected by hand.
+pub(crate) fn cleanup_command(request: &CleanupRequest) -> Builder<Cleanup> {
+    let choices = &request.choices;
     let past_retention = |names: &[String]| {
         CommandLine::cleanup().past_retention().each(names, |line, name| line.name(shell::name_argument(name)))
     };
-    let line = match &request.ask {
-        RequestedCleanup::Leftovers => line.stale_files(),
-        RequestedCleanup::Strays => line.strays(),
-        RequestedCleanup::PastRetention(topics) => past_retention(topics),
-        RequestedCleanup::Shorten(of) => past_retention(&of.names).what_if(of.limits.to_string()),
-        RequestedCleanup::Free(bytes) => line.free(*bytes),
-        RequestedCleanup::Marked(_) => line.each(freed, Builder::<Cleanup>::free),
+    let line = match &request.goal {
+        CleanupGoal::Leftovers => CommandLine::cleanup().stale_files(),
+        CleanupGoal::Strays => CommandLine::cleanup().strays(),
+        CleanupGoal::PastRetention(topics) => past_retention(topics),
+        CleanupGoal::Shorten { names, limits } => past_retention(names).what_if(limits.to_string()),
+        CleanupGoal::Free(bytes) => CommandLine::cleanup().free(*bytes),
+        CleanupGoal::Marked(_) => CommandLine::cleanup(),
     };
-    line.each(&request.on, |line, dir| line.on(dir.display()))
-        .when(request.copies == BackupChoice::None, |line| line.quarantine("none"))
-}
-
-/// Returns the arguments of `krescue` for the same plan, with the rows that were selected by hand.
-pub(crate) fn cleanup_command(request: &CleanupRequest, choices: &Choices) -> Builder<Cleanup> {
     let mut rows = choices.rows.clone();
-    if let RequestedCleanup::Marked(marked) = &request.ask {
-        rows.extend(marked.iter().map(|mark| match mark.what {
-            FreeWhat::Leftover(_) => RowName::Stale(mark.dir_name.clone()),
-            FreeWhat::Segments(count) => RowName::Segments(mark.dir_name.clone(), count),
-        }));
+    if let CleanupGoal::Marked(marked) = &request.goal {
+        rows.extend(marked.iter().map(MarkedRow::name));
     }
     rows.dedup();
     let kinds: Vec<_> = choices.also.iter().map(|kind| kind.name()).collect();
-    base_command(request, None)
+    line.each(&request.on, |line, dir| line.on(dir.display()))
+        .when(request.copies == BackupChoice::None, |line| line.quarantine("none"))
         .each(&choices.volumes, |line, goal| line.and_free(goal.to_string()))
         .when(!kinds.is_empty(), |line| line.also(kinds.join(",")))
         .when(choices.is_lossless, Builder::<Cleanup>::lossless)
         .each(&choices.topic, Builder::<Cleanup>::from_topic)
         .each(choices.topics.keys().filter(|topic| choices.spares(topic)), Builder::<Cleanup>::except_topic)
         .each(rows, |line, row| line.select(row.to_string()))
+        .when(request.beside_broker, Builder::<Cleanup>::while_running)
 }
 
 /// Returns how long the volume lasts once it has gained `freed` bytes: `lasts about 40 min`.
@@ -311,11 +206,14 @@ pub(crate) fn producers(topic: Option<&str>) -> String {
     format!("the producers{}", topic.unwrap_or_default())
 }
 
-/// Says how much time the topics keep that share the cost of the marked `lines`.
-pub(crate) fn shared_cost_text(list: &Candidates<'_>, lines: &[FreeLine]) -> Option<String> {
+/// Says how much time the topics keep that share the cost of the marked `deletions`.
+pub(crate) fn shared_cost_text<'a>(
+    list: &Candidates<'_>,
+    deletions: impl Iterator<Item = &'a DirDeletion>,
+) -> Option<String> {
     let growth = list.others.budget.ordinary.as_ref()?;
     let mut newest = BTreeMap::new();
-    let losses = lines.iter().filter(|line| line.cost == DeletionCost::Records);
+    let losses = deletions.filter(|line| line.cost == DeletionCost::Records);
     let starts: BTreeMap<_, _> = losses
         .filter_map(|line| Some((&line.dir_name, line.pieces.get(line.marked.checked_sub(1)?)?.next_offset?)))
         .collect();

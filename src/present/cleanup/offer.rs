@@ -5,93 +5,15 @@ use std::path::PathBuf;
 
 use super::list::record_risk;
 use crate::log::Finding;
-use crate::plan::GroupBelow;
 use crate::plan::cleanup::{
-    Alternative, Candidates, CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, StaleFiles,
-    StaleProof, VolumeRemedies,
+    Candidates, CleanupGoal, CleanupPlan, DeletionCost, DeletionPiece, DirDeletion, FreeableLog, GroupCommits, Remedy,
+    StaleFiles, StaleProof, VolumeRemedies,
 };
 use crate::plan::volumes::SpaceFacts;
-use crate::terms::{Offset, Order, Timestamp, TopicPartition};
+use crate::terms::{Order, Timestamp, TopicPartition};
 
-/// The maximum number of unmarked lines in an offer.
+/// The maximum number of unmarked deletions in an offer.
 const MAX_UNMARKED: usize = 500;
-
-/// The smallest part of a line that can be marked: a group of stale files, or a segment.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct FreePiece {
-    pub freed: u64,
-    pub bytes: u64,
-    /// The log start offset after it is deleted; `None` for stale files.
-    pub next_offset: Option<Offset>,
-}
-
-/// Stale files or segments of one partition dir that can be deleted at the same risk.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FreeLine {
-    pub log_dir: PathBuf,
-    pub dir_name: String,
-    /// What deleting it loses.
-    pub cost: DeletionCost,
-    /// Its pieces, in the order of deletion.
-    pub pieces: Vec<FreePiece>,
-    /// How many of the first pieces are marked.
-    pub marked: usize,
-    /// The current log start offset.
-    pub log_start: Option<Offset>,
-    /// Which other replicas have the records; `None` for stale files, or if that is unknown.
-    pub elsewhere: Option<String>,
-    /// The consumer groups that have not read past the last piece; `None` if their offsets are unknown.
-    pub groups: Option<Vec<GroupBelow>>,
-    /// Whether the offsets of the groups were not read, because no segment was selected.
-    pub groups_unasked: bool,
-}
-
-impl FreeLine {
-    /// Returns the bytes that its marked pieces free.
-    pub(crate) fn freed(&self) -> u64 {
-        self.pieces.iter().take(self.marked).map(|of| of.freed).sum()
-    }
-
-    /// Returns the bytes that all of it would free.
-    pub fn whole(&self) -> u64 {
-        self.pieces.iter().map(|of| of.freed).sum()
-    }
-
-    /// Returns the bytes of valid records that deleting its marked pieces loses.
-    pub fn lost(&self) -> u64 {
-        match self.cost {
-            DeletionCost::Records => self.pieces.iter().take(self.marked).map(|of| of.bytes).sum(),
-            _ => 0,
-        }
-    }
-
-    /// Returns the log start offset after the marked pieces are deleted.
-    pub(crate) fn next_start(&self) -> Option<Offset> {
-        if self.cost == DeletionCost::Uploaded {
-            return self.log_start;
-        }
-        let last = self.marked.checked_sub(1)?;
-        self.pieces.get(last)?.next_offset
-    }
-
-    /// Returns the groups that have not read all of the marked pieces; `None` if their offsets are unknown.
-    pub(crate) fn groups_below(&self) -> Option<Vec<GroupBelow>> {
-        let start = self.next_start();
-        let below = |of: &&GroupBelow| start.is_some_and(|start| of.committed < start);
-        let known = self.groups.as_ref()?;
-        Some(known.iter().filter(below).cloned().collect())
-    }
-
-    /// Returns the line with all of its pieces marked.
-    #[must_use]
-    pub(crate) fn whole_line(&self) -> Self {
-        Self { marked: self.pieces.len(), ..self.clone() }
-    }
-
-    pub(crate) fn is_same_partition(&self, other: &Self) -> bool {
-        self.log_dir == other.log_dir && self.dir_name == other.dir_name
-    }
-}
 
 /// Stale files that are not offered for deletion.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -102,7 +24,7 @@ pub struct KeptLeftover {
     pub why: String,
 }
 
-/// The ways to free space on a volume.
+/// The remedies on a volume.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FreeOffer {
     /// A log dir on the volume.
@@ -112,10 +34,10 @@ pub struct FreeOffer {
     pub space: Option<SpaceFacts>,
     /// Ways to gain space without deleting Kafka data, each with its command.
     pub costless: Vec<Finding>,
-    /// What can be deleted, safest first. The lines that reach the target are marked.
-    pub lines: Vec<FreeLine>,
-    /// Other commands that free space.
-    pub ways: Vec<Alternative>,
+    /// What can be deleted, safest first. The deletions that reach the target are marked.
+    pub deletions: Vec<DirDeletion>,
+    /// The remedies that have commands of their own.
+    pub(crate) commands: Vec<Remedy>,
     /// Stale files that are not offered.
     pub kept: Vec<KeptLeftover>,
     /// The free bytes that the next startup needs.
@@ -134,34 +56,33 @@ pub struct FreeOffer {
 /// Returns what can be deleted, safest first: stale files, segments past retention, then valid records.
 ///
 /// The selection of `chosen` is marked. `elsewhere` describes the other replicas of a partition.
-pub(crate) fn free_lines(
+pub(crate) fn dir_deletions(
     leftovers: &[StaleFiles],
     logs: &[FreeableLog],
     (chosen, groups): (&CleanupPlan, &GroupCommits),
     elsewhere: impl Fn(&TopicPartition) -> Option<String>,
-) -> Vec<FreeLine> {
-    let mut free: Vec<FreeLine> = leftovers
+) -> Vec<DirDeletion> {
+    let mut free: Vec<DirDeletion> = leftovers
         .iter()
         .enumerate()
         .filter(|(_, of)| of.proof == StaleProof::Proved)
         .filter(|(_, of)| of.kind != crate::log::UsageKind::StrayDirs)
-        .map(|(number, of)| FreeLine {
+        .map(|(number, of)| DirDeletion {
             log_dir: of.log_dir.clone(),
             dir_name: of.dir_name.clone(),
             cost: DeletionCost::Leftover(of.kind),
-            pieces: vec![FreePiece { freed: of.allocated, bytes: of.log_bytes, next_offset: None }],
-            marked: usize::from(chosen.choices.contains(&CleanupChoice::Leftover(number))),
+            pieces: vec![DeletionPiece { freed: of.allocated, bytes: of.log_bytes, next_offset: None }],
+            marked: usize::from(chosen.stale.contains(&number)),
             log_start: None,
             elsewhere: None,
             groups: None,
             groups_unasked: false,
         })
         .collect();
-    let counts = chosen.segments();
     for (number, log) in logs.iter().enumerate() {
         let past = log.segments.iter().take_while(|of| of.past_retention);
         let past = past.count();
-        let count = counts.get(&number).map_or(0, |(count, _)| *count);
+        let count = chosen.segment_count(number);
         let (first, rest) = log.segments.split_at(past);
         let replicas = elsewhere(&log.topic_partition);
         let parts = [
@@ -170,13 +91,13 @@ pub(crate) fn free_lines(
         ];
         free.extend(parts.into_iter().filter(|(_, segments, _)| !segments.is_empty()).map(
             |(cost, segments, marked)| {
-                FreeLine {
+                DirDeletion {
                     log_dir: log.log_dir.clone(),
                     dir_name: log.dir_name.clone(),
                     cost,
                     pieces: segments
                         .iter()
-                        .map(|of| FreePiece { freed: of.freed, bytes: of.bytes, next_offset: Some(of.next_offset) })
+                        .map(|of| DeletionPiece { freed: of.freed, bytes: of.bytes, next_offset: Some(of.next_offset) })
                         .collect(),
                     marked,
                     log_start: Some(log.log_start_offset),
@@ -187,24 +108,26 @@ pub(crate) fn free_lines(
             },
         ));
     }
-    free.order_by_key(|line| (line.cost.class(), std::cmp::Reverse(line.freed()), std::cmp::Reverse(line.whole())));
+    free.order_by_key(|deletion| {
+        (deletion.cost.class(), std::cmp::Reverse(deletion.freed()), std::cmp::Reverse(deletion.whole()))
+    });
     let mut unmarked = 0;
-    free.retain(|line| {
-        unmarked += usize::from(line.marked == 0);
-        line.marked > 0 || unmarked <= MAX_UNMARKED
+    free.retain(|deletion| {
+        unmarked += usize::from(deletion.marked == 0);
+        deletion.marked > 0 || unmarked <= MAX_UNMARKED
     });
     free
 }
 
-/// Works like [`free_lines`], and puts the valid records that every group has read first and sole copies last.
-pub(crate) fn ranked_lines(
+/// Works like [`dir_deletions`], and puts the valid records that every group has read first and sole copies last.
+pub(crate) fn ranked_deletions(
     all: &Candidates<'_>,
     chosen: &CleanupPlan,
     elsewhere: impl Fn(&TopicPartition) -> Option<String>,
-) -> Vec<FreeLine> {
-    let mut lines = free_lines(all.stale, all.logs, (chosen, all.groups), elsewhere);
-    lines.order_by_cached_key(|line| record_risk(all, line));
-    lines
+) -> Vec<DirDeletion> {
+    let mut deletions = dir_deletions(all.stale, all.logs, (chosen, all.groups), elsewhere);
+    deletions.order_by_cached_key(|deletion| record_risk(all, deletion));
+    deletions
 }
 
 impl FreeOffer {
@@ -250,7 +173,7 @@ impl CleanupCandidates {
 
     /// Returns the bytes of the stale files, or else of the segments past retention. A proposal never loses valid records.
     pub(crate) fn safe_amount(&self) -> Option<u64> {
-        let stale = self.list().select_for(crate::plan::cleanup::CleanupGoal::Leftovers);
+        let stale = self.list().select_for(&CleanupGoal::Leftovers);
         let expired = |log: &FreeableLog| -> u64 {
             let segments = log.segments.iter().take_while(|segment| segment.past_retention);
             segments.map(|segment| segment.freed).sum()

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::request::RequestedCleanup;
 use super::short_dir;
 use crate::format::quantity::short_list;
 use crate::log::UsageKind;
 use crate::plan::cleanup::{
-    CleanupChoice, CleanupPlan, Compaction, CompactionNeed, DeletionCost, FreeableLog, Remedy, RemedyAction,
+    CleanupGoal, CleanupPlan, Compaction, CompactionNeed, DeletionCost, FreeableLog, Remedy, RemedyAction,
     SelectionObstacle, StaleFiles, StaleProof,
 };
 use crate::plan::loss::LossClaim;
@@ -56,11 +55,7 @@ pub(crate) struct CleanupSummary<'a> {
 impl<'a> CleanupSummary<'a> {
     pub(crate) fn of(plan: &CleanupPlan, stale: &'a [StaleFiles], logs: &'a [FreeableLog]) -> Self {
         let mut summary = Self::default();
-        let selected_stale = plan.choices.iter().filter_map(|choice| match choice {
-            CleanupChoice::Leftover(index) => Some(*index),
-            CleanupChoice::Segments { .. } => None,
-        });
-        let selected_stale: BTreeSet<usize> = selected_stale.collect();
+        let selected_stale: BTreeSet<usize> = plan.stale.iter().copied().collect();
         for (index, files) in stale.iter().enumerate() {
             let is_selected = selected_stale.contains(&index);
             let cost = match files.kind {
@@ -73,9 +68,8 @@ impl<'a> CleanupSummary<'a> {
             let count = files.files.len() as u64;
             summary.add(is_selected, cost, &files.dir_name, count, files.allocated);
         }
-        let counts = plan.segments();
         for (index, log) in logs.iter().enumerate() {
-            let selected = counts.get(&index).map_or(0, |(count, _)| *count);
+            let selected = plan.segment_count(index);
             let mut cost = plan.harmless_cost(index);
             for (number, segment) in log.segments.iter().enumerate() {
                 if !segment.past_retention {
@@ -138,14 +132,11 @@ pub(crate) fn usage_text(kind: UsageKind, files: u64, dirs: &[&str]) -> String {
 
 /// Returns the risk of what a selection deletes from Kafka's logs. A move, a refetch and other files lose no record.
 pub(crate) fn record_class(plan: &CleanupPlan, stale: &[StaleFiles]) -> Class {
-    let class = |choice: &CleanupChoice| match choice {
-        CleanupChoice::Segments { cost, .. } => cost.class(),
-        CleanupChoice::Leftover(at) => match stale.get(*at).map(|files| files.kind) {
-            Some(UsageKind::StrayDirs) => Class::C,
-            _ => Class::A,
-        },
-    };
-    plan.choices.iter().map(class).max().unwrap_or(Class::A)
+    let mut selected = plan.stale.iter().filter_map(|at| stale.get(*at));
+    if selected.any(|files| files.kind == UsageKind::StrayDirs) {
+        return Class::C;
+    }
+    plan.costs().map(DeletionCost::class).max().unwrap_or(Class::A)
 }
 
 /// Returns the answer for a plan that frees `freed` bytes.
@@ -162,15 +153,15 @@ pub(crate) fn headline(freed: u64, claim: &LossClaim) -> String {
 }
 
 /// Returns the answer for a plan that deletes nothing. `has_exceptions` says that something was left out or is unknown.
-pub(crate) fn empty_headline(ask: &RequestedCleanup, has_exceptions: bool) -> &'static str {
-    match ask {
+pub(crate) fn empty_headline(goal: &CleanupGoal, has_exceptions: bool) -> &'static str {
+    match goal {
         _ if has_exceptions => "This plan deletes nothing, because nothing is proved safe to delete. See below.",
-        RequestedCleanup::Leftovers => "Nothing to delete: there are no stale files.",
-        RequestedCleanup::Strays => "Nothing to delete: there are no stray partitions.",
-        RequestedCleanup::PastRetention(_) | RequestedCleanup::Shorten(_) => {
+        CleanupGoal::Leftovers => "Nothing to delete: there are no stale files.",
+        CleanupGoal::Strays => "Nothing to delete: there are no stray partitions.",
+        CleanupGoal::PastRetention(_) | CleanupGoal::Shorten { .. } => {
             "Nothing to delete: krescue found no expired segment that it can delete safely."
         }
-        RequestedCleanup::Free(_) | RequestedCleanup::Marked(_) => "This plan deletes nothing.",
+        CleanupGoal::Free(_) | CleanupGoal::Marked(_) => "This plan deletes nothing.",
     }
 }
 
@@ -224,12 +215,12 @@ pub(super) fn compaction_details(partition: &TopicPartition, compaction: &Compac
 
 /// Says why the `unselected` compactions do not make up for a shortfall. The text follows a colon.
 pub(crate) fn unselected_compactions_text(unselected: &[&Remedy], is_allowed: bool) -> Option<String> {
-    let easiest = unselected.iter().min_by_key(|way| way.lacks())?;
+    let easiest = unselected.iter().min_by_key(|remedy| remedy.lacks())?;
     let RemedyAction::Compact { partition, compaction, lacks, .. } = &easiest.action else {
         return None;
     };
     if !is_allowed {
-        let freed = bytes(unselected.iter().map(|way| way.freed).sum());
+        let freed = bytes(unselected.iter().map(|remedy| remedy.freed).sum());
         return Some(format!("compacting would free {freed} or more, but that needs --also compaction."));
     }
     if *lacks == 0 {
@@ -247,7 +238,7 @@ pub(crate) fn unselected_compactions_text(unselected: &[&Remedy], is_allowed: bo
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::cleanup::{CleanupGoal, plan_cleanup};
+    use crate::plan::cleanup::plan_cleanup;
 
     fn stale(dir: &str, kind: UsageKind, files: usize, allocated: u64) -> StaleFiles {
         StaleFiles {
@@ -273,7 +264,7 @@ mod tests {
             stale("d-0", UsageKind::StrayDirs, 1, 900),
             unproved,
         ];
-        let plan = plan_cleanup(CleanupGoal::Free(400), &all, &[]);
+        let plan = plan_cleanup(&CleanupGoal::Free(400), &all, &[]);
         let summary = CleanupSummary::of(&plan, &all, &[]);
         let rows = |groups: &[DeletionGroup<'_>]| -> Vec<(u64, String)> {
             groups.iter().map(|group| (group.freed, group.text())).collect()

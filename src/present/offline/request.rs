@@ -6,11 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use crate::format::file_name::DirName;
-use crate::plan::cleanup::{Choices, RowName};
+use crate::plan::cleanup::CleanupRequest;
 use crate::plan::metadata::MetadataMethod;
 use crate::plan::salvage::SalvageChoices;
 use crate::plan::{HandOver, OnLoss, PartitionPlan, PlanKind, TruncationTarget, WrongIndex};
-use crate::present::cleanup::request::CleanupRequest;
 use crate::terms::TopicPartition;
 use crate::terms::command_line::Subcommand;
 
@@ -30,12 +29,7 @@ pub enum Request {
     RebuildIndexes(Vec<TopicPartition>, BTreeSet<WrongIndex>),
     /// Accepts the losses that have already happened.
     AcceptLoss,
-    Cleanup {
-        request: CleanupRequest,
-        choices: Choices,
-        /// Whether a running broker has taken the log dir offline.
-        beside_broker: bool,
-    },
+    Cleanup(CleanupRequest),
     Move {
         partition: TopicPartition,
         to: String,
@@ -54,11 +48,6 @@ impl Request {
     /// Returns the recovery of the whole broker, without decisions.
     pub fn recovery(hand_over: HandOver) -> Self {
         Self::Recover(RecoverRequest::default().preferring(hand_over))
-    }
-
-    /// Returns a cleanup of a stopped broker that also takes these `rows`.
-    pub(crate) fn cleanup(request: CleanupRequest, rows: Vec<RowName>) -> Self {
-        Self::Cleanup { request, choices: Choices { rows, ..Choices::default() }, beside_broker: false }
     }
 
     /// Returns a repair of the metadata log without inputs from other nodes.
@@ -93,7 +82,7 @@ impl Request {
             Self::Fix => Subcommand::Preflight,
             Self::RebuildIndexes(..) => Subcommand::Verify,
             Self::AcceptLoss => Subcommand::AcceptLoss,
-            Self::Cleanup { .. } => Subcommand::Cleanup,
+            Self::Cleanup(_) => Subcommand::Cleanup,
             Self::Move { .. } => Subcommand::Move,
             Self::Balance { .. } => Subcommand::Balance,
             Self::Evacuate(_) => Subcommand::Evacuate,
@@ -109,7 +98,7 @@ impl Request {
             Self::Truncate { .. } => PlanKind::Truncate,
             Self::Salvage(..) => PlanKind::Salvage,
             Self::Fix | Self::RebuildIndexes(..) | Self::AcceptLoss => PlanKind::Mend,
-            Self::Cleanup { .. } => PlanKind::CleanUp,
+            Self::Cleanup(_) => PlanKind::CleanUp,
             Self::Move { .. } | Self::Balance { .. } | Self::Evacuate(_) => PlanKind::Move,
             Self::Metadata(action, _) => PlanKind::Metadata(action.method()),
             Self::Undo(_) => return None,

@@ -39,7 +39,7 @@ fn rescue_after<T>(
     ControlFlow::Continue(Some(result(planner)))
 }
 
-/// Returns the bytes to select from `list` so that the volume of `dir` lasts the 12 hours, if the lossless ways that
+/// Returns the bytes to select from `list` so that the volume of `dir` lasts the 12 hours, if the lossless remedies that
 /// can follow `steps` are not enough.
 pub(in crate::route) fn least_deletion(
     space: SpaceOptions<'_>,
@@ -121,12 +121,12 @@ fn other_files(space: SpaceOptions<'_>, steps: &[RouteStep]) -> Stage<Vec<(PathB
     let dirs = space.budgets.iter().filter(|budget| is_in_danger(budget)).filter_map(|budget| budget.dirs.first());
     let goals = dirs.map(|dir| VolumeGoal { dir: dir.clone(), bytes: 0, topic: None });
     let cleanups = need(space.cleanups, || Unread::Cleanups(goals.collect()))?;
-    let is_left = |way: &&Remedy| {
-        let deletes_it = |step: &RouteStep| matches!(step, RouteStep::AskAboutFiles { files, .. } if files == *way);
-        matches!(way.action, RemedyAction::Files { .. }) && !steps.iter().any(deletes_it)
+    let is_left = |remedy: &&Remedy| {
+        let deletes_it = |step: &RouteStep| matches!(step, RouteStep::AskAboutFiles { files, .. } if files == *remedy);
+        matches!(remedy.action, RemedyAction::Files { .. }) && !steps.iter().any(deletes_it)
     };
     let of_volume =
-        |part: &VolumePart| (part.goal.dir.clone(), part.others.ways.iter().filter(is_left).cloned().collect());
+        |part: &VolumePart| (part.goal.dir.clone(), part.others.remedies.iter().filter(is_left).cloned().collect());
     ControlFlow::Continue(cleanups.volumes.iter().map(|volume| of_volume(&volume.part)).collect())
 }
 

@@ -18,8 +18,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{ClusterChange, RouteAttempt, RouteStep, SpaceOptions};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{
-    Candidates, Choices, CleanupChoice, DeletionCost, GroupCommits, Marks, Remedy, RemedyAction, RemedyList,
-    RollEffect, Selection, VolumeRemedies,
+    Candidates, Choices, DeletionCost, GroupCommits, Marks, Remedy, RemedyAction, RemedyList, RollEffect,
+    SelectedSegments, Selection, VolumeRemedies,
 };
 use crate::plan::volumes::{
     Horizon, NEARLY_FULL, Pressure, Projection, RESCUE_SECONDS, UsageCause, VolumeChange, VolumeLayout, VolumeMove,
@@ -155,7 +155,7 @@ struct Volume<'a> {
 
 impl<'a> Volume<'a> {
     fn rows(&self) -> impl Iterator<Item = &'a Remedy> + use<'a> {
-        self.list.into_iter().flat_map(|list| &list.ways).chain(self.files)
+        self.list.into_iter().flat_map(|list| &list.remedies).chain(self.files)
     }
 
     fn change(&self, remedy: Remedy) -> ClusterChange {
@@ -568,7 +568,7 @@ impl<'a> Planner<'a> {
         let Some((bytes, choices)) = self.least_deletion(volume, &candidates, choices) else { return };
         let selection = candidates.select(bytes, &choices, &Marks::default());
         let mut cuts = Vec::new();
-        for (log, (count, cost)) in selection.plan.segments() {
+        for (&log, &SelectedSegments { count, cost, .. }) in &selection.plan.segments {
             if cost == DeletionCost::Records
                 && let Some(log) = logs.get(log)
             {
@@ -677,11 +677,11 @@ impl<'a> Planner<'a> {
 /// Returns the bytes of valid records that each topic loses, the most first.
 fn lost_by_topic<'l>(list: &Candidates<'l>, selection: &Selection) -> Vec<(&'l str, u64)> {
     let mut topics: BTreeMap<&str, u64> = BTreeMap::new();
-    for choice in &selection.plan.choices {
-        if let CleanupChoice::Segments { log, cost: DeletionCost::Records, freed, .. } = choice
-            && let Some(log) = list.logs.get(*log)
+    for (at, segments) in &selection.plan.segments {
+        if segments.cost == DeletionCost::Records
+            && let Some(log) = list.logs.get(*at)
         {
-            *topics.entry(&log.topic_partition.topic).or_default() += freed;
+            *topics.entry(&log.topic_partition.topic).or_default() += segments.freed_by_records;
         }
     }
     let mut topics = Vec::from_iter(topics);

@@ -223,8 +223,7 @@ fn faults_in_a_cleanup_are_recoverable() {
         let spec = CleanupSpec {
             log_dirs: vec![work.path("d1")],
             on: vec![work.path("d1")],
-            wish: CleanupGoal::Leftovers,
-            only: None,
+            goal: CleanupGoal::Leftovers,
             logs: Vec::new(),
             kafka_version: KafkaVersion::NEWEST_KNOWN,
             version_source: "a test".to_owned(),

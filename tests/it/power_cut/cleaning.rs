@@ -96,8 +96,7 @@ impl CleanupCase {
             log_dirs: vec![self.path("d1")],
             on: vec![self.path("d1")],
             // Asks for more than can be freed, which selects the stale files and then both segments.
-            wish: CleanupGoal::Free(10 * SEGMENT as u64),
-            only: None,
+            goal: CleanupGoal::Free(10 * SEGMENT as u64),
             logs: self.log().into_iter().collect(),
             kafka_version: KafkaVersion::NEWEST_KNOWN,
             version_source: "a test".to_owned(),

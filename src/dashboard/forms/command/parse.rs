@@ -17,10 +17,10 @@ use crate::dashboard::selection::{self, find_log};
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::row::{DirRow, LogId};
 use crate::dashboard::state::logs::{NOT_A_PARTITION, PartitionDir};
+use crate::plan::cleanup::{BackupChoice, CleanupGoal, CleanupRequest};
 use crate::plan::salvage::{SalvageChoices, parse_transaction};
 use crate::plan::{AdminRequest, HandOver, OnLoss, TruncationTarget, parse_partition};
 use crate::present::cleanup::parse_target;
-use crate::present::cleanup::request::{BackupChoice, RequestedCleanup};
 use crate::present::offline::request::{EvacuationRequest, Request};
 use crate::terms::{LeaderEpoch, Offset};
 
@@ -61,11 +61,13 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("free", []) => free(None, None),
         ("free", [size]) => free(Some(parse_target(size)?), None),
         ("free", [size, dir]) => free(Some(parse_target(size)?), Some(log_dir(dir, state)?)),
-        ("cleanup", ["stale-files"]) => Action::Do(Operation::CleanUp(RequestedCleanup::Leftovers)),
-        ("cleanup", ["strays"]) => Action::Do(Operation::CleanUp(RequestedCleanup::Strays)),
+        ("cleanup", ["stale-files"]) => {
+            Action::Do(Operation::CleanUp(Box::new(CleanupRequest::new(CleanupGoal::Leftovers))))
+        }
+        ("cleanup", ["strays"]) => Action::Do(Operation::CleanUp(Box::new(CleanupRequest::new(CleanupGoal::Strays)))),
         ("cleanup", ["past-retention", topics @ ..]) => {
             let topics = topics.iter().map(|topic| (*topic).to_owned()).collect();
-            Action::Do(Operation::CleanUp(RequestedCleanup::PastRetention(topics)))
+            Action::Do(Operation::CleanUp(Box::new(CleanupRequest::new(CleanupGoal::PastRetention(topics)))))
         }
         ("shorten", []) => shorten(state, BackupChoice::Kept)?,
         ("shorten", ["no-copies"]) => shorten(state, BackupChoice::None)?,
@@ -219,9 +221,9 @@ pub fn complete(line: &str, state: &State) -> Vec<String> {
 
 /// Returns the action that deletes by the previewed limits while the broker is stopped.
 fn shorten(state: &State, copies: BackupChoice) -> Result<Action, String> {
-    let tried = operation::rules::tried(state, copies);
+    let tried = operation::rules::tried(state);
     let tried = tried.ok_or("No retention limits are previewed. Press W to enter some.")?;
-    Ok(Action::Do(Operation::CleanUp(RequestedCleanup::Shorten(tried))))
+    Ok(Action::Do(Operation::CleanUp(Box::new(CleanupRequest { copies, ..CleanupRequest::new(tried) }))))
 }
 
 fn free(target: Option<u64>, dir: Option<PathBuf>) -> Action {

@@ -14,14 +14,12 @@ use crate::dashboard::panes::volumes::state::items::UsageKey;
 use crate::dashboard::panes::volumes::state::{MarkedItem, path_of_dir};
 use crate::log::UsageKind;
 use crate::plan::cleanup::{
-    Also, BackupObstacle, BackupSize, Candidates, Choices, CleanupBackup, DeletionCost, Marks, Remedy, RemedyAction,
-    RemedyList, StaleProof,
+    Also, BackupChoice, BackupObstacle, BackupSize, Candidates, Choices, CleanupBackup, CleanupGoal, CleanupRequest,
+    DeletionCost, DirDeletion, MarkedRow, Marks, Remedy, RemedyAction, RemedyList, StaleProof,
 };
-use crate::plan::volumes::FitTopic;
 use crate::plan::{AdminRequest, Class, parse_partition};
-use crate::present::cleanup::list::{CleanupList, CleanupRow};
-use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer, ranked_lines};
-use crate::present::cleanup::request::{BackupChoice, CleanupRequest, FreeChoice, FreeWhat, RequestedCleanup};
+use crate::present::cleanup::list::CleanupList;
+use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer, ranked_deletions};
 use crate::present::cleanup::{parse_amount, parse_target};
 use crate::present::text;
 use crate::route::free_space::{self, Size};
@@ -49,12 +47,23 @@ pub(crate) enum FreeFocus {
     #[default]
     Amount,
     Backup,
-    /// The line at [`FreeDialog::cursor`].
-    Lines,
-    /// The way with this index. It is a row of the same list.
-    Way(usize),
-    /// The note with this index, below the lines.
+    /// The first row of the list, as soon as there is one.
+    List,
+    /// The remedy with this index.
+    Row(usize),
+    /// A topic under the remedy that makes the volume fit, by their indexes.
+    Topic {
+        remedy: usize,
+        topic: usize,
+    },
+    /// The note with this index, below the rows.
     Note(usize),
+}
+
+impl FreeFocus {
+    pub(crate) fn is_in_list(self) -> bool {
+        matches!(self, Self::List | Self::Row(_) | Self::Topic { .. })
+    }
 }
 
 /// What the form needs to know about a volume beside its offer.
@@ -77,9 +86,8 @@ pub(crate) struct FreeDialog {
     pub dir: PathBuf,
     /// Whether the offer was read.
     pub stage: FreeStage,
-    /// The lines with their marks.
-    pub lines: Vec<FreeLine>,
-    pub cursor: usize,
+    /// The rows with their marks. [`Self::rows`] has their order on screen.
+    pub(crate) remedies: Vec<Remedy>,
     /// Whether the marks differ from the automatic selection.
     pub is_changed: bool,
     /// Whether deleted files are kept for an undo.
@@ -97,12 +105,14 @@ pub(crate) struct FreeDialog {
     /// The size of the volume, of which the amount may be a percentage.
     pub(crate) volume_size: Option<u64>,
     pub(crate) candidates: Option<Arc<CleanupCandidates>>,
-    /// The rows that are neither stale files nor old segments, with their marks.
-    pub(crate) ways: Vec<Remedy>,
     /// What the automatic selection may take for the proposed amount, and the files that the operator has selected.
     pub(crate) choices: Choices,
-    /// The list of a volume that a running broker serves. There is no offer then.
-    pub(crate) live: Option<LiveList>,
+    /// The facts of a volume that a running broker serves. Its rows have moved to `remedies`, and there is no offer.
+    pub(crate) live: Option<RemedyList>,
+    /// The value of the amount field that those rows were made for.
+    pub(crate) listed_amount: Option<u64>,
+    /// The same, if the operator gave it.
+    asked_amount: Option<u64>,
     /// What is marked on this volume in the Volumes pane.
     pub(crate) marks: Vec<MarkedItem>,
     /// Why some of that is not selected.
@@ -160,86 +170,102 @@ impl FreeDialog {
         }
     }
 
-    /// Returns the bytes that the marked lines free.
+    pub(crate) fn marked(&self) -> impl Iterator<Item = &Remedy> + Clone {
+        self.remedies.iter().filter(|remedy| remedy.is_marked)
+    }
+
+    /// Returns the marked remedies without the changes that a running broker makes itself.
+    pub(crate) fn marked_for_cleanup(&self) -> impl Iterator<Item = &Remedy> + Clone {
+        self.marked().filter(|remedy| self.live.is_none() || remedy.is_outside_kafka())
+    }
+
+    /// Returns the deletions of stale files and of segments, whether or not they are marked.
+    pub(crate) fn deletions(&self) -> impl Iterator<Item = &DirDeletion> {
+        self.remedies.iter().filter_map(Remedy::deletion)
+    }
+
+    /// Returns the bytes that the cleanup frees.
     pub(crate) fn freed(&self) -> u64 {
-        let ways = self.marked_ways().map(|way| way.freed);
-        self.lines.iter().map(FreeLine::freed).chain(ways).sum()
+        self.marked_for_cleanup().map(|remedy| remedy.freed).sum()
     }
 
-    /// Returns the bytes of valid records in the marked lines.
+    /// Returns by how much the cleanup raises the free space once the broker has caught up.
+    pub(crate) fn gain(&self) -> u64 {
+        self.marked_for_cleanup().map(Remedy::gain).sum()
+    }
+
+    /// Returns the bytes of valid records that the cleanup deletes.
     pub(crate) fn lost(&self) -> u64 {
-        self.lines.iter().map(FreeLine::lost).sum()
+        self.deletions().map(DirDeletion::lost).sum()
     }
 
-    /// Returns the highest risk among the marked lines.
+    /// Returns the highest risk of the cleanup; `None` if nothing is marked for it.
     pub(crate) fn class(&self) -> Option<Class> {
-        let marked = self.lines.iter().filter(|line| line.marked > 0);
-        let ways = self.marked_ways().map(|way| match way.action {
+        let class = |remedy: &Remedy| match &remedy.action {
+            RemedyAction::Delete(deletion) => deletion.cost.class(),
             RemedyAction::Files { is_recognized: false, .. } => Class::C,
             RemedyAction::Compact { .. } => Class::B,
             _ => Class::A,
-        });
-        marked.map(|line| line.cost.class()).chain(ways).max()
+        };
+        self.marked_for_cleanup().map(class).max()
     }
 
-    /// Marks or unmarks the line under the cursor, and moves to the next one.
-    ///
-    /// Of valid records, only as many segments are marked as the target still needs.
-    pub(crate) fn toggle(&mut self) {
+    /// Marks or unmarks the remedy with index `at`.
+    pub(crate) fn toggle(&mut self, at: usize) {
+        self.error = None;
+        if self.live.is_some() {
+            return self.toggle_served(at);
+        }
+        match self.remedies.get(at).and_then(Remedy::deletion) {
+            Some(deletion) if deletion.marked > 0 => self.mark(at, 0),
+            Some(deletion) => self.mark(at, self.pieces_to_mark(deletion)),
+            None => self.toggle_whole(at),
+        }
+    }
+
+    /// Returns how many pieces Space marks. Of valid records, it marks only as many segments as the target still needs.
+    fn pieces_to_mark(&self, deletion: &DirDeletion) -> usize {
+        if deletion.cost != DeletionCost::Records {
+            return deletion.pieces.len();
+        }
         let target = self.offer().map_or(0, |offer| offer.target);
         let missing = target.saturating_sub(self.gain());
-        let Some(line) = self.lines.get(self.cursor) else {
-            return;
-        };
-        let wanted = match line.cost {
-            _ if line.marked > 0 => 0,
-            DeletionCost::Records => {
-                let mut count = 0;
-                let mut freed = 0_u64;
-                for piece in &line.pieces {
-                    if count > 0 && freed >= missing {
-                        break;
-                    }
-                    count += 1;
-                    freed = freed.saturating_add(piece.freed);
-                }
-                count
+        let mut freed = 0_u64;
+        for (count, piece) in (1..).zip(&deletion.pieces) {
+            freed = freed.saturating_add(piece.freed);
+            if freed >= missing {
+                return count;
             }
-            _ => line.pieces.len(),
-        };
-        self.mark(wanted);
-        self.cursor = (self.cursor + 1).min(self.lines.len().saturating_sub(1));
+        }
+        deletion.pieces.len()
     }
 
-    /// Marks `step` more pieces of the line under the cursor.
-    pub(crate) fn mark_by(&mut self, step: isize) {
-        if let Some(line) = self.lines.get(self.cursor) {
-            let wanted = line.marked.saturating_add_signed(step);
-            self.mark(wanted.min(line.pieces.len()));
+    /// Marks `step` more pieces of the remedy with index `at`, if it is a deletion.
+    pub(crate) fn mark_by(&mut self, at: usize, step: isize) {
+        if let Some(deletion) = self.remedies.get(at).and_then(Remedy::deletion) {
+            let wanted = deletion.marked.saturating_add_signed(step);
+            self.mark(at, wanted.min(deletion.pieces.len()));
         }
     }
 
-    /// Marks the first `wanted` pieces of the line under the cursor.
+    /// Marks the first `wanted` pieces of the deletion with index `at`.
     ///
     /// A partition can lose only a prefix, so its valid records are marked only together with all segments past retention.
-    fn mark(&mut self, wanted: usize) {
-        let Some(line) = self.lines.get_mut(self.cursor) else {
-            return;
-        };
-        line.marked = wanted;
-        let line = line.clone();
-        let is_part = wanted < line.pieces.len();
-        for way in &mut self.ways {
-            way.is_marked &= wanted == 0 || !way.takes(&line.log_dir, &line.dir_name);
-        }
-        for other in self.lines.iter_mut().filter(|other| other.is_same_partition(&line)) {
-            match (line.cost, other.cost) {
-                (DeletionCost::Records, DeletionCost::PastRetention) if wanted > 0 => {
-                    other.marked = other.pieces.len();
+    fn mark(&mut self, at: usize, wanted: usize) {
+        let Some(remedy) = self.remedies.get_mut(at) else { return };
+        remedy.mark_pieces(wanted);
+        let Some(deletion) = remedy.deletion().cloned() else { return };
+        let is_part = wanted < deletion.pieces.len();
+        for other in &mut self.remedies {
+            if wanted > 0 && other.takes(&deletion.log_dir, &deletion.dir_name) {
+                other.is_marked = false;
+            }
+            let sibling = other.deletion().filter(|sibling| sibling.is_same_partition(&deletion));
+            match (deletion.cost, sibling.map(|sibling| sibling.cost)) {
+                (DeletionCost::Records, Some(DeletionCost::PastRetention)) if wanted > 0 => {
+                    other.mark_pieces(usize::MAX);
                 }
-                (DeletionCost::PastRetention, DeletionCost::Records) if is_part => {
-                    other.marked = 0;
-                }
+                (DeletionCost::PastRetention, Some(DeletionCost::Records)) if is_part => other.mark_pieces(0),
                 _ => {}
             }
         }
@@ -247,40 +273,44 @@ impl FreeDialog {
         self.error = None;
     }
 
-    /// Returns the request for the plan of the marked lines.
+    /// Returns the request for the plan of the marked rows.
     pub(crate) fn request(&self) -> CleanupRequest {
-        let ask = match self.offer() {
-            Some(offer) if self.is_automatic() => RequestedCleanup::Free(offer.target),
-            _ => RequestedCleanup::Marked(self.choices()),
+        let goal = match self.offer() {
+            Some(offer) if self.is_automatic() => CleanupGoal::Free(offer.target),
+            _ => CleanupGoal::Marked(self.marked_rows()),
         };
-        CleanupRequest { ask, on: Some(self.dir.clone()), copies: self.copies }
+        let rows = self.marked_for_cleanup().filter_map(Remedy::name).collect();
+        CleanupRequest { goal, on: Some(self.dir.clone()), copies: self.copies, ..CleanupRequest::for_rows(rows) }
     }
 
-    fn choices(&self) -> Vec<FreeChoice> {
-        let mut choices: Vec<FreeChoice> = Vec::new();
-        for line in self.lines.iter().filter(|line| line.marked > 0) {
-            let what = match line.cost {
-                DeletionCost::Leftover(kind) => FreeWhat::Leftover(kind),
-                _ => FreeWhat::Segments(line.marked),
-            };
-            let is_same = |choice: &&mut FreeChoice| choice.log_dir == line.log_dir && choice.dir_name == line.dir_name;
-            // The two lines of a partition form one prefix.
-            if let (FreeWhat::Segments(more), Some(FreeChoice { what: FreeWhat::Segments(count), .. })) = (
-                what,
-                choices.iter_mut().find(|choice| is_same(choice) && matches!(choice.what, FreeWhat::Segments(_))),
-            ) {
-                *count += more;
+    fn marked_rows(&self) -> Vec<MarkedRow> {
+        let mut rows = Vec::new();
+        for deletion in self.marked().filter_map(Remedy::deletion) {
+            let log_dir = deletion.log_dir.clone();
+            let dir_name = deletion.dir_name.clone();
+            if let DeletionCost::Leftover(kind) = deletion.cost {
+                rows.push(MarkedRow::Stale { log_dir, dir_name, kind });
                 continue;
             }
-            choices.push(FreeChoice { log_dir: line.log_dir.clone(), dir_name: line.dir_name.clone(), what });
+            // The expired segments and the valid records of a partition form one prefix.
+            let prefix = rows.iter_mut().find_map(|row| match row {
+                MarkedRow::Segments { log_dir: dir, dir_name: name, count } if *dir == log_dir && *name == dir_name => {
+                    Some(count)
+                }
+                _ => None,
+            });
+            match prefix {
+                Some(count) => *count += deletion.marked,
+                None => rows.push(MarkedRow::Segments { log_dir, dir_name, count: deletion.marked }),
+            }
         }
-        choices
+        rows
     }
 
     /// Shows an offer. Without a given amount, proposes what the volume lacks, or else one that loses no valid record.
     pub(crate) fn show(&mut self, offer: Arc<FreeOffer>) {
-        self.lines.clone_from(&offer.lines);
-        self.cursor = 0;
+        let others = self.candidates.as_ref().map_or_default(|all| all.others.remedies.clone());
+        self.remedies = Remedy::list(others, offer.deletions.clone());
         self.is_changed = false;
         self.stage = FreeStage::Ranked(offer);
         self.choices = Choices::all(true);
@@ -298,9 +328,11 @@ impl FreeDialog {
         let proposal = free_space::choose(&all.list(), missing, Size::WithHeadroom, &Choices::all(true));
         self.propose(Some(proposal.target));
         self.choices = proposal.choices;
-        let mut ways = all.others.ways.iter();
-        if let Some(at) = ways.position(|way| Some(way) == proposal.files.first() && !way.is_unrecognized()) {
-            self.focus = FreeFocus::Way(at);
+        let mut remedies = all.others.remedies.iter();
+        if let Some(at) =
+            remedies.position(|remedy| Some(remedy) == proposal.files.first() && !remedy.is_unrecognized())
+        {
+            self.focus = FreeFocus::Row(at);
         }
     }
 
@@ -317,7 +349,7 @@ impl FreeDialog {
         self.choices.is_lossless
             && self.marks.is_empty()
             && self.offer().is_some_and(|offer| self.gain() < offer.target)
-            && self.lines.iter().any(|line| line.cost == DeletionCost::Records)
+            && self.deletions().any(|deletion| deletion.cost == DeletionCost::Records)
     }
 
     /// Selects what is marked in the Volumes pane, or else rows for the amount, without reading the files again.
@@ -340,80 +372,94 @@ impl FreeDialog {
         if self.is_changed && !self.is_given {
             self.propose(Some(selection.gain).filter(|gain| *gain > 0));
         }
-        self.lines = ranked_lines(&list, &selection.plan, |partition| all.elsewhere.get(partition).cloned());
+        let deletions = ranked_deletions(&list, &selection.plan, |partition| all.elsewhere.get(partition).cloned());
+        self.remedies = Remedy::list(selection.remedies, deletions);
         if let FreeStage::Ranked(offer) = &mut self.stage {
-            let offer = Arc::make_mut(offer);
-            offer.target = self.target.unwrap_or(0);
-            offer.lines.clone_from(&self.lines);
+            Arc::make_mut(offer).target = self.target.unwrap_or(0);
         }
-        self.ways = selection.ways;
-        self.cursor = 0;
     }
 
-    /// Marks or unmarks a way. A file takes the place of whatever the automatic selection needed for the amount.
-    pub(crate) fn toggle_way(&mut self, at: usize) {
-        self.error = None;
-        if let Some(live) = &mut self.live {
-            return live.toggle_row(at);
-        }
-        let Some(way) = self.ways.get(at).cloned() else {
+    /// Marks or unmarks a remedy that has no pieces. A file takes the place of whatever the automatic selection needed
+    /// for the amount.
+    fn toggle_whole(&mut self, at: usize) {
+        let Some(remedy) = self.remedies.get(at).cloned() else {
             return;
         };
-        if way.also().is_none() {
+        if remedy.is_files() {
             let rows = &mut self.choices.rows;
-            rows.retain(|name| Some(name) != way.name().as_ref());
-            if !way.is_marked {
-                rows.extend(way.name());
+            rows.retain(|name| Some(name) != remedy.name().as_ref());
+            if !remedy.is_marked {
+                rows.extend(remedy.name());
             }
             if !self.is_changed {
                 return self.reselect();
             }
         }
-        for line in &mut self.lines {
-            if way.takes(&line.log_dir, &line.dir_name) {
-                line.marked = 0;
-            }
-        }
-        for (index, other) in self.ways.iter_mut().enumerate() {
+        for (index, other) in self.remedies.iter_mut().enumerate() {
             if index == at {
-                other.is_marked = !way.is_marked;
-            } else if way.partition().is_some() && other.partition() == way.partition() {
+                other.is_marked = !remedy.is_marked;
+            } else if other.deletion().is_some_and(|deletion| remedy.takes(&deletion.log_dir, &deletion.dir_name)) {
+                other.mark_pieces(0);
+            } else if remedy.partition().is_some() && other.partition() == remedy.partition() {
                 other.is_marked = false;
             }
         }
         self.is_changed = true;
     }
 
-    pub(crate) fn marked_ways(&self) -> impl Iterator<Item = &Remedy> + Clone {
-        let live = self.live.iter().flat_map(LiveList::selected);
-        let offline = self.ways.iter().filter(|way| way.is_marked);
-        offline.chain(live.filter(|way| way.is_outside_kafka()))
+    /// Marks or unmarks a remedy of a running broker. A plan is either one change to the cluster, or any number of files.
+    fn toggle_served(&mut self, at: usize) {
+        let Some(remedy) = self.remedies.get(at) else { return };
+        let was_marked = remedy.is_marked;
+        let is_file = remedy.is_outside_kafka();
+        for (index, other) in self.remedies.iter_mut().enumerate() {
+            if index == at {
+                other.is_marked = !was_marked;
+            } else if !was_marked {
+                other.is_marked &= is_file && other.is_outside_kafka();
+            }
+        }
     }
 
-    /// Returns by how much the selection raises the free space once the broker has caught up.
-    pub(crate) fn gain(&self) -> u64 {
-        let ways = self.marked_ways().map(Remedy::gain);
-        self.lines.iter().map(FreeLine::freed).chain(ways).sum()
+    /// Adds a topic to the remedy `at` or leaves it out, and finds the share for the topics that are then chosen.
+    pub(crate) fn toggle_topic(&mut self, at: usize, toggled: usize) {
+        self.error = None;
+        let Some(live) = &self.live else { return };
+        let Some(Remedy { action: RemedyAction::Fit(fit), freed, .. }) = self.remedies.get_mut(at) else { return };
+        for (index, topic) in fit.topics.iter_mut().enumerate() {
+            topic.is_chosen ^= index == toggled;
+            topic.after = None;
+        }
+        let choices = fit.topics.iter().map(|topic| (topic.name.clone(), topic.is_chosen)).collect();
+        let projection = &live.pressure.projection;
+        if let Some(new) = projection.fit(&choices, self.asked_amount) {
+            *fit = new;
+        }
+        *freed = projection.deleted_by(&fit.change());
+        for (index, remedy) in self.remedies.iter_mut().enumerate() {
+            remedy.is_marked = index == at;
+        }
     }
 
     /// Checks whether `cleanup --free` selects the same. It reads the consumer groups before it ranks valid records.
     fn is_automatic(&self) -> bool {
-        let is_unranked =
-            |line: &FreeLine| line.cost == DeletionCost::Records && line.marked > 0 && line.groups_unasked;
+        let is_unranked = |deletion: &DirDeletion| {
+            deletion.cost == DeletionCost::Records && deletion.marked > 0 && deletion.groups_unasked
+        };
         !self.is_changed
-            && self.marked_ways().next().is_none()
+            && self.marked().all(|remedy| remedy.deletion().is_some())
             && (self.choices.topic.is_none() || self.lost() == 0)
-            && !self.lines.iter().any(is_unranked)
+            && !self.deletions().any(is_unranked)
     }
 
     /// Returns the facts that decide about the backup of the selection.
     pub(crate) fn backup(&self) -> CleanupBackup {
-        let has_files = self.marked_ways().any(|way| way.also().is_none());
-        let has_replica = self.marked_ways().any(|way| way.also() == Some(Also::Replicas));
+        let has_files = self.marked_for_cleanup().any(Remedy::is_files);
+        let has_replica = self.marked_for_cleanup().any(|remedy| remedy.also() == Some(Also::Replicas));
         CleanupBackup {
             is_needed: self.class() > Some(Class::A) || has_files || has_replica,
             deletes_kept_data: self.lost() > 0 || has_files,
-            has_no_undo: self.marked_ways().any(Remedy::has_no_undo),
+            has_no_undo: self.marked_for_cleanup().any(Remedy::has_no_undo),
             has_room: self.backup_room().fits(),
         }
     }
@@ -432,12 +478,30 @@ impl FreeDialog {
     /// Returns the topic of the row that has the focus.
     pub(crate) fn focused_topic(&self) -> Option<String> {
         match self.focus {
-            FreeFocus::Way(at) => self.live.as_ref()?.topic_of(at).map(str::to_owned),
-            FreeFocus::Lines => {
-                let line = self.lines.get(self.cursor)?;
-                Some(parse_partition(&line.dir_name).ok()?.topic)
+            FreeFocus::Topic { remedy, topic } => {
+                Some(self.remedies.get(remedy)?.fit()?.topics.get(topic)?.name.clone())
             }
-            _ => None,
+            FreeFocus::Row(at) if self.live.is_some() => self.remedies.get(at)?.topic().map(str::to_owned),
+            _ => Some(parse_partition(&self.focused_deletion()?.dir_name).ok()?.topic),
+        }
+    }
+
+    pub(crate) fn focused_deletion(&self) -> Option<&DirDeletion> {
+        let FreeFocus::Row(at) = self.focus else { return None };
+        self.remedies.get(at)?.deletion()
+    }
+
+    /// Checks whether the focus is on a row that is marked only as a whole.
+    pub(crate) fn is_on_whole_row(&self) -> bool {
+        matches!(self.focus, FreeFocus::Row(_) | FreeFocus::Topic { .. }) && self.focused_deletion().is_none()
+    }
+
+    /// Takes the focus off a row that may get another index when the list is made again.
+    pub(crate) fn release_row(&mut self) {
+        if let FreeFocus::Topic { remedy, .. } = self.focus {
+            self.focus = FreeFocus::Row(remedy);
+        } else if self.focused_deletion().is_some() {
+            self.focus = FreeFocus::List;
         }
     }
 
@@ -453,49 +517,48 @@ impl FreeDialog {
     /// Returns all rows with the facts that describe them.
     pub(crate) fn list(&self) -> CleanupList<'_> {
         CleanupList {
-            lines: &self.lines,
-            ways: &self.ways,
+            remedies: &self.remedies,
             candidates: self.candidates.as_ref().map(|candidates| candidates.list()),
             now: self.offer().map_or(Timestamp(0), |offer| offer.at),
         }
     }
 
-    /// Returns the position in [`CleanupList::rows`] of the row that has the focus.
-    pub(crate) fn focused_row(&self) -> Option<usize> {
-        if let (Some(_), FreeFocus::Way(at)) = (&self.live, self.focus) {
-            return Some(at);
+    /// Returns the focus of each row on screen, from the top.
+    pub(crate) fn rows(&self) -> Vec<FreeFocus> {
+        if self.live.is_none() {
+            return self.list().indexed_rows().into_iter().map(|(at, _)| FreeFocus::Row(at)).collect();
         }
-        let has_focus = |row: &CleanupRow<'_>| match (row, self.focus) {
-            (CleanupRow::Line(at, _), FreeFocus::Lines) => *at == self.cursor,
-            (CleanupRow::Way(at, _), FreeFocus::Way(focused)) => *at == focused,
-            _ => false,
-        };
-        self.list().rows().iter().position(has_focus)
+        let mut rows = Vec::new();
+        for (at, remedy) in self.remedies.iter().enumerate() {
+            rows.push(FreeFocus::Row(at));
+            let topics = remedy.fit().map_or(0, |fit| fit.topics.len());
+            rows.extend((0..topics).map(|topic| FreeFocus::Topic { remedy: at, topic }));
+        }
+        rows
     }
 
-    /// Gives the focus to the row at a position of [`CleanupList::rows`], or to the last row.
+    /// Returns the position on screen of the row that has the focus.
+    pub(crate) fn focused_row(&self) -> Option<usize> {
+        self.rows().iter().position(|row| *row == self.focus)
+    }
+
+    /// Gives the focus to the row at a position on screen, or to the last row.
     pub(crate) fn focus_row(&mut self, position: usize) {
-        if let (Some(_), Some(last)) = (&self.live, self.row_count().checked_sub(1)) {
-            self.focus = FreeFocus::Way(position.min(last));
-            return;
+        let rows = self.rows();
+        if let Some(row) = rows.get(position).or(rows.last()) {
+            self.focus = *row;
         }
-        let rows = self.list().rows();
-        (self.focus, self.cursor) = match rows.get(position).or(rows.last()) {
-            Some(CleanupRow::Line(at, _)) => (FreeFocus::Lines, *at),
-            Some(CleanupRow::Way(at, _)) => (FreeFocus::Way(*at), self.cursor),
-            None => return,
-        };
     }
 
     pub(crate) fn row_count(&self) -> usize {
-        let live = self.live.as_ref().map_or(0, |live| live.rows().count());
-        self.lines.len() + self.ways.len() + live
+        let topics: usize = self.remedies.iter().filter_map(Remedy::fit).map(|fit| fit.topics.len()).sum();
+        self.remedies.len() + topics
     }
 
-    /// Checks whether a mark contains all files of a way.
-    fn is_way_in(&self, mark: &MarkedItem, way: &Remedy) -> bool {
+    /// Checks whether a mark contains all files of a remedy.
+    fn is_remedy_in(&self, mark: &MarkedItem, remedy: &Remedy) -> bool {
         let real = self.real_dirs.get(&mark.log_dir);
-        mark.contains_way(way, real.unwrap_or(&mark.log_dir))
+        mark.contains_remedy(remedy, real.unwrap_or(&mark.log_dir))
     }
 
     /// Returns the rows inside the marks, up to a given amount, and notes the marks that contain no row.
@@ -512,9 +575,9 @@ impl FreeDialog {
             }
             is_taken
         };
-        let ways = list.others.ways.iter();
-        let ways = ways.filter(|way| take(&|mark| self.is_way_in(mark, way), way.freed));
-        let names: Vec<_> = ways.filter_map(Remedy::name).collect();
+        let remedies = list.others.remedies.iter();
+        let remedies = remedies.filter(|remedy| take(&|mark| self.is_remedy_in(mark, remedy), remedy.freed));
+        let names: Vec<_> = remedies.filter_map(Remedy::name).collect();
         let mut rows = list.marks(&names).unwrap_or_default();
         let mut take_path = |dir: &Path, path: &[UsageKey], freed| take(&|mark| mark.contains(dir, path), freed);
         for (at, stale) in list.stale.iter().enumerate() {
@@ -561,50 +624,51 @@ impl FreeDialog {
         });
     }
 
-    /// Shows the ways of a running broker. `amount` is the one that was asked for, and `step` is the next step.
-    pub(crate) fn show_live(&mut self, all: RemedyList, amount: Option<u64>, step: Option<&AdminRequest>) {
+    /// Shows the remedies of a running broker. `amount` is the one that was asked for, and `step` is the next step.
+    pub(crate) fn show_live(&mut self, mut all: RemedyList, amount: Option<u64>, step: Option<&AdminRequest>) {
         self.stage = FreeStage::Asking;
         if !self.is_given {
             self.propose(Some(all.target).filter(|target| *target > 0));
         }
         let amount = if self.is_given { amount } else { self.target };
         let step = if self.is_given { None } else { step };
-        let may_select = |way: &Remedy| way.is_harmless() || step.is_some_and(|request| is_named_by(way, request));
-        let asked = if self.is_given { amount } else { None };
-        let mut list = LiveList { all, marked: BTreeSet::new(), amount, asked };
-        let marks = &self.marks;
-        let rows = list.all.ways.iter().enumerate().filter(|(at, way)| match marks.as_slice() {
-            [] => list.all.recommended() == Some(*at) && may_select(way),
-            marks => marks.iter().any(|mark| self.is_live_way_in(mark, way)),
+        let may_select =
+            |remedy: &Remedy| remedy.is_harmless() || step.is_some_and(|request| is_named_by(remedy, request));
+        self.listed_amount = amount;
+        self.asked_amount = if self.is_given { amount } else { None };
+        let recommended = all.recommended();
+        self.remedies = std::mem::take(&mut all.remedies);
+        self.live = Some(all);
+        let rows = self.remedies.iter().enumerate().filter(|(at, remedy)| match self.marks.as_slice() {
+            [] => recommended == Some(*at) && may_select(remedy),
+            marks => marks.iter().any(|mark| self.is_served_remedy_in(mark, remedy)),
         });
         // Of the rows that exclude each other, the one with the least loss comes last and stays.
-        for at in rows.map(|row| row.0).rev().collect::<Vec<_>>() {
-            list.toggle(at);
+        for at in rows.map(|(at, _)| at).rev().collect::<Vec<_>>() {
+            self.toggle_served(at);
         }
-        let is_used = |mark| list.selected().any(|way| self.is_live_way_in(mark, way));
-        let used: Vec<bool> = marks.iter().map(is_used).collect();
-        let way = list.marked.first().copied().or(list.all.recommended());
-        let focused = list.rows().position(|row| matches!(row, LiveRow::Way(at, _) if Some(at) == way));
+        let is_used = |mark| self.marked().any(|remedy| self.is_served_remedy_in(mark, remedy));
+        let used: Vec<bool> = self.marks.iter().map(is_used).collect();
+        let first_marked = self.remedies.iter().position(|remedy| remedy.is_marked);
         let is_typing = self.target != amount;
-        self.focus = if list.all.ways.is_empty() || is_typing {
+        self.focus = if self.remedies.is_empty() || is_typing {
             FreeFocus::Amount
         } else {
-            FreeFocus::Way(focused.unwrap_or(0))
+            FreeFocus::Row(first_marked.or(recommended).unwrap_or(0))
         };
-        self.live = Some(list);
         self.note_unused_marks(|at| used.get(at) != Some(&true));
         self.propose_backup();
     }
 
-    /// Checks whether a way deletes nothing but what is marked.
-    fn is_live_way_in(&self, mark: &MarkedItem, way: &Remedy) -> bool {
-        match (&way.action, mark.path.last()) {
-            (RemedyAction::Files { .. } | RemedyAction::Backup { .. }, _) => self.is_way_in(mark, way),
+    /// Checks whether a remedy deletes nothing but what is marked.
+    fn is_served_remedy_in(&self, mark: &MarkedItem, remedy: &Remedy) -> bool {
+        match (&remedy.action, mark.path.last()) {
+            (RemedyAction::Files { .. } | RemedyAction::Backup { .. }, _) => self.is_remedy_in(mark, remedy),
             (RemedyAction::DeleteRecords(cuts), Some(UsageKey::Log(name))) => {
                 mark.topic().is_some() && cuts.iter().all(|(partition, _)| partition.to_string() == *name)
             }
             (RemedyAction::Retention(_) | RemedyAction::LocalRetention { .. }, Some(UsageKey::Topic(_))) => {
-                mark.topic() == way.topic()
+                mark.topic() == remedy.topic()
             }
             _ => false,
         }
@@ -612,12 +676,12 @@ impl FreeDialog {
 }
 
 /// Checks whether the next step names this row. Their amounts differ while the volume grows.
-fn is_named_by(way: &Remedy, step: &AdminRequest) -> bool {
-    if matches!(way.action, RemedyAction::DeleteRecords(_)) {
-        return way.request().as_ref() == Some(step);
+fn is_named_by(remedy: &Remedy, step: &AdminRequest) -> bool {
+    if matches!(remedy.action, RemedyAction::DeleteRecords(_)) {
+        return remedy.request().as_ref() == Some(step);
     }
-    match (&way.action, step) {
-        (_, AdminRequest::Several(_)) => way.fit().is_some(),
+    match (&remedy.action, step) {
+        (_, AdminRequest::Several(_)) => remedy.fit().is_some(),
         (RemedyAction::Fit(_), AdminRequest::Configs { set, .. }) => set.iter().any(|(key, _)| key == "retention.ms"),
         (RemedyAction::Retention(limit), AdminRequest::Configs { topic: named, set, .. }) => {
             limit.topic == *named && set.iter().any(|(key, _)| key == "retention.bytes")
@@ -626,88 +690,13 @@ fn is_named_by(way: &Remedy, step: &AdminRequest) -> bool {
     }
 }
 
-/// The ways of a running broker. A plan is either one change to the cluster, or any number of files.
-#[derive(Debug, Clone)]
-pub(crate) struct LiveList {
-    pub(crate) all: RemedyList,
-    pub(crate) marked: BTreeSet<usize>,
-    /// The value of the amount field that the rows were made for.
-    pub(crate) amount: Option<u64>,
-    /// The same, if the operator gave it.
-    asked: Option<u64>,
-}
-
-/// A row on screen, with the index of its way.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum LiveRow<'a> {
-    Way(usize, &'a Remedy),
-    /// A topic under the way that makes the volume fit.
-    Topic(usize, &'a FitTopic),
-}
-
-impl LiveList {
-    pub(crate) fn rows(&self) -> impl Iterator<Item = LiveRow<'_>> {
-        self.all.ways.iter().enumerate().flat_map(|(at, way)| {
-            let topics = way.fit().into_iter().flat_map(|fit| &fit.topics).map(move |topic| LiveRow::Topic(at, topic));
-            std::iter::once(LiveRow::Way(at, way)).chain(topics)
-        })
-    }
-
-    fn topic_of(&self, row: usize) -> Option<&str> {
-        match self.rows().nth(row)? {
-            LiveRow::Way(_, way) => way.topic(),
-            LiveRow::Topic(_, topic) => Some(&topic.name),
-        }
-    }
-
-    fn toggle_row(&mut self, row: usize) {
-        let found = self.rows().nth(row);
-        match found {
-            Some(LiveRow::Way(at, _)) => self.toggle(at),
-            Some(LiveRow::Topic(at, topic)) => {
-                let name = topic.name.clone();
-                self.toggle_topic(at, &name);
-            }
-            None => {}
-        }
-    }
-
-    /// Adds a topic or leaves it out, and finds the share for the topics that are then chosen.
-    fn toggle_topic(&mut self, at: usize, name: &str) {
-        let Some(Remedy { action: RemedyAction::Fit(fit), freed, .. }) = self.all.ways.get_mut(at) else { return };
-        for topic in &mut fit.topics {
-            (topic.is_chosen, topic.after) = (topic.is_chosen != (topic.name == name), None);
-        }
-        let choices = fit.topics.iter().map(|topic| (topic.name.clone(), topic.is_chosen)).collect();
-        let projection = &self.all.pressure.projection;
-        if let Some(new) = projection.fit(&choices, self.asked) {
-            *fit = new;
-        }
-        *freed = projection.deleted_by(&fit.change());
-        self.marked = BTreeSet::from([at]);
-    }
-
-    pub(crate) fn selected(&self) -> impl Iterator<Item = &Remedy> + Clone {
-        self.marked.iter().filter_map(|at| self.all.ways.get(*at))
-    }
-
-    fn toggle(&mut self, at: usize) {
-        let is_file = |at: usize| self.all.ways.get(at).is_some_and(Remedy::is_outside_kafka);
-        if at < self.all.ways.len() && !self.marked.remove(&at) {
-            self.marked.retain(|other| is_file(*other) && is_file(at));
-            self.marked.insert(at);
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::log::UsageKind;
-    use crate::plan::cleanup::{
-        CleanupGoal, FreeableLog, FreeableSegment, GroupCommits, StaleFiles, StaleProof, plan_cleanup,
-    };
-    use crate::present::cleanup::offer::free_lines;
+    use crate::plan::cleanup::{FreeableLog, FreeableSegment, GroupCommits, StaleFiles, StaleProof, plan_cleanup};
+    use crate::present::cleanup::list::remedy_object;
+    use crate::present::cleanup::offer::dir_deletions;
     use crate::terms::{Offset, Timestamp, TopicPartition};
 
     fn log(name: &str, segments: &[(i64, bool)]) -> FreeableLog {
@@ -750,17 +739,17 @@ mod tests {
     fn dialog(target: u64) -> FreeDialog {
         let leftovers = [leftover()];
         let logs = [log("a", &[(1, true), (2, false), (9, false)]), log("b", &[(5, false), (6, false)])];
-        let chosen = plan_cleanup(CleanupGoal::Free(target), &leftovers, &logs);
-        let lines = free_lines(&leftovers, &logs, (&chosen, &GroupCommits::default()), |_| None);
+        let chosen = plan_cleanup(&CleanupGoal::Free(target), &leftovers, &logs);
+        let deletions = dir_deletions(&leftovers, &logs, (&chosen, &GroupCommits::default()), |_| None);
         let mut dialog = FreeDialog::new("/d1".into(), "");
-        dialog.lines.clone_from(&lines);
+        dialog.remedies = Remedy::list(Vec::new(), deletions.clone());
         dialog.stage = FreeStage::Ranked(Arc::new(FreeOffer {
             dir: "/d1".into(),
             target,
             space: None,
             costless: vec![],
-            lines,
-            ways: vec![],
+            deletions,
+            commands: vec![],
             kept: vec![],
             boot_free: 0,
             boot_reads: 0,
@@ -773,10 +762,11 @@ mod tests {
     }
 
     fn marks(dialog: &FreeDialog) -> Vec<(String, usize)> {
-        let lines = dialog.lines.iter();
-        lines
-            .map(|line| (format!("{} {}", line.dir_name, crate::present::cleanup::contents(line)), line.marked))
-            .collect()
+        let mark = |remedy: &Remedy| {
+            let deletion = remedy.deletion().unwrap();
+            (format!("{} {}", deletion.dir_name, remedy_object(remedy)), deletion.marked)
+        };
+        dialog.remedies.iter().map(mark).collect()
     }
 
     #[test]
@@ -792,7 +782,7 @@ mod tests {
         assert_eq!(marked, want.map(|(name, marked)| (name.to_owned(), marked)));
         assert_eq!((dialog.freed(), dialog.lost()), (250, 90));
         assert_eq!(dialog.class(), Some(Class::C));
-        assert_eq!(dialog.request().ask, RequestedCleanup::Free(250));
+        assert_eq!(dialog.request().goal, CleanupGoal::Free(250));
     }
 
     #[test]
@@ -806,36 +796,28 @@ mod tests {
     #[test]
     fn any_marks_delete_only_a_prefix_of_a_partition() {
         let mut dialog = dialog(150);
-        dialog.cursor = 2;
-        dialog.toggle();
-        assert_eq!((dialog.lines[1].marked, dialog.lines[2].marked), (1, 1));
-        dialog.cursor = 2;
-        dialog.mark_by(1);
-        let choices = dialog.request().ask;
-        let RequestedCleanup::Marked(choices) = choices else { panic!("{choices:?}") };
-        assert_eq!(choices[0].what, FreeWhat::Leftover(UsageKind::DeleteDirs));
-        assert_eq!(choices[1].what, FreeWhat::Segments(3));
+        dialog.toggle(2);
+        assert_eq!((marks(&dialog)[1].1, marks(&dialog)[2].1), (1, 1));
+        dialog.mark_by(2, 1);
+        let choices = dialog.request().goal;
+        let CleanupGoal::Marked(choices) = choices else { panic!("{choices:?}") };
+        assert!(matches!(choices[0], MarkedRow::Stale { kind: UsageKind::DeleteDirs, .. }));
+        assert!(matches!(choices[1], MarkedRow::Segments { count: 3, .. }));
         // Keeping the expired segments also keeps the records after them.
-        dialog.cursor = 1;
-        dialog.toggle();
-        assert_eq!((dialog.lines[1].marked, dialog.lines[2].marked), (0, 0));
+        dialog.toggle(1);
+        assert_eq!((marks(&dialog)[1].1, marks(&dialog)[2].1), (0, 0));
         assert_eq!(dialog.freed(), 50);
     }
 
     #[test]
     fn a_mark_takes_as_many_segments_as_the_target_needs() {
         let mut dialog = dialog(250);
-        dialog.cursor = 2;
-        dialog.toggle();
-        assert_eq!(dialog.cursor, 3);
-        dialog.toggle();
-        assert_eq!((dialog.lines[3].marked, dialog.freed()), (1, 250));
-        dialog.cursor = 3;
-        dialog.toggle();
-        dialog.cursor = 0;
-        dialog.toggle();
-        dialog.cursor = 3;
-        dialog.toggle();
-        assert_eq!((dialog.lines[3].marked, dialog.freed()), (2, 300));
+        dialog.toggle(2);
+        dialog.toggle(3);
+        assert_eq!((marks(&dialog)[3].1, dialog.freed()), (1, 250));
+        dialog.toggle(3);
+        dialog.toggle(0);
+        dialog.toggle(3);
+        assert_eq!((marks(&dialog)[3].1, dialog.freed()), (2, 300));
     }
 }

@@ -21,13 +21,12 @@ use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::update::common::notify;
 use crate::dashboard::verdict::HostVerdict;
 use crate::plan::AdminRequest;
-use crate::plan::cleanup::Remedy;
+use crate::plan::cleanup::{BackupChoice, Remedy};
 use crate::present::cleanup;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
-use crate::present::cleanup::request::BackupChoice;
 use crate::present::offline::request::Request;
 
-/// Without an amount, the other ways to free space are worked out for one part in this many of the volume.
+/// Without an amount, the other remedies are worked out for one part in this many of the volume.
 const DEFAULT_SHARE: u64 = 10;
 
 fn form(state: &mut State) -> Option<&mut FreeDialog> {
@@ -47,7 +46,7 @@ pub(crate) fn open(state: &mut State, target: Option<u64>, dir: Option<PathBuf>,
     dialog.propose(target);
     dialog.is_given = dialog.target.is_some();
     if target.is_some() {
-        dialog.focus = FreeFocus::Lines;
+        dialog.focus = FreeFocus::List;
     }
     state.view.overlays = vec![Overlay::FreeSpace(dialog)];
     if let Some(dir) = dir {
@@ -121,13 +120,13 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
     dialog.dir.clone_from(&dir);
     dialog.stage = FreeStage::Reading;
     (dialog.candidates, dialog.live) = (None, None);
-    dialog.lines.clear();
-    dialog.ways.clear();
+    dialog.release_row();
+    dialog.remedies.clear();
     dialog.error = None;
     effects.push(Effect::OfferFree { dir, target });
 }
 
-/// Takes the facts of the volume. With the ways of a running broker, no offer follows.
+/// Takes the facts of the volume. With the remedies of a running broker, no offer follows.
 pub(crate) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effects) {
     let step = state.world.logs.advice().and_then(|advice| advice.step.change()).cloned();
     let Some(dialog) = form(state).filter(|dialog| dialog.stage == FreeStage::Reading && dialog.dir == facts.dir)
@@ -136,8 +135,8 @@ pub(crate) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effect
     };
     dialog.real_dirs = facts.real_dirs;
     dialog.backup_space = Some(facts.backup_space);
-    if let Some(ways) = facts.live {
-        dialog.show_live(ways, facts.amount, step.as_ref());
+    if let Some(remedies) = facts.live {
+        dialog.show_live(remedies, facts.amount, step.as_ref());
         if std::mem::replace(&mut dialog.next, AfterRead::Show) == AfterRead::Plan {
             submit(state, effects);
         }
@@ -154,14 +153,14 @@ pub(crate) fn on_candidates(state: &mut State, candidates: Arc<CleanupCandidates
     }
 }
 
-/// Adds the other ways to free space to the offer on screen. The selection stays as it is.
-pub(crate) fn on_alternatives(state: &mut State, complete: FreeOffer) {
+/// Adds the other remedies to the offer on screen. The selection stays as it is.
+pub(crate) fn on_manual_remedies(state: &mut State, complete: FreeOffer) {
     if let Some(FreeStage::Ranked(offer)) = form(state).map(|dialog| &mut dialog.stage)
         && offer.dir == complete.dir
     {
         let offer = Arc::make_mut(offer);
         offer.costless = complete.costless;
-        offer.ways = complete.ways;
+        offer.commands = complete.commands;
         offer.notes = complete.notes;
     }
 }
@@ -190,9 +189,10 @@ pub(crate) fn on_offer(state: &mut State, offer: Result<Arc<FreeOffer>, String>,
 }
 
 fn select(dialog: &mut FreeDialog) {
+    dialog.release_row();
     dialog.reselect();
     dialog.propose_backup();
-    if dialog.focus == FreeFocus::Lines {
+    if dialog.focus == FreeFocus::List {
         dialog.focus_row(0);
     }
 }
@@ -238,15 +238,11 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
             dialog.error = None;
         }
         (Action::Choose('t'), _) => set_focus(dialog, FreeFocus::Amount),
-        (Action::Choose(' '), FreeFocus::Lines) => {
-            // The cursor stays, so that a second Space does not select the records of the next row.
-            let cursor = dialog.cursor;
-            dialog.toggle();
-            dialog.cursor = cursor;
-        }
-        (Action::Choose(' '), FreeFocus::Way(at)) => dialog.toggle_way(at),
-        (Action::Choose('+' | 'l'), FreeFocus::Lines) => dialog.mark_by(1),
-        (Action::Choose('-' | 'h'), FreeFocus::Lines) => dialog.mark_by(-1),
+        // The focus stays, so that a second Space does not select the records of the next row.
+        (Action::Choose(' '), FreeFocus::Row(at)) => dialog.toggle(at),
+        (Action::Choose(' '), FreeFocus::Topic { remedy, topic }) => dialog.toggle_topic(remedy, topic),
+        (Action::Choose('+' | 'l'), FreeFocus::Row(at)) => dialog.mark_by(at, 1),
+        (Action::Choose('-' | 'h'), FreeFocus::Row(at)) => dialog.mark_by(at, -1),
         (Action::First, _) => move_cursor(dialog, isize::MIN),
         (Action::Last, _) => move_cursor(dialog, isize::MAX),
         _ => {}
@@ -278,19 +274,16 @@ fn note_count(dialog: &FreeDialog) -> usize {
     dialog.offer().map_or(0, |offer| cleanup::notes(offer).len())
 }
 
-/// Moves the focus through the fields, the lines as a whole and the notes, and wraps around.
+/// Moves the focus through the fields, the list as a whole and the notes, and wraps around.
 fn next_section(dialog: &mut FreeDialog, step: isize) {
     let mut sections = FIELDS.to_vec();
-    sections.extend((dialog.row_count() > 0).then_some(FreeFocus::Lines));
+    sections.extend((dialog.row_count() > 0).then_some(FreeFocus::List));
     sections.extend((note_count(dialog) > 0).then_some(FreeFocus::Note(0)));
-    let focus = match dialog.focus {
-        FreeFocus::Way(_) => FreeFocus::Lines,
-        focus => focus,
-    };
+    let focus = if dialog.focus.is_in_list() { FreeFocus::List } else { dialog.focus };
     let current = sections.iter().position(|section| *section == focus);
     let next = cursor::wrapped(current.unwrap_or(sections.len() - 1), step, sections.len());
     match sections.get(next).copied().unwrap_or_default() {
-        FreeFocus::Lines => dialog.focus_row(0),
+        FreeFocus::List => dialog.focus_row(0),
         focus => set_focus(dialog, focus),
     }
 }
@@ -299,7 +292,9 @@ fn next_section(dialog: &mut FreeDialog, step: isize) {
 fn move_focus(dialog: &mut FreeDialog, rows: isize) {
     let first_note = FIELDS.len() + dialog.row_count();
     let current = match dialog.focus {
-        FreeFocus::Lines | FreeFocus::Way(_) => FIELDS.len() + dialog.focused_row().unwrap_or(0),
+        FreeFocus::List | FreeFocus::Row(_) | FreeFocus::Topic { .. } => {
+            FIELDS.len() + dialog.focused_row().unwrap_or(0)
+        }
         FreeFocus::Note(index) => first_note + index,
         field => FIELDS.iter().position(|candidate| *candidate == field).unwrap_or(0),
     };
@@ -334,7 +329,7 @@ fn next_volume(state: &mut State, step: isize, effects: &mut Effects) {
     }
 }
 
-/// Asks for the plan of the marked lines, or says why there is none.
+/// Asks for the plan of the marked rows, or says why there is none.
 fn submit(state: &mut State, effects: &mut Effects) {
     let Some(dialog) = form(state) else { return };
     let amount = dialog.amount.value();
@@ -344,14 +339,14 @@ fn submit(state: &mut State, effects: &mut Effects) {
         return set_focus(dialog, FreeFocus::Amount);
     }
     let mut offered = dialog.offer().map(|offer| offer.target);
-    if let Some(live) = &dialog.live {
-        if live.amount != target {
+    if dialog.live.is_some() {
+        if dialog.listed_amount != target {
             let dir = dialog.dir.clone();
             return read(state, dir, effects);
         }
-        let request = live.selected().find_map(Remedy::request);
+        let request = dialog.marked().find_map(Remedy::request);
         if let Some(request) = request {
-            let is_lasting = live.selected().any(Remedy::is_lasting);
+            let is_lasting = dialog.marked().any(Remedy::is_lasting);
             state.view.dialogs.lasting_request = is_lasting.then(|| request.clone());
             state.view.dialogs.origin = state.view.overlays.pop();
             return match request {
@@ -359,7 +354,7 @@ fn submit(state: &mut State, effects: &mut Effects) {
                 _ => state.follow_with(Action::Do(Operation::Change(request))),
             };
         }
-        if live.selected().any(|way| way.fit().is_some()) {
+        if dialog.marked().any(|remedy| remedy.fit().is_some()) {
             dialog.error = Some("The selected topics cannot make the volume fit. Select more of them.".to_owned());
             return;
         }
@@ -386,12 +381,11 @@ fn submit(state: &mut State, effects: &mut Effects) {
         // If the target cannot be reached, the plan is for what is marked.
         dialog.is_changed |= dialog.gain() < offered;
         let request = dialog.request();
-        let rows: Vec<_> = dialog.marked_ways().filter_map(Remedy::name).collect();
-        if rows.is_empty() {
+        if request.choices.rows.is_empty() {
             open::clean_up(state, request, effects);
         } else {
             state.view.dialogs.origin = state.view.overlays.pop();
-            open::submit(state, Submission::plan(Request::cleanup(request, rows)), effects);
+            open::submit(state, Submission::plan(Request::Cleanup(request)), effects);
         }
     }
 }

@@ -21,7 +21,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-use super::state::{ADD_RECORDS, AfterRead, FreeDialog, FreeFocus, FreeStage, LiveList, LiveRow};
+use super::state::{ADD_RECORDS, AfterRead, FreeDialog, FreeFocus, FreeStage};
 use crate::dashboard::forms::forecast::{self, VolumePreview};
 use crate::dashboard::kit::view::canvas::width;
 use crate::dashboard::kit::view::drawn::ClickTarget;
@@ -31,16 +31,16 @@ use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::row_of;
 use crate::dashboard::state::State;
 use crate::plan::Class;
-use crate::plan::cleanup::Remedy;
+use crate::plan::cleanup::{Remedy, RemedyList};
 use crate::plan::loss::{LossClaim, LossEvidence};
 use crate::present::account::{self, DELETED_BACKUP, UNRECOGNIZED_FILE};
 use crate::present::cleanup as words;
+use crate::present::cleanup::backup::{BackupField, backup_obstacle_text};
 use crate::present::cleanup::list::{
-    CleanupList, CleanupRow, counts_text, digest, fit_topic_text, needed_size_text, remedy_brokers, remedy_frees,
-    remedy_risk, remedy_title, remedy_when,
+    CleanupList, counts_text, digest, fit_topic_text, needed_size_text, remedy_brokers, remedy_frees, remedy_object,
+    remedy_place, remedy_risk, remedy_title, remedy_when,
 };
 use crate::present::cleanup::offer::FreeOffer;
-use crate::present::cleanup::request::{BackupField, backup_obstacle_text};
 use crate::present::cleanup::{CleanupNote, shared_cost_text};
 use crate::present::facts::BrokerRunState;
 use crate::present::text::{self, bytes, finding_sentence};
@@ -54,7 +54,7 @@ const OTHER_LINES: u16 = 13;
 const DETAIL_LINES: u16 = 4;
 /// A name is not shortened below this width. A row that is then too long wraps.
 const MIN_NAME_WIDTH: u16 = 12;
-const ADD_WAY: &str = "Press Space if this is no longer needed here.";
+const ADD_REMEDY: &str = "Press Space if this is no longer needed here.";
 
 /// Draws the form over `screen`, or over `tall` if its list needs the room.
 pub(crate) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, tall): (Rect, Rect), buf: &mut Buffer) {
@@ -94,16 +94,17 @@ pub(crate) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, t
 
 fn key_hints(form: &FreeDialog) -> Vec<KeyHint> {
     let focus = form.focus;
-    let is_stale = form.lines.get(form.cursor).is_some_and(|line| line.log_start.is_none());
+    let is_stale = form.focused_deletion().is_some_and(|deletion| deletion.log_start.is_none());
+    let has_segments = !is_stale && !form.is_on_whole_row();
     let mut keys = vec![("Enter", "Review the plan"), ("↑↓", "Move")];
     match focus {
         FreeFocus::Volume | FreeFocus::Backup => keys.push(("←→", "Change")),
         FreeFocus::Amount => {}
-        FreeFocus::Lines if !is_stale => keys.extend([("Space", "Select"), ("←→", "Segments")]),
-        FreeFocus::Lines | FreeFocus::Way(_) => keys.push(("Space", "Select")),
+        FreeFocus::List | FreeFocus::Row(_) if has_segments => keys.extend([("Space", "Select"), ("←→", "Segments")]),
+        FreeFocus::List | FreeFocus::Row(_) | FreeFocus::Topic { .. } => keys.push(("Space", "Select")),
         FreeFocus::Note(_) => keys.push(("r", "Update for this amount")),
     }
-    if matches!(focus, FreeFocus::Lines | FreeFocus::Way(_)) {
+    if focus.is_in_list() {
         keys.push(("d", "Details"));
     }
     keys.push(("Esc", "Cancel"));
@@ -148,7 +149,9 @@ impl FreeSpaceView<'_> {
             FreeFocus::Volume => 0,
             FreeFocus::Amount => 1,
             FreeFocus::Backup => 2,
-            FreeFocus::Lines | FreeFocus::Way(_) => FIELD_COUNT + self.form.focused_row().unwrap_or(0),
+            FreeFocus::List | FreeFocus::Row(_) | FreeFocus::Topic { .. } => {
+                FIELD_COUNT + self.form.focused_row().unwrap_or(0)
+            }
             FreeFocus::Note(index) => FIELD_COUNT + self.form.row_count() + index,
         }
     }
@@ -182,7 +185,7 @@ impl FreeSpaceView<'_> {
         let mut hidden = Vec::new();
         for (index, row) in all.iter().enumerate().skip(first) {
             if shown.contains(&index) {
-                let spans = self.row(&list, *row, focused == Some(index), available);
+                let spans = self.row(&list, row, focused == Some(index), available);
                 let target = match focused {
                     Some(at) if at == index => ClickTarget::Key(KeyCode::Char(' ')),
                     _ => ClickTarget::row(FIELD_COUNT + index, self.place()),
@@ -193,7 +196,7 @@ impl FreeSpaceView<'_> {
             }
         }
         if !hidden.is_empty() {
-            let selected = hidden.iter().filter(|row| row.is_marked()).count();
+            let selected = hidden.iter().filter(|row| row.is_marked).count();
             let count = hidden.len();
             let kinds = counts_text(&hidden);
             let text = format!("{count} more ({selected} selected): {kinds}");
@@ -202,10 +205,11 @@ impl FreeSpaceView<'_> {
         let Some(row) = focused.and_then(|index| all.get(index)) else {
             return;
         };
-        let loses_records = row.risk().1 == Class::C && row.is_marked();
-        let mut details = list.details(*row);
+        let (_, class) = remedy_risk(row);
+        let loses_records = class == Class::C && row.is_marked;
+        let mut details = list.details(row);
         // The last line is about the next startup. It warns only for valid records, replicas and other programs' files.
-        if !form.is_unfolded && matches!(row, CleanupRow::Line(..)) && row.risk().1 != Class::C {
+        if !form.is_unfolded && row.deletion().is_some() && class != Class::C {
             details.pop();
         }
         for (index, (label, text)) in details.into_iter().enumerate() {
@@ -227,15 +231,15 @@ impl FreeSpaceView<'_> {
         ]
     }
 
-    fn row(&self, list: &CleanupList<'_>, row: CleanupRow<'_>, has_focus: bool, available: u16) -> Vec<Span<'static>> {
+    fn row(&self, list: &CleanupList<'_>, row: &Remedy, has_focus: bool, available: u16) -> Vec<Span<'static>> {
         let theme = self.theme;
-        let style = if row.is_marked() { theme.title } else { theme.text };
-        let (risk, class) = row.risk();
-        let mut spans = self.row_start(row.is_marked(), has_focus, row.freed());
+        let style = if row.is_marked { theme.title } else { theme.text };
+        let (risk, class) = remedy_risk(row);
+        let mut spans = self.row_start(row.is_marked, has_focus, row.freed);
         spans.push(Span::styled(format!("{risk:<15}"), risk_style(class, theme)));
-        spans.push(Span::raw(format!("{:<18}  ", row.what())));
+        spans.push(Span::raw(format!("{:<18}  ", remedy_object(row))));
         let left = available.saturating_sub(spans.iter().map(|span| width(&span.content)).sum());
-        let place = row.place();
+        let place = remedy_place(row);
         let remark = list.remark(row).map(|remark| format!(", {remark}"));
         // The details have the remark too, so it gives way to the name.
         let least = width(&place).min(MIN_NAME_WIDTH);
@@ -256,7 +260,7 @@ impl FreeSpaceView<'_> {
             }
             CleanupNote::WARNING => true,
             CleanupNote::STARTUP => false,
-            // Other ways matter unless the selection is enough and loses nothing.
+            // Other remedies matter unless the selection is enough and loses nothing.
             _ => {
                 form.class() != Some(Class::A)
                     || form.gain() < offer.target
@@ -297,10 +301,12 @@ impl FreeSpaceView<'_> {
         let theme = self.theme;
         let pinned: &mut Prose = &mut self.dialog.pinned;
         let Some(claim) = claim_of(form) else {
-            let text = match form.focus {
-                FreeFocus::Way(_) => format!("Nothing is selected. {ADD_WAY}"),
-                _ if offer.target > 0 || !form.marks.is_empty() => "Nothing is selected.".to_owned(),
-                _ => "Type an amount to see what would be deleted.".to_owned(),
+            let text = if form.is_on_whole_row() {
+                format!("Nothing is selected. {ADD_REMEDY}")
+            } else if offer.target > 0 || !form.marks.is_empty() {
+                "Nothing is selected.".to_owned()
+            } else {
+                "Type an amount to see what would be deleted.".to_owned()
             };
             if form.error.is_none() && form.row_count() > 0 {
                 pinned.text(text, theme.title);
@@ -333,17 +339,18 @@ impl FreeSpaceView<'_> {
             spans.push(Span::styled(text, theme.warn));
         }
         pinned.line(spans);
-        if let Some(text) = all.and_then(|candidates| shared_cost_text(&candidates.list(), &form.lines)) {
+        if let Some(text) = all.and_then(|candidates| shared_cost_text(&candidates.list(), form.deletions())) {
             pinned.text(text, theme.text);
         }
         if let Some(missing) = missing {
             pinned.text(format!("{missing}."), theme.warn);
         }
-        if let FreeFocus::Way(at) = form.focus
+        if let FreeFocus::Row(at) = form.focus
+            && form.is_on_whole_row()
             && gain < offer.target
-            && form.ways.get(at).is_some_and(|way| !way.is_marked)
+            && form.remedies.get(at).is_some_and(|remedy| !remedy.is_marked)
         {
-            pinned.text(ADD_WAY, theme.title);
+            pinned.text(ADD_REMEDY, theme.title);
         }
     }
 
@@ -353,7 +360,7 @@ impl FreeSpaceView<'_> {
         for text in self.form.error.iter().chain(&self.form.left_out) {
             pinned.text(text.clone(), self.theme.warn);
         }
-        if self.form.can_add_records() && !matches!(self.form.focus, FreeFocus::Way(_)) {
+        if self.form.can_add_records() && !self.form.is_on_whole_row() {
             pinned.text(format!("Press {ADD_RECORDS} to add the oldest valid records."), self.theme.text);
         }
         let world = &self.state.world;
@@ -364,7 +371,7 @@ impl FreeSpaceView<'_> {
         if is_running && !is_offline && self.form.offer().is_some() {
             let text = "The broker is running now. Close this form and open it again for its ways.";
             pinned.text(text, self.theme.warn);
-        } else if is_running && self.form.marked_ways().any(Remedy::is_move) {
+        } else if is_running && self.form.marked_for_cleanup().any(Remedy::is_move) {
             let text = "A move needs a stopped broker. The offline log dir needs a restart anyway: stop the \
                         broker, then press F again.";
             pinned.text(text, self.theme.warn);
@@ -438,8 +445,7 @@ impl FreeSpaceView<'_> {
 
     fn backup(&self) -> Vec<Span<'static>> {
         let form = self.form;
-        let mut live = form.live.iter().flat_map(LiveList::selected);
-        let field = if live.any(|way| way.request().is_some()) {
+        let field = if form.live.is_some() && form.marked().any(|remedy| remedy.request().is_some()) {
             BackupField::of_admin_change()
         } else {
             BackupField::of_selection(form.copies, form.backup_room(), form.class().map(|_| form.backup()))
@@ -448,13 +454,14 @@ impl FreeSpaceView<'_> {
         vec![value, Span::styled(format!("  {}", field.note), self.theme.tone(field.tone))]
     }
 
-    /// Adds the rows around the focus. A way has two lines, and a topic has one.
-    fn live_rows(&mut self, list: &LiveList, screen: Rect) {
+    /// Adds the rows around the focus. A remedy has two lines, and a topic has one.
+    fn live_rows(&mut self, list: &RemedyList, screen: Rect) {
         let theme = self.theme;
-        let all = list.rows().collect::<Vec<_>>();
+        let remedies = &self.form.remedies;
+        let all = self.form.rows();
         let focused = self.form.focused_row();
         self.dialog.body.blank();
-        for text in &list.all.warnings {
+        for text in &list.warnings {
             self.dialog.body.text(text.clone(), theme.warn);
         }
         if all.is_empty() {
@@ -463,7 +470,7 @@ impl FreeSpaceView<'_> {
             return;
         }
         let height = usize::from((screen.height.saturating_sub(OTHER_LINES) / 2).clamp(4, 12))
-            + (all.len() - list.all.ways.len()).min(3) / 2;
+            + (all.len() - remedies.len()).min(3) / 2;
         let first = focused.map_or(0, |index| (index + 2).min(all.len()).saturating_sub(height));
         let header = format!("{:>14}  {:<13}  WHAT", "FREES", "RISK");
         self.dialog.body.text(header, theme.heading());
@@ -475,20 +482,24 @@ impl FreeSpaceView<'_> {
                 ClickTarget::row(FIELD_COUNT + at, self.place())
             };
             match *row {
-                LiveRow::Way(index, way) => {
-                    let (risk, class) = remedy_risk(way);
-                    let mut start = self.row_start(list.marked.contains(&index), has_focus, way.freed);
+                FreeFocus::Row(index) if let Some(remedy) = remedies.get(index) => {
+                    let (risk, class) = remedy_risk(remedy);
+                    let mut start = self.row_start(remedy.is_marked, has_focus, remedy.freed);
                     start.push(Span::styled(format!("{risk:<15}"), risk_style(class, theme)));
                     let indent = Span::raw(" ".repeat(start.iter().map(Span::width).sum()));
                     let body = &mut self.dialog.body;
-                    body.hanging(start, vec![Span::raw(remedy_title(way))]).clickable(target.clone());
-                    let effect = way
-                        .fit()
-                        .map_or_else(|| format!("{}, on {}", remedy_when(way), remedy_brokers(way)), needed_size_text);
+                    body.hanging(start, vec![Span::raw(remedy_title(remedy))]).clickable(target.clone());
+                    let effect = remedy.fit().map_or_else(
+                        || format!("{}, on {}", remedy_when(remedy), remedy_brokers(remedy)),
+                        needed_size_text,
+                    );
                     body.hanging(vec![indent], vec![Span::styled(effect, theme.dim)]).clickable(target);
                 }
-                LiveRow::Topic(index, topic) => {
-                    let chosen = if list.marked.contains(&index) { "[x]" } else { "[·]" };
+                FreeFocus::Topic { remedy, topic }
+                    if let Some(remedy) = remedies.get(remedy)
+                        && let Some(topic) = remedy.fit().and_then(|fit| fit.topics.get(topic)) =>
+                {
+                    let chosen = if remedy.is_marked { "[x]" } else { "[·]" };
                     let check = Span::styled(
                         if topic.is_chosen { chosen } else { "[ ]" },
                         if has_focus { theme.selected } else { theme.key },
@@ -497,6 +508,7 @@ impl FreeSpaceView<'_> {
                     let start = vec![self.cursor(has_focus), Span::raw("    "), check, name];
                     self.dialog.body.hanging(start, vec![Span::raw(fit_topic_text(topic))]).clickable(target);
                 }
+                _ => {}
             }
             if has_focus {
                 self.dialog.keep_visible = Some(self.dialog.body.len() - 1);
@@ -508,29 +520,30 @@ impl FreeSpaceView<'_> {
     }
 
     /// Pins what the selection frees and loses.
-    fn change_effect(&mut self, list: &LiveList) {
+    fn change_effect(&mut self, list: &RemedyList) {
         let theme = self.theme;
         let dialog = &mut self.dialog;
-        if list.all.pending > 0 {
-            let text = format!("Kafka is already freeing {}.", bytes(list.all.pending));
+        if list.pending > 0 {
+            let text = format!("Kafka is already freeing {}.", bytes(list.pending));
             dialog.pinned.text(text, theme.busy);
         }
         if self.form.error.is_some() {
             return;
         }
-        if list.amount != self.form.target {
+        let marked: Vec<&Remedy> = self.form.marked().collect();
+        if self.form.listed_amount != self.form.target {
             dialog.pinned.text("Press Enter to list the ways for this amount.", theme.title);
-        } else if !list.marked.is_empty() {
-            let class = if list.selected().any(Remedy::loses_records) {
+        } else if !marked.is_empty() {
+            let class = if self.form.marked().any(Remedy::loses_records) {
                 dialog.border = Some(theme.danger);
                 Class::C
-            } else if list.selected().any(Remedy::hastens_kafka) {
+            } else if self.form.marked().any(Remedy::hastens_kafka) {
                 Class::B
             } else {
                 Class::A
             };
-            let claim = LossEvidence::of_selection(class, self.form.marked_ways()).claim();
-            let is_later = list.selected().all(Remedy::deletes_only_later);
+            let claim = LossEvidence::of_selection(class, self.form.marked_for_cleanup()).claim();
+            let is_later = self.form.marked().all(Remedy::deletes_only_later);
             let loss = match claim {
                 LossClaim::NoLoss => "No record is lost.",
                 LossClaim::NotChecked(_) | LossClaim::OtherLoss => "No record is deleted.",
@@ -540,12 +553,11 @@ impl FreeSpaceView<'_> {
                 LossClaim::Risk(Class::C) => "Every replica loses valid records.",
                 LossClaim::Risk(_) => "Only expired or replaced records are deleted.",
             };
-            let only = if list.marked.len() == 1 { list.selected().next() } else { None };
-            let freed = only.map_or_else(|| bytes(self.form.freed()), remedy_frees);
+            let freed = if let [only] = marked[..] { remedy_frees(only) } else { bytes(self.form.freed()) };
             let style = risk_style(claim.class(), theme);
             dialog.badge = Some(Span::styled(account::claim_label(&claim), style));
             dialog.pinned.line(vec![Span::styled(format!("Frees {freed}. "), theme.title), Span::styled(loss, style)]);
-        } else if !list.all.ways.is_empty() {
+        } else if !self.form.remedies.is_empty() {
             dialog.pinned.text("Nothing is selected. Press Space to select a row.", theme.title);
         }
     }
@@ -554,7 +566,7 @@ impl FreeSpaceView<'_> {
 /// Returns what may be said about the loss of the selection; `None` if nothing is selected.
 fn claim_of(form: &FreeDialog) -> Option<LossClaim> {
     form.class()?;
-    let marked = form.lines.iter().filter(|line| line.marked > 0);
-    let class = marked.map(|line| line.cost.class()).max().unwrap_or(Class::A);
-    Some(LossEvidence::of_selection(class, form.marked_ways()).claim())
+    let marked = form.marked().filter_map(Remedy::deletion);
+    let class = marked.map(|deletion| deletion.cost.class()).max().unwrap_or(Class::A);
+    Some(LossEvidence::of_selection(class, form.marked_for_cleanup()).claim())
 }

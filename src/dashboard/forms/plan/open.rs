@@ -16,8 +16,8 @@ use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::view::Pending;
 use crate::dashboard::state::world::{ActivityDuringRead, ShownPlan};
 use crate::dashboard::update::common::notify;
+use crate::plan::cleanup::CleanupRequest;
 use crate::plan::{AdminRequest, PlanKind};
-use crate::present::cleanup::request::CleanupRequest;
 use crate::present::offline::request::Request;
 use crate::present::review::PlanReview;
 use crate::present::text::with_period;
@@ -28,7 +28,7 @@ pub(super) const ALREADY_APPLIED: &str = "This plan was already applied.";
 pub(crate) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut Effects) {
     state.view.pending = Pending::ShowPlan;
     state.view.tell(NoticeLevel::Note, "Preparing the plan…", state.now);
-    effects.push(Effect::Plan(Request::cleanup(request, Vec::new())));
+    effects.push(Effect::Plan(Request::Cleanup(request)));
 }
 
 /// Returns the recovery of the whole broker, with the hand-over that is selected.

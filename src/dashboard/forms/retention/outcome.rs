@@ -6,9 +6,9 @@ use crate::dashboard::operation;
 use crate::dashboard::panes::segments::state::outlook::{LimitsImpact, SegmentSums};
 use crate::dashboard::state::State;
 use crate::dashboard::state::world::ShownPlan;
+use crate::plan::cleanup::{CleanupGoal, CleanupRequest};
 use crate::plan::retention::{WhatIf, WhatIfScope};
 use crate::plan::{AdminRequest, PendingLimit};
-use crate::present::cleanup::request::{RequestedCleanup, Shorten};
 use crate::present::facts::BrokerRunState;
 use crate::present::offline::request::Request;
 use crate::present::text;
@@ -80,11 +80,11 @@ impl RetentionForm {
             (_, WhatIfScope::Partition(_)) if topics.any(|topic| *topic == name) => {
                 Err(RetentionObstacle::AmbiguousName)
             }
-            (BrokerRunState::Down, scope) => Ok(Operation::CleanUp(RequestedCleanup::Shorten(Shorten {
-                names: if *scope == WhatIfScope::Host { Vec::new() } else { self.names() },
-                limits,
-                copies: self.copies,
-            }))),
+            (BrokerRunState::Down, scope) => {
+                let names = if *scope == WhatIfScope::Host { Vec::new() } else { self.names() };
+                let request = CleanupRequest::new(CleanupGoal::Shorten { names, limits });
+                Ok(Operation::CleanUp(Box::new(CleanupRequest { copies: self.copies, ..request })))
+            }
         }?;
         operation::rules::refusal(state, &act).map_or(Ok(act), |why| Err(RetentionObstacle::Refused(why)))
     }
@@ -98,7 +98,7 @@ fn settings(limits: WhatIf) -> Vec<(String, String)> {
 
 /// Checks whether a plan deletes by other limits than the topics have.
 pub(crate) fn tries_limits(shown: &ShownPlan) -> bool {
-    matches!(&shown.request, Request::Cleanup { request, .. } if matches!(request.ask, RequestedCleanup::Shorten(_)))
+    matches!(&shown.request, Request::Cleanup(request) if matches!(request.goal, CleanupGoal::Shorten { .. }))
 }
 
 /// Describes the current value of a limit: `now 7 days`.

@@ -7,10 +7,9 @@ use tui_input::{Input, InputRequest};
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::{NameChoice, TextField, cursor, is_internal};
 use crate::dashboard::panes::segments::state::outlook::LimitsImpact;
-use crate::plan::cleanup::{BackupSize, BackupVolume};
+use crate::plan::cleanup::{BackupChoice, BackupSize, BackupVolume};
 use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, WhatIfScope, parse_retention_bytes};
 use crate::plan::{parse_duration_ms, parse_partition};
-use crate::present::cleanup::request::BackupChoice;
 use crate::present::retention::settings::{size_limit_text, time_limit_text};
 use crate::terms::TopicPartition;
 

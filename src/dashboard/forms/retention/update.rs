@@ -15,10 +15,10 @@ use crate::dashboard::selection;
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::NoticeLevel;
 use crate::dashboard::state::view::Pending;
+use crate::plan::cleanup::BackupChoice;
 use crate::plan::parse_partition;
 use crate::plan::retention::WhatIfScope;
 use crate::plan::volumes::UsageCause;
-use crate::present::cleanup::request::BackupChoice;
 use crate::present::facts::BrokerRunState;
 use crate::terms::TopicPartition;
 

@@ -17,7 +17,7 @@ use crate::dashboard::kit::view::{
 };
 use crate::dashboard::state::State;
 use crate::plan::retention::WhatIfScope;
-use crate::present::cleanup::request::BackupField;
+use crate::present::cleanup::backup::BackupField;
 use crate::present::facts::BrokerRunState;
 use crate::present::retention::settings::{size_limit_text, time_limit_text};
 use crate::present::text;

@@ -22,7 +22,8 @@ use crate::engine::{CleanupDraft, DraftPlan, EarlierScan, PlanHandle};
 use crate::host::{Host, HostAccess, chosen_node};
 use crate::log::FindingCode;
 use crate::ops::cleanup::{
-    CleanupInspection, KeyReading, backup_place, dirs_of_volume, is_served, live_ways, spares_broker, still_missing,
+    CleanupInspection, KeyReading, backup_place, dirs_of_volume, is_served, served_remedies, spares_broker,
+    still_missing,
 };
 use crate::ops::clock::now;
 use crate::ops::metadata::recommended_request;
@@ -33,11 +34,10 @@ use crate::ops::offline::gate::{self, GateRefusal, check_dirs_offline};
 use crate::ops::offline::prepare::{self, Observer, OfflinePlanner, PlanPurpose, repair_options};
 use crate::ops::state_dir::check_state_dir;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::cleanup::{Choices, RowName};
+use crate::plan::cleanup::{CleanupRequest, RowName};
 use crate::plan::loss::{LossAccount, LossOutlook};
 use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::present::balance::BalanceReport;
-use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup};
 use crate::present::offline::has_work;
 use crate::present::offline::request::{RecoverRequest, Request};
 use crate::settings::{SettingSource, Sourced};
@@ -257,8 +257,7 @@ impl Observer for ProgressReporter<'_> {
     fn on_cleanup(&mut self, read: &CleanupInspection, made: &CleanupDraft) -> Result<(), OpError> {
         // The free-space form shows the warnings of its own requests.
         let is_by_retention = self.0.submission.is_none()
-            && matches!(&self.0.request, Request::Cleanup { request, .. }
-                if matches!(request.ask, RequestedCleanup::PastRetention(_) | RequestedCleanup::Shorten(_)));
+            && matches!(&self.0.request, Request::Cleanup(request) if request.goal.is_by_retention());
         let warnings = if is_by_retention { read.warnings.clone() } else { Vec::new() };
         let too_full = read.missing_after(made);
         let too_full = too_full.filter_map(|missing| still_missing("After this cleanup", missing, "", false));
@@ -285,12 +284,11 @@ impl Observer for ProgressReporter<'_> {
 fn fit_to_host(context: &Context, host: &Host, request: &Request) -> Result<Request, OpError> {
     match request {
         Request::Metadata(..) => recommended_request(context, host),
-        Request::Cleanup { request, choices, .. } => {
+        Request::Cleanup(request) => {
             // A move needs a stopped broker.
-            let has_move = choices.rows.iter().any(|row| matches!(row, RowName::Move(_)));
-            let beside_broker =
-                spares_broker(host, request, &choices.rows) || !has_move && is_beside_broker(host, request);
-            Ok(Request::Cleanup { request: request.clone(), choices: choices.clone(), beside_broker })
+            let has_move = request.choices.rows.iter().any(|row| matches!(row, RowName::Move(_)));
+            let beside_broker = spares_broker(host, request) || !has_move && is_beside_broker(host, request);
+            Ok(Request::Cleanup(CleanupRequest { beside_broker, ..request.clone() }))
         }
         _ => Ok(request.clone()),
     }
@@ -351,11 +349,6 @@ fn send_offer(
     amount: WantedSpace,
     messages: &UnboundedSender<Message>,
 ) -> Result<(), OpError> {
-    let request = CleanupRequest {
-        ask: RequestedCleanup::Free(amount.bytes),
-        on: Some(dir.to_owned()),
-        copies: BackupChoice::Kept,
-    };
     // The list must be that of the command line, which reads the metadata log and asks the cluster.
     let host = opened.for_plan(context, HostAccess::PLAN_WITH_METADATA)?;
     let facts = free_facts(context, &host, dir, amount)?;
@@ -366,10 +359,10 @@ fn send_offer(
     }
 
     let host = &host;
-    let beside_broker = is_beside_broker(host, &request);
+    let mut request = CleanupRequest::for_amount(dir, amount.bytes);
+    request.beside_broker = is_beside_broker(host, &request);
     let keys = KeyReading::ForProposal(if amount.is_given { amount.bytes } else { 0 });
-    let mut cleanup =
-        CleanupInspection::read_for_proposal(context, host, (&request, &Choices::default()), beside_broker, keys)?;
+    let mut cleanup = CleanupInspection::read_for_proposal(context, host, &request, keys)?;
     cleanup.read_groups_for_proposal(context, host);
     let made = cleanup.preview()?;
     let mut offer = cleanup.offer(context, host, &made, dir);
@@ -377,8 +370,8 @@ fn send_offer(
     let candidates = Arc::new(cleanup.candidates(host, &made, dir));
     let _ = messages.send(Message::Event(Event::CleanupCandidates(candidates)));
     let _ = messages.send(Message::Event(Event::FreeOffer(Ok(Arc::new(offer.clone())))));
-    cleanup.add_alternatives(context, host, &mut offer);
-    let _ = messages.send(Message::Event(Event::CleanupAlternatives(Box::new(offer))));
+    cleanup.add_manual_remedies(context, host, &mut offer);
+    let _ = messages.send(Message::Event(Event::ManualRemedies(Box::new(offer))));
     Ok(())
 }
 
@@ -386,7 +379,7 @@ fn free_facts(context: &Context, host: &Host, dir: &Path, amount: WantedSpace) -
     let dirs = dirs_of_volume(host, Some(dir))?;
     let real = |path: &PathBuf| Some((path.clone(), path.canonicalize().ok()?));
     let amount = amount.is_given.then_some(amount.bytes);
-    let live = is_served(host, dir).then(|| live_ways(context, host, dir, amount));
+    let live = is_served(host, dir).then(|| served_remedies(context, host, dir, amount));
     Ok(FreeFacts {
         dir: dir.to_owned(),
         real_dirs: dirs.iter().filter_map(real).collect(),

@@ -16,7 +16,7 @@ use crate::ops::offline::{PreparedPlan, gate};
 use crate::ops::preflight::stop::check_shutdown;
 use crate::ops::service::control;
 use crate::ops::{Context, OpError};
-use crate::plan::cleanup::RowName;
+use crate::plan::cleanup::{CleanupRequest, RowName};
 use crate::plan::{AdminRequest, PendingLimit, RecoveryPlan};
 use crate::present::confirm::Phrase;
 use crate::present::offline::has_work;
@@ -51,15 +51,15 @@ impl StepPlanner {
 
     /// Returns the cleanup that deletes no other valid records than the shown ones on its first volume.
     fn as_shown(&self) -> Option<Request> {
-        let Request::Cleanup { request, choices, beside_broker } = &self.request else { return None };
+        let Request::Cleanup(request) = &self.request else { return None };
         let pool = pool_of(request.on.as_deref()?);
-        let mut choices = choices.clone();
+        let mut choices = request.choices.clone();
         (choices.is_lossless, choices.volumes) = (true, Vec::new());
         for (dir, count) in self.consent.segments().iter().filter(|(dir, _)| pool_of(dir) == pool) {
             choices.rows.push(RowName::Segments(dir.file_name()?.to_string_lossy().into_owned(), *count));
         }
         choices.rows.iter().find(|row| matches!(row, RowName::Segments(..)))?;
-        let request = Request::Cleanup { request: request.clone(), choices, beside_broker: *beside_broker };
+        let request = Request::Cleanup(CleanupRequest { choices, ..request.clone() });
         (self.step.task == OutlineTask::Cleanup).then_some(request)
     }
 

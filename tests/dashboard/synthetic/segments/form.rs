@@ -13,16 +13,15 @@ use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::metadata::LogConfig;
 use crate::plan::AdminRequest;
-use crate::plan::cleanup::BackupVolume;
+use crate::plan::cleanup::{BackupChoice, BackupVolume, CleanupGoal, CleanupRequest};
 use crate::plan::retention::WhatIf;
-use crate::present::cleanup::request::{BackupChoice, CleanupRequest, RequestedCleanup, Shorten};
 use crate::present::facts::BrokerRunState;
 use crate::present::offline::request::Request;
 
 /// Returns the cleanups that were asked for since the last call.
 fn cleanups(session: &mut Session) -> Vec<CleanupRequest> {
     let cleanup = |effect| match effect {
-        Effect::Plan(Request::Cleanup { request, .. }) => Some(request),
+        Effect::Plan(Request::Cleanup(request)) => Some(request),
         _ => None,
     };
     session.take().into_iter().filter_map(cleanup).collect()
@@ -30,15 +29,9 @@ fn cleanups(session: &mut Session) -> Vec<CleanupRequest> {
 
 /// Returns the cleanup of `names` under a retention of one day.
 fn one_day(names: &[&str], copies: BackupChoice) -> CleanupRequest {
-    CleanupRequest {
-        ask: RequestedCleanup::Shorten(Shorten {
-            names: names.iter().map(|name| (*name).to_owned()).collect(),
-            limits: WhatIf { retention_ms: Some(86_400_000), retention_bytes: None },
-            copies,
-        }),
-        on: None,
-        copies,
-    }
+    let names = names.iter().map(|name| (*name).to_owned()).collect();
+    let limits = WhatIf { retention_ms: Some(86_400_000), retention_bytes: None };
+    CleanupRequest { copies, ..CleanupRequest::new(CleanupGoal::Shorten { names, limits }) }
 }
 
 /// Checks that the form is on the largest topic, and then selects all topics.

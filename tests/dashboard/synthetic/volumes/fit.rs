@@ -67,10 +67,15 @@ fn a_typed_limit_shows_the_future_after_it() {
 fn one_plan_shortens_the_topics_that_the_operator_has_not_left_out() {
     let (mut session, pressure) = growing(7);
     let fit = pressure.projection.fit(&TopicChoices::new(), None).unwrap();
-    let way = Remedy { within_ms: Some(360_000), brokers: vec![3], ..Remedy::new(RemedyAction::Fit(fit), 384 * GIB) };
+    let remedy =
+        Remedy { within_ms: Some(360_000), brokers: vec![3], ..Remedy::new(RemedyAction::Fit(fit), 384 * GIB) };
     let dir = dirs()[0].clone();
-    let live =
-        RemedyList { target: 240 * GIB, ways: vec![way], best: Some(0), ..RemedyList::new(dir.clone(), pressure) };
+    let live = RemedyList {
+        target: 240 * GIB,
+        remedies: vec![remedy],
+        best: Some(0),
+        ..RemedyList::new(dir.clone(), pressure)
+    };
     session.type_keys("F");
     let facts = FreeFacts { dir, real_dirs: BTreeMap::new(), backup_space: 0, amount: None, live: Some(live) };
     session.event(Event::FreeFacts(Box::new(facts)));

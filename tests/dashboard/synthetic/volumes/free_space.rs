@@ -10,14 +10,13 @@ use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::state::work::WorkKind;
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageKind};
 use crate::plan::cleanup::{
-    Alternative, AlternativeAction, CleanupGoal, DeletionCost, DeletionTotals, FreeableLog, FreeableSegment,
-    GroupCommits, StaleFiles, StaleProof, plan_cleanup,
+    BackupChoice, CleanupGoal, CleanupRequest, DeletionCost, DeletionTotals, DirDeletion, FreeableLog, FreeableSegment,
+    GroupCommits, MarkedRow, Remedy, RemedyAction, StaleFiles, StaleProof, plan_cleanup,
 };
 use crate::plan::retention::WhatIf;
 use crate::plan::volumes::FileUsage;
-use crate::plan::{Class, PlanKind, Verdict};
-use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer, KeptLeftover, free_lines};
-use crate::present::cleanup::request::{BackupChoice, CleanupRequest, FreeChoice, FreeWhat, RequestedCleanup};
+use crate::plan::{PlanKind, Verdict};
+use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer, KeptLeftover, dir_deletions};
 use crate::present::offline::request::Request;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 use crossterm::event::KeyCode;
@@ -83,7 +82,7 @@ fn candidates() -> CleanupCandidates {
 
 fn offer(target: u64) -> FreeOffer {
     let all = candidates();
-    let chosen = plan_cleanup(CleanupGoal::Free(target), &all.leftovers, &all.logs);
+    let chosen = plan_cleanup(&CleanupGoal::Free(target), &all.leftovers, &all.logs);
     let elsewhere = |partition: &TopicPartition| all.elsewhere.get(partition).cloned();
     FreeOffer {
         dir: dirs()[0].clone(),
@@ -97,21 +96,21 @@ fn offer(target: u64) -> FreeOffer {
             )
             .next("rm /var/lib/kafka/data1/java_pid812.hprof"),
         ],
-        lines: free_lines(&all.leftovers, &all.logs, (&chosen, &all.groups), elsewhere),
-        ways: vec![
-            Alternative {
-                class: Class::C,
-                freed: 12 * GIB,
-                act: AlternativeAction::Shorten {
-                    topic: "audit".to_owned(),
-                    limits: WhatIf::parse("retention.ms=36h").unwrap(),
+        deletions: dir_deletions(&all.leftovers, &all.logs, (&chosen, &all.groups), elsewhere),
+        commands: vec![
+            Remedy::new(
+                RemedyAction::Shorten { topic: "audit".to_owned(), limits: WhatIf::parse("retention.ms=36h").unwrap() },
+                12 * GIB,
+            ),
+            Remedy::new(
+                RemedyAction::Move {
+                    partition: TopicPartition::new("telemetry", 4),
+                    from: dirs()[0].clone(),
+                    to: dirs()[1].clone(),
+                    catch_up: 0,
                 },
-            },
-            Alternative {
-                class: Class::B,
-                freed: 78 * GIB,
-                act: AlternativeAction::Move { partition: TopicPartition::new("telemetry", 4), to: dirs()[1].clone() },
-            },
+                78 * GIB,
+            ),
         ],
         kept: vec![KeptLeftover {
             dir_name: format!("lost-1.{ID}-stray"),
@@ -150,7 +149,7 @@ fn requested(session: &mut Session) -> CleanupRequest {
         _ => None,
     });
     match (plans.next(), plans.next()) {
-        (Some(Request::Cleanup { request, .. }), None) => request,
+        (Some(Request::Cleanup(request)), None) => request,
         _ => panic!("{effects:?}"),
     }
 }
@@ -165,7 +164,7 @@ fn the_proposed_amount_loses_no_record() {
     let mut session = form();
     assert_shows(&mut session, (80, 24), &["Amount    71.0 GiB", "Frees 71.0 GiB. No record is deleted."]);
     session.press(KeyCode::Enter);
-    assert_eq!(requested(&mut session).ask, RequestedCleanup::Free(71 * GIB));
+    assert_eq!(requested(&mut session).goal, CleanupGoal::Free(71 * GIB));
 }
 
 #[test]
@@ -182,7 +181,7 @@ fn typing_replaces_the_proposal_and_shows_the_effect_without_reading_again() {
         assert_eq!(screen.contains(" or more"), typed != "73 GiB", "{screen}");
         assert_eq!(session.take_acts(), []);
         session.press(KeyCode::Enter);
-        assert_eq!(requested(&mut session).ask, RequestedCleanup::Free(bytes));
+        assert_eq!(requested(&mut session).goal, CleanupGoal::Free(bytes));
     }
 }
 
@@ -237,7 +236,7 @@ fn the_form_works_before_the_volumes_are_known_and_during_a_scan() {
     assert_eq!(session.take_acts(), [offer_free(0, 512_000)]);
     session.event(Event::CleanupCandidates(Arc::new(candidates())));
     session.event(Event::FreeOffer(Ok(Arc::new(offer(512_000)))));
-    assert_eq!(requested(&mut session).ask, RequestedCleanup::Free(512_000));
+    assert_eq!(requested(&mut session).goal, CleanupGoal::Free(512_000));
 }
 
 #[test]
@@ -307,11 +306,11 @@ fn the_suggested_commands_can_be_read_whole() {
 fn the_form_is_usable_before_the_other_ways_are_found() {
     let mut session = on_pane(false);
     session.type_keys("F");
-    let first = FreeOffer { costless: vec![], ways: vec![], ..offer(180 * GIB) };
+    let first = FreeOffer { costless: vec![], commands: vec![], ..offer(180 * GIB) };
     answer(&mut session, first);
     session.type_keys("73g");
     assert!(!session.screen(200, 50).contains("krescue move"));
-    session.event(Event::CleanupAlternatives(Box::new(offer(180 * GIB))));
+    session.event(Event::ManualRemedies(Box::new(offer(180 * GIB))));
     assert_shows(&mut session, (200, 50), &["krescue move", "Frees 73.0 GiB."]);
 }
 
@@ -320,7 +319,7 @@ fn the_form_says_how_much_space_startup_still_lacks() {
     let mut session = on_pane(false);
     session.type_keys(":free 76GiB data1\n");
     let mut offer = offer(76 * GIB);
-    let marked: u64 = offer.lines.iter().map(FreeLine::freed).sum();
+    let marked: u64 = offer.deletions.iter().map(DirDeletion::freed).sum();
     offer.boot_free = marked + 3 * GIB;
     answer(&mut session, offer);
     session.type_keys("A");
@@ -342,11 +341,7 @@ fn lines_are_ranked_and_can_be_marked_by_hand() {
     assert_shows(&mut session, (120, 32), &["still unread by billing (at 1200)"]);
     session.type_keys("k\n");
     // Without a change it is the plan of `cleanup --free`.
-    let want = CleanupRequest {
-        ask: RequestedCleanup::Free(76 * GIB),
-        on: Some(dirs()[0].clone()),
-        copies: BackupChoice::Kept,
-    };
+    let want = CleanupRequest::for_amount(&dirs()[0], 76 * GIB);
     assert_eq!(requested(&mut session), want);
     // Keep the valid records, and make no backup.
     session.type_keys("jj n");
@@ -354,10 +349,14 @@ fn lines_are_ranked_and_can_be_marked_by_hand() {
     session.press(KeyCode::Enter);
     let request = requested(&mut session);
     assert_eq!(request.copies, BackupChoice::None);
-    let RequestedCleanup::Marked(choices) = request.ask else { panic!("{:?}", request.ask) };
-    let what: Vec<FreeWhat> = choices.iter().map(|choice| choice.what).collect();
-    let leftover = FreeWhat::Leftover(UsageKind::DeleteDirs);
-    assert_eq!(what, [leftover, FreeWhat::Segments(3)]);
+    let CleanupGoal::Marked(choices) = request.goal else { panic!("{:?}", request.goal) };
+    assert!(
+        matches!(
+            choices[..],
+            [MarkedRow::Stale { kind: UsageKind::DeleteDirs, .. }, MarkedRow::Segments { count: 3, .. }]
+        ),
+        "{choices:?}"
+    );
 }
 
 #[test]
@@ -420,8 +419,8 @@ fn marked_segments_are_selected_only_from_the_oldest_on() {
     answer(&mut session, offer(180 * GIB));
     session.assert_readable("Not selected: 00000000000000003000.");
     session.press(KeyCode::Enter);
-    let want = FreeChoice { log_dir: dirs()[0].clone(), dir_name: "audit-0".to_owned(), what: FreeWhat::Segments(2) };
-    assert_eq!(requested(&mut session).ask, RequestedCleanup::Marked(vec![want]));
+    let want = MarkedRow::Segments { log_dir: dirs()[0].clone(), dir_name: "audit-0".to_owned(), count: 2 };
+    assert_eq!(requested(&mut session).goal, CleanupGoal::Marked(vec![want]));
 }
 
 #[test]
@@ -456,9 +455,8 @@ fn the_menu_of_the_pane_offers_cleanups() {
     session.type_keys("xs");
     let effects = session.take_acts();
     let [Effect::Plan(request)] = effects.as_slice() else { panic!("{effects:?}") };
-    let want =
-        CleanupRequest { ask: RequestedCleanup::Leftovers, on: Some(dirs()[0].clone()), copies: BackupChoice::Kept };
-    assert_eq!(*request, Request::cleanup(want, Vec::new()));
+    let want = CleanupRequest { on: Some(dirs()[0].clone()), ..CleanupRequest::new(CleanupGoal::Leftovers) };
+    assert_eq!(*request, Request::Cleanup(want));
     session.type_keys(":cleanup past-retention orders\n");
     let effects = session.take_acts();
     assert!(matches!(effects.as_slice(), [Effect::Plan(_)]), "{effects:?}");

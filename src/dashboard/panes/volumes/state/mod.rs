@@ -536,12 +536,12 @@ impl MarkedItem {
         self.log_dir == log_dir && path.starts_with(&self.path)
     }
 
-    /// Checks whether the item contains all files that `way` deletes. `real_dir` is the log dir without links.
-    pub(crate) fn contains_way(&self, way: &Remedy, real_dir: &Path) -> bool {
-        let path = match &way.action {
+    /// Checks whether the item contains all files that `remedy` deletes. `real_dir` is the log dir without links.
+    pub(crate) fn contains_remedy(&self, remedy: &Remedy, real_dir: &Path) -> bool {
+        let path = match &remedy.action {
             RemedyAction::Backup { dir, .. } => dir.clone(),
             RemedyAction::Files { dir, names, .. } => match names.as_slice() {
-                [name] if matches!(way.name(), Some(RowName::File(_))) || dir == real_dir => dir.join(name),
+                [name] if matches!(remedy.name(), Some(RowName::File(_))) || dir == real_dir => dir.join(name),
                 _ => dir.join(ROTATED_LOGS),
             },
             _ => return false,

@@ -1,4 +1,4 @@
-//! Finds the ways to free a volume that lose no record: segments that the leader has deleted, moves, replicas that can
+//! Finds the remedies that free a volume and lose no record: segments that the leader has deleted, moves, replicas that can
 //! be fetched again, and compaction.
 //!
 //! Only the keys show what a compaction frees, and a host can have terabytes of them. So the reading ends once enough
@@ -53,8 +53,8 @@ const MIN_MENTIONED_BYTES: u64 = 1 << 20;
 /// Kafka creates these topics as compacted ones, and reads them as tables whatever their settings are.
 const COORDINATOR_TOPICS: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
 
-/// The facts from which the ways of one volume are found.
-pub(super) struct WayFinder<'a> {
+/// The facts from which the remedies of one volume are found.
+pub(super) struct RemedyFinder<'a> {
     pub(super) context: &'a Context,
     pub(super) host: &'a Host,
     pub(super) spec: &'a CleanupSpec,
@@ -66,7 +66,7 @@ pub(super) struct WayFinder<'a> {
     pub(super) needs: &'a [SpaceNeed],
 }
 
-impl WayFinder<'_> {
+impl RemedyFinder<'_> {
     pub(super) fn find(
         &self,
         deleted_by_leader: BTreeSet<TopicPartition>,
@@ -79,27 +79,27 @@ impl WayFinder<'_> {
         let context = self.context;
         let spec = self.spec;
         let rooms = self.rooms();
-        let mut ways = Vec::new();
+        let mut remedies = Vec::new();
         let mut file_in_use = None;
         if let Some(dir) = self.on.first() {
-            ways.extend(backups(context, dir));
+            remedies.extend(backups(context, dir));
             let files = files(context, self.host, dir, warnings);
-            ways.extend(files.remedies);
+            remedies.extend(files.remedies);
             file_in_use = files.in_use;
         }
         let on_disk = LazyCell::new(|| read_follower_logs(self.host.disk(), self.on));
         let log_end = |partition: &TopicPartition| Some(on_disk.get(partition)?.log.log_end);
         let replicas = self.partitions().filter_map(|log| self.replica(log, log_end));
         for mut of_kind in [self.moves(&rooms), replicas.collect()] {
-            of_kind.order_by_key(|way| Reverse(way.gain()));
-            ways.extend(of_kind);
+            of_kind.order_by_key(|remedy| Reverse(remedy.gain()));
+            remedies.extend(of_kind);
         }
         let partitions = self.files.logs.iter().map(|log| &log.topic_partition);
         let is_sole = |partition: &&TopicPartition| {
             (spec.replicas)(partition).is_none_or(|known| known.others().next().is_none())
         };
         VolumeRemedies {
-            ways,
+            remedies,
             file_in_use,
             rooms,
             sole: partitions.filter(is_sole).cloned().collect(),
@@ -136,7 +136,7 @@ impl WayFinder<'_> {
         let Some(room) = rooms.iter().max_by_key(|room| room.bytes) else {
             return Vec::new();
         };
-        let way = |log: PartitionOnDisk<'_>| {
+        let remedy = |log: PartitionOnDisk<'_>| {
             let action = RemedyAction::Move {
                 partition: log.partition.clone(),
                 from: log.log_dir.to_owned(),
@@ -145,15 +145,15 @@ impl WayFinder<'_> {
             };
             Remedy::new(action, log.allocated)
         };
-        let fits = |way: &Remedy| (1..=room.bytes).contains(&way.gain());
-        let mut ways: Vec<Remedy> = self.partitions().map(way).filter(fits).collect();
-        let plan = plan_moves(self.context, self.host, ways.iter());
+        let fits = |remedy: &Remedy| (1..=room.bytes).contains(&remedy.gain());
+        let mut remedies: Vec<Remedy> = self.partitions().map(remedy).filter(fits).collect();
+        let plan = plan_moves(self.context, self.host, remedies.iter());
         let plan = plan.ok().flatten();
         let logs = plan.iter().flat_map(RecoveryPlan::partitions);
         let movable = logs.filter(|log| matches!(log.verdict, Verdict::Move(_)));
         let movable: BTreeSet<_> = movable.filter_map(|log| log.topic_partition.as_ref()).collect();
-        ways.retain(|way| way.partition().is_some_and(|(_, partition)| movable.contains(partition)));
-        ways
+        remedies.retain(|remedy| remedy.partition().is_some_and(|(_, partition)| movable.contains(partition)));
+        remedies
     }
 
     /// Returns the drop of a replica if the leader is proved to have all its records, and the leader's copy is smaller.
@@ -172,10 +172,10 @@ impl WayFinder<'_> {
             leader: proof.leader,
             refetch: u64::try_from(refetch).ok()?,
         };
-        let way = Some(Remedy::new(action, freed)).filter(|way| way.gain() > 0)?;
+        let remedy = Some(Remedy::new(action, freed)).filter(|remedy| remedy.gain() > 0)?;
         // Damage can hide the end of the log.
         let end = log_end(log.partition)?.max(log.high_watermark.unwrap_or_default());
-        proof.covers(end).then_some(way)
+        proof.covers(end).then_some(remedy)
     }
 
     pub(super) fn compactions(&self, request: &CompactionRequest<'_>) -> FoundCompactions {
@@ -189,8 +189,8 @@ impl WayFinder<'_> {
             let name = on_disk.partition.to_string();
             let is_named = request.choices.rows.contains(&RowName::Compact(name.clone()));
             if on_disk.is_guarded() {
-                found.ways.extend(
-                    is_named.then(|| self.compaction_way(&on_disk, Compaction::unchanged(compaction_limits(log)))),
+                found.remedies.extend(
+                    is_named.then(|| self.compaction_remedy(&on_disk, Compaction::unchanged(compaction_limits(log)))),
                 );
                 continue;
             }
@@ -201,7 +201,8 @@ impl WayFinder<'_> {
                 _ => continue,
             };
             let has_given_up = tally.in_vain >= MAX_IN_VAIN || goal.is_for_list && tally.read >= MAX_READ_FOR_LIST;
-            let way = match (self.bounds(&on_disk, log, &holders(on_disk.partition), request.startup), request.pace) {
+            let remedy = match (self.bounds(&on_disk, log, &holders(on_disk.partition), request.startup), request.pace)
+            {
                 (Err(reason), _) => Err(reason.to_owned()),
                 (Ok(_), None) => {
                     found.unread_bytes += size;
@@ -213,8 +214,8 @@ impl WayFinder<'_> {
                 }
                 (Ok(bounds), Some(pace)) => self.read_keys((&on_disk, log), (bounds, read_goal), pace, &mut tally),
             };
-            match way {
-                Ok(way) if way.freed > 0 => found.ways.push(way),
+            match remedy {
+                Ok(remedy) if remedy.freed > 0 => found.remedies.push(remedy),
                 Ok(_) => {
                     _ = found.refusals.insert(name, "it has too few overwritten records to free a block".to_owned());
                 }
@@ -224,7 +225,7 @@ impl WayFinder<'_> {
                 }
             }
         }
-        found.ways.order_by_key(|way| Reverse(way.freed));
+        found.remedies.order_by_key(|remedy| Reverse(remedy.freed));
         if tally.freed < goal.needed {
             found.warnings = tally.warnings();
         }
@@ -245,17 +246,17 @@ impl WayFinder<'_> {
             let read = compaction.read_bytes;
             let freed = compaction.freed();
             let is_partial = compaction.is_partial;
-            let way = self.compaction_way(on_disk, compaction);
+            let remedy = self.compaction_remedy(on_disk, compaction);
             // The further it reads, the fewer records stay in the first segment.
-            if way.lacks() > 0 && is_partial && freed >= goal.bytes {
+            if remedy.lacks() > 0 && is_partial && freed >= goal.bytes {
                 goal.bytes = freed.saturating_mul(2);
                 continue;
             }
             tally.read += read;
             tally.in_vain += ReadGoal::in_vain(read, freed);
             tally.unread += if is_partial { log.facts.bytes().saturating_sub(read) } else { 0 };
-            tally.freed += if way.lacks() == 0 { freed } else { 0 };
-            return Ok(way);
+            tally.freed += if remedy.lacks() == 0 { freed } else { 0 };
+            return Ok(remedy);
         }
     }
 
@@ -322,7 +323,7 @@ impl WayFinder<'_> {
         })
     }
 
-    fn compaction_way(&self, on_disk: &PartitionOnDisk<'_>, compaction: Compaction) -> Remedy {
+    fn compaction_remedy(&self, on_disk: &PartitionOnDisk<'_>, compaction: Compaction) -> Remedy {
         let need = CompactionNeed::of(&compaction.rewrites);
         let free = VolumeSpace::of(on_disk.log_dir).map_or(0, |space| space.free);
         let is_possible = need.beside <= free || need.staged <= self.staging_room(on_disk);
@@ -373,15 +374,15 @@ pub(super) fn add_deleted_by_leader(
     partitions
 }
 
-/// Plans the moves among `ways`. Returns `None` if there is none.
+/// Plans the moves among `remedies`. Returns `None` if there is none.
 pub(super) fn plan_moves<'a>(
     context: &Context,
     host: &Host,
-    ways: impl Iterator<Item = &'a Remedy>,
+    remedies: impl Iterator<Item = &'a Remedy>,
 ) -> Result<Option<RecoveryPlan>, EngineError> {
     let mut specs: Vec<RelocationSpec> = Vec::new();
-    for way in ways {
-        let RemedyAction::Move { partition, to, .. } = &way.action else {
+    for remedy in remedies {
+        let RemedyAction::Move { partition, to, .. } = &remedy.action else {
             continue;
         };
         specs.push(match specs.first() {
@@ -492,7 +493,7 @@ pub(super) struct CompactionRequest<'a> {
 /// The compactions of a volume.
 #[derive(Debug, Default)]
 pub(super) struct FoundCompactions {
-    pub(super) ways: Vec<Remedy>,
+    pub(super) remedies: Vec<Remedy>,
     /// The reason why each other partition that was looked at has no row, by its name.
     pub(super) refusals: BTreeMap<String, String>,
     /// The size of the compacted partitions, if this check reads no batches.

@@ -1,0 +1,176 @@
+//! A request to free space, as the command line, the dashboard and the route make it.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+use super::{Also, BackupSize, RowName};
+use crate::log::UsageKind;
+use crate::plan::retention::WhatIf;
+use crate::plan::volumes::TopicChoices;
+
+/// A request for a cleanup plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CleanupRequest {
+    pub(crate) goal: CleanupGoal,
+    /// A log dir on the volume to be freed; `None` means all log dirs.
+    pub(crate) on: Option<PathBuf>,
+    /// Whether deleted files are kept for an undo.
+    pub(crate) copies: BackupChoice,
+    pub(crate) choices: Choices,
+    /// Whether the broker keeps running. The plan then covers only the volume of `on`, which the broker must have taken
+    /// offline unless the plan deletes no file of Kafka.
+    pub(crate) beside_broker: bool,
+}
+
+impl CleanupRequest {
+    /// Returns the request for all log dirs of a stopped broker, with a backup.
+    pub(crate) fn new(goal: CleanupGoal) -> Self {
+        Self { goal, on: None, copies: BackupChoice::Kept, choices: Choices::default(), beside_broker: false }
+    }
+
+    /// Returns the request for `bytes` on the volume of the log dir `dir`.
+    pub(crate) fn for_amount(dir: &Path, bytes: u64) -> Self {
+        Self { on: Some(dir.to_owned()), ..Self::new(CleanupGoal::Free(bytes)) }
+    }
+
+    /// Returns the request for these rows, and for nothing else.
+    pub(crate) fn for_rows(rows: Vec<RowName>) -> Self {
+        Self { choices: Choices { rows, ..Choices::default() }, ..Self::new(CleanupGoal::Marked(Vec::new())) }
+    }
+}
+
+/// What a cleanup deletes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum CleanupGoal {
+    /// The stale files that Kafka would remove by itself.
+    Leftovers,
+    /// The dirs that the metadata proves to be strays.
+    Strays,
+    /// What retention deletes at the next pass, of all topics or of these.
+    PastRetention(Vec<String>),
+    /// The valid records that lower retention limits would delete.
+    Shorten {
+        /// Topics or partitions; an empty list means all.
+        names: Vec<String>,
+        /// The limits that replace the configured ones.
+        limits: WhatIf,
+    },
+    /// At least this many bytes, starting with the safest deletions.
+    Free(u64),
+    /// Only these rows, and those that the request's choices name.
+    Marked(Vec<MarkedRow>),
+}
+
+impl CleanupGoal {
+    /// Returns the bytes to select from the list of remedies; `None` for a goal that has no list.
+    pub(crate) fn amount(&self) -> Option<u64> {
+        match self {
+            Self::Free(bytes) => Some(*bytes),
+            // Nothing is added to the marked rows.
+            Self::Marked(_) => Some(0),
+            Self::Leftovers | Self::Strays | Self::PastRetention(_) | Self::Shorten { .. } => None,
+        }
+    }
+
+    /// Checks whether the cleanup selects from the list of remedies.
+    pub(crate) fn has_list(&self) -> bool {
+        self.amount().is_some()
+    }
+
+    /// Checks whether retention limits decide what is deleted.
+    pub(crate) fn is_by_retention(&self) -> bool {
+        matches!(self, Self::PastRetention(_) | Self::Shorten { .. })
+    }
+
+    pub(crate) fn takes_segments(&self) -> bool {
+        self.has_list() || self.is_by_retention()
+    }
+}
+
+/// Stale files or segments that the operator has marked in the dashboard.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum MarkedRow {
+    /// The stale files of one kind in a partition dir.
+    Stale { log_dir: PathBuf, dir_name: String, kind: UsageKind },
+    /// This many of the oldest segments of a partition.
+    Segments { log_dir: PathBuf, dir_name: String, count: usize },
+}
+
+impl MarkedRow {
+    /// Returns the name that selects it on the command line.
+    pub(crate) fn name(&self) -> RowName {
+        match self {
+            Self::Stale { dir_name, .. } => RowName::Stale(dir_name.clone()),
+            Self::Segments { dir_name, count, .. } => RowName::Segments(dir_name.clone(), *count),
+        }
+    }
+}
+
+/// Whether deleted files are kept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum BackupChoice {
+    /// They are kept in the quarantine.
+    #[default]
+    Kept,
+    /// They are deleted permanently.
+    None,
+}
+
+impl BackupChoice {
+    /// Proposes a backup only if the plan can have one, as the next step does.
+    pub(crate) fn proposed_for(room: BackupSize) -> Self {
+        if room.fits() { Self::Kept } else { Self::None }
+    }
+}
+
+/// What the operator adds to a request for an amount of space.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct Choices {
+    /// The kinds of remedies that are taken before any valid record.
+    pub(crate) also: BTreeSet<Also>,
+    /// Whether the selection ends before the valid records, even if it frees less than the amount.
+    pub(crate) is_lossless: bool,
+    /// The rows that are selected whatever the amount is.
+    pub(crate) rows: Vec<RowName>,
+    /// The only topic whose valid records are selected for the amount.
+    pub(crate) topic: Option<String>,
+    /// The topics that keep their valid records, and those that may be shortened although they are protected.
+    pub(crate) topics: TopicChoices,
+    /// The other volumes that the same plan frees.
+    pub(crate) volumes: Vec<VolumeGoal>,
+}
+
+impl Choices {
+    /// Checks whether the operator has kept the valid records of `topic` out of the selection.
+    pub(crate) fn spares(&self, topic: &str) -> bool {
+        self.topic.as_ref().is_some_and(|only| only != topic) || self.topics.get(topic) == Some(&false)
+    }
+
+    /// Returns the choices that allow every automatic remedy.
+    pub(crate) fn all(is_lossless: bool) -> Self {
+        Self { also: Also::ALL.into(), is_lossless, ..Self::default() }
+    }
+
+    pub(crate) fn without(mut self, kind: Also) -> Self {
+        self.also.remove(&kind);
+        self
+    }
+}
+
+/// The amount to free on one volume.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct VolumeGoal {
+    /// A log dir on the volume.
+    pub(crate) dir: PathBuf,
+    pub(crate) bytes: u64,
+    /// The topic that loses valid records there, in place of [`Choices::topic`].
+    pub(crate) topic: Option<String>,
+}
+
+impl fmt::Display for VolumeGoal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let topic = self.topic.as_ref().map_or_default(|topic| format!(",{topic}"));
+        write!(f, "{}{topic}:{}", self.bytes, self.dir.display())
+    }
+}

@@ -1,0 +1,69 @@
+//! The backup field of the forms for free space and for retention.
+
+use crate::plan::cleanup::{BackupChoice, BackupObstacle, BackupSize, CleanupBackup};
+use crate::present::offline::review::backup_time;
+use crate::present::plan_line::Tone;
+
+const KEEP: &str = "keep a copy";
+
+const NOT_NEEDED: &str = "not needed";
+
+/// The backup field of a form: its value, and what that means.
+pub(crate) struct BackupField {
+    pub(crate) value: &'static str,
+    pub(crate) note: String,
+    pub(crate) tone: Tone,
+}
+
+impl BackupField {
+    fn new(value: &'static str, tone: Tone, note: impl Into<String>) -> Self {
+        Self { value, note: note.into(), tone }
+    }
+
+    /// Returns the field for the deletion of segments.
+    pub(crate) fn of(copies: BackupChoice, room: BackupSize) -> Self {
+        match (copies, room.fits()) {
+            // Only the plan knows the size of the copy.
+            (BackupChoice::Kept, true) if room.bytes > 0 => {
+                Self::new(KEEP, Tone::Plain, format!("Copying takes about {}.", backup_time(room.bytes)))
+            }
+            (BackupChoice::Kept, true) => Self::new(KEEP, Tone::Plain, "for an undo, if it fits"),
+            (BackupChoice::Kept, false) => Self::new(KEEP, Tone::Warn, "needs --quarantine DIR on another volume"),
+            (BackupChoice::None, true) => Self::new("keep no copy", Tone::Warn, "cannot be undone"),
+            (BackupChoice::None, false) => Self::new("keep no copy", Tone::Warn, "cannot be undone: no spare volume"),
+        }
+    }
+
+    /// Returns the field for the rows that are selected; `None` if there are none.
+    pub(crate) fn of_selection(copies: BackupChoice, room: BackupSize, selected: Option<CleanupBackup>) -> Self {
+        match (copies, selected) {
+            (BackupChoice::None, Some(backup)) if !backup.is_needed => {
+                Self::new(NOT_NEEDED, Tone::Plain, "Stale files are deleted without a copy.")
+            }
+            (BackupChoice::Kept, None) => Self::new(KEEP, Tone::Plain, ""),
+            (BackupChoice::Kept, Some(backup)) if backup.has_no_undo => {
+                let value = if backup.is_needed { KEEP } else { NOT_NEEDED };
+                Self::new(value, Tone::Plain, "A move or a compaction cannot be undone.")
+            }
+            _ => Self::of(copies, room),
+        }
+    }
+
+    /// Returns the field for a change to the running cluster.
+    pub(crate) fn of_admin_change() -> Self {
+        Self::new("none", Tone::Plain, "Kafka makes this change itself.")
+    }
+}
+
+/// Says how to get past `obstacle` in the form.
+pub(crate) fn backup_obstacle_text(obstacle: BackupObstacle) -> &'static str {
+    match obstacle {
+        BackupObstacle::NoUndo => {
+            "A plan with a move or a compaction keeps no copy. Apply that first, or set Backup to \"keep no copy\"."
+        }
+        BackupObstacle::NoRoom => {
+            "A copy needs space on another volume. Set Backup to \"keep no copy\", or start krescue with \
+             KRESCUE_QUARANTINE=DIR."
+        }
+    }
+}
