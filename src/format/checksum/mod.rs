@@ -1,7 +1,7 @@
 //! CRC-32C and CRC-32, the two checksums of Kafka's files.
 //!
 //! Most batches are too short for the `crc32c` and `crc-fast` crates to reach full speed, so [`crc32c_each`] checks
-//! four at once with a kernel chosen at run time.
+//! four at once with a kernel chosen at run time. Such a kernel must save at least 10% of a scan's time to be kept.
 
 #[cfg(target_arch = "x86_64")]
 mod folding;
