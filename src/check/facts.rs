@@ -108,13 +108,13 @@ pub(crate) struct MitigatingEvidence {
     pub(crate) compared_gaps: BTreeSet<(String, String)>,
 }
 
-/// The last stop or failed startup of a broker. The field names are a contract of the JSON output.
+/// How the broker last stopped, or why its last startup failed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(Default))]
+#[cfg_attr(test, derive(Default, schemars::JsonSchema))]
 #[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 pub(crate) struct LastStop {
-    /// The time in RFC 3339.
     pub(crate) at: Option<String>,
+    /// `stopped`, `killed`, `crashed`, `startup_failed`, `startup_stopped`, `startup_killed` or `unknown`.
     pub(crate) outcome: &'static str,
     /// The file or the journal that was read.
     pub(crate) source: Option<String>,

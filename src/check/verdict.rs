@@ -22,8 +22,9 @@ pub(crate) const START_SOURCES: &[CheckSource] = &[
     CheckSource::Leaders,
 ];
 
-/// Whether the broker can be started. The names in JSON are a contract.
+/// Whether the broker can be started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum StartVerdict {
     /// Startup fails, or loses records that have no proved copy.

@@ -7,6 +7,9 @@ mod confirm;
 mod context;
 pub(crate) mod help;
 mod incomplete;
+#[cfg(test)]
+#[path = "../../tests/reference/json/mod.rs"]
+mod json_reference;
 mod output;
 mod plan_run;
 mod planning;

@@ -35,38 +35,45 @@ const MAX_FILES: u32 = 8;
 
 /// One line of the audit log.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct AuditEntry {
     /// The time of the action in RFC 3339 format.
     pub at: String,
     #[serde(flatten)]
     pub who: AuditWho,
-    /// How the plan was confirmed; `None` for an action without a plan to confirm.
+    /// How the plan was confirmed, if the action has a plan to confirm.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub confirmed: Option<Confirmed>,
     /// The hash of the plan, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan: Option<String>,
+    /// The hash of the plan that this one undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undoes: Option<String>,
     #[serde(flatten)]
     pub act: AuditAction,
 }
 
-/// An entry with the loss account of its plan. The entry that ends an apply has one.
+/// An entry of the audit log. `act` is the type of the action.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct AuditRecord {
     #[serde(flatten)]
     pub(crate) entry: AuditEntry,
+    /// The lost records. Only the entry that ends an apply has them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) loss_account: Option<LossAccount>,
-    /// The user name or certificate subject of the broker, if the change was sent with its login.
+    /// The user name or certificate subject, if the change was sent with [the broker's
+    /// login](security.md#the-brokers-login).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) broker_login: Option<String>,
 }
 
 /// The user and session of an audit entry.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct AuditWho {
+    /// The user who performed the action.
     #[serde(rename = "who")]
     pub user: String,
     /// The terminal device, such as `/dev/pts/3`.
@@ -97,6 +104,7 @@ impl From<&Who> for AuditWho {
 
 /// An action that was performed or refused.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "act", rename_all = "snake_case")]
 pub(crate) enum AuditAction {
     /// Steps were applied to one partition.
@@ -152,6 +160,7 @@ pub(crate) enum AuditAction {
 
 /// One applied step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct AuditStep {
     /// The file name within the partition directory.
     pub file: String,

@@ -10,6 +10,7 @@ use crate::terms::Offset;
 
 /// The phase of a planning or apply job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Phase {
     /// The job lists directories and reads checkpoints.
@@ -25,6 +26,7 @@ pub enum Phase {
     Syncing,
     /// The job writes checkpoints and clean shutdown markers.
     HandingOver,
+    /// The job has ended.
     Ended,
 }
 
@@ -48,6 +50,7 @@ pub enum LogState {
 
 /// How a job ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "outcome", rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum JobOutcome {

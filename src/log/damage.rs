@@ -15,6 +15,7 @@ const MAX_MISPLACED: usize = 64;
 
 /// The offsets that a damaged part of a segment covered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct Damage {
     /// The first offset that consumers cannot read correctly.

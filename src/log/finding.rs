@@ -9,6 +9,7 @@ const SALVAGE_REFUSED: &str = "Salvage is not possible: ";
 
 /// The severity of a finding, in ascending order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Severity {
     /// Normal after a crash or on a running broker. Startup repairs it without data loss.
@@ -21,8 +22,9 @@ pub enum Severity {
     Fatal,
 }
 
-/// The kind of a finding. The JSON names are stable.
+/// The kind of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum FindingCode {

@@ -6,6 +6,7 @@ use crate::format::file_name::{DirName, PartitionFile};
 
 /// A category of disk usage in a log dir.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum UsageKind {
     /// Partitions of user topics.

@@ -43,6 +43,7 @@ impl fmt::Display for FlowName {
 
 /// Whether a flow runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum FlowState {
     /// Records are copied.

@@ -209,8 +209,9 @@ pub(crate) struct PendingStart {
     pub(crate) phase: StartPhase,
 }
 
-/// How far a container is on its way to Kafka. The names are a contract of the JSON output.
+/// How far a container is on its way to Kafka.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum StartPhase {
     /// The container has ended, and the engine will start it again.

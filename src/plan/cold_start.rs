@@ -26,6 +26,7 @@ type LogAge = (LeaderEpoch, Offset);
 
 /// The end of one log on one host, read from its files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct ReplicaEnd {
     pub topic: String,
     pub partition: i32,
@@ -57,19 +58,21 @@ impl ReplicaEnd {
 
 /// A host's state in the controller quorum, read from its files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct HostVote {
-    /// The voter ids. Empty if they are unknown.
+    /// The ids of the voters, or none if they are unknown.
     pub voters: Vec<i32>,
     pub voters_source: String,
     /// The epoch of the quorum that the host has voted in last; −1 if it has in none.
     pub quorum_epoch: LeaderEpoch,
     /// The epoch of the last record of its metadata log.
     pub log_epoch: LeaderEpoch,
-    /// The end of its metadata log, exclusive.
+    /// The end of its metadata log, or 0 if that log is lost.
     pub log_end_offset: Offset,
+    /// Whether the node has the role of a controller.
     #[serde(default)]
     pub is_controller: bool,
-    /// The number of partitions of each topic in its metadata log. `None` if krescue does not understand that log.
+    /// The number of partitions of each topic id in its metadata log, or `None` if krescue does not understand it.
     #[serde(default)]
     pub topics: Option<BTreeMap<Uuid, usize>>,
     /// The topics that its metadata log deletes after the newest snapshot.
@@ -114,6 +117,7 @@ pub(crate) struct DownHost {
 
 /// A replica whose log is older than the newest one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct LaggingReplica {
     pub broker: i32,
     /// The epoch of its last leader.
@@ -125,8 +129,9 @@ pub(crate) struct LaggingReplica {
     pub may_lead: bool,
 }
 
-/// The newest log of a partition, and how its replicas compare with it.
+/// Which replica of a partition has the most data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct NewestLog {
     pub topic: String,
     pub partition: i32,
@@ -138,21 +143,22 @@ pub(crate) struct NewestLog {
     pub newest_on: Vec<i32>,
     /// The replicas with an older log, by id. ISR members on which the log was not found follow; they lack all records.
     pub behind: Vec<LaggingReplica>,
-    /// The ISR members for which no host report was given.
+    /// The brokers in the ISR whose status was not in the input.
     pub not_told: Vec<i32>,
 }
 
-/// An assessment of whether the controllers can elect a leader.
+/// Whether the controllers can elect a leader.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct QuorumOutlook {
     /// The voters' ids.
     pub voters: Vec<i32>,
     pub voters_source: String,
-    /// The voters that have a host report, newest metadata first.
+    /// The voters whose status was in the input, newest metadata first.
     pub present: Vec<i32>,
     /// The number of voters in a majority.
     pub needed: usize,
-    /// Whether a majority is present. `None` if no voter has a report, as with dedicated controller hosts.
+    /// Whether a majority is present. It is `None` if no voter is, as with dedicated controller hosts.
     pub can_form: Option<bool>,
     /// The last epoch of the newest metadata log among them.
     pub newest_epoch: LeaderEpoch,
@@ -160,31 +166,36 @@ pub(crate) struct QuorumOutlook {
     pub newest_end: Offset,
 }
 
-/// What gives the quorum a metadata log that has every partition. The JSON names are stable.
+/// What gives the quorum a metadata log that has every partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum QuorumRepair {
-    /// A voter without a report may have such a log.
+    /// Merge again with the `missing_voters`, which may have such a log.
     CompareVoters,
+    /// Copy the log of `complete_on` to the `lacking_voters`.
     Copy,
+    /// Rebuild the log on the first of the `lacking_voters`.
     Rebuild,
 }
 
 /// The partitions that the quorum would forget, because a voter that lacks them can be elected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct MetadataGap {
     pub partitions: Vec<String>,
     /// The voters whose logs lack a partition, newest log first.
     pub lacking_voters: Vec<i32>,
-    /// The voters without a report.
+    /// The voters whose status was not in the input.
     pub missing_voters: Vec<i32>,
     /// The node with the newest of the logs that have every partition.
     pub complete_on: Option<i32>,
     pub repair: QuorumRepair,
 }
 
-/// One broker's entry in the startup order.
+/// A broker. These lines are in the order in which to start the brokers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct StartupSlot {
     pub broker: i32,
     pub host: String,
@@ -417,22 +428,26 @@ fn is_endangered(of: &NewestLog, id: i32, waiting: &BTreeSet<i32>) -> bool {
     lacks && of.newest_on.iter().all(|newest| waiting.contains(newest))
 }
 
-/// How a cold start keeps the newest logs. The JSON names are stable.
+/// How a cold start keeps the newest logs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum StartMethod {
-    /// The first broker that starts leads, or no replica that may lead lacks records.
+    /// Start the brokers in the given order. The first one leads, or no replica that may lead lacks records.
     Order,
-    /// The broker that the controller fences last leads. It stays down until the others are compared with it.
+    /// A Kafka 4 controller fences all brokers after a restart, and the last one will lead. Start only the controllers,
+    /// wait for `broker.session.timeout.ms`, and run `preflight` on each host before you start its broker.
     HoldBack,
-    /// Any broker may lead, because starting the controllers starts brokers too, or because the release is unknown.
+    /// Replace the short replicas in `refills` before any broker starts. Any broker may lead, because starting the
+    /// controllers starts brokers too, or because the release is unknown.
     Refill,
-    /// No node may start before the metadata log is repaired.
+    /// Start no node before you have repaired the metadata log as `metadata` says. There are no `boot_place` lines.
     RepairMetadata,
 }
 
-/// A partition dir that must be replaced with the newest replica's before any broker starts.
+/// A partition directory to replace with the newest replica's, which the `from_` fields name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Refill {
     pub(crate) broker: i32,
     pub(crate) host: String,
@@ -442,8 +457,9 @@ pub(crate) struct Refill {
     pub(crate) from_dir: String,
 }
 
-/// What the operator must do before the brokers start.
+/// How to [start the cluster](runbooks/no-leader.md#a-cold-start) so that it keeps the newest logs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct StartSteps {
     pub(crate) method: StartMethod,
     pub(crate) refills: Vec<Refill>,

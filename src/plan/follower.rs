@@ -68,6 +68,7 @@ pub(crate) struct LeaderAnswer {
 
 /// The reason why a follower truncates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum TruncationCause {
     /// The logs diverge at the end of an epoch.
@@ -223,6 +224,7 @@ impl TruncationSearch {
 
 /// A replica in a ranking.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct RankedReplica {
     pub(crate) broker: i32,
     /// The epoch of its last record; `None` if it has no record, or if the epoch is unknown.

@@ -14,6 +14,7 @@ use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
 /// How a log dir's broker stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum StopState {
     /// The log dir has a `.kafka_cleanshutdown` marker.
@@ -383,6 +384,7 @@ fn step_class(step: &Step) -> Class {
 
 /// How a log dir is marked after recovery, which decides how much Kafka scans at startup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum HandOver {
@@ -397,6 +399,7 @@ pub enum HandOver {
 
 /// What a plan does if Kafka's own recovery would delete valid records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum OnLoss {
@@ -406,7 +409,7 @@ pub enum OnLoss {
     /// Do what Kafka would do.
     LikeKafka,
     /// Truncate each damaged segment after its last valid batch and keep the later segments. This leaves a gap in the
-    /// offsets. Kafka then finds every segment valid, with any [`HandOver`].
+    /// offsets. Kafka then finds every segment valid, however the log dir is marked.
     CutHere,
     /// Leave the damage in place, and mark the log so that the next startup does not scan it.
     Leave,

@@ -7,8 +7,9 @@ use serde::Serialize;
 use super::RecoveryPlan;
 use crate::log::{FullReadReason, Shortcut};
 
-/// Why a segment was read in spite of `prescan`. The names in JSON are a contract.
+/// Why a segment was read in spite of `prescan`. `krescue explain saved-scan` describes each reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum UnusedReason {
     /// An option asks for a full read.
@@ -34,6 +35,7 @@ pub(crate) enum UnusedReason {
 
 /// The segments that were read for one reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct UnusedScans {
     pub(crate) reason: UnusedReason,
     pub(crate) segments: u64,
@@ -42,16 +44,18 @@ pub(crate) struct UnusedScans {
 
 /// The large segments that were read in full for one reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct FullReads {
     pub(crate) reason: FullReadReason,
     pub(crate) segments: u64,
     pub(crate) bytes: u64,
 }
 
-/// What a plan has skipped because only the broker's process has crashed.
+/// What a plan has skipped because [only the broker's process has crashed](process-crash.md).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct CrashReads {
-    /// The bytes that Kafka's own recovery would read.
+    /// The bytes that Kafka's own recovery would read. krescue has skipped `unchecked_bytes` of them.
     pub(crate) unflushed_bytes: u64,
     pub(crate) unchecked_bytes: u64,
     pub(crate) full_reads: Vec<FullReads>,
@@ -82,12 +86,15 @@ impl CrashReads {
 
 /// The reads that a command was spared.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct SavedScanUse {
-    /// The bytes that were not read, because `prescan` had checked them.
+    /// The bytes that were not read, because [`prescan`](prescan.md) had checked them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) skipped_bytes: Option<std::num::NonZeroU64>,
+    /// The segments that krescue had to read although `prescan` runs on this host.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) unused_scans: Vec<UnusedScans>,
+    /// It is absent if no segment was large enough to skip a part of it, or if saved scans covered them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) process_crash: Option<CrashReads>,
 }

@@ -9,6 +9,7 @@ use super::{OnLoss, ReplicaEvidence, Truncation};
 
 /// The risk class of a plan, which decides how it is confirmed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub enum Class {
     /// No data loss: only regenerable files change. The operator confirms with y/N.
     A,

@@ -187,19 +187,25 @@ pub(crate) fn log_rows(log: &MetadataLogSample, now: Timestamp) -> Vec<(&'static
     ]
 }
 
-/// The `controller` field of `status --json`.
+/// The quorum and the metadata log of a running [dedicated controller](controllers.md).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct ControllerStatus {
-    /// The active controller, if it has answered. The next three fields are from its answer too.
+    /// The active controller. Unless it has answered, this and the next three fields are `None`.
     leader_id: Option<i32>,
+    /// The epoch of the quorum.
     leader_epoch: Option<i32>,
+    /// The high watermark of the metadata log.
     high_watermark: Option<i64>,
+    /// How many more voters can fail before the quorum is lost.
     may_fail: Option<usize>,
     members: Vec<QuorumMember>,
     metadata_log: Option<MetadataLogStatus>,
 }
 
+/// A controller's own copy of the metadata log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct MetadataLogStatus {
     dir: String,
     log_end_offset: i64,

@@ -15,11 +15,12 @@ pub(crate) const LOG_END_NOTE: &str = "Where no plan and no leader epoch shows t
 pub(crate) const EPOCH_NOTE: &str = "Where no plan shows the cut, the reset goes to the end of the commit's leader epoch. \
     A client that commits an old epoch, such as Sarama, then reads records again.";
 
-/// What shows where a log was cut.
+/// How krescue knows where a log was truncated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum CutSource {
-    /// The audit log of this host.
+    /// A plan in this host's audit log shows it.
     Plan,
     /// The end of the commit's epoch in the leader's log, for a commit after the log end.
     LeaderEpoch,
@@ -53,12 +54,15 @@ pub(crate) struct GroupRow {
     pub(crate) suspected_cut: Option<Offset>,
 }
 
-/// The state of a commit, worst first. The JSON names are stable.
+/// The state of a commit, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum CommitState {
+    /// The commit is after the offset to which the log was truncated.
     BeyondCut,
     Unknown,
+    /// The commit is below the log start offset.
     BeforeStart,
     Ok,
 }

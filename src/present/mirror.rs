@@ -250,6 +250,7 @@ impl FlowFigures {
 
 /// The severity of a finding, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum FindingLevel {
     Error,
@@ -258,8 +259,9 @@ pub(crate) enum FindingLevel {
     Routine,
 }
 
-/// A finding. It is also a JSON line, so its field names must not change.
+/// A problem of a flow or of the configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct MirrorFinding {
     pub(crate) code: &'static str,
     pub(crate) severity: FindingLevel,

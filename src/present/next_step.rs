@@ -32,10 +32,14 @@ pub(crate) const RESTORE_LATER: &str = "To restore the previous value later:";
 
 /// The fields of a next step in a JSON summary.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[expect(clippy::struct_field_names, reason = "they are flattened into a summary")]
 pub(crate) struct NextFields {
+    /// The arguments for `krescue`, if [the next step](scripting.md#the-next-step) is one of its commands.
     next_command: Option<Vec<String>>,
+    /// The next step as a sentence.
     next_text: Option<String>,
+    /// The reason for the next step: the code of a finding or an error, or [another code](scripting.md#the-next-step).
     next_code: Option<String>,
 }
 
@@ -530,8 +534,9 @@ fn replica_warning(task: &ReplicaTask) -> &'static str {
     }
 }
 
-/// A diagnosis in JSON.
+/// A problem of a running broker, with its next step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct DiagnosisFields {
     code: &'static str,
     harm: Harm,

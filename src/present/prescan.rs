@@ -15,17 +15,19 @@ use crate::terms::{CommandLine, Timestamp};
 /// After ten default intervals without a pass, `prescan` has probably stopped.
 const STALE_SECONDS: u64 = 600;
 
-/// What one pass has done.
+/// One pass over the log dirs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct PassReport {
     /// The end of the pass, in RFC 3339 format.
     pub(crate) time: String,
     pub(crate) partitions: u64,
     /// The bytes that this pass has checked for the first time.
     pub(crate) scanned_bytes: u64,
-    /// The unflushed bytes that the saved scan does not cover, if they are known.
+    /// The unflushed bytes that the saved scan does not cover yet. It is `None` if a log dir was skipped or unreadable.
     pub(crate) unscanned_bytes: Option<u64>,
     pub(crate) duration_ms: u64,
+    /// How much of the pass's `duration_ms` it spent syncing the log dirs to disk.
     pub(crate) sync_ms: u64,
     pub(crate) problems: Vec<PassProblem>,
 }
@@ -44,8 +46,9 @@ impl PassReport {
     }
 }
 
-/// A log dir that a pass has left out, wholly or in part.
+/// A log dir that a pass has left out, wholly or in part. `krescue explain prescan` describes each `reason`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct PassProblem {
     pub(crate) dir: String,
     pub(crate) reason: &'static str,

@@ -227,8 +227,9 @@ impl ReplicaReport {
     }
 }
 
-/// The totals of a report. The fields are part of the JSON summary of `replicas`.
+/// The totals of a report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct ReplicaTotals {
     pub(crate) partitions: u64,
     pub(crate) replicas: u64,

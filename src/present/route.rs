@@ -345,19 +345,28 @@ pub(crate) fn phrase(outline: &Outline) -> Phrase {
     })
 }
 
-/// A route in a JSON summary.
+/// The steps that bring the broker back to normal, in order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct RouteFields {
     steps: Vec<StepFields>,
+    /// Whether the result of a step can change the steps after it.
     open: bool,
+    /// The highest risk class of all steps.
     class: Class,
+    /// The records that all steps and the startup lose together.
     loss_account: LossAccount,
+    /// The expected time until the broker serves clients. It is `None` if the route does not start the broker.
     seconds_until_start: Option<u64>,
+    /// How full each volume will be after the last step. The list is empty if no volume is at risk.
     ends: Vec<EndFields>,
+    /// Sentences about what else may help.
     hints: Vec<String>,
 }
 
+/// A step of a route, with a `code` like `next_code`, its main `effect` in words, and the expected `seconds`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct StepFields {
     task: OutlineTask,
     code: Option<String>,
@@ -365,13 +374,18 @@ struct StepFields {
     effect: String,
     seconds: u64,
     class: Class,
+    /// For a step that sets retention limits: the new settings of each topic.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     set: BTreeMap<String, BTreeMap<String, String>>,
 }
 
+/// Where the usage of the volume with the log dir `dir` is heading.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct EndFields {
     dir: String,
+    /// With `stays` or `levels_off`, it settles at `percent`. With `rises`, it reaches `percent` after `seconds` and
+    /// still grows. With `fills`, the volume is full after `seconds`.
     heading: &'static str,
     percent: u64,
     seconds: Option<u64>,

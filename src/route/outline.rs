@@ -43,33 +43,36 @@ pub(crate) struct OutlineStep {
     pub(crate) details: Vec<(&'static str, String)>,
 }
 
-/// The kind of a step. The names are those of the JSON output.
+/// The kind of a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum OutlineTask {
     Stop,
     /// Deletes files that are not Kafka's.
     DeleteFiles,
+    /// Frees space in the log dirs.
     Cleanup,
-    /// Reads the batches, which shows what the partitions need.
+    /// Reads the batches to see what the partitions need. `status` may list it where `preflight` lists a recovery.
     Check,
     /// Applies the safe fixes of `preflight --fix`.
     Fix,
     Recover,
-    /// Any other repair.
+    /// Applies any repair other than a fix or a recovery.
     Repair,
     /// Accepts the losses that have already happened.
     AcceptLoss,
     Start,
     /// Changes the settings or the log start offsets of topics on the running cluster.
     Limit,
+    /// Sets a producer quota, which `lift_quota` removes.
     Quota,
     LiftQuota,
     /// Moves replicas between the log dirs of the running broker.
     Move,
     /// Moves the commits that are beyond a cut back to it.
     ResetGroups,
-    /// Waits for Kafka.
+    /// Waits for Kafka. The text output does not list this as a step.
     Wait,
     /// Something that only the operator can do.
     Outside,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// A release of Apache Kafka, compared by its numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(with = "String"))]
 pub struct KafkaVersion {
     /// The major version: 4 in 4.1.2.
     pub major: u16,

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// A record's sequence number in its partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(transparent)]
 pub struct Offset(pub i64);
 
@@ -40,6 +41,7 @@ impl fmt::Display for Position {
 
 /// The epoch of a partition's leader; −1 where a batch has none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(transparent)]
 pub struct LeaderEpoch(pub i32);
 

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// A partition of a topic.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct TopicPartition {
     /// The topic's name.
     pub topic: String,
@@ -30,6 +31,7 @@ impl fmt::Display for TopicPartition {
 
 /// Kafka's `Uuid`: 16 bytes, shown as 22 characters of URL-safe base64.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(with = "String"))]
 pub struct Uuid(pub [u8; 16]);
 
 impl Uuid {

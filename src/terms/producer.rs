@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// A producer's id; −1 where a batch has none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(transparent)]
 pub struct ProducerId(pub i64);
 
@@ -24,6 +25,7 @@ impl fmt::Display for ProducerId {
 
 /// The epoch of a producer; −1 where there is none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(transparent)]
 pub struct ProducerEpoch(pub i16);
 

@@ -89,7 +89,9 @@ pub(crate) struct MetadataLogSample {
     pub(crate) refusals: Refusals,
 }
 
+/// The number of files, and their size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct FileTotal {
     pub(crate) files: u64,
     pub(crate) bytes: u64,
@@ -97,6 +99,7 @@ pub(crate) struct FileTotal {
 
 /// A node that replicates the metadata log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct QuorumMember {
     pub(crate) id: i32,
     pub(crate) role: MemberRole,
@@ -109,7 +112,9 @@ pub(crate) struct QuorumMember {
     pub(crate) last_fetch_age_ms: Option<u64>,
 }
 
+/// The part that a node plays in the quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum MemberRole {
     Leader,
@@ -119,6 +124,7 @@ pub(crate) enum MemberRole {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum MemberState {
     InSync,

@@ -5,8 +5,9 @@ use serde::Serialize;
 use crate::plan::PlanCommand;
 use crate::plan::preflight::CheckSources;
 
-/// What a cause does, worst first.
+/// What a problem does, worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Harm {
     /// Records are about to be lost, so its step comes before any other.
@@ -14,7 +15,7 @@ pub(crate) enum Harm {
     /// Clients fail now.
     Outage,
     Risk,
-    /// Its step is a restart, which must wait for the replicas.
+    /// A restart is needed, which must wait for the replicas.
     Upkeep,
     /// It is listed, and changes no verdict.
     Note,

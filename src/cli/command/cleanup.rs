@@ -709,30 +709,42 @@ fn write_served_text(out: &mut dyn Write, context: &Context, list: &RemedyList) 
     paragraph(out, 0, output::dim(format!("Add --verbose to see {more}the plan for a stopped broker.")))
 }
 
-/// A remedy while the broker runs.
+/// A way to free space on a volume while the broker is running. Only a `fit` has the optional fields.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct ServedRemedyLine<'a> {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct ServedRemedyLine<'a> {
+    /// The type of the way, as [a code](scripting.md#ways-to-free-space).
     what: &'static str,
     text: String,
     topic: Option<&'a str>,
     class: Class,
+    /// The space that it frees on this volume. For `roll`, this is an upper limit.
     allocated: u64,
+    /// The longest time until Kafka's timers have freed the space, without the copy of a move. It is `null` for `roll`.
     within_ms: Option<u64>,
+    /// The brokers that it affects. The list is empty if they are unknown.
     brokers: &'a [i32],
+    /// Whether krescue recommends this way as the next step.
     best: bool,
+    /// The arguments to pass to `krescue`.
     command: Vec<String>,
     #[serde(flatten)]
     fit: Option<FitFields<'a>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct FitFields<'a> {
+    /// The usage at which the volume then levels off.
     level_percent: u64,
+    /// The size that the volume would need if you changed nothing.
     needed_size: u64,
     topics: Vec<FitTopicFields<'a>>,
 }
 
+/// The time that a topic keeps now and afterwards. `new_seconds` is `null` if the topic stays unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct FitTopicFields<'a> {
     topic: &'a str,
     kept_seconds: u64,
@@ -833,88 +845,104 @@ fn write_offer_json(report: &mut JsonReport<'_>, offer: &FreeOffer) -> io::Resul
     )
 }
 
-/// A ranked candidate for deletion. If the plan does not select it, the numbers cover the whole candidate.
+/// A row of the list that deletes stale files or old segments.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct FreeableLine<'a> {
-    /// The rank, from 1 for the safest.
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct FreeableLine<'a> {
+    /// The rank of the row. 1 is the safest.
     rank: u64,
+    /// Its [group in the list](scripting.md#ways-to-free-space), from 1 to 6.
     order: u8,
+    /// The name with which `--select` chooses it, such as `stale:orders-7`.
     row: String,
     dir: String,
     dir_name: &'a str,
-    /// `leftover`, `past_retention` or `oldest_records`.
+    /// What is deleted, as [a code](scripting.md#ways-to-free-space).
     cost: &'static str,
+    /// The type of the stale files.
     leftover: Option<UsageKind>,
     class: Class,
-    /// Whether the plan deletes it.
+    /// Whether the plan includes the row. If not, the figures describe the whole row.
     chosen: bool,
-    /// Bytes on the volume that become free.
+    /// The space that the row frees.
     allocated: u64,
-    /// Bytes that the plan has freed up to this line.
+    /// The space that the plan frees with this and the earlier `freeable` rows.
     total: u64,
-    /// The number of segments; `null` for stale files.
+    /// How many of the row's `segments_of` segments are deleted. It is `null` for stale files.
     segments: Option<u64>,
     segments_of: Option<u64>,
+    /// The log start offset afterwards.
     log_start_offset: Option<i64>,
     /// The bytes of valid batches that are lost.
     lost_bytes: u64,
-    /// A description of the loss.
+    /// The loss in words.
     loses: String,
-    /// The other replicas; `null` if they are unknown, and for stale files.
+    /// The other replicas, as text. It is `null` if they are unknown, and for stale files.
     elsewhere: Option<&'a str>,
-    /// Groups that have not read all of it; `null` if their offsets are unknown.
+    /// The consumer groups that have not read all of the records.
     groups: Option<Vec<GroupBelow>>,
-    /// What Kafka does at the next startup.
+    /// What Kafka does about the deletion at its next startup.
     at_boot: String,
 }
 
-/// Another command that frees space.
+/// Another `command` line that would free space, with the space that it frees (`allocated`).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct RemedyCommandLine {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct RemedyCommandLine {
     class: Class,
     allocated: u64,
     text: String,
     command: String,
 }
 
-/// What the next startup needs.
+/// What Kafka's next startup needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-struct StartupNeedsLine {
-    /// The free space needed on each volume.
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct StartupNeedsLine {
+    /// The free space that it needs on each volume.
     free_bytes: u64,
     read_bytes: u64,
+    /// About how long Kafka takes to read the `read_bytes`, at a rate of `bytes_per_s`.
     seconds: u64,
-    /// The read rate that `seconds` assumes.
     bytes_per_s: u64,
-    /// Whether the rate was measured on this host.
+    /// Whether that rate was measured. It is an assumption, so this is `false`.
     measured: bool,
 }
 
-/// A warning about something that is assumed or unknown.
+/// A warning about something that the plan assumes or does not know.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-struct WarningLine<'a> {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct WarningLine<'a> {
     text: &'a str,
 }
 
-/// A row that is neither stale files nor old segments.
+/// Any other row of the list. `order`, `row`, `chosen` and `loses` are those of a `freeable` line.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct OtherLine {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct OtherLine {
     order: u8,
     row: String,
+    /// `backup` (one of krescue's), `other_files`, `compaction`, `move` or `replica`.
     what: &'static str,
     chosen: bool,
+    /// The space that the row frees now.
     allocated: u64,
+    /// The [extra free space](scripting.md#ways-to-free-space) once the broker has caught up.
     gain: u64,
     loses: String,
+    /// The time of the backup, or when the files were last changed.
     modified: Option<String>,
+    /// The log dir that a move goes to.
     to: Option<String>,
     #[serde(flatten)]
     files: Option<FileFields>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct FileFields {
     owner: String,
+    /// For other files, which also have an `owner`: whether they are the broker's own dumps or logs.
     recognized: bool,
 }
 

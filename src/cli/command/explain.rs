@@ -33,18 +33,23 @@ pub(in crate::cli) struct ExplainArgs {
     pub(in crate::cli) json: bool,
 }
 
-/// The JSON line of an entry.
+/// An entry, with its name (`code`), its other names and its title.
 #[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "kind", rename = "explanation")]
-struct ExplanationLine<'a> {
+pub(in crate::cli) struct ExplanationLine<'a> {
     code: &'a str,
     aliases: &'a [&'a str],
+    /// `verdicts`, `terms`, `partitions`, `files`, `host`, `plans`, `startup`, `dump`, `mirror`, `lints` or `errors`.
     group: &'a str,
     title: &'a str,
     meaning: &'a str,
+    /// What Kafka does about it.
     kafka: &'a str,
     fix: String,
+    /// Commands that help. Words in capitals are placeholders.
     commands: Vec<&'a str>,
+    /// Rare cases and limits.
     details: &'a [String],
 }
 

@@ -382,17 +382,19 @@ fn skipped_text(skipped: &Skipped) -> String {
 
 /// A JSON line of the report on standard error.
 #[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "kind", rename_all = "snake_case")]
-enum ReportLine<'a> {
-    Warning {
-        text: &'a str,
-    },
+pub(in crate::cli) enum ReportLine<'a> {
+    /// A warning.
+    Warning { text: &'a str },
+    /// A range that was not exported, although it may hold wanted records.
     Skipped {
         #[serde(flatten)]
         partition: &'a TopicPartition,
         #[serde(flatten)]
         skipped: &'a Skipped,
     },
+    /// One partition, with the number of exported `records` and the numbers of those that were left out.
     Exported {
         #[serde(flatten)]
         partition: &'a TopicPartition,
@@ -400,12 +402,8 @@ enum ReportLine<'a> {
         #[serde(flatten)]
         counts: &'a ExportCounts,
     },
-    Summary {
-        records: u64,
-        partitions: u64,
-        skipped: u64,
-        exit: u8,
-    },
+    /// The numbers of `records`, `partitions` and `skipped` ranges.
+    Summary { records: u64, partitions: u64, skipped: u64, exit: u8 },
 }
 
 /// A closed standard error must not stop the export.

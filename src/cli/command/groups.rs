@@ -187,8 +187,9 @@ fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
     Ok(())
 }
 
-/// One commit of one group.
+/// One committed offset of one group, from `groups`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct GroupLine<'a> {
     group: &'a str,
     topic: &'a str,
@@ -199,9 +200,12 @@ pub(crate) struct GroupLine<'a> {
     log_end_offset: Option<Offset>,
     lag_records: Option<u64>,
     state: CommitState,
+    /// The offset to which the log was truncated.
     cut_offset: Option<Offset>,
     cut_source: Option<CutSource>,
+    /// Whether the group has active members.
     has_members: Option<bool>,
+    /// Whether krescue read the commit from the files of a stopped broker.
     from_disk: bool,
 }
 

@@ -161,15 +161,17 @@ fn progress_line(job: &JobSummary) -> Option<ProgressLine> {
     })
 }
 
-/// A job of the state dir.
+/// A job. Its `progress` line follows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct JobLine {
     pub(crate) id: String,
-    /// `running`, `done`, `done_but_left`, `refused`, `stopped`, `failed` or `killed`.
+    /// `running`, `done`, `done_but_left` (with unchanged partitions), `refused`, `stopped`, `failed` or `killed`.
     pub(crate) state: &'static str,
+    /// The reason for a refusal or a failure.
     pub(crate) cause: Option<String>,
     pub(crate) plan: String,
-    /// When the job started, in RFC 3339 format.
+    /// When the job was started. `who` names the user.
     pub(crate) started: String,
     pub(crate) who: String,
     pub(crate) confirmed: crate::engine::Confirmed,

@@ -332,27 +332,30 @@ fn write_table(context: &Context, plans: &[PlanBackup], order: &UndoOrder, out: 
     table.write(out)
 }
 
-/// The backup of an applied plan.
+/// The backup of one plan in the quarantine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[expect(clippy::struct_excessive_bools, reason = "a field each, as printed")]
 pub(crate) struct BackupLine {
     pub(crate) plan: String,
-    /// The time of the apply, in RFC 3339.
+    /// When the plan was applied. `who` names the user.
     pub(crate) at: String,
     pub(crate) age_s: u64,
     pub(crate) who: String,
+    /// The directory of the backup. `bytes` is its size, and `files` its number of files.
     pub(crate) dir: String,
     pub(crate) bytes: u64,
     pub(crate) files: u64,
     /// The directory names of the partitions that the plan changed.
     pub(crate) partitions: Vec<String>,
-    /// `done`, `done_but_left`, `stopped`, `failed`, `refused` or `killed`.
+    /// The state of its job: `done`, `done_but_left`, `stopped`, `failed`, `refused` or `killed`.
     pub(crate) state: &'static str,
+    /// Whether the plan can be undone. If not, `why_not` has the reason.
     pub(crate) can_undo: bool,
     pub(crate) why_not: Option<String>,
-    /// The plan to undo first, if only later plans block the undo.
+    /// The hash of the plan to undo first, if only later plans block the undo.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) undo_first: Option<String>,
-    /// Whether this run removed it.
+    /// Whether this command has deleted the backup.
     pub(crate) purged: bool,
 }

@@ -325,16 +325,18 @@ fn write_quorum(report: &ReplicaReport, out: &mut dyn Write) -> io::Result<()> {
     output::paragraph(out, 0, replicas::quorum(quorum))
 }
 
-/// A partition as the metadata log has it.
+/// A partition in this host's metadata log. If the node has no listener that krescue may use, `replicas` prints these
+/// lines and then fails with exit code 2.
 #[derive(Serialize)]
-struct StoredPartitionLine<'a> {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct StoredPartitionLine<'a> {
     topic: &'a str,
     partition: i32,
     leader_id: Option<i32>,
     leader_epoch: Option<i32>,
     replicas: &'a [i32],
     isr: &'a [i32],
-    /// The age of the last metadata record; `null` if that has no time.
+    /// The age of the last record in that log.
     age_ms: Option<i64>,
 }
 
@@ -437,43 +439,45 @@ fn write_json(
     Ok(json.line_of("summary", &summary)?)
 }
 
-/// The first line of a command that queries the running cluster.
+/// The first line of `replicas`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct LiveRunLine {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct LiveRunLine {
     schema: u32,
     krescue_version: &'static str,
     command: &'static str,
     /// Always `null`: the protocol does not report the Kafka version.
     kafka_version: Option<String>,
-    /// The time of the sample, in RFC 3339.
+    /// The time of the sample.
     now: String,
     host: String,
     node_id: Option<i32>,
     cluster_id: Option<String>,
+    /// The address that krescue used. `found_by` is its origin.
     bootstrap: String,
-    /// The origin of the bootstrap list.
     found_by: String,
     /// The brokers that the cluster lists.
     brokers: Vec<i32>,
-    /// The number of requests in the last sample.
+    /// The number of requests of the last sample, which took `took_ms`.
     requests: u64,
     took_ms: u64,
 }
 
-/// The state of one replica.
+/// The state of one replica and of its partition.
 #[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[expect(clippy::struct_excessive_bools, reason = "a field each, as documented")]
-struct ReplicaLine<'a> {
+pub(in crate::cli) struct ReplicaLine<'a> {
     topic: &'a str,
     partition: i32,
     broker: i32,
+    /// Whether the replica is the leader. `in_sync` says whether it is in the ISR, and `only_in_sync` whether alone.
     leader: bool,
     in_sync: bool,
-    /// This replica's log end offset (exclusive).
     log_end_offset: Option<i64>,
-    /// The number of records that the replica is behind its leader.
+    /// The least possible lag. krescue reads the leader's log end offset before and after the replica's.
     lag_records: Option<u64>,
-    /// An upper bound of the lag, from the leader's log end offset after this replica was queried.
+    /// The greatest possible lag.
     lag_records_most: Option<u64>,
     lag_bytes: Option<u64>,
     /// Whether `lag_bytes` is the difference of two sizes, rather than an estimate from the average record size.
@@ -486,7 +490,7 @@ struct ReplicaLine<'a> {
     log_start_offset: Option<i64>,
     bytes: Option<u64>,
     dir: Option<String>,
-    /// The log dir that the replica is being moved to.
+    /// The log dir that the replica is being moved to. `moving_left` offsets are left to copy.
     moving_to: Option<String>,
     moving_left: Option<i64>,
     /// The seconds until the move ends; `null` before the second sample.
@@ -501,27 +505,27 @@ struct ReplicaLine<'a> {
     under_min_isr: Option<bool>,
     only_in_sync: bool,
     offline: bool,
+    /// This and `bytes_per_s` say how fast the replica grows.
     records_per_s: Option<f64>,
     bytes_per_s: Option<f64>,
-    /// 0 if the replica is in sync; `null` if it is not catching up or there is no estimate.
+    /// The seconds until the replica is in sync. It is `null` if it is not catching up or there is no estimate.
     in_sync_in_s: Option<u64>,
-    /// Whether the replica is not catching up.
+    /// Whether the lag does not shrink.
     falls_behind: bool,
-    /// Age of `log_end_offset`.
+    /// How long ago the replica reported its log end offset.
     age_ms: Option<i64>,
+    /// Why it lags, as sentences. krescue needs 20 seconds of samples to find some causes.
     causes: Vec<String>,
     /// The offset of the corrupt batch in the leader's log at which the replica is stuck.
     leader_corrupt_offset: Option<i64>,
     /// What is missing to find a cause, if `causes` has none.
     missing_fact: Option<&'static str>,
-    /// The records that the replica will truncate when it follows its leader. Set only for this host's replicas while
-    /// the cluster does not list its broker.
+    /// While this host's broker is down: the records that its replica will truncate when it follows the leader again.
     will_cut_records: Option<u64>,
     /// The log end offset after that truncation.
     will_cut_to_offset: Option<i64>,
-    /// How many of the truncated records are below the checkpointed high watermark.
+    /// How many of those were acknowledged: they are below its high watermark, and have not expired on the leader.
     will_cut_acknowledged: Option<u64>,
-    /// `diverged`, `leader_ends_before`, `leader_starts_behind` or `high_watermark`.
     will_cut_cause: Option<TruncationCause>,
 }
 
@@ -578,7 +582,8 @@ impl<'a> ReplicaLine<'a> {
 
 /// One broker that the cluster lists.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct BrokerLine {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct BrokerLine {
     broker: i32,
     address: String,
     rack: Option<String>,
@@ -609,8 +614,10 @@ impl BrokerLine {
     }
 }
 
+/// The controller quorum.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct QuorumLine {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct QuorumLine {
     /// The active controller.
     leader: i32,
     epoch: i32,
@@ -637,7 +644,8 @@ impl QuorumLine {
 
 /// The progress of `replicas --wait-in-sync`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct CatchUpLine {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct CatchUpLine {
     replicas_total: u64,
     replicas_in_sync: u64,
     /// The total lag of the replicas that are not in sync; `null` if one lag is unknown.
@@ -659,14 +667,15 @@ impl CatchUpLine {
     }
 }
 
-/// The last line of `replicas`.
+/// The last line of `replicas`, with the numbers of `partitions` and `replicas`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct ReplicasSummaryLine {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct ReplicasSummaryLine {
     #[serde(flatten)]
     totals: ReplicaTotals,
     /// The records that this host's replicas will truncate; `null` while its broker is serving.
     will_cut_records: Option<u64>,
-    /// The topics on disk that ACLs hide from this client. The other counts leave them out.
+    /// The topics that ACLs hide from krescue. The other counts leave them out.
     hidden_topics: Vec<String>,
     /// The number of their partitions; `null` if more topics may be hidden.
     hidden_partitions: Option<u64>,

@@ -293,12 +293,13 @@ fn checked_limits(host: &Host, request: &AdminRequest) -> Result<Vec<PendingLimi
     Ok(limits)
 }
 
-/// One config of a topic.
+/// One setting of a topic, from `retention`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct ConfigLine {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct ConfigLine {
     topic: String,
     key: String,
     value: String,
-    /// `topic`, `broker`, `all brokers`, `broker's file` or `default`.
+    /// Where the value is set: `topic`, `broker`, `all brokers`, `broker's file` or `default`.
     source: String,
 }

@@ -276,9 +276,10 @@ fn write_start_order(cluster: &ColdStartPlan, steps: &StartSteps, out: &mut dyn 
     Ok(())
 }
 
-/// The one line of `status --json`.
+/// The only line of `status`.
 #[derive(Serialize)]
-struct StatusLine<'a> {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct StatusLine<'a> {
     kind: &'static str,
     #[serde(flatten)]
     run: &'a RunLine,

@@ -85,20 +85,25 @@ const MAX_NAMES: usize = 3;
 const NEEDED_RIGHTS: &str =
     "Name the topics to check, or pass --command-config FILE with Describe on the cluster and on all topics.";
 
-/// An open transaction. The fields are documented in `docs/json.md`.
+/// An open transaction, from `transactions`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct TransactionLine<'a> {
     topic: &'a str,
     partition: i32,
     leader_id: i32,
     producer_id: i64,
     producer_epoch: i16,
+    /// The id of the transaction, or `null` if no coordinator lists it.
     transactional_id: Option<&'a str>,
     start_offset: i64,
+    /// The time of the producer's last write, in ms since 1970. That was `age_ms` ago.
     last_timestamp: i64,
     age_ms: i64,
+    /// `hanging`, `active` or `unknown`.
     state: &'static str,
     text: &'a str,
+    /// The command that aborts a hanging transaction.
     next: Option<String>,
 }
 

@@ -279,8 +279,9 @@ fn write_json_log(report: &mut JsonReport<'_>, log: &VerifiedLog) -> Result<(), 
     Ok(())
 }
 
-/// A log that was verified.
+/// A partition that `verify` has read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct VerifiedLine<'a> {
     pub(crate) dir: String,
     pub(crate) dir_name: &'a str,
@@ -289,6 +290,6 @@ pub(crate) struct VerifiedLine<'a> {
     pub(crate) segments: u64,
     pub(crate) bytes: u64,
     pub(crate) findings: u64,
-    /// Whether the partition has only harmless findings.
+    /// Whether all of its findings are `routine`.
     pub(crate) good: bool,
 }

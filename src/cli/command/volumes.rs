@@ -311,38 +311,41 @@ fn write_contents(
     Ok(())
 }
 
-/// A log dir and its volume; all sizes in bytes.
+/// A log dir and its volume.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct VolumeLine {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct VolumeLine {
     dir: String,
     state: LogDirState,
-    /// When the broker took the log dir offline, in RFC 3339.
+    /// When the broker took the log dir offline.
     since: Option<String>,
     /// The first error that took it offline.
     cause: Option<String>,
+    /// The mount point of the device `source`, whose file system has the type `fs`.
     mount: Option<String>,
     source: Option<String>,
     fs: Option<String>,
-    /// The first log dir on the same volume: total and free are the same.
+    /// The first log dir on the same volume, if that is another one. Do not add up the `total` and `free` of both.
     shares_with: Option<String>,
     total: Option<u64>,
-    /// The space that a process without root privileges can use.
+    /// The part of the volume's `total` size that the broker can use. Root can use `free_root`.
     free: Option<u64>,
     free_root: Option<u64>,
     used_percent: Option<u64>,
     inodes: Option<u64>,
     free_inodes: Option<u64>,
-    /// The disk space of Kafka's files in this log dir.
+    /// The disk space of Kafka's files in this log dir. `kafka_logical` is the sum of their lengths.
     kafka: Option<u64>,
     kafka_logical: Option<u64>,
-    /// The part of `kafka` that the file system has reserved after the ends of segments.
+    /// The part of `kafka` that is [reserved after the ends of segments](forecast.md#preallocated-blocks).
     preallocated: Option<u64>,
     /// The used space on the volume that does not belong to Kafka's files.
     foreign: Option<u64>,
     /// The disk space of the files in this log dir that are not Kafka's.
     foreign_in_dir: Option<u64>,
-    /// The disk space by kind of file.
+    /// The disk space of the log dir by type of file, including files that are not Kafka's.
     kinds: BTreeMap<UsageKind, u64>,
+    /// The disk space of stale files, such as `.deleted` segments.
     leftovers: u64,
     /// The length of the index files minus their disk space.
     sparse_indexes: u64,
@@ -350,27 +353,29 @@ struct VolumeLine {
     holes: u64,
     /// The disk space of deleted files that a process keeps open.
     held: u64,
+    /// The number of partition directories.
     dirs: u64,
     segments: u64,
+    /// How far Kafka's data in this log dir is above or below the average of all log dirs.
     imbalance_percent: Option<i64>,
-    /// The current write rate in bytes per second, before deletions.
+    /// The current write rate in bytes per second, before deletions. It is `null` for a stopped broker.
     rate_now: Option<u64>,
-    /// The seconds until the volume is full at that rate, allowing for retention.
+    /// The seconds until the volume is full at that rate, allowing for retention, or `null` if it does not fill.
     full_in_s: Option<u64>,
-    /// The growth in bytes per second.
+    /// The growth in bytes per second over the last 10 minutes. `rate_24h` covers the last 24 hours.
     rate_10m: Option<i64>,
     rate_24h: Option<i64>,
-    /// `samples` (net) or `segments` (written, deletions not counted).
     rate_10m_source: Option<GrowthSource>,
     rate_24h_source: Option<GrowthSource>,
-    /// The seconds until the volume is full; 0 if it is full now.
+    /// The seconds until the volume is full at `rate_10m`, or 0 if it is full. `full_in_24h_s` uses `rate_24h`.
     full_in_10m_s: Option<u64>,
     full_in_24h_s: Option<u64>,
     /// Whether Kafka places the next new replica here.
     takes_next: bool,
     /// By how much the file system can grow on its device.
     growable: Option<u64>,
-    /// What grows fastest on a volume that is filling, or else takes the most of one that is nearly full.
+    /// What grows fastest on a filling volume, or takes the most of a full one, as [a
+    /// code](scripting.md#what-fills-a-volume).
     filled_by: Option<&'static str>,
     filled_by_topic: Option<String>,
     filled_by_path: Option<String>,
@@ -446,15 +451,19 @@ impl VolumeLine {
     }
 }
 
-/// Where the volume is heading while Kafka serves it.
+/// Where the usage [is heading](forecast.md) while Kafka serves the volume. `--full-at` does not change it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct ProjectionFields {
+    /// `full` (the volume will fill), `levels_off`, `steady`, or `grows` (it still grows where the forecast ends).
     outlook: &'static str,
+    /// For `full`: the time until then.
     full_in_seconds: Option<u64>,
+    /// The usage at which the volume levels off, after `level_in_seconds`.
     level_bytes: Option<u64>,
     level_percent: Option<u64>,
     level_in_seconds: Option<u64>,
-    /// How far the outlook reaches, and the used bytes by then.
+    /// How far the forecast looks ahead. `horizon_bytes` is the usage at that time.
     horizon_seconds: u64,
     horizon_bytes: u64,
 }

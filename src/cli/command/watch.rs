@@ -333,11 +333,13 @@ fn problem_line<'a>(trouble: &LoggedProblem, event: &'a TroubleText) -> StartupF
 
 /// The progress of a startup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct StartupLine<'a> {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct StartupLine<'a> {
     at: Option<String>,
-    /// `starting`, `loading`, `catching_up`, `opening` or `ended`.
+    /// `starting`, `loading` (the partitions), `catching_up` (with the metadata, while fenced), `opening` (unfenced,
+    /// and starting the last components) or `ended`.
     phase: &'static str,
-    /// `null` where the log dirs are not known.
+    /// The progress of Kafka's recovery. It is `null` if the log dirs are unknown.
     bytes_done: Option<u64>,
     bytes_total: Option<u64>,
     logs_done: u64,
@@ -348,7 +350,7 @@ struct StartupLine<'a> {
     bytes_source: Option<&'static str>,
     /// When the partitions will be loaded at the current rate.
     end_time: Option<String>,
-    /// The earliest and the latest estimate of that time.
+    /// The earliest estimate of that time. `end_time_most` is the latest.
     end_time_least: Option<String>,
     end_time_most: Option<String>,
     /// The log dir that finishes last, if there are several.
@@ -363,21 +365,22 @@ struct StartupLine<'a> {
     not_seen: &'a [String],
     /// The crash loop as a sentence, if there is one.
     crash_loop: Option<String>,
-    /// When this startup will be killed before it finishes.
+    /// When a timeout will kill the broker, if that is before the startup can finish.
     killed_at: Option<String>,
     /// Like `killed_at`, but also set if it is unknown whether the startup finishes in time.
     limit_at: Option<String>,
+    /// Which timeout that is. `raise` is the setting that you must raise.
     killed_by: Option<String>,
     raise: Option<String>,
     /// Whether the broker is fenced; `null` until the partitions are loaded, or if it is unknown.
     fenced: Option<bool>,
-    /// The number of partitions with a replica on this broker.
+    /// The number of replicas on this broker. `partitions_not_in_sync` of them are not in the ISR.
     partitions: Option<u64>,
     partitions_not_in_sync: Option<u64>,
-    /// What the first retention pass deletes, 30 s after the partitions are loaded; `null` while it is unknown.
+    /// This and `retention_bytes` are what the first retention check deletes, 30 s after the partitions are loaded.
     retention_segments: Option<u64>,
     retention_bytes: Option<u64>,
-    /// Whether to wait, or to stop and recover offline.
+    /// A sentence that says whether to wait, to stop the broker, or to recover it offline.
     advice: Option<String>,
     dirs: Vec<StartupDirLine<'a>>,
     threads: Vec<StartupThreadLine<'a>>,
@@ -386,6 +389,7 @@ struct StartupLine<'a> {
 
 /// The progress of one log dir.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct StartupDirLine<'a> {
     dir: &'a str,
     unclean: Option<bool>,
@@ -402,6 +406,7 @@ struct StartupDirLine<'a> {
 
 /// The partition that one recovery thread is working on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct StartupThreadLine<'a> {
     dir: &'a str,
     thread: usize,
@@ -415,6 +420,7 @@ struct StartupThreadLine<'a> {
 
 /// A source of the numbers, and the time of its last update.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct StartupSourceLine<'a> {
     source: &'static str,
     at: Option<String>,
@@ -425,10 +431,10 @@ struct StartupSourceLine<'a> {
 
 /// The outcome of a startup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct StartupEndLine<'a> {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(in crate::cli) struct StartupEndLine<'a> {
     at: Option<String>,
-    /// `up`, `up_sync_unknown`, `failed`, `hung`, `stopped`, `killed`, `stopped_after_start`, `died_after_start` or
-    /// `exited_after_start`.
+    /// How the startup has ended, as [a code](scripting.md#outcomes-of-watch).
     outcome: &'static str,
     /// The time of the outcome, as the server log has it. It is absent for a broker that is up.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -437,6 +443,7 @@ struct StartupEndLine<'a> {
     /// The remedy. It is absent if none is needed or known.
     #[serde(skip_serializing_if = "Option::is_none")]
     next: Option<&'a str>,
+    /// The number of events that deleted data or took a part of the broker, such as a log dir, out of service.
     losses: u64,
     exit: u8,
 }

@@ -12,7 +12,8 @@ use super::args::command::Invocation;
 use super::command::HELP;
 
 const SHARED: &str = include_str!("shared.txt");
-const JSON_REFERENCE: &str = include_str!("../../../docs/json.md");
+const JSON_REFERENCE: &str =
+    concat!(include_str!("../../../docs/scripting.md"), "\n", include_str!("../../../docs/json.md"));
 const FOOTER: &str = "Global options: krescue help options. JSON fields: krescue help json.";
 
 /// Kafka's tools name these values with an option, where krescue takes them as positional arguments.

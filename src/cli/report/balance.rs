@@ -11,12 +11,15 @@ use crate::ops::Exit;
 use crate::present::balance::BalanceReport;
 use crate::present::text::bytes;
 
-/// The bytes of the partitions in one log dir. The fields are documented in `docs/json.md`.
+/// A log dir, from `balance`. The plan with the moves follows these lines.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct BalanceLine {
     dir: String,
     bytes: u64,
+    /// What the log dir would hold if the data were spread exactly evenly.
     share: u64,
+    /// What it holds after the moves. It holds `bytes` now.
     bytes_after: u64,
 }
 

@@ -1,6 +1,6 @@
 //! The JSON lines that several commands print, about this host and about the running cluster.
 //!
-//! Scripts rely on the field names, which are documented in `docs/json.md`. An unknown value is `null`.
+//! Scripts rely on the field names, and the doc comments become `docs/json.md`. An unknown value is `null`.
 
 use std::path::Path;
 
@@ -30,118 +30,134 @@ use crate::present::startup::last_stop::LastStop;
 use crate::route::next_step::NextStep;
 use crate::terms::{Offset, Timestamp};
 
-/// The broker that a command inspects, and the settings that it uses.
+/// The broker that the command inspects, and how krescue found it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct RunLine {
+    /// The version of this JSON format.
     pub(crate) schema: u32,
     pub(crate) krescue_version: &'static str,
     pub(crate) command: &'static str,
+    /// The Kafka release that krescue assumes. `version_source` says where that number comes from.
     pub(crate) kafka_version: String,
     pub(crate) version_source: String,
-    /// The current time, in RFC 3339 format.
+    /// The time that krescue uses to evaluate retention and producer expiry.
     pub(crate) now: String,
     pub(crate) host: String,
     pub(crate) node_id: Option<i32>,
     pub(crate) cluster_id: Option<String>,
     /// The broker's `server.properties`.
     pub(crate) config: Option<String>,
+    /// How krescue found the broker, such as `--log-dirs`.
     pub(crate) found_by: String,
     pub(crate) log_dirs: Vec<String>,
-    /// `running`, `down` or `unknown`.
+    /// Whether the broker is `running`, `down` or `unknown`. `pid` is its process id.
     pub(crate) broker: &'static str,
     pub(crate) pid: Option<u32>,
-    /// The unit that would start the broker.
+    /// The systemd unit that would start the broker.
     pub(crate) unit: Option<String>,
-    /// The source of the topic settings; empty if they were not needed.
+    /// Where krescue read the topic settings. It is empty if the command needed none.
     pub(crate) topic_settings: String,
-    /// `everything`, `as_boot` or `structure`.
+    /// Which batches are read: `everything`, `as_boot` (those that Kafka reads at startup) or `structure` (none).
     pub(crate) reading: &'static str,
 }
 
+/// A log dir, with the totals of its partitions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct LogDirLine {
     pub(crate) dir: String,
     pub(crate) state: StopState,
+    /// What krescue writes after the recovery.
     pub(crate) hand_over: HandOver,
+    /// Whether the plan removes the existing clean-shutdown marker.
     pub(crate) removes_marker: bool,
     pub(crate) logs: u64,
     pub(crate) segments: u64,
     pub(crate) bytes: u64,
-    /// The bytes that Kafka scans at startup.
     pub(crate) scan_bytes: u64,
 }
 
+/// A partition, and what the plan does with it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct PartitionLine<'a> {
     pub(crate) dir: String,
     pub(crate) dir_name: &'a str,
     pub(crate) topic: Option<&'a str>,
     pub(crate) partition: Option<i32>,
+    /// What the plan does with the partition, as [a code](scripting.md#verdicts-of-partitions).
     pub(crate) verdict: &'static str,
+    /// Why the partition stays unchanged.
     pub(crate) cause: Option<String>,
-    /// The chosen repair; `null` if the decision is open or none is needed.
+    /// The repair that you chose, or `null` if you chose none.
     pub(crate) decided: Option<OnLoss>,
-    /// The other in-sync brokers of a partition that needs a decision; `null` if they are unknown.
+    /// For the verdict `ask`: the other brokers in the ISR, at the time `in_sync_as_of`.
     pub(crate) in_sync_elsewhere: Option<Vec<i32>>,
-    /// The time at which `in_sync_elsewhere` was observed, in RFC 3339.
     pub(crate) in_sync_as_of: Option<String>,
-    /// Whether the partition reached its planned state; `null` without `--apply`.
+    /// Whether the plan was applied to this partition. It is `null` without `--apply`.
     pub(crate) applied: Option<bool>,
-    /// The value after the plan is applied.
+    /// The offset after the plan. It is `null` if the partition needs a decision, or the apply left it unchanged.
     pub(crate) log_start_offset: Option<i64>,
-    /// The value after the plan is applied (exclusive).
+    /// The offset after the plan, or `null` like `log_start_offset`.
     pub(crate) log_end_offset: Option<i64>,
+    /// This and `high_watermark` are the values in the log dir's checkpoint files.
     pub(crate) recovery_point: Option<i64>,
     pub(crate) high_watermark: Option<i64>,
     pub(crate) segments: u64,
     pub(crate) bytes: u64,
     pub(crate) scan_bytes: u64,
-    /// The bytes of valid batches that are deleted. While a decision is open, what Kafka would delete.
+    /// The valid data that the plan deletes. While a decision is open, all `lost_` fields show what Kafka would delete.
     pub(crate) lost_bytes: u64,
     pub(crate) lost_records: Option<u64>,
     pub(crate) lost_segments: u64,
+    /// The number of file operations. While a decision is open, a plan counts Kafka's, and an apply reports 0.
     pub(crate) steps: u64,
-    /// Bytes that a deletion or a move frees on the volume.
+    /// The space that a deletion or a move frees on the volume.
     pub(crate) freed_bytes: u64,
-    /// The destination of a move; `null` in any other plan.
+    /// For a move: the destination of the `copied_bytes`. `dir` is then the source.
     pub(crate) to_dir: Option<String>,
     pub(crate) copied_bytes: u64,
-    /// The consumer groups whose committed offsets are below the new log start offset, according to this host's
-    /// `__consumer_offsets`; `null` if that is unknown or the plan deletes no segments.
+    /// For a deletion: the commits on this host that are below the new log start offset, if they are known.
     pub(crate) groups: Option<&'a [GroupBelow]>,
 }
 
+/// A segment of a partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct SegmentLine<'a> {
     pub(crate) dir: String,
     pub(crate) topic: Option<&'a str>,
     pub(crate) partition: Option<i32>,
     pub(crate) dir_name: &'a str,
     pub(crate) base_offset: i64,
-    /// Exclusive.
     pub(crate) next_offset: Option<i64>,
+    /// The length of its `.log` file.
     pub(crate) bytes: u64,
-    /// Bytes on the volume.
+    /// The disk space of its `.log` file.
     pub(crate) allocated: Option<u64>,
-    /// The bytes up to the end of the last valid batch.
+    /// The position at which its last valid batch ends.
     pub(crate) valid_bytes: Option<u64>,
+    /// The number of valid batches, or `null` if krescue has [skipped some](process-crash.md).
     pub(crate) batches: Option<u64>,
     pub(crate) records: Option<u64>,
-    /// The segment's largest timestamp, in RFC 3339 format.
     pub(crate) largest_timestamp: Option<String>,
-    /// Whether Kafka scans the whole segment at startup.
+    /// Whether Kafka reads the whole segment at startup.
     pub(crate) scanned: bool,
-    /// The retention verdict; `null` if retention was not evaluated.
+    /// Always `null`, like `reason`. Only the command `segments` sets them.
     pub(crate) verdict: Option<&'static str>,
     pub(crate) reason: Option<&'static str>,
 }
 
+/// One thing that a check has noticed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct FindingLine<'a> {
+    /// The type of the finding. `krescue explain CODE` describes it.
     pub(crate) code: FindingCode,
     pub(crate) severity: Severity,
     pub(crate) dir: Option<String>,
-    /// The partition dir's name; `null` for the log dir itself.
+    /// The name of the partition, or `null` for a finding about the log dir itself.
     pub(crate) partition: Option<&'a str>,
     pub(crate) file: Option<&'a str>,
     pub(crate) position: Option<u64>,
@@ -150,45 +166,53 @@ pub(crate) struct FindingLine<'a> {
     pub(crate) lost_records: Option<u64>,
     pub(crate) text: &'a str,
     pub(crate) next: &'a str,
-    /// The offsets that a corrupt batch covered; absent from any other finding.
+    /// The offsets of a corrupt batch. It is absent from any other finding.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) damage: Option<Damage>,
 }
 
-/// A finding of `preflight`, with its rule.
+/// A finding of `preflight`, with the rule that found it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct ProblemLine<'a> {
     #[serde(flatten)]
     pub(crate) finding: FindingLine<'a>,
     pub(crate) rule: ProblemKind,
     /// What this Kafka version does about the problem at startup.
     pub(crate) at_boot: StartupEffect,
-    /// The file's line, from 1.
+    /// The line of the file, counted from 1.
     pub(crate) line: Option<usize>,
     /// Whether `preflight --fix` repairs the problem.
     pub(crate) fix: bool,
 }
 
+/// One operation on one file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct StepLine<'a> {
     pub(crate) dir: String,
-    /// The partition directory; `null` for a top-level entry of the log dir.
+    /// The partition directory, or `null` for a file at the top of the log dir.
     pub(crate) partition: Option<&'a str>,
     pub(crate) file: &'a str,
+    /// The operation, as [a code](scripting.md#actions-of-steps).
     pub(crate) action: &'static str,
-    /// The length before, where the file exists.
+    /// The length of the file before the step, if it exists.
     pub(crate) from: Option<u64>,
-    /// The length after the step, if the file still exists.
+    /// The length of the file after the step, if it still exists.
     pub(crate) to: Option<u64>,
+    /// The new name. For `copy_out` and `move_dir`, it is the path of the destination.
     pub(crate) new_name: Option<&'a str>,
     /// Whether the removed bytes are saved in the quarantine.
     pub(crate) quarantine: bool,
+    /// Why the step is needed.
     pub(crate) reason: &'a str,
 }
 
-/// The progress of a scan or a job.
+/// The progress of a job, or of a command's first scan that takes more than 2 seconds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct ProgressLine {
+    /// The id of the job, if one is running.
     pub(crate) job: Option<String>,
     pub(crate) phase: Phase,
     pub(crate) bytes_done: u64,
@@ -198,24 +222,27 @@ pub(crate) struct ProgressLine {
     pub(crate) steps_done: u64,
     pub(crate) steps_total: u64,
     pub(crate) bytes_per_s: Option<u64>,
-    /// RFC 3339.
+    /// The expected time of the end.
     pub(crate) end_time: Option<String>,
 }
 
-/// The end of a run.
+/// The last line of a run, even after an error. If the command made a plan, the line also has its totals.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct SummaryLine<'a> {
     pub(crate) plan: Option<&'a str>,
-    /// Whether `--yes HASH` can name it.
+    /// Whether the plan was saved, so that `--yes HASH` can apply it.
     pub(crate) stored: bool,
     pub(crate) class: Option<Class>,
     pub(crate) exit: u8,
+    /// The id of the job that applied the plan.
     pub(crate) job: Option<&'a str>,
-    /// The growth of the free space during the job of a cleanup.
+    /// After a cleanup was applied: by how much the free space really grew.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) measured_freed_bytes: Option<u64>,
+    /// The message of a failure or a refusal.
     pub(crate) cause: Option<&'a str>,
-    /// The stable code of the error in `cause`; absent without an error.
+    /// A stable code for the error in `cause`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) error_code: Option<&'static str>,
     /// Absent where nothing was planned.
@@ -227,36 +254,41 @@ pub(crate) struct SummaryLine<'a> {
 
 /// The part of a summary that says where the broker stands and what to do next.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct SummaryAdvice {
-    /// Whether the broker can be started; `preflight` and `verify` set it.
+    /// Whether the broker can be started. `preflight`, `verify` and the `status` of a stopped broker set it.
     #[serde(skip_serializing_if = "Option::is_none")]
     verdict: Option<StartVerdict>,
-    /// The verdict as a sentence; `preflight --stop` and `--failed` set it too.
+    /// The verdict as a sentence. `preflight --stop` and `preflight --failed` set it too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) verdict_text: Option<String>,
-    /// A sentence for each check that the verdict lacks.
+    /// One sentence for each check that was skipped.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     not_checked: Vec<String>,
+    /// After a check, the records that are lost if the broker starts now. After a plan, those lost if you apply it.
     #[serde(skip_serializing_if = "Option::is_none")]
     loss_account: Option<LossAccount>,
     #[serde(skip_serializing_if = "Option::is_none")]
     last_stop: Option<Box<LastStop>>,
+    /// The state of a running broker, as [a code](scripting.md#a-running-broker). `health_text` is a sentence.
     #[serde(skip_serializing_if = "Option::is_none")]
     health: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     health_text: Option<String>,
-    /// Whether the verdict is HEALTHY. `health` has one value for that and for UNKNOWN.
+    /// `true` only for the verdict HEALTHY. Use it for alerts, because `health` is `running` for UNKNOWN too.
     #[serde(skip_serializing_if = "Option::is_none")]
     healthy: Option<bool>,
-    /// Whether producers can write. `health` has one value for DEGRADED and for WRITES FAIL.
+    /// Whether [producers can write](scripting.md#a-running-broker): `accepted`, `refused` or `unknown`.
     #[serde(skip_serializing_if = "Option::is_none")]
     writes: Option<&'static str>,
+    /// The [problems of a running broker](preflight.md#a-running-broker).
     #[serde(skip_serializing_if = "Vec::is_empty")]
     diagnoses: Vec<DiagnosisFields>,
     #[serde(flatten)]
     pub(crate) saved_scan: SavedScanUse,
     #[serde(flatten)]
     next: NextFields,
+    /// [All steps](scripting.md#the-route) that bring the broker back to normal.
     #[serde(skip_serializing_if = "Option::is_none")]
     route: Option<Box<RouteFields>>,
 }
@@ -289,56 +321,70 @@ impl SummaryAdvice {
 
 /// The totals of a plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct PlanTotals {
     pub(crate) logs: u64,
     pub(crate) bytes: u64,
     pub(crate) scan_bytes: u64,
+    /// The number of file operations.
     pub(crate) steps: u64,
     pub(crate) findings: u64,
+    /// How many partitions the plan changes. `ask`, `refused`, `unreadable` and `skipped` count the others by verdict.
     pub(crate) changed: u64,
     pub(crate) ask: u64,
     pub(crate) refused: u64,
     pub(crate) unreadable: u64,
     pub(crate) skipped: u64,
+    /// All bytes that the plan removes from `.log` files, valid or not.
     pub(crate) cut_bytes: u64,
+    /// The valid data that the plan deletes.
     pub(crate) lost_bytes: u64,
     pub(crate) lost_records: Option<u64>,
+    /// The size of the backup.
     pub(crate) quarantine_bytes: u64,
-    /// The bytes that deletions and moves free on their volumes.
+    /// The space that the plan is expected to free.
     pub(crate) freed_bytes: u64,
 }
 
-/// A problem that Kafka logged during the startup.
+/// A problem during a startup. `volumes`, `balance`, `transactions` and `groups` print findings of this form too.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct StartupFindingLine<'a> {
+    /// The type of the finding. [Three codes](scripting.md#findings) are special.
     pub(crate) code: &'static str,
     pub(crate) severity: Severity,
     pub(crate) dir: Option<&'a str>,
     pub(crate) partition: Option<&'a str>,
-    /// The base offset of the truncated segment. It is absent if nothing was truncated.
+    /// The base offset of the segment that Kafka has truncated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) base_offset: Option<i64>,
-    /// The bytes truncated from a segment; `null` if that is unknown or nothing was truncated.
+    /// The bytes that Kafka has truncated from a segment, if they are known.
     pub(crate) lost_bytes: Option<u64>,
     pub(crate) text: &'a str,
     pub(crate) next: &'a str,
 }
 
+/// A damaged range of a segment, and how a salvage repairs it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct RangeLine<'a> {
     dir: String,
     partition: &'a str,
     file: &'a str,
     position: u64,
     bytes: u64,
+    /// The first offset that the range held. Like `last_offset`, it is `null` for garbage between consecutive offsets.
     first_offset: Option<Offset>,
     last_offset: Option<Offset>,
-    /// `copy`, `correct` or `drop`.
+    /// `copy` (take the batches from another copy), `correct` (repair the batch in place) or `drop` (remove the bytes).
     repair: &'static str,
+    /// For `copy`: the replica or directory that supplies the batches.
     donor: Option<&'a str>,
+    /// For `correct`: the changes.
     corrections: &'a [Correction],
+    /// For `drop`: the transaction markers that krescue writes again.
     markers: &'a [RestoredMarker],
-    /// The first and the last offset of each run.
+    /// The offsets that are lost, as pairs of a first and a last offset.
     lost_offsets: Vec<[Offset; 2]>,
 }
 
@@ -378,32 +424,37 @@ pub(in crate::cli) fn range_lines<'a>(dir: &LogDirPlan, log: &'a PartitionPlan) 
 
 /// The progress of a move to another log dir.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct MovingLine {
-    /// Offsets that are left to copy.
+    /// The offsets that are left to copy.
     pub(crate) moving_left: i64,
-    /// `null` before the second sample, and while the copy is not catching up.
+    /// The seconds until the end. It is `null` before the second sample, and while the copy is not catching up.
     pub(crate) moved_in_s: Option<u64>,
     pub(crate) text: String,
 }
 
-/// A plan for the running cluster. Its fields depend on its kind.
+/// A plan for the running cluster. `act` is the type of the change, and decides which other fields there are.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(untagged)]
 pub(crate) enum AdminPlanLine<'a> {
     Single(AdminChangeLine<'a>),
     Task(AdminTaskLine<'a>),
-    /// A quota that changes on further levels.
+    /// A `producer_quota` that must also change the `levels` of user quotas that would override it.
     Quota {
         #[serde(flatten)]
         line: AdminChangeLine<'a>,
         levels: &'a [QuotaChange],
     },
+    /// The `act` `topics` changes the settings of several topics, or deletes records in several partitions.
     Topics {
         plan: &'a str,
         class: Class,
         cluster_id: Option<&'a str>,
         act: &'static str,
+        /// A `topic_configs` plan for each topic, or a `delete_records` plan for each partition.
         topics: Vec<AdminChangeLine<'a>>,
+        /// The topics that have nothing to restore, or the partitions that have no leader.
         skipped: &'a [String],
         text: String,
         notes: &'a [String],
@@ -438,7 +489,9 @@ impl<'a> AdminPlanLine<'a> {
     }
 }
 
+/// A change to one topic, partition, broker or quota, or to the offsets of groups after a failover.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[expect(clippy::struct_excessive_bools, reason = "unrelated facts")]
 pub(crate) struct AdminChangeLine<'a> {
     pub(crate) plan: &'a str,
@@ -446,28 +499,30 @@ pub(crate) struct AdminChangeLine<'a> {
     pub(crate) cluster_id: Option<&'a str>,
     #[serde(flatten)]
     pub(crate) act: &'a AdminAction,
-    /// The id of the affected topic; `null` if there is none or the brokers do not report it.
+    /// The id of the affected topic, if there is one and the brokers report it.
     pub(crate) topic_id: Option<&'a str>,
-    /// Whether the topic was deleted and created again since the change that this plan restores.
+    /// For a restore: whether the topic was deleted and created again since the plan that it reverses.
     pub(crate) made_anew: bool,
-    /// The hash of the plan that this one restores.
+    /// For a restore: the hash of the plan that it reverses.
     pub(crate) restores: Option<&'a str>,
     pub(crate) text: String,
-    /// The most that each replica loses; `null` if unknown.
+    /// The most that each replica loses. `lost_records` has the same limit in records.
     pub(crate) lost_bytes: Option<u64>,
     pub(crate) lost_records: Option<u64>,
+    /// The consumer groups that have not read those records.
     pub(crate) groups: &'a [GroupBelow],
     /// Why some consumer groups could not be checked.
     pub(crate) groups_unasked: &'a [String],
     pub(crate) notes: &'a [String],
+    /// The MirrorMaker 2 targets that may not have copied those records.
     pub(crate) mirrors: &'a [MirrorBelow],
     /// Why some mirrors could not be checked.
     pub(crate) mirrors_unread: &'a [String],
     /// Whether the old values are saved, so that `--restore` can set them again.
     pub(crate) can_be_restored: bool,
+    /// For a new plan that changes a retention limit: what the topic keeps.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) retained: Option<&'a Retained>,
-    /// The equivalent command for Kafka's own tools.
     pub(crate) kafka_line: String,
 }
 
@@ -496,7 +551,9 @@ impl<'a> AdminChangeLine<'a> {
     }
 }
 
+/// An election, a reset of groups, a cancellation of reassignments, or a decision to keep changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct AdminTaskLine<'a> {
     plan: &'a str,
     class: Class,
@@ -522,35 +579,37 @@ impl<'a> AdminTaskLine<'a> {
     }
 }
 
-/// The space that a broker has freed in a topic since a change.
+/// What one broker has freed in a topic since a change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct FreedLine {
     pub(crate) topic: String,
     pub(crate) broker: i32,
-    /// The size of the broker's segments just before the change.
+    /// The size of the topic on this broker before the change, or 0 if krescue did not measure it.
     pub(crate) before_bytes: u64,
-    /// The size now; `null` if the broker does not answer.
+    /// The size now, or `null` if the broker does not answer.
     pub(crate) bytes: Option<u64>,
-    /// The part of the difference whose files are gone. Data that was appended since the change reduces it.
+    /// The space that is free again. Data that was appended since the change reduces it.
     pub(crate) freed_bytes: Option<u64>,
-    /// The most that the plan expected; `null` if it had no estimate.
+    /// The most that the plan expected to free.
     pub(crate) promised_bytes: Option<u64>,
-    /// How far the log start offsets have advanced in total.
+    /// By how many offsets the log start offsets have advanced.
     pub(crate) freed_records: u64,
-    /// The part of the difference that waits for `file.delete.delay.ms`, and until when.
+    /// The deleted segments that wait for `file.delete.delay.ms`. Kafka will remove them at `pending_until`.
     pub(crate) pending_bytes: u64,
     pub(crate) pending_until: Option<String>,
-    /// Why nothing is freed or pending.
+    /// Why nothing was deleted. `krescue explain retention` describes the reasons.
     pub(crate) reason: Option<NothingFreed>,
 }
 
 /// The last line of a change to the running cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct AdminSummaryLine {
     pub(crate) plan: String,
     pub(crate) class: Class,
     pub(crate) exit: u8,
-    /// The stable code of the error, if the apply failed.
+    /// A stable code for the error in `cause`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) error_code: Option<&'static str>,
     pub(crate) cause: Option<String>,

@@ -3,7 +3,7 @@
 pub(super) mod balance;
 pub(super) mod findings;
 mod json;
-mod line;
+pub(super) mod line;
 mod parts;
 mod progress;
 pub(super) mod startup;

@@ -63,8 +63,9 @@ impl<'a> ExportedRecord<'a> {
     }
 }
 
-/// Why something was left out.
+/// Why a range was left out. `krescue explain export` describes each reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum SkipReason {
     /// The bytes are not valid batches.
@@ -84,10 +85,10 @@ pub(crate) enum SkipReason {
 
 /// Something that was left out although it may hold wanted records. `None` means unknown or not applicable.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Skipped {
     pub(crate) reason: SkipReason,
     pub(crate) first_offset: Option<Offset>,
-    /// The first offset after it.
     pub(crate) next_offset: Option<Offset>,
     #[serde(serialize_with = "lossy_path")]
     pub(crate) file: Option<PathBuf>,
@@ -133,13 +134,16 @@ impl Skipped {
 
 /// How many records in the selected ranges were exported, and how many were left out.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct ExportCounts {
     pub(crate) records: u64,
-    /// Exported records at or after the checkpointed high watermark; `None` if there is no checkpoint.
+    /// How many exported records are at or after the high watermark. It is `None` without a checkpoint.
     pub(crate) above_high_watermark: Option<u64>,
     pub(crate) aborted_records: u64,
     pub(crate) open_records: u64,
+    /// The records of transactions with an unknown outcome, unlike the `aborted_records` and the `open_records`.
     pub(crate) unknown_records: u64,
+    /// The records below the log start offset.
     pub(crate) below_log_start: u64,
 }
 

@@ -39,6 +39,7 @@ impl FromStr for JobId {
 
 /// How an apply was confirmed. The audit log records it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Confirmed {

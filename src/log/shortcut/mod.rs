@@ -54,8 +54,9 @@ pub enum Shortcut {
     Refused(FullReadReason),
 }
 
-/// Why a large unflushed segment is read in full. The names in JSON are a contract.
+/// Why a large unflushed segment is [read in full](process-crash.md#when-krescue-reads-everything).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum FullReadReason {
     /// The kernel does not show how long the volume has been mounted, or whether its writes have succeeded.

@@ -21,6 +21,7 @@ const POLYNOMIAL: u32 = 0x82f6_3b78;
 
 /// One change that restores a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "field", rename_all = "snake_case")]
 pub(crate) enum Correction {
     BaseOffset {

@@ -24,6 +24,7 @@ use crate::terms::{LeaderEpoch, Offset, Order, Timestamp, Uuid, limits};
 
 /// A position in a log. As in a Raft election, the higher epoch is newer, and then the higher offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct LogEnd {
     pub(crate) epoch: i32,
     /// The offset after the last record.

@@ -19,8 +19,9 @@ const RECENT_SYNCS: usize = 16;
 /// The offsets that partitions gain in a minute.
 pub(crate) type Growth = BTreeMap<TopicPartition, u64>;
 
-/// How the lag changes. The JSON names are stable.
+/// How the lag changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum LagTrend {
     Stalled,

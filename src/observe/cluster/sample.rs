@@ -482,8 +482,9 @@ pub(crate) async fn find_hidden_topics(
     })
 }
 
-/// A log dir as its broker reports it.
+/// A log dir as its broker reports it. With `--bootstrap`, krescue prints those of all brokers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BrokerVolume {
     /// The id of the broker that has the log dir.
     pub broker: i32,
@@ -491,17 +492,17 @@ pub struct BrokerVolume {
     pub dir: String,
     /// Whether the broker serves from it.
     pub state: BrokerDirState,
-    /// Bytes of its volume; `None` before 3.3 and for an offline dir.
+    /// The size of its volume. It is `None` before Kafka 3.3, and for an offline log dir.
     pub total: Option<u64>,
-    /// Bytes of it that the broker can use.
+    /// The part of it that the broker can use.
     pub free: Option<u64>,
     /// The used share in percent, rounded down.
     pub used_percent: Option<u64>,
-    /// Bytes of segments; indexes and files that await deletion are not counted.
+    /// The size of the segments, without indexes and files that await deletion.
     pub kafka: Option<u64>,
-    /// Replicas that it holds.
+    /// The number of replicas in the log dir.
     pub replicas: u64,
-    /// Replicas that are being moved here.
+    /// The number of replicas that are being moved here.
     pub moving_here: u64,
 }
 
@@ -544,6 +545,7 @@ impl BrokerVolume {
 
 /// Whether a broker serves from a log dir.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum BrokerDirState {
     /// The broker serves from the dir.

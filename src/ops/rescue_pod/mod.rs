@@ -66,15 +66,17 @@ pub(crate) struct RescueRequest {
 
 /// A rescue pod and how to use it.
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct RescuePod {
     /// The name of the broker's pod.
     pub(crate) pod: String,
     pub(crate) vendor: Option<Vendor>,
-    /// The log dirs in the rescue pod. `None` if they are unknown.
+    /// The log dirs inside the rescue pod, if they are known.
     pub(crate) log_dirs: Option<Vec<PathBuf>>,
     pub(crate) kafka_version: Option<String>,
     pub(crate) warnings: Vec<String>,
     pub(crate) steps: Vec<RescueStep>,
+    /// The manifest of the rescue pod.
     pub(crate) manifest: Value,
     /// Whether the operator has nothing to fill in.
     #[serde(skip)]
@@ -125,8 +127,9 @@ impl RescuePod {
 
 /// One step of the rescue.
 #[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct RescueStep {
-    /// `hold_down`, `start`, `repair` or `bring_back`.
+    /// `hold_down` (keep the broker stopped), `start` (the rescue pod), `repair` or `bring_back` (the broker).
     pub(crate) phase: &'static str,
     pub(crate) text: String,
     pub(crate) commands: Vec<String>,

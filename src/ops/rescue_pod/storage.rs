@@ -241,6 +241,7 @@ pub(super) struct MountedConfig {
 
 /// The maker of a broker's image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Vendor {
     Strimzi,

@@ -360,6 +360,7 @@ impl<'de> Deserialize<'de> for AdminChange {
 
 /// What an [`AdminChange`] does.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "act", rename_all = "snake_case")]
 pub enum AdminAction {
     /// Sets or removes config overrides of a topic.
@@ -375,7 +376,7 @@ pub enum AdminAction {
         before: Offset,
         /// The log start offset at planning time.
         log_start: Offset,
-        /// The request from which `before` was computed. `None` if the operator gave the offset.
+        /// The request from which `before` was computed, unless the operator gave the offset.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         found_by: Option<RecordsTo>,
     },
@@ -425,6 +426,7 @@ pub(crate) fn is_cordoned(setting: &str, dir: &Path) -> bool {
 
 /// A change to one topic config key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct KeyChange {
     pub key: String,
     /// The new value. `None` removes the topic's override.
@@ -453,6 +455,7 @@ pub struct AdminLoss {
 
 /// A consumer group that has not read all records that will be deleted.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct GroupBelow {
     pub group: String,
     pub partition: TopicPartition,
@@ -554,6 +557,7 @@ impl AdminMirrors {
 
 /// A mirror that is not known to have copied all records that will be deleted.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct MirrorBelow {
     /// The alias of the target cluster, taken from the name of its offset-syncs topic.
     pub mirror: String,
@@ -562,7 +566,7 @@ pub struct MirrorBelow {
     pub copied: Option<Offset>,
     /// The maximum number of offsets after `copied` that will be deleted.
     pub uncopied: u64,
-    /// The timestamp of the mirror's newest offset sync.
+    /// The time of the mirror's newest offset sync, in ms since 1970.
     pub last_sync: Option<Timestamp>,
 }
 
@@ -575,6 +579,7 @@ pub(crate) struct MoveLimits {
 
 /// The moves that even out the log dirs of a broker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct ReplicaMoves {
     pub broker: i32,
@@ -582,13 +587,14 @@ pub struct ReplicaMoves {
     /// How many partitions move at the same time, if the operator chose that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) at_once: Option<u16>,
-    /// The value of [`MOVE_THROTTLE`] during the moves.
+    /// The rate limit of the moves, in bytes per second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) throttle: Option<u64>,
 }
 
 /// The move of one replica to another log dir.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct ReplicaMove {
     pub partition: TopicPartition,
@@ -640,6 +646,7 @@ impl ReplicaMoves {
 
 /// An abort marker to write for a transaction that its coordinator will never end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct TransactionAbort {
     pub partition: TopicPartition,

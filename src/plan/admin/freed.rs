@@ -143,6 +143,7 @@ impl AdminAction {
 
 /// Why a broker has freed nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum NothingFreed {
     BrokerDown,

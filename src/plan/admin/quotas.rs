@@ -10,8 +10,9 @@ use crate::format::metadata_record::QuotaEntity;
 const USER: &str = "user";
 const CLIENT_ID: &str = "client-id";
 
-/// Whom a quota is for: a user, a client id or both. `None` stands for the default.
+/// Whom a quota is for. The keys are `user`, `client-id` or both. Each value is a name, or `None` for the default.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct QuotaLevel(BTreeMap<String, Option<String>>);
 
 impl QuotaLevel {
@@ -50,6 +51,7 @@ impl QuotaLevel {
 
 /// The change of one level. `None` means that the level has no quota.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct QuotaChange {
     pub(crate) level: QuotaLevel,
     pub(crate) bytes_per_s: Option<u64>,

@@ -106,6 +106,7 @@ pub enum AdminRequest {
 
 /// The point up to which records are deleted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum RecordsTo {
     /// This is the first offset that is kept.

@@ -4,8 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::volumes::is_proved_by;
 
-/// How far back a topic's records reach.
+/// How far back a topic's records reach. With a limit, `ms` is that time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "by", content = "ms", rename_all = "snake_case")]
 pub(crate) enum TimeKept {
     TimeLimit(u64),
@@ -17,6 +18,7 @@ pub(crate) enum TimeKept {
 
 /// What a topic keeps before a change and after it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Retained {
     pub(crate) topic: String,
     pub(crate) before: TimeKept,

@@ -49,19 +49,20 @@ impl AdminTask {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "act", rename_all = "snake_case")]
 pub(crate) enum AdminTaskAction {
+    /// Elects leaders.
     Elect {
         elections: Vec<Election>,
         /// The replica orders to restore afterwards, with those that an interrupted election has left.
         orders: Vec<ReplicaOrder>,
     },
-    ResetGroups {
-        changes: Vec<GroupPosition>,
-    },
-    CancelReassignments {
-        reassignments: Vec<Reassignment>,
-    },
+    /// Resets committed offsets.
+    ResetGroups { changes: Vec<GroupPosition> },
+    /// Cancels reassignments.
+    CancelReassignments { reassignments: Vec<Reassignment> },
+    /// Makes temporary changes permanent. Its `kafka_line` is empty.
     Keep {
         /// The hashes of the plans that made the changes, oldest first.
         plans: Vec<String>,
@@ -72,9 +73,11 @@ pub(crate) enum AdminTaskAction {
 
 /// The election of one partition's leader.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Election {
     pub(crate) partition: TopicPartition,
     pub(crate) topic_id: Option<String>,
+    /// The broker to elect.
     pub(crate) leader: i32,
     /// The replicas that have answered, best first.
     pub(crate) ranking: Vec<RankedReplica>,
@@ -92,8 +95,9 @@ impl Election {
     }
 }
 
-/// Kafka elects the first running replica, so krescue puts the best one first until it leads.
+/// Kafka's unclean election picks the first running replica, so krescue puts the best one first until it leads.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct ReplicaOrder {
     pub(crate) partition: TopicPartition,
     pub(crate) original: Vec<i32>,
@@ -102,6 +106,7 @@ pub(crate) struct ReplicaOrder {
 
 /// A running reassignment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Reassignment {
     pub(crate) partition: TopicPartition,
     pub(crate) adding: Vec<i32>,
@@ -112,6 +117,7 @@ pub(crate) struct Reassignment {
 
 /// Offsets that are committed together, so that the groups of a failed cluster can resume on its mirror.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct GroupPositions {
     /// The flow of MirrorMaker 2 that copied what the groups read, such as `primary->secondary`.
     pub flow: String,
@@ -159,6 +165,7 @@ impl GroupPositions {
 
 /// The offset at which one group resumes in one partition.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct GroupPosition {
     pub group: String,
     /// The partition on the target cluster.
@@ -171,6 +178,7 @@ pub struct GroupPosition {
 
 /// An offset commit with all fields that are needed to restore it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SavedCommit {
     /// The next offset that the group reads.
     pub offset: Offset,

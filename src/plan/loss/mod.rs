@@ -22,11 +22,12 @@ pub(crate) use self::claim::{LossClaim, LossEvidence};
 pub(crate) use self::of_admin::DeletedHead;
 pub(crate) use self::of_plan::{Holders, LossOutlook, has_lost_tail, signs_of_lost_writes};
 
-/// The records that are gone or will go, and what could not be checked.
+/// The records that are already lost, or that a plan or the next startup will delete.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct LossAccount {
     pub(crate) entries: Vec<LossEntry>,
-    /// The kinds of loss that the entries may lack.
+    /// What krescue could not check. If the list is not empty, more records may be lost than the entries show.
     pub(crate) unchecked: BTreeSet<Unchecked>,
     /// The topics from which Kafka will delete sooner than before.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -35,12 +36,14 @@ pub(crate) struct LossAccount {
 
 /// A range of one partition that is lost for one cause.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a JSON field")]
 pub(crate) struct LossEntry {
+    /// The partition. A name such as `orders-*` stands for the whole topic.
     pub(crate) partition: String,
-    /// `None` if the offsets are unknown.
+    /// The first lost offset, or `None` if the offsets are unknown.
     pub(crate) first_offset: Option<Offset>,
-    /// Inclusive. `None` if the range reaches the end of the log, wherever that was.
+    /// The last lost offset (inclusive). It is also `None` if the range reaches the end of the log.
     pub(crate) last_offset: Option<Offset>,
     /// A transaction marker counts as a record.
     #[serde(flatten)]
@@ -53,8 +56,9 @@ pub(crate) struct LossEntry {
     pub(crate) bytes: u64,
     pub(crate) other_copies: OtherCopies,
     pub(crate) groups: Vec<AffectedGroup>,
-    /// Whether the commits of all consumer groups are known, so that `groups` names every affected one.
+    /// Whether all commits are known, so that `groups` is complete. krescue may have read only the newest commits.
     pub(crate) groups_complete: bool,
+    /// Whether the operator has accepted this loss with `accept-loss`.
     pub(crate) accepted: bool,
     /// Whether every replica deletes the records, as after a change to the running cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -75,14 +79,16 @@ pub(crate) struct LossEntry {
 
 /// An open transaction that begins before a new log start offset. If it commits, consumers read only the rest of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct SplitTransaction {
     pub(crate) first_offset: Offset,
-    /// `None` if the leader has reported only its last stable offset.
+    /// The producer, or `None` if the leader has reported only its last stable offset.
     pub(crate) producer_id: Option<ProducerId>,
 }
 
 /// A replica that Kafka does not serve, and so deletes no segment of.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct OfflineReplica {
     pub(crate) broker: i32,
     /// Whether the broker is running. If it is, the replica's log dir is offline.
@@ -93,6 +99,7 @@ pub(crate) struct OfflineReplica {
 
 /// A number of records, and how certain it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(into = "CountFields", from = "CountFields")]
 pub(crate) enum Count {
     Exact(u64),
@@ -102,12 +109,15 @@ pub(crate) enum Count {
 }
 
 #[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct CountFields {
+    /// The number of records, including transaction markers. `count` says how certain it is.
     records: Option<u64>,
     count: Certainty,
 }
 
 #[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 enum Certainty {
     Exact,
@@ -180,6 +190,7 @@ impl Count {
 
 /// Why records are lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum LossCause {
     /// The plan deletes them.
@@ -190,7 +201,7 @@ pub(crate) enum LossCause {
     AlreadyLost,
     /// The replica truncates to its leader after the next startup.
     StartupTruncation,
-    /// Other brokers delete them as a result of the plan. The entry repeats the offsets of a [`Self::Plan`] entry.
+    /// Other replicas delete them as a result of the plan. The entry repeats a `plan` entry, so do not add the two up.
     OtherBrokers,
     /// The first retention pass after the next startup deletes them.
     StartupRetention,
@@ -198,6 +209,7 @@ pub(crate) enum LossCause {
 
 /// The condition of the records before they are lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum RecordState {
     /// Some or all of them are intact.
@@ -218,6 +230,7 @@ pub(crate) enum RecordState {
 
 /// Whether another broker keeps the records. A replica that will delete them too is not a copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum OtherCopies {
     Proved,
@@ -227,6 +240,7 @@ pub(crate) enum OtherCopies {
 
 /// A consumer group that notices a loss.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct AffectedGroup {
     pub(crate) group: String,
     /// The next offset that the group reads.
@@ -234,7 +248,9 @@ pub(crate) struct AffectedGroup {
     pub(crate) effect: GroupEffect,
 }
 
+/// What a group notices of a loss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum GroupEffect {
     /// The group had not read all of the records.
@@ -245,6 +261,7 @@ pub(crate) enum GroupEffect {
 
 /// A kind of loss that an account could not check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Unchecked {
     /// Some batches that startup reads were not read.
@@ -444,6 +461,7 @@ fn span(first: Offset, end: Offset) -> u64 {
 
 /// When Kafka begins to delete from a topic whose limit is lowered, and who has not read it to its end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct LowerLimit {
     pub(crate) topic: String,
     #[serde(flatten)]
@@ -458,20 +476,22 @@ pub(crate) struct LowerLimit {
 
 /// The earliest moment at which Kafka deletes by the new limits, soonest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "begins", rename_all = "snake_case")]
 pub(crate) enum DeletionStart {
-    /// Some records are past a limit already.
+    /// Some records are past a limit already, so the next retention check deletes them.
     NextCheck,
     /// The topic becomes compacted, or is compacted sooner. The log cleaner has no schedule.
     NextCompaction,
     /// A leader did not report the age or the size of a partition, or a broker did not report a limit.
     Unknown,
-    /// The oldest record expires after this time, or the largest partition reaches its limit after this growth.
+    /// The first record expires `after_ms` after planning, or once the largest partition grows by `after_bytes`.
     Later { after_ms: Option<u64>, after_bytes: Option<u64> },
 }
 
 /// A consumer group that has not read a topic to its end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct GroupLag {
     pub(crate) group: String,
     /// The unread offsets in all partitions.

@@ -29,13 +29,16 @@ const SUFFIX: &str = ".backup";
 /// The names and the bytes of the files of a metadata log.
 pub(crate) type LogFiles = Vec<(String, Vec<u8>)>;
 
-/// Where a backup was read. The JSON names are stable.
+/// Where a backup was read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum BackupSource {
     /// The quorum's leader gave the committed records.
     Quorum,
+    /// The files of a running node gave them.
     RunningNode,
+    /// The files of a stopped node gave them.
     StoppedNode,
 }
 

@@ -54,8 +54,9 @@ const EXPORTED_SETTINGS: [&str; 15] = [
 /// Kafka 3 holds about one a second while the quorum has no majority.
 const LOST_VOTE_MARGIN: i32 = 1_000_000;
 
-/// The facts of one node.
+/// What one node knows about the cluster. It is only meant as input for `--facts` on another node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct NodeFacts {
     pub(crate) kind: String,
     pub(crate) schema: u32,
@@ -66,24 +67,25 @@ pub(crate) struct NodeFacts {
     pub(crate) roles: Vec<String>,
     pub(crate) log: MetadataLogCopy,
     pub(crate) replicas: Vec<ReplicaFacts>,
-    /// Older versions of krescue did not export this.
+    /// The node's installation. Older versions of krescue did not export it.
     #[serde(default)]
     pub(crate) setup: Option<NodeSetup>,
 }
 
 /// How a node is installed and configured.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct NodeSetup {
     /// The release, unless it is a guess or another distribution.
     pub(crate) kafka_version: Option<KafkaVersion>,
-    /// Those of [`EXPORTED_SETTINGS`] that `server.properties` has.
+    /// The settings of `server.properties` that a repair of the metadata needs.
     pub(crate) properties: BTreeMap<String, String>,
     /// The number of entries in `log.dirs`.
     pub(crate) log_dirs: usize,
     pub(crate) uses_scram: bool,
     pub(crate) has_remote_index_cache: bool,
-    /// When a segment of a partition was last written.
+    /// When a segment of a partition was last written, in ms since 1970.
     pub(crate) last_write: Option<Timestamp>,
     /// The principals with which the node connects to other nodes, or `None` for an unknown one. Older versions of
     /// krescue did not export them.
@@ -93,12 +95,13 @@ pub(crate) struct NodeSetup {
 
 /// A node's copy of the metadata log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct MetadataLogCopy {
     /// Whether the log has records, and has lost none.
     pub(crate) is_intact: bool,
     /// The end of the readable records.
     pub(crate) end: LogEnd,
-    /// The end of the last change that outlives a restart of all nodes.
+    /// The end of the last change that outlives a restart of all nodes, such as a new topic but not a fenced broker.
     pub(crate) last_change: LogEnd,
     /// The highest epoch and the highest offset that any of the log's files mentions.
     pub(crate) highest: LogEnd,
@@ -109,8 +112,9 @@ pub(crate) struct MetadataLogCopy {
     pub(crate) next_producer_id: i64,
 }
 
-/// One partition dir.
+/// One partition directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct ReplicaFacts {
     pub(crate) topic: String,
     pub(crate) partition: i32,
@@ -125,6 +129,7 @@ pub(crate) struct ReplicaFacts {
 
 /// The end of a replica's log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct ExportedEnd {
     /// The leader epoch of the last record, or -1 without one.
     pub(crate) last_epoch: i32,

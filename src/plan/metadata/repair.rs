@@ -74,16 +74,24 @@ impl MetadataMethod {
     }
 }
 
-/// The recommended repair. The JSON names are stable.
+/// The recommended repair.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum RecommendedRepair {
+    /// No repair is recommended.
     None,
+    /// Remove the damaged files. The remaining files hold all metadata.
     RemoveFiles,
+    /// Give the `-stray` directories their old names back.
     RestoreStrays,
+    /// Get the log from the quorum's leader.
     Refetch,
+    /// Replace the log with the copy of another node.
     Copy,
+    /// Write the readable records into one new snapshot.
     Merge,
+    /// Write a new snapshot from the partition directories or from a backup.
     Rebuild,
 }
 

@@ -9,8 +9,9 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{DirRepair, Step};
 use crate::terms::FileError;
 
-/// The effect of a problem on Kafka's startup. The JSON names are stable.
+/// The effect of a problem on Kafka's startup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum StartupEffect {
     /// Startup is not affected.
@@ -53,8 +54,9 @@ pub(crate) enum Fix {
     Log(Step),
 }
 
-/// The rule that found a problem. The JSON names are stable.
+/// The rule that found a problem.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum ProblemKind {
     /// A finding of a scan.
@@ -109,7 +111,7 @@ pub(crate) enum ProblemKind {
     /// This broker would become leader, although a running replica is better.
     #[serde(rename = "better_replica")]
     Outranked,
-    /// Any other rule, with its name for JSON. The code and the severity say all about the problem.
+    /// Any other rule, by its name. The code and the severity say all about the problem.
     #[serde(untagged)]
     Other(&'static str),
 }

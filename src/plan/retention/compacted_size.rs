@@ -249,8 +249,9 @@ impl CompactedSize {
     }
 }
 
-/// The bytes of a partition's `.log` files, by what its keys show. The names in JSON are stable.
+/// The bytes of a partition's `.log` files, by what its keys show.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct KeyBytes {
     /// The newest value of each key.
     #[serde(rename = "live_bytes")]

@@ -6,10 +6,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::terms::{Offset, Timestamp};
 
-/// What the next retention pass does with a segment. The JSON names are stable.
+/// What the next retention pass does with a segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum RetentionVerdict {
+    /// The next retention check deletes the segment.
     Delete,
     /// The segment is kept, because no rule selects it yet.
     Keep,
@@ -21,8 +23,9 @@ pub enum RetentionVerdict {
     Leftover,
 }
 
-/// The reason for a verdict. The JSON names are stable.
+/// The reason for a verdict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum RetentionReason {
     /// The segment is below the log start offset.

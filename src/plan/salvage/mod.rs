@@ -148,6 +148,7 @@ pub(crate) enum RangeRepair {
 
 /// How a transaction ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum TransactionOutcome {
@@ -159,6 +160,7 @@ pub enum TransactionOutcome {
 
 /// A transaction marker that is written again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct RestoredMarker {
     pub(crate) offset: Offset,
     pub(crate) outcome: TransactionOutcome,

@@ -64,6 +64,7 @@ impl Written {
 
 /// The data that a growth rate is computed from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum GrowthSource {
     /// Two usage samples of the volume, which give the net change.

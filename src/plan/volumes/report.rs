@@ -18,6 +18,7 @@ const MIN_REPORTED_BYTES: u64 = 1 << 20;
 
 /// The overall state of a log dir.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum LogDirState {
     /// It can be used.

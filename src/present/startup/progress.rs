@@ -437,17 +437,17 @@ pub(crate) fn phase_name(phase: StartupPhase) -> &'static str {
     }
 }
 
-/// The progress of a startup. The field names must not change.
+/// The progress of a startup, as in the `progress` line of `watch`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct StatusStartup {
-    /// A value of [`phase_name`].
     pub(crate) phase: &'static str,
     pub(crate) bytes_done: Option<u64>,
     pub(crate) bytes_total: Option<u64>,
     pub(crate) bytes_per_s: Option<u64>,
     pub(crate) logs_done: u64,
     pub(crate) logs_total: u64,
-    /// When the partitions will be loaded, in RFC 3339; `None` until there is a rate.
+    /// When the partitions will be loaded. It is `None` until there is a rate.
     pub(crate) end_time: Option<String>,
     /// The same time in Unix seconds, for Prometheus.
     #[serde(skip)]

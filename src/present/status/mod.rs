@@ -30,10 +30,10 @@ const MAX_WORST: usize = 5;
 
 /// The state of a broker and its log dirs. An unknown value is `None`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct BrokerStatus {
     /// The most important fact, in one or two sentences.
     pub(crate) situation: String,
-    /// `None` while the broker is running.
     pub(crate) verdict: Option<StartVerdict>,
     pub(crate) verdict_text: Option<String>,
     /// The verdict in any state of the broker, for the metrics.
@@ -41,10 +41,10 @@ pub(crate) struct BrokerStatus {
     pub(crate) label: Label,
     /// The damage that earlier scans found and that is still on disk.
     pub(crate) damaged: Vec<KnownDamage>,
+    /// The number of partitions in all log dirs. `dirs` has this and the other totals for each log dir.
     pub(crate) logs: Option<u64>,
     pub(crate) segments: Option<u64>,
     pub(crate) bytes: Option<u64>,
-    /// The bytes that Kafka scans at startup.
     pub(crate) scan_bytes: Option<u64>,
     /// The log dirs that this user cannot read completely. If there are any, the totals and the crash cost are `None`, and
     /// `preflight` counts only what could be checked.
@@ -53,37 +53,39 @@ pub(crate) struct BrokerStatus {
     pub(crate) preflight: PreflightCounts,
     /// The bytes that Kafka scans at startup after a crash: one that happened, or one that happens now.
     pub(crate) crash_cost_bytes: Option<u64>,
-    /// The bytes that a recovery has skipped, and that nothing has checked since.
+    /// The bytes that a recovery has skipped, and that [are not checked yet](process-crash.md#check-the-skipped-bytes).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unchecked_bytes: Option<std::num::NonZeroU64>,
-    /// How many partitions need a decision, according to the stored plans.
+    /// How many partitions need a decision, according to the latest plan.
     pub(crate) undecided_asks: Option<u64>,
+    /// Whether the broker is starting. `boot` has its progress.
     pub(crate) booting: Option<bool>,
-    /// What the broker's container does before Kafka runs in it.
+    /// It is set while Docker or Podman is about to start Kafka.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) container_state: Option<StartPhase>,
     pub(crate) boot: Option<StatusStartup>,
     /// What could not be checked, and why.
     pub(crate) not_seen: Vec<String>,
     pub(crate) metadata: Option<StatusMetadata>,
-    /// The quorum and the metadata log of a dedicated controller that is running.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) controller: Option<ControllerStatus>,
     pub(crate) dirs: Vec<StatusLogDir>,
     pub(crate) running_jobs: Vec<String>,
     /// How to continue the last job, if it was killed.
     pub(crate) killed_job: Option<String>,
-    /// A sentence for each change to the running cluster that has not been restored.
+    /// A sentence for each temporary change to the cluster that is not restored yet, and for each retention limit that
+    /// is saved for the broker's start. A change that only keeps records longer is not listed.
     pub(crate) in_force: Vec<String>,
-    /// Where each partition ends, for `--merge`. `None` unless the broker is stopped.
+    /// Where each partition ends, for `--merge`. It is `None` unless the broker is stopped.
     pub(crate) ends: Option<Vec<ReplicaEnd>>,
-    /// The node's state in the controller quorum, for `--merge`. `None` unless the broker is stopped and has a metadata log.
+    /// The node's state in the quorum, for `--merge`. It is `None` unless the broker is stopped and has a metadata log.
     pub(crate) vote: Option<HostVote>,
     pub(crate) exit: u8,
 }
 
 /// A damaged range of a segment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct KnownDamage {
     dir: String,
     partition: String,
@@ -106,14 +108,15 @@ impl KnownDamage {
     }
 }
 
-/// How many problems the preflight rules found, by severity.
+/// How many problems of each severity the startup checks found.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct PreflightCounts {
     fatal: u64,
     loss: u64,
     warning: u64,
     routine: u64,
-    /// The worst problems, as sentences.
+    /// The five worst problems, as sentences.
     worst: Vec<String>,
 }
 
@@ -141,12 +144,13 @@ impl PreflightCounts {
 
 /// The cluster metadata on a node's disk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct StatusMetadata {
     /// `kraft`, or `zookeeper` for a broker that keeps no metadata on disk.
     pub(crate) mode: &'static str,
     /// The end of the metadata log, exclusive. `None` if the log was not read.
     pub(crate) next_offset: Option<i64>,
-    /// The time of its last record, in RFC 3339.
+    /// The time of its last record.
     pub(crate) timestamp: Option<String>,
     pub(crate) features: Option<BTreeMap<String, i16>>,
     /// The leader according to `quorum-state`.
@@ -163,6 +167,7 @@ pub(crate) struct StatusMetadata {
 
 /// The totals of one log dir.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct StatusLogDir {
     pub(crate) dir: String,
     pub(crate) state: ShutdownState,
@@ -207,6 +212,7 @@ impl StatusLogDir {
 
 /// Whether a log dir has the marker of a clean shutdown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum ShutdownState {
     Clean,

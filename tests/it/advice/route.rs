@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use test_support::lock::hold_lock_as_broker;
 use test_support::namespace::inside;
+use test_support::schema::assert_described;
 
 use super::broker::Broker;
 
@@ -31,6 +32,7 @@ fn a_full_disk_has_a_route_from_the_cleanup_to_the_start() {
 fn a_limit_waits_as_the_last_step_until_it_is_dropped() {
     let broker = Broker::sole();
     let kept = broker.run("retention plain --set retention.bytes=1MiB --after-start --json").exits(0);
+    assert_described(&kept.lines());
     assert_eq!(kept.lines()[0]["limits"], json!([{"topic": "plain", "set": {"retention.bytes": "1048576"}}]));
     let status = broker.result("status");
     assert!(status["in_force"][0].as_str().unwrap().contains("plain retention.bytes=1048576"), "{status}");

@@ -10,6 +10,7 @@ use krescue::testing::ops::ErrorCode;
 use regex::Regex;
 use serde::de::DeserializeOwned;
 use test_support::program::{RunOutput, run};
+use test_support::schema::assert_described;
 
 use super::assert_snapshot;
 
@@ -114,12 +115,7 @@ fn json_has_one_line_whose_fields_are_documented() {
     assert_eq!(lines.len(), 1);
     assert_eq!(lines[0]["code"], "index_corrupt");
     assert_eq!(lines[0]["commands"][0], "krescue verify --partition PARTITION --fix");
-    let reference = include_str!("../../../docs/json.md");
-    let (_, section) = reference.split_once("\n## explain\n").unwrap();
-    let fields = lines[0].as_object().unwrap().keys();
-    for field in fields.filter(|field| *field != "kind") {
-        assert!(section.contains(&format!("`{field}`")), "{field}");
-    }
+    assert_described(&lines);
 }
 
 #[test]

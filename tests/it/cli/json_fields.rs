@@ -1,10 +1,14 @@
-//! The field names of each kind of JSON line.
+//! The fields of each kind of JSON line, and their description in `docs/schema.json`.
 
 use std::collections::BTreeMap;
 
+use serde_json::json;
 use test_support::fixture::Tree;
 use test_support::namespace::{inside, mount_tmpfs};
 use test_support::program::{RunOutput, run};
+use test_support::schema::{assert_described, check_line};
+
+use crate::manual::host::crashed;
 
 /// Returns the keys of each kind, in the order in which they are printed.
 fn shapes(runs: &[RunOutput]) -> String {
@@ -71,61 +75,53 @@ fn each_kind_has_its_fields() {
         run(&home, &["quarantine", "ls", "--json"]),
         run(&home, &["audit", "--json"]),
     ];
+    for ran in &runs {
+        assert_described(&ran.lines());
+    }
     super::assert_snapshot("cli-json-fields", &shapes(&runs));
 }
 
-/// Returns the names in backticks for each line type, in the sections of `docs/json.md` with one of these titles.
-fn documented(sections: &[&str]) -> BTreeMap<&'static str, Vec<&'static str>> {
-    let names = |text: &'static str| text.split('`').skip(1).step_by(2);
-    let mut kinds: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for section in include_str!("../../../docs/json.md").split("\n## ") {
-        if !sections.contains(&section.lines().next().unwrap()) {
-            continue;
-        }
-        // A line type has a heading of its own, or an item in a list before the first heading.
-        let mut parts = section.split("\n### ");
-        let rows = parts.next().unwrap().lines().filter(|line| line.starts_with("- `"));
-        for part in rows.chain(parts) {
-            let mut names = names(part);
-            kinds.entry(names.next().unwrap()).or_default().extend(names);
-        }
+#[test]
+fn the_schema_describes_the_output_on_a_crashed_broker() {
+    let host = crashed();
+    for command in [
+        "status",
+        "preflight",
+        "verify",
+        "recover",
+        "salvage payments-1",
+        "replicas",
+        "groups",
+        "metadata check",
+        "metadata show",
+        "cleanup --free 1MiB --on data1",
+    ] {
+        let lines = host.run(&format!("{command} --json")).lines();
+        let fields: usize = lines.iter().map(|line| line.as_object().unwrap().len()).sum();
+        assert!(fields > 10, "{command}");
+        assert_described(&lines);
     }
-    kinds
 }
 
-const COMMON: &str = "Scans and plans";
+#[test]
+fn a_line_that_differs_from_the_schema_is_noticed() {
+    let limit = json!({"topic": "orders", "set": {"retention.ms": "1"}});
+    assert_described([&json!({"kind": "pending_limits", "limits": [limit], "exit": 0})]);
+    for line in [
+        json!({"kind": "no_such_kind"}),
+        json!({"kind": "pending_limits", "limits": []}),
+        json!({"kind": "pending_limits", "limits": [], "exit": "0"}),
+        json!({"kind": "pending_limits", "limits": [], "exit": 0, "more": 1}),
+        json!({"kind": "pending_limits", "limits": [{"topic": "orders", "set": {}, "more": 1}], "exit": 0}),
+    ] {
+        assert!(check_line(&line).is_err(), "{line}");
+    }
+}
 
 #[test]
-fn the_reference_names_every_field() {
-    let kinds = documented(&[COMMON, "status", "segments", "volumes", "cleanup", "History"]);
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/snapshots");
-    let mut checked = 0;
-    for name in ["cli-json-fields", "cli-json-fields-retention"] {
-        let text = std::fs::read_to_string(folder.join(format!("{name}.snap"))).unwrap();
-        for line in text.lines() {
-            let Some((kind, keys)) = line.split_once(": kind ") else {
-                continue;
-            };
-            for key in keys.split(' ') {
-                let from_run = kind == "status" && kinds["run"].contains(&key);
-                assert!(from_run || kinds[kind].contains(&key), "{kind} {key} is not in docs/json.md");
-                checked += 1;
-            }
-        }
-    }
-    assert!(checked > 150, "{checked}");
-    // These appear in no snapshot.
-    for (kind, key) in [
-        ("partition", "mend"),
-        ("step", "create_dir"),
-        ("step", "rename_dir"),
-        ("finding", "rule"),
-        ("finding", "at_boot"),
-        ("finding", "line"),
-        ("finding", "fix"),
-        ("verified", "good"),
-    ] {
-        assert!(kinds[kind].contains(&key), "{kind} {key}");
+fn the_manual_names_the_codes_that_appear_in_no_snapshot() {
+    for code in ["`mend`", "`create_dir`", "`rename_dir`"] {
+        assert!(include_str!("../../../docs/scripting.md").contains(code), "{code}");
     }
 }
 
@@ -137,7 +133,6 @@ fn dump_jobs_and_stop_document_their_exit_codes_and_fields() {
         let help = run(&home, &[command, "--help"]).exits(0).out;
         assert!(help.contains("Exit codes"), "{command}");
     }
-    let kinds = documented(&["dump"]);
     let base = "d1/t-0/00000000000000003000";
     for file in [
         &format!("{base}.log"),
@@ -146,17 +141,8 @@ fn dump_jobs_and_stop_document_their_exit_codes_and_fields() {
         "d1/recovery-point-offset-checkpoint",
         "d1/t-0/leader-epoch-checkpoint",
     ] {
-        for line in run(&home, &["dump", file, "--json"]).exits(0).lines() {
-            let kind = line["kind"].as_str().unwrap();
-            let fields = &kinds[kind];
-            // The fields of a summary depend on what the file contains.
-            for key in line.as_object().unwrap().keys() {
-                let is_documented = key == "kind" || kind == "summary" || fields.contains(&key.as_str());
-                assert!(is_documented, "{file}: {kind} {key}");
-            }
-        }
+        assert_described(&run(&home, &["dump", file, "--json"]).exits(0).lines());
     }
-    assert!(documented(&["History"])["job"].contains(&"confirmed"));
 }
 
 #[test]
@@ -247,6 +233,9 @@ fn each_kind_of_retention_and_cleanup_has_its_fields() {
     let now = demo.now.0.to_string();
     let cleanup = inspect(&[&free[..], &["--now", &now]].concat());
     let relocation = inspect(&["move", some, "--to", dirs[1]]);
+    for ran in [&segments, &cleanup, &relocation] {
+        assert_described(&ran.lines());
+    }
     let shown = |name: &str, ran: &RunOutput| format!("# {name}\n{}\n", shapes(std::slice::from_ref(ran)));
     let text = [shown("segments", &segments), shown("cleanup", &cleanup), shown("move", &relocation)];
     super::assert_snapshot("cli-json-fields-retention", &text.concat());

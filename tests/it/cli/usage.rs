@@ -114,7 +114,7 @@ fn every_help_fits_80_lines_of_80_columns() {
 fn help_topics_are_printed() {
     let home = tempfile::tempdir().unwrap();
     let json = run(home.path(), &["help", "json"]).exits(0).out;
-    assert_eq!(json, include_str!("../../../docs/json.md"));
+    assert_eq!(json, [include_str!("../../../docs/scripting.md"), include_str!("../../../docs/json.md")].join("\n"));
     let options = run(home.path(), &["help", "options"]).exits(0).out;
     assert!(options.contains("--threads") && options.contains("/var/lib/krescue"), "{options}");
 }

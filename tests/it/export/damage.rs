@@ -4,6 +4,7 @@ use std::fs;
 
 use krescue::testing::format::record::NewRecord;
 use krescue::testing::format::record_batch::{Attributes, BatchHeader, encode_batch};
+use test_support::schema::assert_described;
 
 use super::{batch, export, offsets, plain, report, segment, skipped, value};
 
@@ -48,13 +49,7 @@ fn only_committed_transactions_are_exported_by_default() {
     assert_eq!(offsets(&export(home.path(), &["t-0", "--to-offset", "3"])), [1]);
     assert_eq!(offsets(&export(home.path(), &["t-0", "--from-offset", "4"])), [6, 10]);
 
-    let reference = include_str!("../../../docs/json.md");
-    let (_, reference) = reference.split_once("\n## export\n").unwrap();
-    for line in ["skipped", "exported", "summary"].iter().flat_map(|kind| report(&ran, kind)) {
-        for field in line.as_object().unwrap().keys() {
-            assert!(reference.contains(&format!("`{field}`")), "{field}");
-        }
-    }
+    assert_described(&["skipped", "exported", "summary"].map(|kind| report(&ran, kind)).concat());
 }
 
 #[test]

@@ -13,6 +13,7 @@ use serde_json::Value;
 use test_support::lock::hold_lock;
 use test_support::namespace::inside;
 use test_support::program::{RunOutput, program, run};
+use test_support::schema::assert_described;
 
 use super::damage::{abort, commit, data};
 use super::{batch, export, offsets, plain, segment, skipped, value};
@@ -55,6 +56,7 @@ fn what_retention_deleted_is_exported_and_saved_but_not_what_compaction_replaced
     krescue(home, "quarantine save --quarantine none").exits(2);
     assert!(krescue(home, "quarantine save --quarantine data/q").err.contains("inside_log_dir"));
     let saved = krescue(home, "quarantine save t --json").exits(0).lines().remove(0);
+    assert_described([&saved]);
     assert_eq!(saved["files"], 1);
     fs::remove_dir_all(home.join("data/t-0")).unwrap();
     assert_eq!(saved_offsets(home, &saved, "t"), [0, 1]);

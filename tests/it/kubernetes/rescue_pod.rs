@@ -5,6 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 use test_support::program::{RunOutput, run, run_output};
+use test_support::schema::assert_described;
 use yaml_rust2::{Yaml, YamlLoader};
 
 fn claim(name: &str, pod: &str) -> Value {
@@ -176,10 +177,7 @@ fn a_strimzi_broker_is_held_down_by_orphaning_its_pod_set() {
             "annotate kafkas.kafka.strimzi.io my-cluster strimzi.io/pause-reconciliation-"
         ]
     );
-    let reference = include_str!("../../../docs/json.md");
-    for field in answer.as_object().unwrap().keys() {
-        assert!(reference.contains(&format!("`{field}`")), "{field}");
-    }
+    assert_described([&answer]);
 }
 
 #[test]

@@ -5,7 +5,6 @@ use std::fs;
 use std::io::{Read as _, Write as _};
 
 use portable_pty::{PtySize, native_pty_system};
-use serde_json::Value;
 use test_support::apply::copy_tree;
 use test_support::host::Host;
 use test_support::lock::hold_lock_as_broker;
@@ -18,7 +17,7 @@ use super::references::inline_code;
 use super::shell_lines;
 
 const COMMANDS: &str = include_str!("../../../docs/commands.md");
-const JSON: &str = include_str!("../../../docs/json.md");
+const SCRIPTING: &str = include_str!("../../../docs/scripting.md");
 
 /// Returns the cells of the first table after `heading`, without its header.
 fn table<'a>(page: &'a str, heading: &str) -> Vec<Vec<&'a str>> {
@@ -106,7 +105,7 @@ fn confirm(host: &Host, line: &str, phrase: &str) -> (String, u32) {
 #[test]
 #[ignore = "slow"]
 fn each_risk_class_asks_for_the_phrase_of_its_row() {
-    for row in table(JSON, "## Risk classes") {
+    for row in table(SCRIPTING, "## Risk classes") {
         let host = crashed();
         let shown = host.run(&format!("{} --json", row[3])).exits(3);
         assert_eq!(shown.summary()["class"], row[0], "{row:?}");
@@ -114,48 +113,6 @@ fn each_risk_class_asks_for_the_phrase_of_its_row() {
         let (question, exit) = confirm(&host, row[3], phrase);
         assert!(question.contains(phrase), "{row:?}: {question}");
         assert_eq!(exit, 0, "{row:?}: {question}");
-    }
-}
-
-/// Adds the names of all fields in `value`, except the keys of maps.
-fn add_fields(value: &Value, fields: &mut BTreeSet<String>) {
-    match value {
-        Value::Array(items) => items.iter().for_each(|item| add_fields(item, fields)),
-        Value::Object(object) => {
-            for (name, inner) in object {
-                fields.insert(name.clone());
-                let maps = ["features", "bootstrap_features", "configs", "kinds", "topics"];
-                if !maps.contains(&name.as_str()) {
-                    add_fields(inner, fields);
-                }
-            }
-        }
-        _ => {}
-    }
-}
-
-#[test]
-#[ignore = "slow"]
-fn the_json_reference_names_nested_fields_too() {
-    let host = crashed();
-    let documented: BTreeSet<&str> = inline_code(JSON).collect();
-    for command in [
-        "status",
-        "preflight",
-        "recover",
-        "salvage payments-1",
-        "replicas",
-        "groups",
-        "metadata check",
-        "metadata show",
-        "cleanup --free 1MiB --on data1",
-    ] {
-        let mut fields = BTreeSet::new();
-        let lines = host.run(&format!("{command} --json")).lines();
-        add_fields(&Value::Array(lines), &mut fields);
-        assert!(fields.len() > 10, "{command}");
-        fields.retain(|field| !documented.contains(field.as_str()));
-        assert!(fields.is_empty(), "{command}: {fields:?}");
     }
 }
 

@@ -4,7 +4,7 @@ use krescue::testing::demo::write_broker;
 use test_support::demo::write_only_copy;
 use test_support::host::Host;
 
-pub(super) fn crashed() -> Host {
+pub(crate) fn crashed() -> Host {
     Host::demo(|home| write_broker(home).unwrap())
 }
 

@@ -4,7 +4,7 @@ mod bare_commands;
 mod claims;
 mod command_line;
 mod disk_runbooks;
-mod host;
+pub(crate) mod host;
 mod metadata;
 mod references;
 mod runbook;

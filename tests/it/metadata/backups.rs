@@ -9,6 +9,7 @@ use test_support::apply::copy_tree;
 use test_support::lock::hold_lock;
 use test_support::metadata_damage::{damage, names};
 use test_support::namespace::{inside, mount};
+use test_support::schema::assert_described;
 
 use super::node::{Node, config};
 
@@ -43,10 +44,7 @@ fn a_backup_is_private_and_changes_no_log_dir() {
         assert_eq!(verified[field], image[field], "{field}");
     }
     assert_eq!(verified["source"], "stopped_node");
-    let reference = include_str!("../../../docs/json.md");
-    for field in saved.as_object().unwrap().keys() {
-        assert!(reference.contains(&format!("`{field}`")), "{field}");
-    }
+    assert_described([&saved, &verified]);
     let inside = node.metadata(&["backup", "--to", "data2/new/backups"]).exits(2);
     assert_eq!(inside.summary()["error_code"], "inside_log_dir");
 }

@@ -42,6 +42,7 @@ pub mod random;
 pub mod real_kafka;
 pub mod release;
 pub mod rewind;
+pub mod schema;
 pub mod screen_text;
 pub mod security;
 pub mod shipped;

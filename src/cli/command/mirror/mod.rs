@@ -8,7 +8,7 @@
 //! - `promote` prints the checklist for switching clients to a flow's target, and back.
 
 pub(crate) mod args;
-mod report;
+pub(in crate::cli) mod report;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};

@@ -213,8 +213,9 @@ pub(crate) enum MirrorLine {
     Summary(MirrorSummaryLine),
 }
 
-/// The first line, with the sources that were read.
+/// The first line, with the clusters that krescue read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct MirrorRunLine {
     pub(crate) schema: u32,
     pub(crate) krescue_version: &'static str,
@@ -228,14 +229,16 @@ pub(crate) struct MirrorRunLine {
 
 /// A cluster that was read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct ClusterLine {
     pub(crate) alias: String,
     pub(crate) cluster_id: Option<String>,
     pub(crate) sources: Vec<SourceLine>,
 }
 
-/// The log dirs or the address that a cluster was read from.
+/// The log dirs or the address (`places`) that a cluster was read from. `live` is `true` for a running cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct SourceLine {
     pub(crate) host: String,
     pub(crate) places: Vec<String>,
@@ -255,33 +258,37 @@ fn cluster_line(alias: &str, cluster: &MirrorClusterFacts) -> ClusterLine {
     ClusterLine { alias: alias.to_owned(), cluster_id: cluster.cluster_id.clone(), sources: sources.collect() }
 }
 
-/// The state and the totals of a flow.
+/// The state and the totals of a flow. `source` and `target` are the aliases of its clusters.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct FlowLine {
     pub(crate) flow: String,
     pub(crate) source: String,
     pub(crate) target: String,
-    /// `active`, `heartbeat_only`, `off`, `invalid`.
     pub(crate) state: FlowState,
-    /// `file`, `connectors` or `defaults`.
+    /// Where its configuration comes from: a `file`, the `connectors` in Connect's config topic, or the `defaults`.
     pub(crate) settings: &'static str,
+    /// The release of MirrorMaker 2. If `mm2_version_known` is `false`, krescue only assumes it for its calculations.
     pub(crate) mm2_version: String,
     pub(crate) mm2_version_source: String,
     pub(crate) mm2_version_known: bool,
-    /// Topics that are copied.
+    /// How many topics the flow copies. `partitions` counts their partitions.
     pub(crate) topics: u64,
     pub(crate) partitions: u64,
     /// The total lag in records of the partitions whose lag is known.
     pub(crate) behind: Option<u64>,
     /// The number of partitions whose lag is unknown.
     pub(crate) behind_unknown: u64,
+    /// The time of the newest offset sync. `last_checkpoint` and `heartbeat` are such times too.
     pub(crate) last_sync: Option<String>,
     pub(crate) last_checkpoint: Option<String>,
     pub(crate) heartbeat: Option<String>,
+    /// The state of its Connect tasks. `workers` is the number of workers.
     pub(crate) task_state: Option<String>,
     pub(crate) workers: Option<u64>,
-    /// The number of hops from each cluster whose heartbeats reach the target.
+    /// For each cluster whose heartbeats reach the target: the number of flows that they pass through.
     pub(crate) hops: BTreeMap<String, u32>,
+    /// Only for a flow that lags between two running clusters, like the rates on the source and the target.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) lag_trend: Option<LagTrend>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -325,8 +332,9 @@ impl FlowLine {
     }
 }
 
-/// A topic of a flow's source.
+/// A topic of a flow's source, whether it is `copied`, and `why`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct MirroredTopicLine {
     pub(crate) flow: String,
     pub(crate) topic: String,
@@ -335,8 +343,9 @@ pub(crate) struct MirroredTopicLine {
     pub(crate) why: String,
 }
 
-/// A partition that a flow copies.
+/// A partition that a flow copies, with its offsets on both clusters and its newest offset sync.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct MirroredPartitionLine {
     pub(crate) flow: String,
     pub(crate) topic: String,
@@ -346,16 +355,18 @@ pub(crate) struct MirroredPartitionLine {
     pub(crate) source_end_offset: Option<i64>,
     pub(crate) target_start_offset: Option<i64>,
     pub(crate) target_end_offset: Option<i64>,
-    /// The last record that Connect knows to be copied.
+    /// The offset of the last copied record, according to the offsets that Connect has stored.
     pub(crate) position: Option<i64>,
     pub(crate) last_sync_upstream: Option<i64>,
     pub(crate) last_sync_downstream: Option<i64>,
     /// The last copied offset, estimated from the log end offsets and the offset syncs.
     pub(crate) copied_offset: Option<i64>,
+    /// The lag in records. `behind_at_most` is an upper limit for it.
     pub(crate) behind: Option<u64>,
     pub(crate) behind_at_most: Option<u64>,
+    /// How many copied offsets retention can delete before it reaches an uncopied record. It is negative once it has.
     pub(crate) headroom: Option<i64>,
-    /// Bytes that may be written until retention by size deletes the first record that is not copied.
+    /// How much can be written until `retention.bytes` deletes the first uncopied record.
     pub(crate) headroom_bytes: Option<i64>,
     /// When retention may delete the first record that is not copied, at the earliest.
     pub(crate) overtaken_at: Option<String>,
@@ -363,6 +374,7 @@ pub(crate) struct MirroredPartitionLine {
     pub(crate) overtaken_by: Option<&'static str>,
     /// Whether `overtaken_at` assumes Kafka's default for `retention.ms`.
     pub(crate) overtaken_assumed: bool,
+    /// The timestamp of the last batch on the target. `newest_written` is that on the source.
     pub(crate) newest_copied: Option<String>,
     pub(crate) newest_written: Option<String>,
 }
@@ -398,29 +410,30 @@ impl MirroredPartitionLine {
     }
 }
 
-/// A commit and its translation.
+/// How MirrorMaker 2 translates one committed offset to the target.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct TranslationLine {
     pub(crate) flow: String,
     pub(crate) group: String,
     /// The topic's name on the source.
     pub(crate) topic: String,
     pub(crate) partition: i32,
-    /// The group's commit on the source.
+    /// The group's commit on the source, which it made at `committed_at`.
     pub(crate) upstream: i64,
-    /// What `RemoteClusterUtils` would return after MM2's next pass.
+    /// The offset that Kafka's `RemoteClusterUtils` will return once MirrorMaker 2 has written its next checkpoints.
     pub(crate) downstream: Option<i64>,
     pub(crate) remote_topic: Option<String>,
     pub(crate) committed_at: Option<String>,
-    /// `exact`, `behind_sync`, `checkpoint_stays`, `too_old`, `no_sync`, `syncs_unknown`, `not_emitted`,
-    /// `taken_over`.
+    /// How the result came about, as [a code](scripting.md#codes-of-mirror).
     pub(crate) why: &'static str,
     /// The nearest retained offset sync, whether or not the translation uses it.
     pub(crate) sync_upstream: Option<i64>,
     pub(crate) sync_downstream: Option<i64>,
+    /// The existing checkpoint, with `checkpoint_downstream`.
     pub(crate) checkpoint_upstream: Option<i64>,
     pub(crate) checkpoint_downstream: Option<i64>,
-    /// The maximum number of source offsets that the group reads again.
+    /// The most offsets that the group would read twice after a failover.
     pub(crate) read_again: Option<u64>,
 }
 
@@ -462,8 +475,9 @@ fn why_code(why: TranslationReason) -> &'static str {
     }
 }
 
-/// Where a group resumes after a failover.
+/// Where a group resumes in one partition after a failover. It shares some fields with a `translation`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct PositionLine {
     pub(crate) flow: String,
     pub(crate) group: String,
@@ -472,14 +486,15 @@ pub(crate) struct PositionLine {
     pub(crate) partition: i32,
     pub(crate) upstream: Option<i64>,
     pub(crate) committed_at: Option<String>,
+    /// The group's own commit on the target. `checkpoint` is MirrorMaker 2's checkpoint there.
     pub(crate) target_commit: Option<i64>,
     pub(crate) checkpoint: Option<i64>,
+    /// The offset on the target at which the group resumes.
     pub(crate) position: Option<i64>,
-    /// `target_commit`, `checkpoint`, `translation`, `all_syncs`.
+    /// Where that offset comes from, as [a code](scripting.md#codes-of-mirror).
     pub(crate) told_by: Option<&'static str>,
     pub(crate) read_again: Option<u64>,
-    /// `active`, `rewound`, `target_ahead`, `beyond_end`, `before_start`, `target_reset`, `filter_unknown`,
-    /// `not_on_target`.
+    /// What is unusual about the position, as [codes](scripting.md#codes-of-mirror).
     pub(crate) notes: Vec<&'static str>,
 }
 
@@ -523,15 +538,17 @@ impl PositionLine {
     }
 }
 
-/// A check that was skipped.
+/// A check that was skipped, and the data that is `missing` for it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct SkippedCheckLine {
     pub(crate) code: &'static str,
     pub(crate) missing: String,
 }
 
-/// A step of a promotion.
+/// One step to promote the target.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct PromoteStepLine {
     pub(crate) flow: String,
     /// The step's number, starting at 1.
@@ -543,8 +560,9 @@ pub(crate) struct PromoteStepLine {
     pub(crate) lines: Vec<String>,
 }
 
-/// The last line.
+/// The last line, with the numbers of `findings` and `lines`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct MirrorSummaryLine {
     pub(crate) exit: u8,
     pub(crate) findings: u64,

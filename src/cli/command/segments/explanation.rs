@@ -35,18 +35,22 @@ const LARGE_DIVISOR: u64 = 10;
 /// A smaller topic is not large, even on an empty host.
 const MIN_LARGE_BYTES: u64 = 1 << 20;
 
-/// The cause of an unexpected verdict or of a compacted partition's size, and the steps that change it.
+/// The cause of an unexpected verdict or of a compacted partition's size, and the steps that help.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Explanation {
+    /// The cause, as [a code](scripting.md#causes-of-segments).
     cause: &'static str,
-    /// The bytes that the cause keeps, if it is about the size.
+    /// The bytes that the cause accounts for, if it is about the size.
     #[serde(skip_serializing_if = "Option::is_none")]
     bytes: Option<u64>,
     text: String,
     steps: Vec<ExplainedStep>,
 }
 
+/// A step that helps.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 struct ExplainedStep {
     text: String,
     /// A shell command, if the step has one.
@@ -162,17 +166,21 @@ fn partition_dir(log: &RetainedLog) -> PathBuf {
     log.facts.log_dir.join(&log.facts.dir_name)
 }
 
-/// The parts of a compacted partition, and the causes of its size.
+/// The parts of a compacted partition, which add up to the size of its `.log` files, and the causes of that size.
 #[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct CompactionReport {
+    /// The compacted segments. `active_bytes` is the active segment.
     cleaned_bytes: u64,
-    /// The closed segments that are not cleaned, including those that the cleaner may not compact yet.
+    /// The other closed segments, including those that the cleaner may not compact yet.
     dirty_bytes: u64,
     active_bytes: u64,
-    /// The estimated share of the cleaned offsets that still have a record.
+    /// The estimated share of the compacted offsets that still have a record. It is near 1 if most keys are unique, and
+    /// `None` if nothing is compacted yet or krescue took no sample.
     kept_share: Option<f64>,
+    /// The reasons for the size, the most important first.
     causes: Vec<Explanation>,
-    /// It is `None` unless `--keys` has read the partition.
+    /// What `--keys` has counted. If it cannot count the partition, krescue prints a finding and exits with 3.
     keys: Option<KeyBytes>,
     #[serde(skip)]
     parts: [BarSection; 3],

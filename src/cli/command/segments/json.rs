@@ -13,8 +13,9 @@ use crate::plan::retention::{
 use crate::present::retention;
 use crate::terms::{Offset, Timestamp};
 
-/// The retention verdict on a partition.
+/// What retention does with a partition. The lines of its segments follow.
 #[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[expect(clippy::struct_excessive_bools, reason = "fields of a JSON line")]
 pub(crate) struct RetentionLine<'a> {
     pub(crate) dir: String,
@@ -22,14 +23,14 @@ pub(crate) struct RetentionLine<'a> {
     pub(crate) topic: &'a str,
     pub(crate) partition: i32,
     pub(crate) cleanup_policy: &'static str,
-    /// The limit that was applied; -1 means no limit.
+    /// This and `retention_bytes` are the limits in effect, or -1 for none. The `_source` fields say where each is set.
     pub(crate) retention_ms: i64,
     pub(crate) retention_ms_source: String,
     pub(crate) retention_bytes: i64,
     pub(crate) retention_bytes_source: String,
-    /// False if one of the limits above is only assumed. An assumed limit deletes nothing.
+    /// `false` if krescue could only assume one of the limits. An assumed limit deletes nothing.
     pub(crate) retention_known: bool,
-    /// The limits above that Kafka ignores, because the policy lacks `delete`.
+    /// Lists `retention.ms` or `retention.bytes` if Kafka ignores that limit, because the policy lacks `delete`.
     pub(crate) ignored_limits: Vec<&'static str>,
     /// Whether the topic has or may have segments in tiered storage.
     pub(crate) tiered: bool,
@@ -40,28 +41,29 @@ pub(crate) struct RetentionLine<'a> {
     pub(crate) log_start_offset_after: i64,
     pub(crate) log_end_offset: Option<i64>,
     pub(crate) high_watermark: Option<i64>,
-    /// `broker` (its leader was asked), `sole_in_sync` or `checkpoint`.
+    /// The leading `broker`, a `checkpoint`, or `sole_in_sync`: the log end offset of the only replica in the ISR.
     pub(crate) high_watermark_source: Option<&'static str>,
-    /// `broker` (this host's was asked) or `checkpoint`.
+    /// This host's `broker`, or a `checkpoint`.
     pub(crate) log_start_offset_source: &'static str,
-    /// `broker` (this host's was asked), `other_brokers` (it is down) or `files`: the metadata log, `server.properties`, `--topic-config`.
+    /// This host's `broker`, `other_brokers` while it is down, `zookeeper`, or `files` such as the metadata log.
     pub(crate) settings_source: &'static str,
-    /// When the brokers were asked, RFC 3339; null if they were not.
+    /// When krescue asked the brokers, if it did.
     pub(crate) asked_at: Option<String>,
     /// The base offset of the empty segment that Kafka creates because all segments expired.
     pub(crate) rolls_at: Option<i64>,
-    /// When the active segment rolls, in RFC 3339.
+    /// The latest time at which the active segment rolls.
     pub(crate) active_rolls_at: Option<String>,
     /// The earliest time of that roll, if `segment.jitter.ms` is set.
     pub(crate) active_rolls_from: Option<String>,
+    /// With `dirty_bytes` and `clean_bytes`, the figures from which the cleaner decides whether the partition is due.
     pub(crate) dirty_ratio: Option<f64>,
     pub(crate) dirty_bytes: Option<u64>,
     pub(crate) clean_bytes: Option<u64>,
     /// The number of offsets in the dirty part, an upper bound on its keys.
     pub(crate) dirty_offsets: Option<u64>,
-    /// The maximum number of keys in the cleaner's map.
+    /// The most keys that fit into the cleaner's map in one run.
     pub(crate) cleaner_map_keys: i64,
-    /// Whether a dirty segment spans more offsets than that.
+    /// Whether one dirty segment spans more offsets than `cleaner_map_keys`.
     pub(crate) dense: Option<bool>,
     /// Whether the cleaner skipped the partition although it was due, and compacted others much later.
     pub(crate) passed_over: Option<bool>,
@@ -69,11 +71,11 @@ pub(crate) struct RetentionLine<'a> {
     pub(crate) cleaner_gave_up: Option<String>,
     /// The first offset of the earliest open transaction.
     pub(crate) open_transaction: Option<i64>,
-    /// Whether this broker leads it, by the metadata.
+    /// Whether this broker is the leader, according to the metadata.
     pub(crate) leads: Option<bool>,
-    /// Why the verdicts may be unexpected, and the steps that change them.
+    /// Why Kafka deletes or keeps segments that you might not expect it to.
     pub(crate) explanation: Option<Explanation>,
-    /// The parts of a compacted partition, and the causes of its size.
+    /// [Why the partition is large](compaction.md). It is `null` unless the partition is known to be compacted.
     pub(crate) compaction: Option<CompactionReport>,
     #[serde(flatten)]
     pub(crate) totals: TotalsLine,
@@ -81,18 +83,23 @@ pub(crate) struct RetentionLine<'a> {
 
 /// Sums, in segments and in bytes on the volume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct TotalsLine {
+    /// The number of segments, which use the disk space `allocated`. Each `_segments` field has such a `_bytes` field.
     pub(crate) segments: u64,
     pub(crate) allocated: u64,
+    /// The segments that the next retention check deletes.
     pub(crate) delete_segments: u64,
     pub(crate) delete_bytes: u64,
     /// The segments that `retention.ms` deletes within the next 24 hours.
     pub(crate) next_day_segments: u64,
     pub(crate) next_day_bytes: u64,
+    /// The segments that are due for deletion or compaction, but blocked.
     pub(crate) held_segments: u64,
     pub(crate) held_bytes: u64,
     pub(crate) keep_segments: u64,
     pub(crate) keep_bytes: u64,
+    /// The segments that the log cleaner's next run compacts.
     pub(crate) compact_segments: u64,
     pub(crate) compact_bytes: u64,
 }
@@ -116,16 +123,17 @@ impl From<RetentionTotals> for TotalsLine {
     }
 }
 
-/// A setting of a topic, with the levels that have a value.
+/// A setting of a topic. If you name partitions, krescue prints all settings of their topics.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct SettingLine<'a> {
     pub(crate) topic: &'a str,
     pub(crate) key: String,
     /// The value in effect.
     pub(crate) value: String,
-    /// `topic`, `dynamic broker`, `dynamic default`, `server.properties` or `default`.
+    /// Where the value is set: `topic`, `dynamic broker`, `dynamic default`, `server.properties` or `default`.
     pub(crate) source: String,
-    /// The key as that level spells it, such as `log.retention.hours`.
+    /// The name of the setting there, such as `log.retention.hours`.
     pub(crate) source_key: String,
     /// The values that it overrides, highest precedence first.
     pub(crate) behind: Vec<OverriddenLine>,
@@ -133,6 +141,7 @@ pub(crate) struct SettingLine<'a> {
 
 /// A value that another one overrides.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct OverriddenLine {
     pub(crate) value: String,
     pub(crate) source: String,
@@ -158,38 +167,39 @@ pub(crate) fn setting_lines<'a>(table: &SettingsTable, topic: &'a str) -> Vec<Se
         .collect()
 }
 
-/// The retention verdict on a segment or a stale file.
+/// What retention does with a segment or a stale file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct JudgedLine<'a> {
     pub(crate) dir: String,
     pub(crate) dir_name: &'a str,
     pub(crate) topic: &'a str,
     pub(crate) partition: i32,
     pub(crate) base_offset: Option<i64>,
-    /// The offset after its last record.
     pub(crate) next_offset: Option<i64>,
+    /// The length of its `.log` file.
     pub(crate) bytes: u64,
     /// The disk space of the `.log` file.
     pub(crate) allocated: u64,
     /// The disk space of all its files.
     pub(crate) freed: u64,
-    /// The timestamp that retention uses, in RFC 3339.
+    /// The timestamp that retention uses.
     pub(crate) largest_timestamp: Option<String>,
-    /// `time_index`, `batches` or `file_time`.
+    /// The source of that timestamp: `time_index`, `batches` or `file_time`.
     pub(crate) timestamp_source: Option<&'static str>,
     pub(crate) verdict: RetentionVerdict,
     pub(crate) reason: RetentionReason,
     /// A second rule that would delete it too.
     pub(crate) also: Option<RetentionReason>,
-    /// How far it is past `retention.ms`; negative if it has not expired.
+    /// How far it is past `retention.ms`. The number is negative if it has not expired.
     pub(crate) over_ms: Option<i64>,
-    /// How far the partition exceeds `retention.bytes` without it; negative if it does not.
+    /// How far the partition exceeds `retention.bytes` without it. The number is negative if it does not.
     pub(crate) over_bytes: Option<i64>,
-    /// When time alone changes the verdict, RFC 3339.
+    /// When the verdict will change just because time passes.
     pub(crate) changes_at: Option<String>,
     /// The base offset of the older segment that blocks it.
     pub(crate) held_by: Option<i64>,
-    /// When a stale file was renamed, in RFC 3339.
+    /// When Kafka renamed a stale file.
     pub(crate) renamed_at: Option<String>,
     /// When the running broker deletes a stale file; `null` if the next startup does.
     pub(crate) unlinked_at: Option<String>,

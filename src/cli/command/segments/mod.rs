@@ -3,7 +3,7 @@
 //! The text lists the topics of a host or the segments of a partition, with the explanations below them.
 
 mod explanation;
-mod json;
+pub(in crate::cli) mod json;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};

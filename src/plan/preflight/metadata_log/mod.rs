@@ -120,8 +120,9 @@ fn misplaced(facts: &StartupFacts) -> Vec<Problem> {
         .collect()
 }
 
-/// What the node does at its next startup, from best to worst. The JSON names are stable.
+/// What the node does at its next startup, from best to worst. With `refetches`, it gets the log from the quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum MetadataStartup {
     Starts,

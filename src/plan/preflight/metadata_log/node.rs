@@ -82,6 +82,7 @@ pub(crate) enum LogContents {
 
 /// The part that a node plays in the metadata quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum QuorumRole {
     /// The node's log is the cluster's metadata. Nothing restores what the node loses.
