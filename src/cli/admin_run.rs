@@ -12,7 +12,7 @@ use super::report::{
     AdminPlanLine, AdminSummaryLine, FreedLine, JsonLine, JsonReport, MovingLine, Summary, SummaryAdvice, write_lines,
 };
 use crate::context::clock;
-use crate::engine::{AdminFolder, AdminStore, Confirmed};
+use crate::engine::{AdminStore, Confirmed};
 use crate::host::{Host, HostAccess};
 use crate::ops::admin::MoveEnd;
 use crate::ops::admin::apply::{AppliedPlan, restore_command};
@@ -26,7 +26,7 @@ use crate::ops::leaders::next_step::after_apply;
 use crate::ops::next_step::Proposal;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
-use crate::plan::{AdminChange, AdminPlan, AdminRequest, BrokerResult, DeletionTimes, NothingFreed};
+use crate::plan::{AdminChange, AdminFolder, AdminPlan, AdminRequest, BrokerResult, DeletionTimes, NothingFreed};
 use crate::present::admin::freeing::broker_remark;
 use crate::present::admin::review::{headline, nothing_text};
 use crate::present::admin::{self, ResultLine, kafka_instructions, wait_text};

@@ -96,9 +96,7 @@ pub(crate) use retention::{
     read_retention_with_times, read_segment_time, read_split_transaction, read_tombstones,
 };
 pub(crate) use salvage::spec::{AcknowledgedCut, Donor, DonorError, SalvageSpec};
-pub(crate) use store::admin_store::{
-    ActiveChange, AdminFolder, AdminStore, BalanceLock, Combination, CommitReset, SavedThrottle,
-};
+pub(crate) use store::admin_store::{ActiveChange, AdminStore, BalanceLock, Combination, CommitReset, SavedThrottle};
 pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};
 pub(crate) use store::damage_store::damaged_partitions;
 pub(crate) use store::loss_store::LossStore;

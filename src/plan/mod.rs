@@ -39,7 +39,7 @@ pub(crate) mod volumes;
 pub(crate) use crate::format::argument::{parse_duration_ms, parse_partition, parse_time};
 pub(crate) use crate::format::quantity::{duration_text, parse_rate, parse_size, size_text};
 pub(crate) use admin::{
-    AdminAction, AdminChange, AdminLoss, AdminMirrors, AdminPlan, AdminPlanKind, AdminRequest, AdminTask,
+    AdminAction, AdminChange, AdminFolder, AdminLoss, AdminMirrors, AdminPlan, AdminPlanKind, AdminRequest, AdminTask,
     AdminTaskAction, BrokerResult, BytesByAge, CORDONED_LOG_DIRS, CombinedJson, DeletionTimes, Election,
     FALLBACK_TIMEOUT_MS, FreeingProgress, GroupBelow, GroupPosition, GroupPositions, KeyChange, MOVE_THROTTLE,
     MirrorBelow, MoveLimits, NothingFreed, PendingLimit, ProducerQuotas, QUOTA_PLUGIN, QuotaChange, QuotaEnforcer,

@@ -24,7 +24,7 @@ use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::{EngineError, Who};
 use crate::plan::loss::LossAccount;
 use crate::plan::{
-    AdminChange, AdminPlan, AdminPlanKind, AdminRequest, CombinedJson, QuotaChange, ReplicaOrder, ReplicaSize, sha256,
+    AdminChange, AdminFolder, AdminPlan, AdminPlanKind, CombinedJson, QuotaChange, ReplicaOrder, ReplicaSize, sha256,
 };
 use crate::terms::{CommandLine, Order, Timestamp, TopicPartition, limits};
 
@@ -38,23 +38,6 @@ const ACTIVE: &str = "in-force";
 const ORDERS: &str = "orders";
 const RESETS: &str = "resets";
 const THROTTLES: &str = "throttles";
-
-/// The folder in which [`AdminStore::find`] looks for a plan that is not a combined one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum AdminFolder {
-    Changes,
-    Tasks,
-}
-
-impl AdminFolder {
-    pub(crate) fn of_request(request: &AdminRequest) -> Self {
-        if request.is_task() { Self::Tasks } else { Self::Changes }
-    }
-
-    pub(crate) fn of_plan(plan: &AdminPlan) -> Self {
-        if plan.single_change().is_some() { Self::Changes } else { Self::Tasks }
-    }
-}
 
 /// An active change to a running cluster, whose old values can be restored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

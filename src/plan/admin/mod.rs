@@ -20,7 +20,7 @@ pub(crate) use freed::{
     BrokerResult, DeletionTimes, FALLBACK_TIMEOUT_MS, FreeingProgress, NothingFreed, ReplicaSize, freed_by_broker,
 };
 pub(crate) use pending_limit::PendingLimit;
-pub(crate) use plan::{AdminPlan, AdminPlanKind, CombinedJson};
+pub(crate) use plan::{AdminFolder, AdminPlan, AdminPlanKind, CombinedJson};
 pub(crate) use quotas::{ProducerQuotas, QUOTA_PLUGIN, QuotaChange, QuotaEnforcer, QuotaLevel};
 pub(crate) use request::{RecordsTo, parse_cuts, parse_topic_setting};
 pub(crate) use retained::{BytesByAge, Retained, TimeKept, TopicLimits, share_of};

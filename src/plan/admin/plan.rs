@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::change::kafka_delete_command;
-use super::{AdminAction, AdminChange, AdminTask, QuotaChange, Retained};
+use super::{AdminAction, AdminChange, AdminRequest, AdminTask, QuotaChange, Retained};
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, sha256};
 use crate::terms::{Offset, TopicPartition};
@@ -187,6 +187,23 @@ fn kafka_quota_command(options: &str, quota: &QuotaChange) -> String {
     format!("kafka-configs.sh {options} --alter {} {change}", quota.level.kafka_options())
 }
 
+/// The folder of the state dir in which a plan is looked up, unless it is found among the combined plans.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AdminFolder {
+    Changes,
+    Tasks,
+}
+
+impl AdminFolder {
+    pub(crate) fn of_request(request: &AdminRequest) -> Self {
+        if request.is_task() { Self::Tasks } else { Self::Changes }
+    }
+
+    pub(crate) fn of_plan(plan: &AdminPlan) -> Self {
+        if plan.single_change().is_some() { Self::Changes } else { Self::Tasks }
+    }
+}
+
 /// The JSON of a plan for several topics, partitions or quota levels. Its first part shows which of these it is.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct CombinedJson {
@@ -227,7 +244,7 @@ impl From<CombinedJson> for AdminPlanKind {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::{AdminLoss, AdminMirrors, AdminRequest, AdminTaskAction, QuotaLimit};
+    use crate::plan::{AdminLoss, AdminMirrors, AdminTaskAction, QuotaLimit};
 
     fn quota(before: Option<u64>, restores: Option<String>) -> AdminPlan {
         AdminPlan::from(AdminChange {

@@ -14,12 +14,11 @@ use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::state::{ActiveChanges, CheckedChange, TemporaryChange};
 use crate::dashboard::kit::input::PROMPT_GUARD_MS;
-use crate::engine::AdminFolder;
 use crate::observe::cluster::BrokerVolume;
 use crate::plan::admin::freed::BrokerFreed;
 use crate::plan::{
-    AdminAction, AdminChange, AdminLoss, AdminMirrors, AdminPlan, AdminRequest, BrokerResult, FreeingProgress,
-    GroupBelow, KeyChange, MirrorBelow,
+    AdminAction, AdminChange, AdminFolder, AdminLoss, AdminMirrors, AdminPlan, AdminRequest, BrokerResult,
+    FreeingProgress, GroupBelow, KeyChange, MirrorBelow,
 };
 use crate::present::admin::ResultLine;
 use crate::present::admin::freeing::Freeing;

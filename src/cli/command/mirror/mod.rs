@@ -22,7 +22,6 @@ use self::report::{
 use crate::cli::admin_run::AdminRun;
 use crate::cli::command::dashboard;
 use crate::cli::output::{self, Align, Style, Table, dim, name_some};
-use crate::engine::AdminFolder;
 use crate::mirror::rate::FlowRate;
 use crate::mirror::{
     FailoverPosition, Flow, FlowConfigOrigin, FlowState, FlowStatus, PartitionLag, PromoteStep, RESET_FROM_FILE,
@@ -34,6 +33,7 @@ use crate::ops::mirror::plan::{NOTHING_TO_SET, plan_matches};
 use crate::ops::mirror::sources::{self, FactsObject};
 use crate::ops::mirror::translate as ops;
 use crate::ops::{Context, Exit, OpError};
+use crate::plan::AdminFolder;
 use crate::present::mirror::{
     self, FailoverAction, FailoverLoss, FindingLevel, MirrorFinding, UNKNOWN, age_or_unknown, count_or_unknown,
     offset_or_unknown, purged, read_problems,
