@@ -14,8 +14,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
-use krescue::testing::cluster::{ImageFold, LogConfig};
 use krescue::testing::format::record_batch::{BatchHeader, UncheckedBatch, encode_batch};
+use krescue::testing::metadata::{ImageFold, LogConfig};
 use krescue::testing::plan::retention::{
     BrokerRules, HighWatermark, HostRetention, LogFacts, LogRole, RetainedLog, RetentionLimits, SegmentFacts,
     TimeSource, WhatIf, WhatIfScope,

@@ -21,13 +21,6 @@ pub mod client {
     }
 }
 
-pub mod cluster {
-    pub use crate::metadata::{
-        CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, FoldFinding, FoldedDir, FollowedDir, ImageFold,
-        LogConfig, LogConfigValue, MetadataImage, fold_dir,
-    };
-}
-
 pub mod dashboard {
     pub use crate::dashboard::event::Event;
     pub use crate::dashboard::forms::command::parse::complete;
@@ -208,6 +201,13 @@ pub mod log {
     pub use crate::log::segment_scanner::SegmentScanner;
     pub use crate::log::split_walk::SplitWalk;
     pub use crate::log::walk::valid_batches;
+}
+
+pub mod metadata {
+    pub use crate::metadata::{
+        CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, FoldFinding, FoldedDir, FollowedDir, ImageFold,
+        LogConfig, LogConfigValue, MetadataImage, fold_dir,
+    };
 }
 
 pub mod mirror {

@@ -13,12 +13,12 @@ use krescue::engine::{JobEvent, PlanSpec, start_plan};
 use krescue::plan::{PartitionPlan, RecoveryPlan};
 use krescue::terms::{KafkaVersion, Offset, Timestamp};
 use krescue::testing::client::PartitionMetadata;
-use krescue::testing::cluster::LogConfig;
 use krescue::testing::dashboard::{
     Appearance, Charset, Event, RetentionFacts, Root, ScreenSource, Setup, State, Theme, handle,
 };
 use krescue::testing::disk::RealStorage;
 use krescue::testing::engine::{survey_all, volume_facts};
+use krescue::testing::metadata::LogConfig;
 use krescue::testing::observe::cluster::{ClusterSample, ReplicaMeter};
 use krescue::testing::plan::retention::{
     BrokerRules, FactSources, HighWatermark, HostRetention, LogFacts, LogRole, RetainedLog, RetentionLimits,

@@ -9,10 +9,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use krescue::terms::TopicPartition;
-use krescue::testing::cluster::{ConfigLevels, ConfigPhase, LogConfig, MetadataImage};
 use krescue::testing::disk::RealStorage;
 use krescue::testing::engine::read_metadata_dir;
 use krescue::testing::format::properties::Properties;
+use krescue::testing::metadata::{ConfigLevels, ConfigPhase, LogConfig, MetadataImage};
 use test_support::config_text::{as_text, source_number};
 use test_support::real_kafka::admin::Admin;
 use test_support::real_kafka::broker::{Broker, free_ports};

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use krescue::terms::{LeaderEpoch, Offset, TopicPartition};
-use krescue::testing::cluster::{
-    ConfigLevels, ConfigPhase, ConfigSource, FoldFinding, FoldedDir, FollowedDir, LogConfig, MetadataImage, fold_dir,
-};
 use krescue::testing::disk::RealStorage;
 use krescue::testing::engine::read_node_files;
 use krescue::testing::format::properties::Properties;
+use krescue::testing::metadata::{
+    ConfigLevels, ConfigPhase, ConfigSource, FoldFinding, FoldedDir, FollowedDir, LogConfig, MetadataImage, fold_dir,
+};
 use serde_json::Value;
 use test_support::config_text::{as_text, source_number};
 use test_support::golden_archive::{Files, below, unpack};

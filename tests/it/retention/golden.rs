@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use krescue::terms::Timestamp;
-use krescue::testing::cluster::{ConfigLevels, ConfigPhase, LogConfig};
 use krescue::testing::disk::RealStorage;
 use krescue::testing::engine::{LogDirUse, RetentionSpec, read_retention};
+use krescue::testing::metadata::{ConfigLevels, ConfigPhase, LogConfig};
 use krescue::testing::plan::retention::{
     BrokerRules, LogFacts, RetentionLimits, RetentionReason, RetentionVerdict, TimeSource, plan_retention,
 };

@@ -1,6 +1,6 @@
 //! A topic's settings in the form that a broker reports them.
 
-use krescue::testing::cluster::{CleanupPolicy, ConfigSource, LogConfig, LogConfigValue};
+use krescue::testing::metadata::{CleanupPolicy, ConfigSource, LogConfig, LogConfigValue};
 
 /// Returns the id of a config source in Kafka's protocol.
 pub fn source_number(source: ConfigSource) -> i64 {

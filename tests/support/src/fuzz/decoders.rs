@@ -1,6 +1,5 @@
 //! Decoders never panic on any input, and decoded values encode back to the same bytes.
 
-use krescue::testing::cluster::fold_dir;
 use krescue::testing::format::batch::frame;
 use krescue::testing::format::checksum::crc32c;
 use krescue::testing::format::clean_shutdown::parse_broker_epoch;
@@ -21,6 +20,7 @@ use krescue::testing::format::quorum_state::QuorumState;
 use krescue::testing::format::record::{Records, plain_records};
 use krescue::testing::format::record_batch::{BatchHeader, HEADER_LEN, UncheckedBatch, crc_matches};
 use krescue::testing::format::{offset_index, time_index, txn_index};
+use krescue::testing::metadata::fold_dir;
 
 /// Checks that no frame extends past the end of the input.
 pub(crate) fn batch_framing(bytes: &[u8]) {
