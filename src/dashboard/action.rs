@@ -1,4 +1,4 @@
-//! The actions that keys and commands ask for.
+//! The actions that keys and `:` commands ask for. `screen` turns a key into an `Action`, and `update` handles it.
 
 use std::path::PathBuf;
 
@@ -55,7 +55,6 @@ impl PaneId {
         Self::KafkaLog,
     ];
 
-    /// Returns the digit that shows the pane.
     pub(crate) fn digit(self) -> char {
         match self {
             Self::Overview => '1',
@@ -210,7 +209,7 @@ pub enum FormKind {
     Evacuate,
     /// Elects the best replica of every partition that has no leader.
     ElectAll,
-    /// Works like [`Self::Recover`], but does not show the route first.
+    /// Works like [`Self::Recover`], but does not first show the route, which lists all steps to a serving broker.
     FirstStep,
 }
 
@@ -239,7 +238,7 @@ pub enum Operation {
     Preflight,
     /// Opens the plan of a request that depends on no row.
     Plan(Box<Request>),
-    /// Opens the plan of a salvage or an evacuation. It is discarded unless it is applied.
+    /// Opens the plan of a salvage (a repair of single batches) or of an evacuation (a copy off a failing disk).
     PlanWithOptions {
         request: Box<Request>,
         /// A running broker through which the other replicas are asked for damaged batches.

@@ -1,4 +1,4 @@
-//! The effects that the state asks for. The dashboard's event loop runs them.
+//! The I/O that `update` asks for, because it may do none itself. The event loop in `run` performs each effect.
 
 use std::path::PathBuf;
 
@@ -115,7 +115,7 @@ pub enum Effect {
     /// Makes all later checks and plans for this Kafka version.
     UseVersion(KafkaVersion),
     Ask(Query),
-    /// Works out what a form has submitted. It cancels the previous submission.
+    /// Plans or previews what a form has submitted, in a thread. It cancels the previous submission.
     Submit(Submission),
     CancelSubmission,
     Route(RouteTask),

@@ -1,4 +1,7 @@
-//! The events that change the state.
+//! The events that change the state. The event loop in `run` passes each one to `update::handle`.
+//!
+//! The *check* is the dashboard's automatic `krescue preflight`. A *walk* measures the files of all log dirs. The
+//! *gate* checks a confirmed plan against the disk before its job starts.
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! The requests of the record viewer and of the `:` commands, and their answers.
+//! Background requests that make no plan, such as the reads of the record viewer and `:audit`, and their answers.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -13,7 +13,7 @@ use crate::terms::Offset;
 /// A request that belongs to no form, and does not cancel that of a form.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Query {
-    /// Reads a window. It cancels the previous read.
+    /// Reads the records around `anchor` for the viewer. It cancels the previous read.
     Records {
         id: u64,
         partition: PartitionDir,

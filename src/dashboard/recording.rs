@@ -1,4 +1,5 @@
-//! Converts between the facts of a recording and the events and state of the dashboard.
+//! Converts between the facts of a recording and the events and state of the dashboard. A *recording* is a file of
+//! timed observations that `:record` writes, so that the dashboard can replay an incident later.
 
 use std::sync::Arc;
 
@@ -31,7 +32,7 @@ impl Recorded {
 }
 
 impl Fact {
-    /// Returns what an event says of the host; `None` of keys, ticks and what krescue does itself.
+    /// Returns the fact to record for an event; `None` for keys, ticks and krescue's own actions.
     pub(crate) fn of_event(event: &Event) -> Option<Self> {
         Some(match event {
             Event::Opened(broker) => Self::Broker(broker.clone()),
@@ -72,6 +73,7 @@ pub(crate) fn known(world: &World) -> Vec<Fact> {
     all.chain(hidden).chain(cluster).collect()
 }
 
+/// Rebuilds the listing of the log dirs from the dashboard's rows.
 fn listing(logs: &Logs) -> Vec<LogDirOverview> {
     let dirs = logs.dirs.iter().enumerate();
     dirs.map(|(index, dir)| LogDirOverview {

@@ -1,4 +1,4 @@
-//! The partition, topic, offset or log dir that the pane in front has selected.
+//! Finds the partition, topic, offset or log dir under the cursor, which menus and commands use as their default.
 
 use std::path::PathBuf;
 

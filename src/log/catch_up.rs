@@ -42,7 +42,8 @@ pub(crate) struct BytesToFetch {
     pub(crate) is_exact: bool,
 }
 
-/// Returns what a follower has to fetch, whose log consists of `parts` in the order of their offsets.
+/// Returns what a follower has to fetch, whose log consists of `parts` in the order of their offsets. If both logs
+/// start at the same offset, that is the difference of their sizes. Otherwise it is estimated from the offsets.
 pub(crate) fn bytes_to_fetch(parts: &[FollowerPart], end: FollowerEnd, leader: LeaderOnDisk) -> BytesToFetch {
     let (FollowerEnd::Exact(own_end) | FollowerEnd::AtLeast(own_end)) = end;
     let is_empty = matches!(end, FollowerEnd::AtLeast(_)) && parts.iter().all(|part| part.bytes == 0);

@@ -1,4 +1,4 @@
-//! The rules by which records are removed from a compacted log.
+//! Decides which records krescue's own compaction removes from a partition, and rewrites their batches.
 //!
 //! The data records of a log are numbered in the order in which they are read. Offsets would not do, because a cleaned
 //! log can span far more offsets than it has records. A [`RecordSet`] has one bit for each number.
@@ -89,7 +89,7 @@ pub(crate) fn without_records(
     Ok(encode_batch(&header, &plain))
 }
 
-/// Returns the batch that takes the place of the one with this header, in the log in `dir`.
+/// Returns the empty batch that replaces the one with this header, in the log in `dir`.
 pub(crate) fn without_all_records(header: &BatchHeader, dir: &Path) -> Vec<u8> {
     let attributes = header.attributes.with_compression(Compression::None).without_delete_horizon();
     encode_placeholder(&BatchHeader { attributes, ..*header }, dir)
@@ -229,6 +229,7 @@ impl NewestKeys {
         }
     }
 
+    /// Inserts the pending keys. It first touches all their slots, so that the cache misses overlap.
     pub(crate) fn flush(&mut self, overwritten: &mut RecordSet) {
         let mut pending = std::mem::take(&mut self.pending);
         let first_words = pending.iter().filter_map(|entry| self.slots.get(self.home(entry))?.first());

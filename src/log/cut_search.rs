@@ -90,7 +90,8 @@ impl CutSearch {
         self.found
     }
 
-    /// Processes one batch, which decides the fate of the previous one.
+    /// Decides whether the previous batch holds the target. From Kafka 4.1 on, that depends on the base offset of
+    /// `batch`.
     fn pass(&mut self, batch: VisitedBatch) {
         if let Some(before) = self.pending.replace(batch) {
             let holds = before.position >= self.from

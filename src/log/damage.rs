@@ -160,7 +160,9 @@ impl SegmentScan {
         self.signs.order.gaps
     }
 
-    /// Checks the last batch that was read, if there is a gap before it. No later batch of the segment can contradict it.
+    /// Returns the last batch that was read if the gap before it comes from a raised base offset. No later batch of the
+    /// segment can show that, so the evidence is an overlap with the next segment, or in the active segment one flipped
+    /// bit.
     fn raised_last_batch(&self, around: Surroundings) -> Option<DamagedPlace> {
         let jump = self.signs.order.last_jump.filter(|jump| jump.is_gap())?;
         let end = jump.position + jump.size;
@@ -181,6 +183,8 @@ impl SegmentScan {
         Some(DamagedPlace { assumes_no_gaps: !is_confirmed, ..misplaced_place(jump, None, true) })
     }
 
+    /// Returns the offsets that a range without valid batches has cost. Returns `None` if it covers no offset, is the
+    /// ordinary tail of a crash, or starts where the scan stopped at a bad control record or at falling offsets.
     fn corrupt_place(&self, range: &BadRange, around: Surroundings) -> Option<DamagedPlace> {
         let cause = match (&self.stop, range.after) {
             (ScanStop::ControlInvalid { .. } | ScanStop::OffsetsGoBack { .. }, None) => {
@@ -224,7 +228,7 @@ impl SegmentScan {
     }
 }
 
-/// `ends_log` is set if Kafka may take its log end offset from the wrong value.
+/// Describes a batch with a wrong base offset. `ends_log` is set if Kafka may take its log end offset from that batch.
 fn misplaced_place(jump: OffsetJump, next: Option<Offset>, ends_log: bool) -> DamagedPlace {
     let end = next.unwrap_or(jump.expected_end()).max(jump.expected_end());
     DamagedPlace {
@@ -300,7 +304,8 @@ pub(super) struct OffsetOrder {
 }
 
 impl OffsetOrder {
-    /// Processes the next jump.
+    /// Processes a batch that does not begin at the expected offset. A gap followed by an overlap blames the first
+    /// batch, whose base offset was raised. An overlap alone blames this batch. Any other gap is only counted.
     #[cold]
     pub(super) fn on_jump(&mut self, mut jump: OffsetJump) {
         let previous = self.last_jump.take();

@@ -247,7 +247,7 @@ pub struct Finding {
     pub(crate) cause: Option<Box<FindingCause>>,
 }
 
-/// What the text of a finding reports, where other code decides by that.
+/// The cause of a finding as a value, so that no code has to parse its text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum FindingCause {
     File(FileError),

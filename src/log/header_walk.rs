@@ -93,7 +93,7 @@ pub(super) trait HeaderWalk {
     fn on_fatal(&mut self, cause: String);
 }
 
-/// Feeds a walk with a window that starts at its position.
+/// Shows `walk` each batch header in `window`, which starts at its position, until it ends or needs more bytes.
 pub(super) fn feed_headers(walk: &mut impl HeaderWalk, window: &[u8]) -> Feed {
     let start = walk.cursor().position;
     if window.len() < walk.cursor().wanted {

@@ -75,7 +75,6 @@ impl<V> JavaMap<V> {
         Self { values: HashMap::new(), bins: Vec::new(), insertion }
     }
 
-    /// Returns the value of `key`.
     pub(crate) fn get(&self, key: i64) -> Option<&V> {
         self.values.get(&key)
     }
@@ -85,7 +84,6 @@ impl<V> JavaMap<V> {
         self.values.get_mut(&key)
     }
 
-    /// Returns how many keys there are.
     pub(crate) fn len(&self) -> usize {
         self.values.len()
     }

@@ -52,6 +52,7 @@ impl LeaderEpochs {
         }
     }
 
+    /// Appends an epoch as Kafka does. It first drops the entries whose epoch or start offset is not lower.
     fn assign(&mut self, entry: EpochStart) {
         let known = self.entries.last();
         if known.is_some_and(|last| last.epoch == entry.epoch && entry.start_offset >= last.start_offset) {

@@ -105,7 +105,8 @@ pub(crate) fn gap_suspects(segments: &[(Offset, u64)]) -> Vec<usize> {
             _ => (0, 0),
         })
         .collect();
-    // The threshold allows for varying record sizes, because every suspect costs a read.
+    // A missing segment makes the one before it seem to span more offsets. The threshold allows for varying record
+    // sizes.
     let is_sparser =
         |of: (u128, u128), than: Option<&(u128, u128)>| than.is_some_and(|than| of.0 * than.1 < than.0 * of.1 / 3 * 2);
     let suspects = closed.iter().enumerate().filter(|(number, of)| {

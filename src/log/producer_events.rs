@@ -140,7 +140,8 @@ pub(crate) struct ProducerEvents {
     summary_at: Option<usize>,
     /// Whether events may have been left out.
     pub(super) is_summary: bool,
-    /// The number of events that are saved. The later ones must keep the markers of their open transactions.
+    /// The number of events that `scan_state` has saved. The later ones must keep the markers of their open
+    /// transactions.
     saved: usize,
 }
 
@@ -302,6 +303,8 @@ impl ProducerEvents {
         Ok(())
     }
 
+    /// Adds an event. All events are dropped (an *overflow*) if there are too many, or if offsets go back after some
+    /// were summarized. The caller must then replay the batches.
     fn push(&mut self, event: ProducerEvent) {
         if self.overflowed {
             return;

@@ -139,12 +139,10 @@ impl ProducerState {
             .collect()
     }
 
-    /// Returns how many producers are known.
     pub(crate) fn len(&self) -> usize {
         self.producers.len()
     }
 
-    /// Checks whether there are no producers.
     pub(crate) fn is_empty(&self) -> bool {
         self.len() == 0
     }

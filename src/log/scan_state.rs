@@ -91,7 +91,7 @@ impl SegmentScanner {
         !self.producers.overflowed
     }
 
-    /// Notes that the present state is saved, and returns its mark.
+    /// Notes that the present state is saved. The returned mark tells `increment_since` where the new entries begin.
     pub(crate) fn mark(&mut self) -> SavedMark {
         self.producers.mark_saved();
         SavedMark {
@@ -192,6 +192,8 @@ impl SegmentScanner {
             && (self.batches == 0) == (self.position == 0)
     }
 
+    /// Checks that no batch is misplaced, and that the last gap, if there is one, is within the scanned bytes and
+    /// offsets.
     fn has_consistent_gaps(&self) -> bool {
         let order = &self.signs.order;
         order.misplaced.is_empty()

@@ -230,6 +230,8 @@ impl SegmentScanner {
         }
     }
 
+    /// Handles a batch of magic 2 that the fast path could not split off. An error is the request for more bytes, or
+    /// `None` if the phase has changed.
     fn on_frame(&mut self, frame: &Frame, rest: &[u8]) -> Result<(), Option<Feed>> {
         if frame.size < HEADER_LEN as u64 {
             self.end(ScanStop::BatchTooShort { size: frame.size });
@@ -636,6 +638,8 @@ impl SegmentParser for TailSearch {
         Position(self.position)
     }
 
+    /// Jumps from one magic byte to the next, and checksums each plausible header. It gives up when false candidates
+    /// have used up the budget, which keeps the search linear.
     fn feed(&mut self, window: &[u8]) -> Feed {
         let shrank = window.len() < self.wanted;
         let mut rest = window;

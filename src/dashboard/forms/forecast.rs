@@ -81,7 +81,8 @@ impl VolumePreview {
         Self::of(state, row, volume, &change)
     }
 
-    /// A volume that nothing writes to has no future worth the space, and neither has a stopped one with room.
+    /// Returns `None` if a forecast is of no use: nothing writes to the volume, or its broker is stopped and it has
+    /// room.
     fn of(state: &State, row: &VolumeRow, volume: &Pressure, change: &VolumeChange) -> Option<Self> {
         let is_empty = *change == VolumeChange { startup: change.startup, ..VolumeChange::default() };
         (volume.bytes_per_s() > 0 && (volume.is_served || volume.is_tight())).then(|| Self {

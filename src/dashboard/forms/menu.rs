@@ -1,6 +1,6 @@
 //! `x` opens a menu with the actions for the selected row, and for nothing else.
 //!
-//! No letter is a key that means something else everywhere: c, d, g, h, j, k, l, o, q, x and y.
+//! No row uses a letter that has a meaning in every pane: c, d, g, h, j, k, l, o, q, x and y.
 
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -36,7 +36,8 @@ pub(crate) fn dialog(state: &State) -> Overlay {
     Overlay::Acts { refused, items, cursor: 0 }
 }
 
-/// Returns the key that agrees with those of the panes. The action's letter in [`menu`] works too.
+/// Returns the key that starts this action in the panes, so that the menu shows the same one. The action's letter in
+/// [`menu`] works too.
 fn shown_key(state: &State, act: &Operation) -> Option<char> {
     let advice = state.world.logs.advice();
     let has_other_step = advice.is_some_and(|advice| advice.opens().is_some() && !advice.is_recovery);
@@ -58,7 +59,7 @@ fn shown_key(state: &State, act: &Operation) -> Option<char> {
 fn can_apply(state: &State, act: &Operation) -> bool {
     let is_stopped = state.world.presence() == Some(&BrokerRunState::Down);
     let has_other_dir = state.world.logs.dirs.len() > 1;
-    // Only that pane has the replicas of other brokers, and knows which ones are being moved.
+    // Only the Replicas pane has the replicas of other brokers, and knows which ones are being moved.
     let is_replica = state.view.pane == PaneId::Replicas;
     match act {
         Operation::Balance => has_other_dir,

@@ -1,7 +1,7 @@
 //! The forms and dialogs.
 //!
-//! A small form is one file with its state, its keys and its view. A larger one has a folder that keeps them apart, and
-//! so has a form whose state is needed by a module that its keys use, because one file would be in an import cycle.
+//! A small form is one file with its state, its keys and its view. A larger one has a folder that keeps them apart. A
+//! form also gets a folder if a single file would be in an import cycle with a module that needs its state.
 
 pub(crate) mod command;
 mod forecast;

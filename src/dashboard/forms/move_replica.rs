@@ -57,6 +57,8 @@ struct Placement<'a> {
     all: Vec<MoveTarget>,
 }
 
+/// Opens the form, or explains why the replica cannot move. It warns of a known corrupt batch if the running broker is
+/// to copy the replica, because Kafka cannot copy past it.
 pub(crate) fn open(state: &mut State, partition: TopicPartition, broker: i32) {
     const TITLE: &str = "Cannot move now";
     let is_offline = is_stopped_here(state);
@@ -96,7 +98,7 @@ fn on_disk<'a>(state: &'a State, partition: &TopicPartition) -> Option<Placement
     Some(Placement { dir: &logs.dir_of(row)?.path, bytes: row.bytes, all: logs.dirs.iter().map(target).collect() })
 }
 
-/// A running broker names its log dirs by its own paths, which differ from this host's in a container.
+/// Returns the placement that a running broker reports. In a container, its paths differ from this host's.
 fn as_reported<'a>(state: &'a State, partition: &TopicPartition, broker: i32) -> Option<Placement<'a>> {
     let facts = state.world.cluster.facts.as_ref()?;
     let replica = facts.rows.iter().find(|row| row.broker == broker && row.partition == *partition)?;

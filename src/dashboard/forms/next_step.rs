@@ -1,4 +1,5 @@
-//! `R` opens a next step: that of the verdict, or the one that leads on from a refusal.
+//! `R` opens the *next step*: the action that the automatic check recommends (its *advice*), or one that resolves the
+//! refusal of a plan. If the broker needs several steps, `R` opens their list, the *route*.
 //!
 //! If the step needs the broker's Kafka version, a form asks for it.
 
@@ -82,7 +83,7 @@ pub(crate) fn on_advised(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Returns `false` if the verdict has no step that the dashboard can open.
+/// Opens the route, the choice of repairs or the plan of the advised step. Returns `false` if it can open none.
 fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Effects) -> bool {
     let Some(advice) = state.world.logs.advice().cloned() else {
         return false;
@@ -117,6 +118,7 @@ pub(crate) fn after_refusal(state: &mut State, is_wanted: impl Fn(&NextStep) -> 
     true
 }
 
+/// Asks for the plan of `step`, or for the Kafka version if the step needs that. `then` continues after the version.
 pub(crate) fn open_step(state: &mut State, step: &NextStep, then: Resume, effects: &mut Effects) {
     match &step.kind {
         StepKind::Plan(PlanCommand { change: Some(request), is_lasting, .. }) => {

@@ -66,7 +66,7 @@ pub(crate) enum Overlay {
     Truncate(TruncateForm),
     Move(MoveForm),
     Version(VersionForm),
-    /// No plan could be made, but another request leads on.
+    /// No plan could be made, but another step resolves the refusal.
     Refused(Refused),
     Commands(CommandsPage),
     Service(Box<ServiceForm>),

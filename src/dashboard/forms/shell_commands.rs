@@ -68,7 +68,6 @@ pub(crate) fn on_action(state: &mut State, mut page: CommandsPage, action: &Acti
     }
 }
 
-/// Draws the page of shell commands.
 pub(crate) fn commands(page: &CommandsPage, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("", 0);
     dialog.anchor = DialogPlacement::Bare;

@@ -1,4 +1,4 @@
-//! Opens, replaces and closes forms.
+//! Opens, replaces and closes the forms in the stack of open dialogs (`View::overlays`). At most one form is open.
 
 use super::overlay::Overlay;
 use super::submission::Submission;

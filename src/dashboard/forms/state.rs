@@ -32,7 +32,7 @@ pub struct DialogsView {
     pub(crate) checked_plans: HashMap<String, Arc<CheckedChange>>,
     /// Whether the open plan for the running cluster will be applied as a lasting change.
     pub(crate) is_lasting: bool,
-    /// The requested limit with which a volume fits for good. Its plan opens as a lasting change.
+    /// The requested retention limit that solves a lack of space permanently. Its plan opens as a lasting change.
     pub(crate) lasting_request: Option<AdminRequest>,
     /// What the applied changes have freed, by hash.
     pub(crate) broker_results: HashMap<String, Vec<BrokerResult>>,
@@ -54,7 +54,7 @@ impl DialogsView {
         known.unwrap_or_else(|| Arc::new(PlanFacts::of_plan(&shown.hash, &shown.plan)))
     }
 
-    /// Returns the step that leads on from the gate's refusal of the plan `hash`.
+    /// Returns the step that resolves the refusal, if the preconditions of the plan `hash` are not met.
     pub(crate) fn step_after(&self, hash: &str) -> Option<&NextStep> {
         let facts = self.facts.as_ref().filter(|facts| facts.hash == hash)?;
         facts.refusal()?.step.as_ref()

@@ -1,4 +1,5 @@
-//! What a form asks to have worked out, and the result.
+//! The requests that a form sends to a planning thread, and their results. A *next step* is the action that krescue
+//! recommends, and a *hand-over* is the checkpoints and the marker that a recovery writes for Kafka's next startup.
 
 use std::sync::Arc;
 
@@ -7,7 +8,7 @@ use crate::plan::{HandOver, OnLoss, RecoveryPlan};
 use crate::present::offline::request::Request;
 use crate::terms::TopicPartition;
 
-/// What a form asks to have worked out. That changes nothing in a log dir.
+/// A form's request for a plan or a preview. It changes nothing in a log dir.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Submission {
     Plan {

@@ -179,7 +179,7 @@ pub(crate) fn on_action(state: &mut State, mut form: TruncateForm, action: &Acti
     };
     match (form.focus, action) {
         (TruncateField::Partition, Action::Edit(edit)) => {
-            // A number continues a proposed topic, and does not replace it.
+            // A digit completes a prefilled topic such as `orders-`, and does not replace it.
             if form.log.is_none() && form.partition.is_proposed() && matches!(edit, InputRequest::InsertChar('0'..='9'))
             {
                 form.partition.edit(InputRequest::GoToEnd);

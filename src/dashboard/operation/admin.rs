@@ -1,6 +1,7 @@
 //! The actions on the running cluster: their commands, their menu rows, and why one is not available.
 //!
-//! In the Mirror pane, they set the groups' offsets on a flow's target, or restore the previous ones.
+//! In the Mirror pane, they set the consumer groups' offsets on the target cluster of a MirrorMaker 2 flow, or restore
+//! the previous ones.
 
 use crate::dashboard::action::{MenuItem, Operation, PaneId, RISK_IN_PLAN};
 use crate::dashboard::forms::plan::state::TemporaryChange;
@@ -34,7 +35,7 @@ struct AdminSubject {
     moves: Option<bool>,
 }
 
-/// Returns the selection of the pane in front.
+/// Returns the topic, partition and broker under the cursor. A command uses them for the names that it omits.
 fn subject(state: &State) -> AdminSubject {
     let here = state.shown().broker.as_ref().and_then(|broker| broker.node_id);
     let of_partition = |partition: TopicPartition| AdminSubject {
@@ -87,7 +88,8 @@ pub(crate) fn parse(name: &str, words: &[&str], state: &State) -> Option<Result<
     })
 }
 
-/// Parses a command that keeps a temporary change. Returns `None` for any other command.
+/// Parses `:retention keep` and `:quota keep`, which make a temporary change permanent; `None` for other commands.
+/// Without a topic's name, it takes the only change or the only plan in effect, and else the selected topic.
 pub(crate) fn parse_keep(name: &str, words: &[String], state: &State) -> Option<AdminRequest> {
     let words: Vec<&str> = words.iter().map(String::as_str).filter(|word| *word != "--apply").collect();
     Some(match (name, words.as_slice()) {
@@ -336,7 +338,8 @@ fn previewed_configs(state: &State) -> Option<Vec<(String, String)>> {
     (error.is_none() && !all.is_empty()).then_some(all)
 }
 
-/// Returns the changes to the running cluster that are in effect, as rows of the undo list.
+/// Returns the changes to the running cluster that are in effect, as rows of the undo list. A change cannot be restored
+/// here if it is a failover's or another cluster's, or if a newer one has changed the same setting.
 pub(crate) fn restorable(state: &State) -> Vec<BackupFacts> {
     let changes = &state.world.changes.all;
     let row = |(index, change): (usize, &TemporaryChange)| {

@@ -1,4 +1,5 @@
-//! Describes an operation, and decides whether it is available now.
+//! Gives an operation its menu text and its risk, and decides whether it is available now. The risk is class A (no data
+//! loss), B (deletes what Kafka would delete) or C (deletes valid records).
 
 use super::admin;
 use crate::dashboard::action::{CHANGES_NOTHING, MenuItem, Operation, OperationTarget, PaneId, RISK_IN_PLAN};
@@ -31,9 +32,8 @@ pub(crate) fn tried(state: &State) -> Option<CleanupGoal> {
     (error.is_none() && !limits.is_empty()).then_some(CleanupGoal::Shorten { names, limits })
 }
 
-/// Returns the repair options of a partition, each with the reason why it is not available.
-///
-/// The check compares them. Until it has, all are listed, and the plan shows whether one works.
+/// Returns the repair options of a damaged partition. One that is not available comes with the reason. Until the
+/// automatic check has compared the options, all are listed, and only a plan shows whether one works.
 pub(crate) fn repair_choices(state: &State, row: &PartitionRow) -> Vec<(OnLoss, Option<String>)> {
     let advice = state.shown().logs.advice().into_iter();
     let mut compared = advice.flat_map(|advice| &advice.repairs);

@@ -1,4 +1,6 @@
-//! Schedules the automatic check of a broker, and fits the operator's requests around it.
+//! Schedules the *check*, which is the dashboard's automatic `krescue preflight`, and fits the operator's requests
+//! around it. A check follows an *inspection*, which opens the broker and lists its log dirs, and ends with a next
+//! step.
 //!
 //! The scan of the check stays in memory, so that a plan reads again only the partitions that are damaged or have changed.
 
@@ -33,10 +35,10 @@ use crate::present::offline::request::Request;
 use crate::route::is_at_risk;
 use crate::terms::Timestamp;
 
-/// The step for a running broker's volume is chosen again after this pause, or after this many times what it took.
+/// A running broker with a problem is checked again after this pause, or after this many times the check's duration.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(5);
 const PAUSE_PER_CHECK: u32 = 8;
-/// The same without an alarm. That can last for days, and each check fetches the metadata of the whole cluster.
+/// The pause without such a problem is longer, because each check fetches the metadata of the whole cluster.
 const CALM_PAUSE: Duration = Duration::from_mins(1);
 const CALM_PAUSE_PER_CHECK: u32 = 50;
 
@@ -59,7 +61,7 @@ pub(super) struct AutoCheck {
     listed_problems: Option<Vec<Problem>>,
     /// The result of the last scan, until the host may have changed.
     pub(super) scanned: Option<Arc<RecoveryPlan>>,
-    /// What that scan held against a start. It outlasts the scan, for the check of a startup.
+    /// Why that scan forbade a start. It outlasts the scan, so that a later startup can be judged by it.
     pub(super) bans: Option<Bans>,
     /// The next step that the screen names.
     pub(super) advised: Option<Box<Offered>>,
@@ -231,6 +233,8 @@ impl Dashboard {
         }
     }
 
+    /// Shows a partial or complete report, and schedules the next check of a running broker. A complete report also
+    /// starts the plan that has waited for the check.
     fn on_report(&mut self, reported: Reported) {
         let stage = reported.report.stage;
         let pending = self.state.view.pending;
@@ -299,7 +303,7 @@ impl Dashboard {
         self.cancel_waiting_request();
     }
 
-    /// Forgets the last scan and ends its trials, because the host may have changed.
+    /// Forgets the last scan and cancels the check's thread, because the host may have changed. A running scan goes on.
     pub(super) fn discard_check_result(&mut self) {
         if !self.is_check_scanning() {
             (self.check.due, self.check.worker, self.check.scanned) = (None, None, None);
@@ -320,7 +324,8 @@ impl Dashboard {
         }
     }
 
-    /// Lets a recovery of the whole host wait for the check, and starts one if need be. Returns `false` if none is needed.
+    /// Queues a recovery of the whole host until the check ends, and starts a check if need be. Returns `false` if the
+    /// last scan can be used at once. An explicit scan also rereads what a saved scan let the last check skip.
     pub(super) fn wait_for_check(&mut self, request: &Request) -> bool {
         let world = &self.state.world;
         let is_preparing = *world.logs.check_stage() == CheckStage::Preparing && world.list_error.is_none();

@@ -1,6 +1,7 @@
-//! Runs the effects that the state asks for.
+//! Performs the I/O that `update` asks for, mostly by starting a thread whose result returns as an event.
 //!
-//! One of them changes the session to the broker's own login, which is offered when a broker is opened.
+//! The *gate* checks a confirmed plan against the disk before its job starts. The *broker's login* is the credentials
+//! that the broker uses for its peers, which the session can use too. `candidates` are the brokers found on this host.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -43,6 +44,7 @@ use crate::settings::{broker_login, broker_login_ban};
 use crate::terms::broker_login::LoginOffer;
 
 impl Effect {
+    /// Checks whether the effect prepares a change, and so needs a writable state dir.
     fn leads_to_change(&self) -> bool {
         matches!(
             self,
@@ -171,7 +173,6 @@ impl Dashboard {
         });
     }
 
-    /// Shows a notice.
     pub(super) fn tell(&mut self, level: NoticeLevel, text: String) {
         self.update(Event::Notice { level, text });
     }
@@ -318,7 +319,7 @@ impl Dashboard {
         Some(dir.join(format!("{time}.{ending}")))
     }
 
-    /// Finds out what the login of the broker that was just opened is to this session.
+    /// Finds out whether the opened broker's login would help this session, and reads it if the session asked for it.
     fn find_broker_login(&mut self) {
         let Some(node) = self.candidates.get(self.chosen) else {
             return;

@@ -1,4 +1,5 @@
-//! Handles what the threads report, and follows whether the broker is running.
+//! Handles what the threads report, and polls the broker's *presence*, which is whether it is running. An *inspection*
+//! opens the broker and lists its log dirs. The *check*, an automatic `krescue preflight`, follows it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +21,7 @@ use crate::ops::clock::now;
 /// The time between two checks of whether the broker is running.
 const PRESENCE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The same while a start is forbidden. Such a startup does harm within seconds.
+/// The interval is shorter while the verdict is DO NOT START, because a startup would do harm within seconds.
 const GUARD_INTERVAL: Duration = Duration::from_millis(700);
 /// The log dirs of a running broker are compared only this often, because the samples already show new partitions.
 const RUNNING_COMPARE_INTERVAL: Duration = Duration::from_secs(5);
@@ -36,7 +37,7 @@ pub(super) struct Inspections {
 impl Dashboard {
     /// Inspects the broker and lists its log dirs in a thread. For a stopped broker this begins the automatic check.
     pub(super) fn start_inspection(&mut self, purpose: InspectionPurpose) {
-        // The job that the gate starts would be mistaken for a broker. An inspection follows in any case.
+        // A job is about to start, and its locks would be mistaken for a broker's. An inspection follows the job.
         if self.gate.is_some() {
             return;
         }
@@ -128,7 +129,7 @@ impl Dashboard {
         if self.startup.as_ref().is_none_or(|startup| !startup.watches(pid)) {
             self.startup = StartupObserver::start(&self.context, &host, self.check.bans.clone(), &self.messages);
         }
-        // The state of each log dir comes from these two, so the volumes are read again with the new ones.
+        // The state of a log dir depends on the presence and on `log.dirs`, so a change has the volumes read again.
         let has_changed =
             self.host.as_ref().is_some_and(|known| known.presence != host.presence || known.log_dirs != host.log_dirs);
         let is_first = self.host.replace(host).is_none();
@@ -202,7 +203,8 @@ impl Dashboard {
         }
     }
 
-    /// The verdict on a stopped broker is void once a process appears, so it is not shown during the inspection.
+    /// Inspects a broker that has started or stopped. The verdict on a stopped broker is hidden at once, because it is
+    /// void.
     pub(super) fn inspect_new_presence(&mut self) {
         if self.is_broker_down() {
             self.update(Event::CheckStarted);

@@ -1,4 +1,5 @@
-//! The event loop: it waits, handles what has arrived, and draws at most once a frame.
+//! The event loop, which is the only part of the dashboard that does I/O. It waits for keys, messages of threads and
+//! ticks, passes them to `update::handle`, performs the returned effects, and draws at most once a frame.
 
 mod check;
 mod effects;
@@ -164,9 +165,9 @@ struct Dashboard {
     reading: Option<WorkerHandle>,
     /// The worker that reads the keys of a compacted partition.
     key_reading: Option<WorkerHandle>,
-    /// The step that leads on from the newest refusal.
+    /// The step that resolves the newest refusal of a plan.
     offered: Option<Box<Offered>>,
-    /// The gate, while it checks a confirmed plan.
+    /// The thread that checks a confirmed plan against the disk, and then starts its job.
     gate: Option<RunningGate>,
     job: Option<WatchedJob>,
     /// Watches the broker's startup.
@@ -347,6 +348,7 @@ impl Dashboard {
         }
     }
 
+    /// Runs the loop until the dashboard quits. A key is drawn at once, and anything else waits for the next frame.
     async fn show(&mut self, screen: &mut Screen, mut messages: UnboundedReceiver<Message>) -> io::Result<()> {
         let mut input = spawn_input()?;
         let mut signals = Signals::new()?;
@@ -444,6 +446,7 @@ impl Dashboard {
         self.replay.as_ref().map_or_else(now, ReplayClock::now)
     }
 
+    /// Runs all periodic polls, advances the clock, and decides whether the tick needs a new frame.
     fn on_tick(&mut self) {
         if self.gate.as_ref().is_some_and(|gate| gate.thread.is_finished()) {
             self.finish_gate();

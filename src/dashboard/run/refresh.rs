@@ -1,4 +1,4 @@
-//! Keeps the screen true without a key press.
+//! Keeps the screen up to date without a key press. The event loop calls the `poll_*` functions at each tick.
 //!
 //! - The broker is inspected again when the host has changed.
 //! - A change of the cluster is noticed when another krescue on this host has applied, kept or restored it.
@@ -33,7 +33,7 @@ use crate::plan::preflight::CheckSource;
 
 /// Changes on the host start a new inspection at most this often.
 const MIN_INSPECTION_INTERVAL: Duration = Duration::from_secs(3);
-/// The same for the partitions of a running broker, whose topics may come and go all the time.
+/// The interval is longer if only the partitions of a running broker have changed, because topics come and go often.
 const MIN_INSPECTION_INTERVAL_RUNNING: Duration = Duration::from_secs(15);
 /// The shortest pause between two runs of the preflight rules on a stopped broker.
 const MIN_RULES_PAUSE: Duration = Duration::from_secs(5);
@@ -51,7 +51,7 @@ const ACTIVE_CHANGES_INTERVAL: Duration = Duration::from_secs(3);
 const PAUSE_PER_DIAGNOSIS: u32 = 200;
 const MIN_DIAGNOSIS_PAUSE: Duration = Duration::from_secs(10);
 const MAX_DIAGNOSIS_PAUSE: Duration = Duration::from_secs(45);
-/// The same while there is a sign of trouble, when the cause and its end must show soon.
+/// The pause is shorter while there is a sign of trouble, so that its cause and its end show soon.
 const ALERT_PAUSE_PER_RUN: u32 = 4;
 const MIN_ALERT_PAUSE: Duration = Duration::from_secs(2);
 
@@ -86,7 +86,7 @@ impl HostPoll {
         self.schedule_rules(Duration::ZERO);
     }
 
-    /// A restart that is expected either comes or is overdue within seconds.
+    /// Schedules the next run of the preflight rules. It comes soon if a supervisor is expected to restart the broker.
     fn schedule_rules(&mut self, last_run: Duration) {
         let pause = if self.rules.as_ref().is_some_and(RuleDigest::expects_restart) {
             MIN_RULES_PAUSE
@@ -249,7 +249,7 @@ impl Dashboard {
             tracing::debug!(target: "krescue", "Inspecting the broker again after a change.");
             self.changes.inspected_at = Some(Instant::now());
             self.changes.lag = self.lag().unwrap_or(0);
-            // A deleted topic can be saved only for a minute.
+            // Diagnose at once, because the files of a deleted topic can be saved only for a minute.
             self.changes.diagnosis.due = None;
             self.update(Event::RecheckDue);
             self.start_inspection(InspectionPurpose::Again);
@@ -257,6 +257,7 @@ impl Dashboard {
         }
     }
 
+    /// Lists the saved changes to the cluster every few seconds, to notice those of another krescue on this host.
     pub(super) fn poll_active_changes(&mut self) {
         let poll = &mut self.changes.active;
         let state = &self.state;
@@ -281,6 +282,8 @@ impl Dashboard {
         }
     }
 
+    /// Collects the finished diagnosis of a running broker, or starts one that is due. It is due sooner if the last one
+    /// is incomplete or found harm, if the quorum was lost, or if partitions are under-replicated.
     pub(super) fn poll_diagnosis(&mut self) {
         let is_serving = self.replay.is_none() && self.state.world.booting().is_none();
         let running = self.host.clone().filter(|host| is_serving && host.presence.is_running());

@@ -1,7 +1,7 @@
 //! Starts the threads that answer the operator's requests.
 //!
-//! These are scans and plans, the reads of the record viewer and of keys, the `:` commands that show a report, the
-//! tasks of a route, and the start and stop of the broker.
+//! These are scans and plans, the reads of records and keys, reports, the start and stop of the broker, and the tasks
+//! of a route. A *route* lists the steps to a serving broker, and a *run* takes them after one confirmation.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -168,7 +168,8 @@ impl Dashboard {
         Some(task)
     }
 
-    /// Continues with another state dir if this one is full or read-only. Until a change needs that, its jobs stay visible.
+    /// Switches to another state dir if this one is full or read-only. It is called only before a change, so that the
+    /// jobs of the first one stay visible until then.
     pub(super) fn leave_unusable_state_dir(&mut self) {
         if let Some((context, kept)) = with_spare_dir(&self.context) {
             self.context = Arc::new(context);
@@ -431,7 +432,8 @@ impl Dashboard {
         self.candidates.get(self.chosen).map_or_default(|candidate| candidate.broker.log_dirs.value.clone())
     }
 
-    /// A session may have left a full state dir. The next dashboard looks there first, so the record goes to both.
+    /// Stores that a run is under way, or with `None` that it has ended. If the session has left a full state dir, the
+    /// record goes to both, because the next dashboard looks in the first one.
     fn save_run(&self, record: Option<&RunRecord>) {
         let state_dirs = [&self.context, &self.first_context].map(state_dir_for_run);
         let dirs = self.run_dirs();

@@ -1,4 +1,7 @@
-//! What the route from a request to a job has worked out: loss accounts, the gate's answers and next steps.
+//! What worker threads have worked out for the screen: the next step, the facts of a plan, and why a plan is refused.
+//!
+//! The *next step* is the action that krescue recommends and that `R` opens. The *route* lists all steps to a serving
+//! broker. The *gate* checks a plan's preconditions, and a *loss account* lists the records that a plan deletes.
 
 use std::sync::Arc;
 
@@ -15,9 +18,9 @@ use crate::terms::Timestamp;
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct BrokerAdvice {
     pub(crate) step: NextStep,
-    /// The route that begins with it.
+    /// The route whose first step is `step`.
     pub(crate) outline: Option<Arc<Outline>>,
-    /// What it is about, unless it is the step of a running broker's health.
+    /// What the step is about, unless it is the step of a running broker's health.
     pub(crate) planned: Planned,
     /// Whether its key opens a plan or a question.
     pub(crate) can_open: bool,
@@ -35,12 +38,12 @@ impl BrokerAdvice {
     }
 }
 
-/// Why a plan cannot be made or applied, and the way on.
+/// Why a plan cannot be made or applied, and the step that resolves the refusal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refused {
     /// The cause in full sentences, with the next step if that is outside krescue.
     pub(crate) cause: String,
-    /// The step that leads on, if the dashboard can open it.
+    /// The step that resolves the refusal, if the dashboard can open it.
     pub(crate) step: Option<NextStep>,
 }
 
@@ -74,7 +77,7 @@ impl PlanFacts {
         Self { hash: hash.to_owned(), loss, backup: Vec::new(), copy: None, gate: None, arguments: None }
     }
 
-    /// Returns what a plan shows by itself.
+    /// Returns the facts that follow from the plan alone. The leaders and the retention count as unchecked.
     pub(crate) fn of_plan(hash: &str, plan: &RecoveryPlan) -> Self {
         let mut loss = LossAccount::of_plan(plan, LossOutlook::AfterPlan, &|_| Holders::default());
         loss.unchecked.extend([Unchecked::Leader, Unchecked::Retention]);

@@ -1,4 +1,4 @@
-//! What the process that holds the log dirs is doing, beyond running.
+//! Whether the process that has locked the log dirs is a starting, running or stopping broker, or another krescue.
 
 use crate::terms::Timestamp;
 

@@ -1,4 +1,5 @@
-//! The state of a session. Every screen is drawn from it.
+//! The state of a dashboard session. `update` changes it, and every screen is drawn from it. `World` holds the facts
+//! about the host, and `View` holds what the operator has selected and opened.
 
 pub(crate) mod advice;
 pub(crate) mod event_clock;
@@ -151,7 +152,8 @@ impl State {
         &self.view.route
     }
 
-    /// Returns the run that takes the steps in the operator's place.
+    /// Returns the *run*, in which krescue takes all confirmed steps to a serving broker by itself. A run that only
+    /// waits to send retention limits does not count.
     pub(crate) fn route_run(&self) -> Option<&ActiveRun> {
         self.route().run.as_ref().filter(|active| !active.is_for_limits)
     }
@@ -164,12 +166,13 @@ impl State {
         })
     }
 
-    /// Checks whether the check may replace its results. It does not under a dialog that rests on them.
+    /// Checks whether the automatic check may be repeated. An open dialog relies on its results, except during a run.
     pub(crate) fn allows_recheck(&self) -> bool {
         self.view.overlays.is_empty() || self.route_run().is_some()
     }
 
-    /// Returns why the current startup must not go on.
+    /// Returns why the broker's current startup must be stopped, such as records that its recovery would delete. A
+    /// startup that this dashboard has already stopped does not count.
     pub(crate) fn startup_hazard(&self) -> Option<&Hazard> {
         let world = &self.world;
         let logs = &self.world.logs;
@@ -185,7 +188,7 @@ impl State {
         if !has_begun && logs.is_after_own_stop(at) { check.hazards.first() } else { None }
     }
 
-    /// Checks whether the route begins with a stop. No check lasts until then, so a preview stands for it.
+    /// Checks whether the broker must be stopped before any repair: it is in a crash loop, or its startup does harm.
     pub(crate) fn must_stop(&self) -> bool {
         self.world.logs.crash_loop().is_some() || self.startup_hazard().is_some()
     }

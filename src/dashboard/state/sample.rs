@@ -1,4 +1,5 @@
-//! The newest sample of a running broker's files.
+//! The newest sample of a running broker's files. A *sample* lists the sizes of one log dir's partitions and segments.
+//! `run::refresh` takes one every few seconds, and all panes show its sizes.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -16,7 +17,7 @@ pub(crate) struct SampledDir {
     pub(crate) at: Timestamp,
     pub(crate) files: LogDirSample,
     pub(crate) space: Option<SpaceFacts>,
-    /// These two are read only while the screen shows them.
+    /// This and `open_files` are read only while the screen shows them.
     pub(crate) crash_cost: Option<CrashCost>,
     pub(crate) open_files: Option<FilesOfLog>,
 }

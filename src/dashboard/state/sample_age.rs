@@ -1,4 +1,4 @@
-//! What the screen needs from a sample, and how old the sample is.
+//! What the screen needs from a sample, the periodic listing of a running broker's files, and how old the sample is.
 
 use super::State;
 use super::sample::SampleDetail;

@@ -1,4 +1,4 @@
-//! The startup of a broker, as the dashboard follows it.
+//! Holds the progress of a Kafka startup that the dashboard watches, and applies it to the rows of the partitions.
 
 use super::logs::Logs;
 use super::logs::row::{DirRow, LogId, StartupRow};
@@ -80,7 +80,7 @@ impl WatchedStartup {
         self.report.dirs.iter().find(|dir| is_same(row, &dir.path))
     }
 
-    /// Returns what its threads work on, with their log dirs.
+    /// Returns the partitions that Kafka's recovery threads are working on, with their log dirs.
     pub(crate) fn works(&self) -> impl Iterator<Item = (&BootDir, &WorkReport)> {
         let works = self.report.works.iter();
         works.filter_map(|work| Some((self.report.dirs.get(work.dir)?, work)))

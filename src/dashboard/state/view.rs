@@ -87,7 +87,7 @@ pub struct View {
     pub(crate) last_read: u64,
     /// Whether the mouse is left to the terminal.
     pub(crate) is_mouse_off: bool,
-    /// The reports that the losses of the applied plans call for, until they are opened.
+    /// The report commands, such as `groups`, that the operator should run after a plan has deleted records.
     pub(crate) due_reports: BTreeSet<&'static str>,
     /// Whether krescue may run the commands of the broker's service.
     pub(crate) has_service: bool,
@@ -103,7 +103,6 @@ impl View {
         self.overlays.last()
     }
 
-    /// Returns the dialog that takes the keys, for changing it.
     pub(crate) fn top_mut(&mut self) -> Option<&mut Overlay> {
         self.overlays.last_mut()
     }
@@ -123,7 +122,6 @@ impl View {
         covered.chain(&self.overlays)
     }
 
-    /// Shows a notice.
     pub(crate) fn tell(&mut self, level: NoticeLevel, text: impl Into<String>, at: Timestamp) {
         self.notice = Some(FooterNotice { level, text: text.into(), at });
     }

@@ -123,8 +123,8 @@ impl RunningWork {
         seconds(progress.bytes_total.saturating_sub(progress.bytes_done), self.dir_rate(dir)?)
     }
 
-    /// Returns the seconds left. For a scan that is the time of the slowest log dir, or of all log dirs in sequence if
-    /// some have not started.
+    /// Returns the estimated seconds left. For a scan that is the time of the slowest log dir, or of all log dirs in
+    /// sequence if some have not started.
     pub fn left(&self) -> Option<u64> {
         match self.progress.phase {
             Phase::Listing | Phase::Scanning => {}
@@ -145,11 +145,12 @@ impl RunningWork {
         let progress = &self.progress;
         let left = progress.steps_total.saturating_sub(progress.steps_done);
         let begun = self.samples.iter().rposition(|sample| sample.steps == 0);
-        // A thousandth of a step, so that slow ones count too.
+        // The rate is in thousandths of a step, so that less than one step a second is not rounded to zero.
         let rate = self.slope(begun.unwrap_or(0), |sample| Some(sample.steps.saturating_mul(1000)))?;
         seconds(left.saturating_mul(1000), rate)
     }
 
+    /// Returns by how much the counter `of` has grown per second, from the sample with index `first` to the newest one.
     fn slope(&self, first: usize, of: impl Fn(&WorkSample) -> Option<u64>) -> Option<u64> {
         let begin = self.samples.get(first)?;
         let end = self.samples.back()?;

@@ -1,4 +1,5 @@
-//! The facts about the host and the cluster.
+//! The facts about the host and the cluster, as the threads have last reported them. A plan's *hand-over* is what it
+//! writes for Kafka's next startup: nothing, new recovery points (`Verify`), or also a clean shutdown marker (`Clean`).
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -66,7 +67,8 @@ impl ShownPlan {
         }
     }
 
-    /// Returns the choice that follows the request's. Only a recovery of the whole broker can mark a clean shutdown.
+    /// Returns the hand-over that the `A` key switches to. Only a recovery of the whole broker can mark a clean
+    /// shutdown.
     pub(crate) fn next_hand_over(&self) -> HandOver {
         let current = match &self.request {
             Request::Recover(recovery) => recovery.effective_hand_over(),

@@ -1,7 +1,8 @@
 //! Keeps the facts of the verdict current: the automatic check of a stopped broker, the health of the cluster, and the
 //! beginning and end of a crash loop.
 //!
-//! The check never changes the pane, a dialog or a plan that is on screen.
+//! The *check* is the automatic `krescue preflight`. It never changes the pane, a dialog or a plan that is on screen.
+//! Its *advice* is the next step, and its *outline* lists the *route*, which is all steps to a serving broker.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -164,7 +165,7 @@ pub(super) fn on_report(
     let outline = advice.as_ref().and_then(|advice| advice.outline.clone());
     state.world.logs.on_report(report, advice);
     follow_crash_loop(state, effects);
-    // The route of a crash loop is its preview, and a run shows the step that it is taking.
+    // Keep the shown route if it is the preview for after a stop, or if a confirmed run is in the middle of a step.
     let is_in_step = state.route_run().is_some_and(|active| active.phase.step().is_some());
     if outline.is_some() && !state.must_stop() && !is_in_step {
         state.view.route.outline = outline;
@@ -219,7 +220,8 @@ fn log(target: LogLineSource, level: NoticeLevel, text: String) -> Effect {
     Effect::Log { target, level, text }
 }
 
-/// Decides whether a crash loop has begun or ended for the screen.
+/// Decides whether a crash loop has begun or ended. The screen shows the loop as one steady state, although the broker
+/// is down and starting by turns.
 pub(super) fn follow_crash_loop(state: &mut State, effects: &mut Effects) {
     if !state.world.logs.has_check() {
         return;
@@ -229,7 +231,7 @@ pub(super) fn follow_crash_loop(state: &mut State, effects: &mut Effects) {
     }
     let known = state.world.logs.crash_loop().cloned();
     let current = match (sign_of_loop(state), known.clone()) {
-        // The first words stay. Those of a startup and of a stopped broker differ, although the cause is the same.
+        // Keep the first text of the cause. A starting and a stopped broker describe the same cause differently.
         (Some(seen), Some(known)) => Some(CrashLoop { seen_at: seen.seen_at, stop: known.stop.or(seen.stop), ..known }),
         (Some(seen), None) => Some(seen),
         (None, Some(known)) => still_looping(state, known),
@@ -254,7 +256,8 @@ pub(super) fn follow_crash_loop(state: &mut State, effects: &mut Effects) {
     route::open::follow_preview(state, effects);
 }
 
-/// Returns the loop that the newest check of the stopped or the starting broker shows.
+/// Returns a crash loop if there is evidence of one now: the check advises ending a loop, or repeated startups have
+/// failed and the current one meets a full log dir or another known cause.
 fn sign_of_loop(state: &State) -> Option<CrashLoop> {
     let world = &state.world;
     let logs = &state.world.logs;
@@ -312,7 +315,7 @@ fn resumed(state: &State) -> Option<CrashLoop> {
     Some(CrashLoop { seen_at: state.now, ..paused.clone() })
 }
 
-/// Returns the loop unless its cause is gone, or its broker has stayed down or up.
+/// Returns the `known` loop unless its cause is gone, or its broker has stayed down or up for `QUIET_MS`.
 fn still_looping(state: &State, known: CrashLoop) -> Option<CrashLoop> {
     let world = &state.world;
     let logs = &state.world.logs;

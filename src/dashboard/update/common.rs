@@ -44,14 +44,13 @@ pub(crate) fn save_screen(state: &mut State, effects: &mut Effects) {
     state.view.tell(NoticeLevel::Warn, text, state.now);
 }
 
-/// Opens the command line.
 pub(crate) fn open_command(state: &mut State) {
     let candidates = command::parse::complete("", state);
     let line = CommandInput { candidates, ..CommandInput::default() };
     state.view.overlays.push(Overlay::Command(line));
 }
 
-/// Hides rows that do not fit.
+/// Filters the table of the pane in front by `text`.
 pub(crate) fn set_filter(state: &mut State, text: &str) {
     apply_filter(state, Filter::new(text));
 }

@@ -1,4 +1,5 @@
-//! Passes each event to the pane or the form that handles it.
+//! The entry point for all changes of the dashboard's state. It passes each event to the pane or the form that handles
+//! it, and does no I/O: it returns effects, which the event loop in `run` performs.
 
 mod check;
 pub(crate) mod common;
@@ -207,7 +208,7 @@ fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     check::follow_crash_loop(state, effects);
     route::run::advance(state, effects);
     segments::update::on_tick(state, now, effects);
-    // The result of a job waits for a key, however long the next check takes.
+    // While the broker is stopped, the notice with a job's result stays until the next key press.
     let world = &state.world;
     let notice = state.view.notice.as_ref();
     let is_result = notice.zip(world.ended.as_ref()).is_some_and(|(notice, job)| notice.at == job.at);

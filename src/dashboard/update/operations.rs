@@ -1,4 +1,4 @@
-//! Starts the operations and the reports that the operator asks for, and passes on the answers to queries.
+//! Starts the operations, such as a scan or a truncation, and the reports that the operator asks for.
 //!
 //! An operation that changes files only opens a plan; the plan dialog applies it.
 
@@ -228,7 +228,8 @@ fn decide(state: &mut State, id: LogId, on_loss: OnLoss, effects: &mut Effects) 
     plan(state, Request::Recover(recovery.preferring(state.view.hand_over.unless_clean())), effects);
 }
 
-/// Chooses the state in which a recovery leaves the log dirs, and plans the newest recovery again.
+/// Sets the hand-over, which is the checkpoints and the marker that a recovery writes for Kafka's next startup. If the
+/// newest plan is a recovery or a truncation, it is made again with that choice.
 pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut Effects) {
     state.view.hand_over = HandOverChoice(hand_over);
     let is_recovery = |shown: &&ShownPlan| matches!(shown.plan.act, PlanKind::Recover | PlanKind::Truncate);

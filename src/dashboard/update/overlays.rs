@@ -103,6 +103,8 @@ fn move_or_edit(state: &mut State, action: &Action) {
     }
 }
 
+/// Handles a key of the question how to quit. A job can be left running (`y`, `l`) or stopped first (`t`). A scan is
+/// cancelled. While krescue takes confirmed steps by itself and no job runs, only `y` or a second quit key quits.
 fn on_quit(state: &mut State, action: &Action, effects: &mut Effects) {
     let kind = state.world.busy().map(|work| &work.kind);
     match (action, kind) {

@@ -1,4 +1,4 @@
-//! Gives all panes the sizes of one sample.
+//! Gives all panes the sizes of one *sample*, which is the periodic listing of a running broker's files.
 //!
 //! Settings, findings and the state of a volume arrive at other times. They are joined with the newest sample before they
 //! are drawn, so no screen has two sizes for a partition.
@@ -35,6 +35,8 @@ pub(super) fn join_rows(state: &mut State) {
     state.view.table.touch();
 }
 
+/// Updates the Segments pane from the sample. A partition that the sample lacks is dropped, unless the pane's own facts
+/// are newer than the sample.
 pub(crate) fn join_segments(state: &mut State) {
     let (Some(sample), Some(facts)) = (&state.world.logs.sample, &mut state.world.retention) else {
         return;
@@ -53,6 +55,7 @@ pub(crate) fn join_segments(state: &mut State) {
     });
 }
 
+/// Recounts the usage in the Volumes pane from the sample. A missing or unknown log dir keeps its old facts.
 pub(crate) fn join_volumes(state: &mut State) {
     let (Some(sample), Some(facts)) = (&state.world.logs.sample, &mut state.world.volumes) else {
         return;
@@ -68,7 +71,7 @@ pub(crate) fn join_volumes(state: &mut State) {
             return row.facts.clone();
         };
         row.facts.usage.logs.clear();
-        // What is not Kafka's is a difference, so the space must be from the same moment as the files.
+        // Other files' size is the used space minus Kafka's files, so both must be from the same moment.
         let mut facts = VolumeFacts { space: dir.space, ..row.facts.clone() };
         facts.usage.logs = dir.files.partitions.iter().map(|partition| partition.usage.clone()).collect();
         view.add_writes(&mut facts);

@@ -14,6 +14,8 @@ use crate::present::startup::progress::{self, TroubleText};
 use crate::present::startup::remedy;
 use crate::present::text;
 
+/// Takes one progress report of Kafka's startup. The first report resets the rows of the partitions. The last one
+/// announces the result, and has the log dirs listed again.
 pub(super) fn on_report(state: &mut State, mut report: StartupReport, effects: &mut Effects) {
     if let Some(boot) = state.world.boot.as_mut().filter(|boot| !boot.goes_on())
         && report.end.is_some()
@@ -112,6 +114,7 @@ fn take_progress(state: &mut State, report: &mut StartupReport) {
     }
 }
 
+/// Shows a problem that Kafka has logged during startup, on its partition's row and in the Log pane.
 fn on_trouble(state: &mut State, report: &StartupReport, trouble: &LoggedProblem, effects: &mut Effects) {
     let told = TroubleText::of(trouble);
     let severity = if trouble.is_loss() { Severity::Loss } else { Severity::Warning };

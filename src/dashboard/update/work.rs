@@ -198,6 +198,7 @@ fn on_job_event(state: &mut State, event: &JobEvent, effects: &mut Effects) {
     }
 }
 
+/// Reports the outcome of a job and keeps its summary. Unless the operator is quitting, it then reads the disk again.
 fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) {
     let Some(work) = state.world.work.as_mut() else {
         return;
@@ -214,7 +215,7 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
         let is_sent = route::limits::of_plan(state).is_some_and(|wanted| wanted.is_sent);
         text = format!("{text} {}", if is_sent { LIMIT_WAITS } else { "The setting is unchanged." });
     }
-    // The summary of a plan counts only valid records, and every screen gives the account's number.
+    // A plan's summary counts only valid records. Use the loss account's number, which all other screens show.
     let lost =
         facts.as_ref().map(|facts| Count::total(facts.loss.deleted_by_plan())).filter(|count| count.number() > Some(0));
     state.world.logs.rates.deleted = lost;
@@ -321,7 +322,7 @@ fn changes_text((shown, loss): (&ShownPlan, &LossAccount), freed: Option<u64>) -
     }
 }
 
-/// Describes what became of a partition that the operator decided about.
+/// Describes what became of a partition that was truncated, or for which the operator chose a repair.
 fn partition_outcome(log: &PartitionPlan) -> Option<String> {
     let name = &log.dir_name;
     let is_truncated = matches!(log.verdict, Verdict::Truncate(_));

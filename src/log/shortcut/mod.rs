@@ -1,4 +1,5 @@
-//! Finds the state of a [`SegmentScanner`] near the end of a segment, without reading most of the batches before it.
+//! Speeds up the recovery after a crash of only Kafka's process. This *shortcut* finds the state of a
+//! [`SegmentScanner`] near the end of a segment, without reading most of the batches before it.
 //!
 //! This is valid only if the kernel has kept everything that Kafka wrote, which the caller must prove. Kafka's own
 //! indexes then stand for the unread batches. The segment is divided into [`Blocks`] at the entries of its offset
@@ -27,7 +28,7 @@ use crate::format::zeros::len_before_zeros;
 use crate::log::producer_events::{DataRun, ProducerEvent};
 use crate::terms::{Offset, Order, ProducerEpoch, ProducerId, Timestamp};
 
-/// A shortcut must spare this many bytes, or half of the segment. Less is not worth a check after the start.
+/// A shortcut must skip this many bytes, or half of the segment. Less is not worth verifying after the broker's start.
 const MIN_SKIPPED_BYTES: u64 = 8 << 20;
 const PAGE_BYTES: usize = 4096;
 
@@ -109,7 +110,8 @@ pub(crate) struct SkippedPrefix {
 }
 
 impl CrashedSegment<'_> {
-    /// Reads a sample of the segment, and returns a scanner for its end.
+    /// Reads a sample of the segment, and returns a scanner that continues near its end. The error says why the whole
+    /// segment must be read, such as a sample that contradicts the indexes or the leader epochs.
     pub(crate) fn skip_prefix(&self, read: ReadRange<'_>) -> Result<SkippedPrefix, FullReadReason> {
         let times = self.time_entries()?;
         let mut blocks = Blocks::new(self.base_offset, self.data_len, self.offset_index, read)?;

@@ -3,6 +3,9 @@
 //! A checksum shows that bytes are a batch, but not that the batch belongs here. The indexes and the producer snapshot
 //! were written when the batch was appended, so they can show that. But an index can also be stale: a copy of a log dir
 //! can have one from before a cleaning or a truncation.
+//!
+//! A log is *gapless* if nothing suggests that it was ever compacted, and *dense* from an offset on if no known
+//! compaction has reached that offset. Each file casts one *vote* for or against a run of consecutive batches.
 
 use std::sync::{Arc, OnceLock};
 
@@ -167,7 +170,8 @@ pub(crate) struct Witnesses {
     pub(crate) aborts: Vec<AbortedTxn>,
     /// The snapshot at its end, sorted by last offset; `None` if there is no valid one.
     pub(crate) producers: Option<Vec<SnapshotEntry>>,
-    /// It is filled when an index first speaks against an intact batch.
+    /// The comparison of the indexes with the first batches. It is made when an index first contradicts an intact
+    /// batch.
     pub(crate) misfits: OnceLock<Misfits>,
 }
 
@@ -232,6 +236,8 @@ pub(super) struct Votes {
 }
 
 impl Votes {
+    /// Compares the next batch of a run with each file, and counts the hits and misses. The misses are taken back if
+    /// one wrong base offset explains them.
     pub(super) fn add(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
         let after = match self.previous {
             Some((_, previous)) => previous.next_offset(),
@@ -332,6 +338,8 @@ impl Votes {
         }
     }
 
+    /// Counts a hit if an index entry names the last offset of this batch. An entry that points into the batch, or
+    /// names a lower offset, is a miss.
     fn add_index(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
         if let Some((at, offset)) = entry_from(segment, position) {
             if at == position {

@@ -161,7 +161,8 @@ pub(super) fn flipped_bit(
     })
 }
 
-/// Returns the base offset that fits the neighbors.
+/// Returns the base offset for a restored batch, which no checksum covers; `None` if the evidence allows several. It
+/// trusts the following batch first, then the indexes and the producer's state, and the stored value last.
 fn base_offset(
     source: &mut impl SegmentSource,
     segment: &SegmentContext,

@@ -7,6 +7,10 @@
 //! Where the offsets of neighbors contradict each other, the walk finds the batch whose base offset is wrong. A wrong
 //! leader epoch also takes the neighbors, because epochs never fall within a log. `leader-epoch-checkpoint` alone
 //! cannot decide: a startup that reads a wrong epoch adds it to that file and drops true ones.
+//!
+//! A log is *dense* up to a batch if nothing before it shows compaction, and *gapless* if the other files show none
+//! either. A *doubt* means that two readings of an intact batch fit, and `--keep-ambiguous` is the *decision* to keep
+//! it.
 
 mod context;
 mod correction;
@@ -198,6 +202,7 @@ impl<'a> BatchWalk<'a> {
         Floor { offset: self.next_offset, epoch: self.epoch }
     }
 
+    /// Returns the part at a position without a usable batch: a message of magic 0 or 1, or else a damaged range.
     fn not_a_batch(&mut self, source: &mut impl SegmentSource) -> SegmentPart {
         let position = self.position;
         let floor = self.floor();
@@ -220,7 +225,8 @@ impl<'a> BatchWalk<'a> {
         SegmentPart::Damaged(range)
     }
 
-    /// Moves to the batch `after` the damage, or past it if its base offset is wrong too.
+    /// Returns the damaged range up to the batch `after`, and moves the walk there. If that batch has a wrong or
+    /// doubtful base offset, the range includes it.
     fn damaged(
         &mut self,
         source: &mut impl SegmentSource,
@@ -362,7 +368,8 @@ impl<'a> BatchWalk<'a> {
             Ok(epoch) => epoch,
             Err(both) => return Some((Defect::Unplaced, end, Some(RangeDoubt::Epoch(both)))),
         };
-        // Within a gap, the batch may as well have moved into the offsets of another epoch.
+        // The epoch looks wrong. But within a gap, a flipped base offset may have moved the batch among another
+        // epoch's.
         let has_its_epoch = |offset: &Offset| {
             let listed = self.segment.epoch_at(*offset);
             listed.is_some_and(|entry| entry.epoch == header.partition_leader_epoch)
@@ -519,9 +526,9 @@ pub fn valid_batches(mut segment: &[u8], base_offset: Offset) -> Vec<std::ops::R
     batches.collect()
 }
 
-/// Returns the epoch that the batch which ends at `end` should have; `None` if nothing contradicts its own.
-///
-/// The error has two epochs that fit equally well.
+/// Returns the epoch that the batch which ends at `end` should have; `None` if nothing contradicts its own. The
+/// checkpoint's epoch wins if it fits the neighbors and is confirmed. Otherwise only a dip or a spike, such as 5, 1, 5
+/// or 5, 9, 5, is wrong. The error has two epochs that fit equally well.
 fn right_epoch(
     source: &mut impl SegmentSource,
     segment: &SegmentContext,

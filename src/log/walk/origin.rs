@@ -41,9 +41,9 @@ pub(super) struct ExcludedBytes {
 /// The result of a [`OriginSurvey`].
 #[derive(Debug, Default)]
 pub(super) struct Origins {
-    /// In ascending order.
+    /// The byte ranges whose batches are not this log's, or may not be, in ascending order.
     pub(super) excluded: Vec<ExcludedBytes>,
-    /// The first and the last offset of each ambiguous run that is kept by a decision.
+    /// The first and the last offset of each ambiguous run that the operator has chosen to keep.
     pub(super) kept: Vec<[Offset; 2]>,
     /// The positions at which valid batches resume that are not foreign, in ascending order.
     pub(super) starts: Vec<u64>,
@@ -279,6 +279,8 @@ impl<'a> OriginSurvey<'a> {
         })
     }
 
+    /// Decides whether a run is this log's, by the table in the module comment. `pro` and `contra` count the files that
+    /// speak for and against it: the offset index, the time index and the producer snapshot.
     fn judge(&self, source: &mut impl SegmentSource, run: &SurveyedRun, left: &Seam, right: &Seam) -> RunOrigin {
         let segment = self.segment;
         let Range { start, end } = run.range.clone();
@@ -325,7 +327,8 @@ impl<'a> OriginSurvey<'a> {
             && (first.base_offset < segment.base_offset || is_late)
     }
 
-    /// Returns the seam that starts at `start`, after a batch that ends with `expected`. It can be empty.
+    /// Returns the seam that starts at `start`, after a batch that ends with `expected`. It can be empty. It is a
+    /// *bridge* if it is exactly one damaged batch, so that the run continues after it.
     fn seam(&mut self, source: &mut impl SegmentSource, start: u64, expected: Offset) -> Seam {
         let len = self.segment.len;
         let bridge = |end, next| Seam { end, next, is_bridge: true, is_explained: true, is_garbled: false };

@@ -89,11 +89,15 @@ impl Placed<'_> {
         flips.filter(move |offset| room.contains(offset))
     }
 
-    /// Checks whether the producer's sequence numbers skip as much as the offsets, so that no lower base offset fits.
+    /// Checks whether the offsets have advanced exactly as far as the producer's sequence numbers since its previous
+    /// batch. No lower base offset is possible then.
     pub(super) fn is_lowest(&self) -> bool {
         self.shift_before.is_some() && self.shift_before == shift(self.header)
     }
 
+    /// Weighs the evidence about the batch's base offset. One file that agrees confirms it. Another offset, one bit
+    /// away, is proven by two pieces of evidence, by one if the stored offset overlaps a neighbor, or by an exact fit
+    /// of the sequence numbers. Less evidence leaves it ambiguous.
     pub(super) fn judge(&self, source: &mut impl SegmentSource) -> OffsetPlacement {
         let stored = self.header.base_offset;
         let following = self.following(source);

@@ -1,4 +1,5 @@
-//! The parts into which a walk divides a segment.
+//! The parts into which a `BatchWalk` divides a segment: valid batches, and the damaged ranges between them. A batch is
+//! *intact* if its checksum is valid. It can still be *foreign*, such as a sector of another partition.
 
 use super::SegmentContext;
 use crate::format::record_batch::BatchHeader;
@@ -94,7 +95,7 @@ pub(crate) struct DamagedRange {
     pub(crate) doubt: Option<RangeDoubt>,
     /// Whether nothing before the range shows compaction.
     pub(crate) is_dense: bool,
-    /// The base offset minus the sequence number of the previous batch of the first batch's producer.
+    /// For the producer of the range's first batch: the base offset minus the base sequence of its previous batch.
     pub(crate) shift_before: Option<i64>,
 }
 

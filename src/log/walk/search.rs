@@ -93,7 +93,7 @@ impl<'a> BatchSearch<'a> {
         later.copied().take_while(move |start| *start < range.end)
     }
 
-    /// Returns the doubts about the runs that are kept by a decision.
+    /// Returns the doubts about the ambiguous runs that the operator has chosen to keep.
     pub(super) fn kept(&self) -> impl Iterator<Item = RangeDoubt> {
         let runs = self.origins.iter().flat_map(|origins| &origins.kept);
         runs.copied().map(RangeDoubt::Origin)
@@ -165,6 +165,8 @@ impl<'a> BatchSearch<'a> {
         first.map(|run| (run.position, run.first))
     }
 
+    /// Returns the next run of valid batches from `position` that has a fitting leader epoch and is no record's value.
+    /// A run that starts at `boundary`, where a batch is known to end, is never taken for a value.
     fn next_run(
         &mut self,
         source: &mut impl SegmentSource,

@@ -1,4 +1,4 @@
-//! Parses and completes the `:` commands.
+//! Parses and completes the `:` commands, such as `:truncate orders-1 100`, into the actions that keys also produce.
 //!
 //! Some take quoted words and the options of the command line. As there, the order of names and options is free.
 
@@ -46,7 +46,8 @@ pub(crate) fn parse(line: &str, state: &State) -> Result<Action, String> {
     })
 }
 
-/// `rest` is the text after the command's name, and `words` are its parts.
+/// Returns the action of a command that takes plain words. `rest` is the text after its name, and `words` are the parts
+/// of that. A name that is no command jumps to the matching topic or partition.
 fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Action, String> {
     let action = match (name, words) {
         ("", []) => Action::Nothing,
@@ -403,6 +404,7 @@ fn parse_with_options(line: &str, state: &State) -> Result<Option<Action>, Strin
     Ok(operation(command, given, state)?.map(Action::Do))
 }
 
+/// Returns the operation of a command with options; `None` leaves the command to the parser of plain words.
 fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option<Operation>, String> {
     match command {
         "groups" => (given.options).extend(given.names.drain(..).map(|group| ("group", Some(group)))),

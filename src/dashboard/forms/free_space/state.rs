@@ -1,7 +1,10 @@
-//! The state of the form that frees space: its fields, and which rows of the offer are marked.
+//! The state of the form that frees space (`F`). Its *offer* lists what can be deleted from a volume. Each row is a
+//! *remedy*, one way to free space, and a deletion consists of *pieces*, such as segments. The *candidates* are the
+//! facts from which the rows are selected again for a new amount. Risk is class A (no loss), B (as Kafka would) or C
+//! (data loss).
 //!
-//! The rows are selected automatically, or exactly as they are marked in the Volumes pane. While the broker serves the
-//! volume, the form has a different list.
+//! The rows are selected automatically, or by the *marks* that the operator has set in the Volumes pane. While the
+//! broker serves the volume, the form lists changes to the running cluster instead (`live`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -111,7 +114,7 @@ pub(crate) struct FreeDialog {
     pub(crate) live: Option<RemedyList>,
     /// The value of the amount field that those rows were made for.
     pub(crate) listed_amount: Option<u64>,
-    /// The same, if the operator gave it.
+    /// Equals `listed_amount` if the operator typed it, and is `None` for a proposed amount.
     asked_amount: Option<u64>,
     /// What is marked on this volume in the Volumes pane.
     pub(crate) marks: Vec<MarkedItem>,
@@ -336,7 +339,8 @@ impl FreeDialog {
         }
     }
 
-    /// Sets whether a given amount may take valid records. While a topic floods the volume, only its records count.
+    /// Sets whether the selection may delete valid records. If one topic is filling the volume, only its records are
+    /// taken.
     pub(crate) fn allow_records(&mut self, is_allowed: bool) {
         let all = self.candidates.as_ref();
         let choices = &mut self.choices;
@@ -421,7 +425,8 @@ impl FreeDialog {
         }
     }
 
-    /// Adds a topic to the remedy `at` or leaves it out, and finds the share for the topics that are then chosen.
+    /// Includes or excludes a topic in the remedy `at`, which shortens the retention of several topics until the volume
+    /// fits, and computes their limits again.
     pub(crate) fn toggle_topic(&mut self, at: usize, toggled: usize) {
         self.error = None;
         let Some(live) = &self.live else { return };
@@ -441,7 +446,8 @@ impl FreeDialog {
         }
     }
 
-    /// Checks whether `cleanup --free` selects the same. It reads the consumer groups before it ranks valid records.
+    /// Checks whether `krescue cleanup --free` would select the same rows. It may not if valid records were ranked
+    /// without the consumer groups, which that command reads first.
     fn is_automatic(&self) -> bool {
         let is_unranked = |deletion: &DirDeletion| {
             deletion.cost == DeletionCost::Records && deletion.marked > 0 && deletion.groups_unasked
@@ -675,7 +681,8 @@ impl FreeDialog {
     }
 }
 
-/// Checks whether the next step names this row. Their amounts differ while the volume grows.
+/// Checks whether the recommended `step` is this remedy. Limits are matched by topic or setting and not by value,
+/// because the values change while the volume grows.
 fn is_named_by(remedy: &Remedy, step: &AdminRequest) -> bool {
     if matches!(remedy.action, RemedyAction::DeleteRecords(_)) {
         return remedy.request().as_ref() == Some(step);

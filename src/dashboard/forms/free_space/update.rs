@@ -1,4 +1,6 @@
-//! The keys of the free-space form, and the offer that arrives for it.
+//! Handles the keys of the free-space form (`F`), and its *offer*: the list of what can be deleted, which a thread
+//! reads. Each row is a *remedy*, one way to free space. *Marks* are what the operator has selected in the Volumes
+//! pane.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -143,7 +145,7 @@ pub(crate) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effect
     }
 }
 
-/// Takes the candidates, which arrive just before their offer.
+/// Takes the facts from which rows are selected for a new amount. They arrive just before their offer.
 pub(crate) fn on_candidates(state: &mut State, candidates: Arc<CleanupCandidates>) {
     if let Some(dialog) = form(state)
         && dialog.stage == FreeStage::Reading
@@ -329,7 +331,8 @@ fn next_volume(state: &mut State, step: isize, effects: &mut Effects) {
     }
 }
 
-/// Asks for the plan of the marked rows, or says why there is none.
+/// Asks for the plan of the marked rows, or says why there is none. If the rows are not for the typed amount, it reads
+/// them again first. On a running broker, a marked change to the cluster is planned instead of a cleanup.
 fn submit(state: &mut State, effects: &mut Effects) {
     let Some(dialog) = form(state) else { return };
     let amount = dialog.amount.value();

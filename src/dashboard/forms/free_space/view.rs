@@ -1,4 +1,5 @@
-//! Draws the form that frees space.
+//! Draws the form that frees space. The *offer* lists what can be deleted, and each row is a *remedy*, one way to free
+//! space. Its risk is class A (no data loss), B (Kafka would delete it too) or C (valid records are lost).
 //!
 //! ```text
 //! ┌ Free space on data1 ─────────────────────────────────────────── No data loss ┐
@@ -295,7 +296,7 @@ impl FreeSpaceView<'_> {
         }
     }
 
-    /// Pins what the selection frees and loses.
+    /// Shows what the selection frees and loses, in the part of the dialog that does not scroll.
     fn effect(&mut self, offer: &FreeOffer) {
         let form = self.form;
         let theme = self.theme;
@@ -354,7 +355,7 @@ impl FreeSpaceView<'_> {
         }
     }
 
-    /// Pins why the selection cannot be planned or applied.
+    /// Shows why the selection cannot be planned or applied, in the part of the dialog that does not scroll.
     fn problems(&mut self) {
         let pinned = &mut self.dialog.pinned;
         for text in self.form.error.iter().chain(&self.form.left_out) {
@@ -519,7 +520,7 @@ impl FreeSpaceView<'_> {
         }
     }
 
-    /// Pins what the selection frees and loses.
+    /// Shows what the selection frees and loses on a running broker, in the part of the dialog that does not scroll.
     fn change_effect(&mut self, list: &RemedyList) {
         let theme = self.theme;
         let dialog = &mut self.dialog;

@@ -1,4 +1,5 @@
-//! What the session knows about a plan and about the changes in effect.
+//! What the plan dialog needs from the session. A change to the running cluster is *temporary*, an emergency setting
+//! that the operator should restore later, or *lasting*, which means that it is meant to stay.
 
 use std::sync::Arc;
 
@@ -72,7 +73,8 @@ impl State {
         let freeing = self.freeing(&dialog.hash);
         let mut brokers = freeing.map_or_else(Vec::new, |freeing| self.view.dialogs.results_of(freeing).to_vec());
         if freeing.is_some_and(|freeing| freeing.stays.is_none()) {
-            // The countdown stands for these brokers.
+            // Omit the brokers that only wait for their next retention check, because the result shows a countdown for
+            // them.
             brokers.retain(|broker| broker.pending.is_some() || broker.reason != Some(NothingFreed::CheckPending));
         }
         let freeing = freeing.map(|freeing| (freeing, brokers.as_slice()));

@@ -1,4 +1,5 @@
-//! Asks for a plan, and opens the plan dialog.
+//! Asks for a plan, and opens the plan dialog. An *offline* plan changes this broker's files. The *gate* checks its
+//! preconditions, and its *hand-over* is the checkpoints and the marker that it writes for Kafka's next startup.
 
 use super::state::{AdminWork, PlanDialog, Review};
 use crate::dashboard::action::{Operation, OperationTarget};
@@ -36,7 +37,8 @@ pub(crate) fn whole_recovery(state: &State) -> Request {
     Request::recovery(state.view.hand_over.0)
 }
 
-/// Checks whether the newest plan answers `request` and is not older than the newest scan.
+/// Checks whether the newest plan can be shown for `request` without planning again: it is that recovery, made for a
+/// stopped broker since the last scan, without a form's choices, and neither applied nor refused.
 pub(crate) fn is_planned(state: &State, request: &Request) -> bool {
     state.world.plan.as_ref().is_some_and(|shown| {
         !shown.applied
@@ -144,7 +146,8 @@ pub(crate) fn forget(state: &mut State) {
     }
 }
 
-/// Returns the gate's refusal, or what has changed in this session since the gate was asked.
+/// Returns the first reason why the plan cannot be applied even in write mode, including what has changed in this
+/// session since the gate was asked.
 pub(super) fn offline_obstacle(state: &State, shown: &ShownPlan) -> Option<String> {
     let cannot = |why: &String| with_period(&format!("This plan cannot be applied: {why}"));
     let because = |holds: bool, text: &str| holds.then(|| text.to_owned());

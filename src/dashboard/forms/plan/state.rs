@@ -1,4 +1,4 @@
-//! The content of the plan dialog, for an offline plan and for a plan for the running cluster alike.
+//! The content of the plan dialog, for a plan that changes this broker's files (*offline*) or the running cluster.
 //!
 //! For the running cluster, it also holds the request in progress and the temporary changes.
 
@@ -125,7 +125,7 @@ impl PlanDialog {
     }
 }
 
-/// A plan for the running cluster, with the gate's answer.
+/// A plan for the running cluster, with the reason why it cannot be applied, if there is one.
 #[derive(Debug)]
 pub(crate) struct CheckedChange {
     pub(crate) plan: AdminPlan,

@@ -1,4 +1,5 @@
-//! Handles the plan dialog: review, write mode, confirmation and apply.
+//! Handles the plan dialog: review, write mode, confirmation and apply. A change to the running cluster is *temporary*,
+//! to be restored after the emergency, or *lasting*. A recovery's *hand-over* decides how much of it Kafka repeats.
 //!
 //! After a plan for the running cluster was applied, the dialog follows its effect.
 
@@ -112,7 +113,7 @@ fn toggle_details(state: &mut State) {
     }
 }
 
-/// Switches whether the limits of a cleanup follow the start.
+/// Switches whether the retention limits of a cleanup are also set on the topic once the broker has started.
 fn toggle_limit(state: &mut State, effects: &mut Effects) {
     if state.shown_change().is_none()
         && limits::of_plan(state).is_some()
@@ -328,7 +329,8 @@ fn next_throttle(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Shows a plan for the running cluster that was just made.
+/// Shows a new plan for the running cluster. It is preset as lasting if it was advised as such, or if it comes from the
+/// retention form while no volume is short of space.
 pub(crate) fn show_admin_plan(state: &mut State, checked: &Arc<CheckedChange>, effects: &mut Effects) {
     state.world.admin_work = None;
     let plan = &checked.plan;
@@ -434,7 +436,7 @@ pub(crate) fn on_applied(
     }
     effects.push(Effect::AskCluster);
     if state.world.retention.is_some() {
-        // This also outdates a read that is under way, which may have the old settings.
+        // A read that is under way may have the old settings, so mark it as outdated.
         state.view.segments.last_read.after_job = Some(state.now);
         segments::update::read(state, effects);
     }

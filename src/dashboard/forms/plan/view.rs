@@ -151,6 +151,8 @@ impl PlanView<'_> {
         }
     }
 
+    /// Adds the keys that apply to this plan. `t` switches the throttle of a balance, whether a cleanup also sets its
+    /// limit, or whether a change to the cluster is temporary.
     fn add_keys(&self, dialog: &mut Dialog, review: &Review) {
         if let Some(why) = &self.plan.refused {
             dialog.pinned.text(why, self.theme.warn);

@@ -1,4 +1,4 @@
-//! The recovery form: a choice of repair for each damaged partition.
+//! The state of the recovery form, in which the operator chooses a repair for each damaged partition.
 
 use crate::plan::OnLoss;
 use crate::present::offline::repair_options::{PartitionRepairs, RepairOption};
@@ -47,12 +47,12 @@ impl RepairChoice {
     }
 }
 
-/// What the form gives way to, once the check has chosen the next step.
+/// What replaces the waiting form, once the automatic check has chosen the next step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum Follows {
     #[default]
     Nothing,
     Step,
-    /// The route if it has several steps, and else the step.
+    /// The list of all steps to a serving broker if there are several, and else the only step.
     Route,
 }

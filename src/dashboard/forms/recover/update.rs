@@ -1,4 +1,5 @@
-//! The steps of the recovery form: scan, a choice for each damaged partition, one plan.
+//! Runs the recovery form: it waits for the scan, lets the operator choose a repair for each damaged partition, and
+//! asks for one plan. The *advice* is the result of the automatic check, which may have compared the repairs already.
 
 use super::state::{RecoverForm, RecoverStage, RepairChoice};
 use crate::dashboard::action::{Action, Operation, OperationTarget};
@@ -68,7 +69,7 @@ fn request_options(state: &mut State, mut form: RecoverForm, partitions: Vec<Str
     request(state, Submission::Repairs(partitions), effects);
 }
 
-/// Shows the options that the check has compared.
+/// Shows the options that the check has compared. They are compared again if a refetch rests on old evidence.
 pub(crate) fn choose_advised(state: &mut State, form: RecoverForm, advice: &BrokerAdvice, effects: &mut Effects) {
     let mut options = advice.repairs.iter().flat_map(|partition| &partition.options);
     let can_refetch = options.any(|repair| repair.decision == OnLoss::SetAside && repair.outcome.is_ok());
@@ -122,7 +123,7 @@ pub(crate) fn on_action(state: &mut State, mut form: RecoverForm, action: &Actio
     replace(state, Overlay::Recover(form));
 }
 
-/// Plans a form's request again, with the hand-over that is selected now.
+/// Plans a form's request again, after the operator has changed how much of the recovery Kafka is to repeat.
 pub(crate) fn plan_choices_again(state: &mut State, earlier: Submission, effects: &mut Effects) {
     match earlier {
         Submission::Recovery { decisions, .. } => plan_recovery(state, decisions, effects),

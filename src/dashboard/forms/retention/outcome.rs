@@ -1,4 +1,5 @@
-//! Decides which plan the retention form leads to, and describes its effect or why there is none.
+//! Decides which plan the retention form leads to, and describes its effect or why there is none. The form's *scope* is
+//! a partition, some topics or all topics. A running broker gets new topic settings, and a stopped one a cleanup.
 
 use super::state::{CurrentLimit, RetentionForm, scope_name};
 use crate::dashboard::action::Operation;
@@ -13,7 +14,7 @@ use crate::present::facts::BrokerRunState;
 use crate::present::offline::request::Request;
 use crate::present::text;
 
-/// Kafka has no setting for a partition or for one broker's topics.
+/// The hint for a scope of one partition or of all topics, for which Kafka has no retention setting.
 const TO_CHANGE_SETTING: &str = "To set the limit, choose a topic on Scope.";
 
 /// The reason why the form cannot lead to a plan.
@@ -28,7 +29,7 @@ pub(crate) enum RetentionObstacle {
     NeedsTopic,
     /// The broker is stopped, and the limits take no segment that a cleanup can delete.
     NothingToDelete,
-    /// The same for limits of whole topics. Enter makes them the last step of the route.
+    /// The limits of whole topics delete nothing now. Enter queues them, to be set after the broker's start.
     OnlyLater,
     /// A cleanup would take the partition's name for the topic of the same name.
     AmbiguousName,

@@ -1,4 +1,5 @@
-//! The fields of the retention form, and the limits that are tried, as they were typed.
+//! The fields of the retention form (`W`), which previews what other limits would delete. Its *scope* is a partition,
+//! some topics or all topics. A *proposed* value is prefilled, and typing replaces it.
 //!
 //! People write a limit as `1d`, `36 hours`, `500MiB` or `unlimited`.
 
@@ -343,7 +344,8 @@ impl RetentionForm {
         }
     }
 
-    /// Looks up the typed name. A topic's name may look like a partition's, and counts first.
+    /// Sets the scope from the typed names. A name such as `orders-1` means a topic if there is one, and else a
+    /// partition.
     fn resolve_scope(&mut self, host: &HostRetention) {
         let name = self.scope_name.value().trim();
         let partitions = || host.logs.iter().map(|log| &log.facts.topic_partition);

@@ -61,7 +61,8 @@ pub(crate) fn open_form(state: &mut State, partition: Option<String>, topic: Opt
     state.view.overlays.push(Overlay::WhatIf);
 }
 
-/// Space moves the cursor on, so in the Volumes pane a mark comes before the selected row.
+/// Returns the topic to open the form on: a marked or selected one, or else the one that fills the volume fastest. In
+/// the Volumes pane a mark wins over the cursor, because marking a row moves the cursor off it.
 fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
     let view = &state.view.volumes;
     let marks = view.marks_in(|_| true);

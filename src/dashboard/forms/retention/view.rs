@@ -1,4 +1,4 @@
-//! The retention form. It stands across the bottom of the screen, so that the map above shows the effect of each key.
+//! Draws the retention form at the bottom of the screen, so that the segment map above shows the effect of each key.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

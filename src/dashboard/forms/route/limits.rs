@@ -1,4 +1,5 @@
-//! The limits of the retention form on a stopped broker. They wait until it answers.
+//! Queues the retention limits that were typed while the broker is stopped, and has them set once it answers. They
+//! become the last step of the *route*, the list of steps to a serving broker. A *run* takes confirmed steps by itself.
 
 use std::sync::Arc;
 
@@ -10,7 +11,8 @@ use crate::dashboard::state::State;
 use crate::plan::PendingLimit;
 use crate::route::outline::{Outline, OutlineStep, OutlineTask, StepCost};
 
-/// Checks whether the form's limits are meant for the topic. If other brokers run, the operator may only want room here.
+/// Checks whether the limits are also set on the topic by default. They are not if other brokers answer, because the
+/// operator may only want space on this one.
 pub(crate) fn is_sent_by_default(state: &State) -> bool {
     let cluster = &state.world.cluster;
     cluster.facts.is_none() || cluster.lost.is_some()

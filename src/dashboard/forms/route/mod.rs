@@ -1,4 +1,4 @@
-//! `R`: the whole route, and the run that one confirmation starts.
+//! `R` shows the *route*, the list of steps to a serving broker. One confirmation starts a *run*, which takes them all.
 
 pub(crate) mod limits;
 pub(crate) mod open;

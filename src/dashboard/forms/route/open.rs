@@ -1,4 +1,5 @@
-//! Opens the route, and asks for its preview while the broker must be stopped first.
+//! Opens the dialog of the *route*, which is the list of steps to a serving broker. If the broker must be stopped
+//! first, as in a crash loop, the dialog shows a *preview* of the steps after that stop.
 
 use super::state::{RouteForm, RoutePreview, RouteTask};
 use crate::check::verdict::Label;
@@ -19,13 +20,13 @@ pub(crate) fn is_worth_showing(state: &State) -> bool {
     let is_known = state.world.logs.advice().is_some();
     let says_more =
         route.outline.as_ref().is_some_and(|outline| outline.has_several_steps() || !outline.hints.is_empty());
-    // The alarm comes from samples, and so before the check that finds its steps.
+    // The warning of a filling disk comes from the samples of the files, before the check has found its steps.
     let awaits_steps = HostVerdict::of(state).is(Label::DiskFilling)
         && state.world.logs.advice().is_none_or(|advice| advice.step.kind == StepKind::Nothing);
     state.route_run().is_some() || state.must_stop() || is_known && says_more || awaits_steps
 }
 
-/// `first` is the dir name of the selected partition.
+/// Opens the dialog, and renews an old preview. `first` is the dir name of the selected partition.
 pub(crate) fn open(state: &mut State, first: Option<String>, effects: &mut Effects) {
     // The confirmation is for the host as it is now.
     if state.frozen.is_some() {

@@ -1,4 +1,6 @@
-//! Runs a confirmed route, and reports how the run has ended.
+//! Runs a confirmed *route*, the list of steps to a serving broker, and reports how the run has ended. An *outline* is
+//! the route as it is shown, and the confirmed one is the *consent*. The broker is checked again after each step. A
+//! *limit* is a new retention setting of a topic.
 //!
 //! `crate::route::run` decides each step, and the event loop plans and applies it as it does for a key.
 
@@ -104,7 +106,8 @@ pub(crate) fn finish_if_settled(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Takes the next step if the run is between two.
+/// Takes the next step if the run is between two. It is called at each tick, and does nothing while other work or a
+/// form is open, or until a check has ended after the last step. A crash loop is stopped without such a check.
 pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     let Some(active) = &state.route().run else { return };
     let world = &state.world;
@@ -187,7 +190,7 @@ fn follow_release(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// No check of a crash loop lasts, so its stop rests on the confirmed outline.
+/// Stops a crash loop as the confirmed outline says, because each restart makes a new check void.
 fn end_crash_loop(state: &mut State, effects: &mut Effects) {
     let Some(active) = &state.route().run else { return };
     match active.run.stop_of_loop() {
@@ -236,6 +239,8 @@ fn note_awaited(state: &mut State, first: Option<&OutlineStep>, effects: &mut Ef
     }
 }
 
+/// Asks the event loop to plan `step` or to run its command. If this session cannot start and stop the broker, the run
+/// waits for the operator to do so.
 fn take(state: &mut State, step: &OutlineStep, effects: &mut Effects) {
     let can_run = state.can_start_and_stop();
     let verdict = HostVerdict::of(state).label;
@@ -418,6 +423,7 @@ fn set_phase(state: &mut State, phase: RunPhase) {
     }
 }
 
+/// Ends the run. A failed or halted run keeps its stored record, so that a later dashboard shows it as unfinished.
 fn end(state: &mut State, how: RouteRunEnd, effects: &mut Effects) {
     let Some(active) = state.view.route.run.take() else { return };
     let text = how.text();

@@ -1,4 +1,6 @@
-//! The route on screen, and how far its run has come.
+//! The state of the *route*, the list of steps to a serving broker, and of the *run* that takes them after one
+//! confirmation. An *outline* is the route as it is shown, and the confirmed one is the *consent*. A *spared* topic may
+//! lose no records. A *limit* is a new retention setting of a topic.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,7 +14,7 @@ use crate::route::outline::{Outline, OutlineStep, OutlineTask, StepCost};
 use crate::route::run::{Consent, Halt, Run};
 use crate::terms::Timestamp;
 
-/// What outlasts the dialog.
+/// The state of the route that is kept while its dialog is closed.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RouteView {
     /// The newest outline without the steps that were taken since. It stays during a check.
@@ -63,7 +65,7 @@ pub(crate) struct ActiveRun {
     pub(crate) since: Option<Timestamp>,
     /// When a running broker was last asked to be checked.
     pub(crate) asked_at: Option<Timestamp>,
-    /// The step that it has waited for, and that is done once the check names another.
+    /// The step that the run waits for someone else to take. It is done once the check names another.
     pub(crate) awaited: Option<OutlineStep>,
     /// Whether a limit has failed, and was planned again.
     pub(crate) has_retried_limit: bool,
@@ -159,7 +161,7 @@ pub(crate) enum RouteEvent {
     /// An earlier dashboard has left this run unfinished.
     Found(RunRecord),
     Previewed(Result<Arc<Outline>, String>),
-    /// The plan of a step is within the consent, and the gate has no objection.
+    /// The plan of a step loses no more than was confirmed, and its preconditions hold.
     OfflineReady {
         plan: Arc<RecoveryPlan>,
         facts: Arc<PlanFacts>,

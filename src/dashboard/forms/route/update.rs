@@ -1,4 +1,5 @@
-//! Handles the keys of the route.
+//! Handles the keys of the *route* dialog, which lists the steps to a serving broker (the *outline*). `w` confirms a
+//! *run* of all steps, `R` opens only the first, and `x` *spares* a topic, so that no step deletes its records.
 
 use std::sync::Arc;
 
@@ -33,7 +34,8 @@ pub(crate) fn obstacle(state: &State) -> Option<String> {
     is_busy.then(|| "A job is running. The route can continue after it.".to_owned())
 }
 
-/// Returns the outline if a run would have something to do in it.
+/// Returns the outline if a run can begin, and would reach a plan, a stop or a start before a step with an uncounted
+/// loss.
 pub(crate) fn runnable(state: &State) -> Option<&Arc<Outline>> {
     let has_work = |outline: &&Arc<Outline>| {
         let mut reached = outline.steps.iter().take_while(|step| step.uncounted().next().is_none());
@@ -45,7 +47,7 @@ pub(crate) fn runnable(state: &State) -> Option<&Arc<Outline>> {
     state.route().current().filter(has_work)
 }
 
-/// Returns the topics that pay for the space or were spared.
+/// Returns the topics that the route takes space from, and those that were spared.
 pub(crate) fn topics(state: &State) -> Vec<String> {
     let route = state.route();
     let mut topics = route.outline.as_ref().map_or_default(|outline| outline.paying_topics());

@@ -1,4 +1,5 @@
-//! The dialog of the route.
+//! Draws the *route*, the list of steps to a serving broker. An *outline* has the text and the cost of each step. A
+//! *run* takes the steps after one confirmation, and the confirmed outline is its *consent*.
 //!
 //! ```text
 //! ┌ Bring broker 3 back ───────────────────────────────────────────── DATA LOSS ┐
@@ -138,6 +139,8 @@ fn add_remarks(dialog: &mut Dialog, outline: &Outline, state: &State, theme: &Th
     }
 }
 
+/// Returns the steps that were taken, followed by the remaining ones. During a run, `▶` marks the current step, and a
+/// step that exceeds the consent is labelled as not confirmed.
 fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Theme) -> Vec<StepRow> {
     let short = |text: &str| with_dir_labels(&state.world, text);
     let job = state.world.running().and_then(|work| match &work.kind {

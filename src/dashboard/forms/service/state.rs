@@ -9,7 +9,7 @@ pub(crate) const STOP_KEY: char = 'H';
 
 #[derive(Debug, Clone)]
 pub(crate) struct ServiceForm {
-    /// Tells its answers from those for an earlier dialog.
+    /// Identifies the dialog, so that late answers for an earlier one are ignored.
     pub(crate) id: u64,
     pub(crate) action: ServiceAction,
     pub(crate) offer: Option<ServiceOffer>,

@@ -27,7 +27,7 @@ impl State {
 
 impl ServiceForm {
     pub(crate) fn refusal(&self, state: &State) -> Option<String> {
-        // A plan that is at the gate has neither a job nor a lock yet.
+        // A confirmed plan that is still being checked against the disk has neither a job nor a lock yet.
         let has_job = state.world.logs.is_at_gate() || state.world.running().is_some_and(RunningWork::is_apply);
         if has_job && self.action == ServiceAction::Start {
             return Some("A job is changing the log dirs. Wait for its end.".to_owned());
@@ -35,7 +35,8 @@ impl ServiceForm {
         self.offer.as_ref()?.refusal.clone().or_else(|| state.session.refusal())
     }
 
-    /// Returns the order and what confirms it now, or `None` while it is refused or being prepared.
+    /// Returns the command to run and the phrase that confirms it, or `None` while it is refused or being prepared. The
+    /// phrase depends on the current verdict.
     pub(crate) fn order(&self, state: &State) -> Option<(ServiceOrder, Phrase)> {
         let command = self.offer.as_ref()?.command.clone()?;
         if self.refusal(state).is_some() {
@@ -45,7 +46,7 @@ impl ServiceForm {
         let host = HostVerdict::of(state);
         let risk = state.world.logs.report().and_then(|report| report.start_risk);
         let (verdict, phrase) = match action {
-            // A verdict that stays on screen during a recheck allows nothing.
+            // During a recheck the verdict on screen is old, so it must not make the confirmation easier.
             ServiceAction::Start if state.world.logs.held_verdict().is_some() && !host.is(Label::DO_NOT_START) => {
                 (Label::Checking.text().to_owned(), start_phrase(Label::Checking, risk))
             }

@@ -53,7 +53,7 @@ pub(crate) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog
     dialog
 }
 
-/// Leaves out a finding that the `refusal` repeats.
+/// Adds whether the broker is safe to stop, with the serious findings that `refusal` does not already name.
 fn add_stop_check(body: &mut Prose, check: Option<&StopReport>, refusal: &str, theme: &Theme) {
     let Some(check) = check else {
         body.text("Checking what a stop would do…", theme.busy);

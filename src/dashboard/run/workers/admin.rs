@@ -91,7 +91,7 @@ fn spawn_planning(
     });
 }
 
-/// Stores a plan unless the session is read-only, and asks the gate about it.
+/// Stores a plan unless the session is read-only, and checks whether the cluster meets its preconditions.
 pub(super) async fn store_and_check(admin: ClusterAdmin<'_>, plan: AdminPlan) -> Result<CheckedChange, OpError> {
     if let Some(text) = nothing_text(&plan) {
         return Err(plan.notes().iter().fold(OpError::refused(text), OpError::hint));
@@ -137,6 +137,7 @@ pub(crate) fn apply_change(
     });
 }
 
+/// Sends a plan to the brokers. A change that `is_lasting` is marked as permanent, and not as one to restore later.
 fn apply(
     context: &Context,
     candidate: Option<BrokerCandidate>,
@@ -159,7 +160,7 @@ fn apply(
     };
     let mut applied = block_on(live.admin(context).apply(plan, Confirmed::Typed, None, end))??;
     let left = &mut applied.result.left;
-    // No dialog shows the result of such a plan, and the notice of a success is easy to miss.
+    // Only a single change has a result dialog. Any other plan reports unfinished parts as an error, to be noticed.
     if plan.single_change().is_none() && !left.is_empty() {
         return Err(OpError::failed(format!("Not finished: {}", left.join("; "))));
     }

@@ -1,4 +1,5 @@
-//! Converts the next steps of the offline route into what the screen shows.
+//! Converts a *next step*, the action that krescue recommends after a check or a refused plan, into what the screen
+//! shows.
 
 use crate::dashboard::state::advice::{BrokerAdvice, Refused};
 use crate::ops::OpError;
@@ -45,7 +46,7 @@ impl BrokerAdvice {
     }
 }
 
-/// Words a refusal with the step that leads on from it.
+/// Describes why a plan was refused. The `next` step is attached if the dashboard can open it, and else described.
 pub(super) fn refused(refusal: &GateRefusal, next: &NextStep) -> Refused {
     let error = &refusal.error;
     let step = next.action().map(|_| next.clone());

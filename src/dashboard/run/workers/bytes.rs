@@ -1,4 +1,5 @@
-//! Reads the bytes at the position of a finding, and decodes them.
+//! Reads the bytes at the position of a finding for the Recovery pane, and decodes the batch header or index entry
+//! there.
 
 use std::path::{Path, PathBuf};
 

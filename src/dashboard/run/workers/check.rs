@@ -56,9 +56,9 @@ pub(crate) struct CheckWorker {
     pub(crate) access: HostAccess,
     /// The damage that a verify has found in each partition, and that a read-only session could not record.
     pub(crate) unrecorded: HashMap<String, Vec<Finding>>,
-    /// The topics that the route must spare.
+    /// The topics from which no proposed step may delete records.
     pub(crate) spared: BTreeSet<String>,
-    /// What the operator has confirmed, while a route runs.
+    /// What the operator has confirmed, while krescue takes a series of steps by itself.
     pub(crate) consent: Option<Consent>,
     pub(crate) messages: UnboundedSender<Message>,
     pub(crate) is_cancelled: Arc<AtomicBool>,
@@ -163,7 +163,7 @@ impl CheckWorker {
     }
 }
 
-/// The trials of a step do not show in the rows, which describe the host as it is.
+/// The plans that are tried to choose a next step do not show in the rows, which describe the host as it is.
 impl Observer for CheckWorker {
     fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
         self.wait(handle, false)
@@ -171,6 +171,8 @@ impl Observer for CheckWorker {
 }
 
 impl CheckObserver for CheckWorker {
+    /// Waits for the scan of the partitions and adds the `unrecorded` damage. It fails if the broker has started
+    /// meanwhile.
     fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
         if !self.host.presence.is_down() {
             return self.follow(handle);
@@ -219,6 +221,7 @@ impl CheckObserver for CheckWorker {
     }
 }
 
+/// Summarizes the leaders and ISRs that this check has used, so that a later change can trigger a new check.
 fn basis_of(host: &Host) -> Option<ClusterBasis> {
     let id = host.node_id()?;
     let metadata = &host.has_cluster_answer().then(|| host.cluster())??.metadata;

@@ -29,11 +29,11 @@ use crate::ops::{Context, DataOrigin, ErrorCode, OpError};
 
 /// The pause between two samples of a small cluster.
 const PAUSE: Duration = Duration::from_secs(3);
-/// The pause grows by its own length for each this many replicas, which bounds the CPU time of an idle dashboard.
+/// The pause grows by 100% for every this many replicas, which bounds the CPU time of an idle dashboard.
 const REPLICAS_PER_PAUSE: usize = 6_000;
 const MAX_PAUSE: Duration = Duration::from_secs(30);
 
-/// Requests for the metadata log follow each pause between two samples of a small cluster, and may be this early.
+/// A request for the metadata log is answered even if it comes this much before its pause has ended.
 const REQUEST_SLACK: Duration = Duration::from_secs(1);
 
 /// What the screen wants from the sampling thread.
@@ -101,6 +101,8 @@ impl Drop for ClusterWatch {
     }
 }
 
+/// Samples the cluster until the dashboard ends. The metadata log on disk (`stored`) stands in for a stopped broker or
+/// a failed request, until the brokers first answer.
 fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: watch::Receiver<Demand>) {
     let send = |event: Event| messages.send(Message::Event(event)).is_ok();
     let lost = |cause: String| Event::ClusterLost { cause, at: now() };
@@ -236,6 +238,7 @@ struct StoredReader {
 }
 
 impl StoredReader {
+    /// Reads the new records of the metadata log at each request, and sends its replicas if they have changed.
     fn run(mut self) {
         let is_controller = is_dedicated_controller(&self.candidate.broker);
         let node_id = self.candidate.node_id(&BrokerIdentity::read(&self.candidate.broker.log_dirs.value));

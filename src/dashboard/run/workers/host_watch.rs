@@ -1,4 +1,5 @@
-//! Notices changes on the host that call for a new inspection.
+//! Notices changes on the host after which the broker must be inspected again. `run::refresh` compares two `Modified`
+//! or two `RuleDigest` values for that. A *candidate* is a broker that was found on this host.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::os::unix::fs::MetadataExt as _;
@@ -104,7 +105,7 @@ impl RuleDigest {
                 problem.finding.code,
                 problem.finding.severity,
                 problem.dir.clone(),
-                // The problems of a unit share their code.
+                // The problems of a systemd unit all have one code, so only their texts tell them apart.
                 if problem.kind == ProblemKind::Unit {
                     Some(problem.finding.text.clone())
                 } else {
@@ -116,8 +117,9 @@ impl RuleDigest {
     }
 }
 
-/// Reads the configuration of `candidate` again, and takes the process that has started on its log dirs. A broker that is no
-/// longer found in the same way stays as it was, because its command line may have changed its settings.
+/// Finds the broker `candidate` again, with its current configuration and process. A match has the same configuration
+/// file, or the same log dirs if that file is gone. Without a match the old candidate stays, because a command line
+/// that is no longer visible may have changed its settings.
 pub(super) fn reread(context: &Context, candidate: BrokerCandidate) -> BrokerCandidate {
     let is_same = |other: &BrokerCandidate| {
         let has_same_dirs = other.real_log_dirs() == candidate.real_log_dirs();

@@ -1,4 +1,5 @@
-//! Inspects a broker in a thread: its identity, its log dirs, and the jobs on them.
+//! Inspects a broker in a thread: its identity, its log dirs, and the jobs on them. The result is a `Host`, which
+//! caches what it has read (its *snapshot*). A *candidate* is a broker that was found on this host.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -89,6 +90,8 @@ struct InspectionThread {
 }
 
 impl InspectionThread {
+    /// Opens the broker and reports its state, any running or killed job, and its log dirs. The automatic check follows
+    /// unless a job is running.
     fn run(&self, candidate: BrokerCandidate) {
         if self.purpose == InspectionPurpose::AfterJob {
             wait_for_job_exit(&candidate);

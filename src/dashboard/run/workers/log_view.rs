@@ -42,7 +42,6 @@ pub(crate) fn flush() {
     tui_logger::move_events();
 }
 
-/// Writes a line to the log.
 pub(crate) fn log(target: LogLineSource, level: NoticeLevel, text: &str) {
     // The macros want the target at compile time.
     match target {

@@ -1,4 +1,5 @@
-//! What the threads send to the event loop.
+//! What the threads send to the event loop. An *inspection* opens the broker and lists its log dirs, and the *check* is
+//! the automatic `krescue preflight`. Both are numbered, so that late messages of an earlier one can be ignored.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,7 +37,7 @@ pub(crate) enum Message {
     RulesPolled(Option<Box<RuleDigest>>, Duration),
     /// A message from the check with this number.
     Check(u64, CheckMessage),
-    /// The step that leads on from the newest refusal.
+    /// The step that resolves the newest refusal of a plan.
     Offered(Option<Box<Offered>>),
     /// The broker was inspected for a requested scan, or that failed.
     ReadyToScan(Result<Arc<Host>, String>),
@@ -49,7 +50,7 @@ pub(crate) enum Message {
 /// What the check reports.
 pub(crate) enum CheckMessage {
     Progress(Vec<Event>),
-    /// What later runs of the rules are compared with, and the number of files that a run lists.
+    /// A summary of the preflight rules' results, to compare later runs with, and the number of files that a run lists.
     Digest(Box<RuleDigest>, usize),
     Report(Reported),
     /// The other brokers have answered, after the check had stopped waiting for them.

@@ -1,4 +1,5 @@
-//! Takes every offline plan of the dashboard through the offline route, in a thread. Nothing here changes a log dir.
+//! Makes the dashboard's plans for a broker's files in a thread, with the same code as the command line
+//! (`ops::offline`). It also asks the *gate*, which checks a plan's preconditions. Nothing here changes a log dir.
 //!
 //! For the form that frees space, a thread also finds what a cleanup can delete.
 
@@ -90,6 +91,7 @@ impl PlanningWorker {
         Ok((host.with_access(prepare::access_of(&request)), request))
     }
 
+    /// Makes the plan, stores it if possible, and sends it with the gate's answer. A refusal is sent instead of a plan.
     fn plan(&self) -> Result<(), OpError> {
         let context = &self.context;
         let (host, request) = self.open()?;
@@ -145,6 +147,7 @@ impl PlanningWorker {
         Ok(())
     }
 
+    /// Describes a refusal, and looks for a step that resolves it. The event loop keeps that step for the `R` key.
     fn refused(&self, host: &Host, request: &Request, refusal: &GateRefusal) -> Refused {
         let mut progress = ProgressReporter(self);
         let mut advisor = Advisor::new(&self.context, host, self.scan.clone(), &mut progress);
@@ -178,7 +181,7 @@ impl PlanningWorker {
 
     /// Plans a truncation while it is typed, so it does not wait for the other brokers.
     fn preview(&self) -> Result<(), OpError> {
-        // Without a state dir nothing is written. A trial would be refused for a guessed version.
+        // Without a state dir nothing is stored. `PlanPurpose::Trial` would be refused if the Kafka version is guessed.
         let mut context = self.context.clone();
         context.settings.state_dir = None;
         let host = self.opened.for_pane(&context);
@@ -341,7 +344,8 @@ pub(crate) fn offer_cleanup(
     });
 }
 
-/// Sends what can be deleted first, and the other ways to free space when they are found.
+/// Sends the *offer*, which lists what can be deleted, and then the remedies that the operator must apply by hand. A
+/// volume that a running broker serves has its remedies in `FreeFacts`, and no offer.
 fn send_offer(
     context: &Context,
     opened: &Opened,

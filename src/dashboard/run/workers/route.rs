@@ -1,4 +1,5 @@
-//! Makes the real plan of a run's step, and compares it with what the operator has confirmed.
+//! Plans one step of a *run*, in which krescue takes all steps to a serving broker after one confirmation. Each step is
+//! planned again when its turn comes. The run halts if the plan would lose more than was confirmed (the *consent*).
 
 use std::sync::Arc;
 
@@ -38,7 +39,7 @@ pub(crate) struct StepPlanner {
 impl StepPlanner {
     pub(crate) fn run(&self) -> RouteEvent {
         let planned = self.plan(&self.request);
-        // The need has grown since it was shown. What was shown may still be enough for the start.
+        // The cleanup now exceeds the consent. Deleting only the confirmed segments may still be enough for the start.
         let has_grown = matches!(planned, Ok(RouteEvent::Ended(RouteRunEnd::Halted(Halt::Beyond(_)))));
         if has_grown
             && let Some(request) = self.as_shown()
@@ -118,7 +119,7 @@ pub(crate) fn plan_change(
     planned.unwrap_or_else(|error| failed(&error))
 }
 
-/// Starts or stops the broker. One that `is_serving` is stopped only if a `y` would confirm that.
+/// Starts or stops the broker. One that `is_serving` is stopped only if that is safe enough to need no typed phrase.
 pub(crate) fn run_service(
     context: &Context,
     host: &Host,

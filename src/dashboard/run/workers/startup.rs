@@ -32,7 +32,8 @@ pub(crate) struct StartupObserver {
 }
 
 impl StartupObserver {
-    /// Starts to watch the broker's process. Returns `None` if there is none.
+    /// Starts to watch the broker's process; `None` if there is none. `bans` are the reasons why the last scan of the
+    /// stopped broker forbade a start. The new startup is checked against them.
     pub(crate) fn start(
         context: &Arc<Context>,
         host: &Arc<Host>,

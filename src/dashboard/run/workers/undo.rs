@@ -1,4 +1,4 @@
-//! Lists the applied plans.
+//! Lists the applied plans and their backups for the undo dialog (`U`).
 
 use std::path::Path;
 use std::sync::Arc;

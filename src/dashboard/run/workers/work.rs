@@ -131,7 +131,7 @@ fn verified(plan: &RecoveryPlan) -> Verified {
     sum
 }
 
-/// The thread that asks the gate about the plan `hash`, and then starts its job.
+/// The thread that checks the preconditions of the plan `hash` against the disk, and then starts its job.
 pub(crate) struct RunningGate {
     pub(crate) hash: String,
     pub(crate) thread: std::thread::JoinHandle<Result<JobHandle, crate::ops::OpError>>,
@@ -189,6 +189,7 @@ impl WatchedJob {
         freed.map(Event::SpaceFreed).into_iter().chain(events).collect()
     }
 
+    /// Returns what the job has reported since the last poll. A job that was killed gets an `Ended` event here.
     fn new_events(&mut self) -> Vec<Event> {
         let tail = match self.handle.tail() {
             Ok(tail) => tail,

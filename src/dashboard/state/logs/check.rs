@@ -1,6 +1,7 @@
-//! Holds the newest report of the automatic check.
+//! Holds the newest report of the *check*, which is the dashboard's automatic `krescue preflight`. The check runs the
+//! preflight *rules*, which read no batches, then scans the partitions, and then chooses a next step (the *advice*).
 //!
-//! A recording has no report, so one is made from its rows.
+//! A *row* is the state of one partition dir. A replayed recording has no report, so one is made from its rows.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -24,6 +25,8 @@ use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
 
 impl HeldVerdict {
+    /// Checks whether this earlier verdict stays on screen although a new, incomplete `report` has arrived. It stays
+    /// while both agree on DO NOT START, and while only the pending scan could lift an earlier DO NOT START.
     fn outlasts(&self, report: &HostReport) -> bool {
         let forbids = report.verdict() == Some(StartVerdict::DoNotStart);
         let is_kept = if self.verdict.is(Label::DO_NOT_START) {
@@ -47,7 +50,7 @@ impl Check {
         self.invalidate();
     }
 
-    /// Notes that a row has new results. One without problems changes no assessment.
+    /// Notes that a row has new results. The cached verdict is dropped only if the row `has_problems`.
     pub(super) fn on_row_scanned(&mut self, id: LogId, has_problems: bool) {
         self.outdated.remove(&id);
         if has_problems {
@@ -82,7 +85,6 @@ impl Check {
 }
 
 impl Logs {
-    /// Returns how far the automatic check is.
     pub(crate) fn check_stage(&self) -> &CheckStage {
         &self.results.check.stage
     }
@@ -119,7 +121,7 @@ impl Logs {
         self.has_check() && self.advice().is_none()
     }
 
-    /// Returns the report that has a verdict, and the reason for that.
+    /// Returns the report and the text that explains its verdict; `None` until there is a verdict.
     pub(crate) fn judged(&self) -> Option<(&HostReport, &StartText)> {
         let derived = self.derived();
         self.report().or(derived.of_rows.as_ref()).zip(derived.text.as_ref())
@@ -167,7 +169,7 @@ impl Logs {
         check.invalidate();
     }
 
-    /// Keeps the `verdict` of a complete report for the time of the next check.
+    /// Keeps the `verdict` of a complete report on screen while the check is repeated.
     pub(crate) fn hold_verdict(&mut self, verdict: HostVerdict) {
         if let Some(report) = self.report().filter(|report| report.stage == Stage::Complete) {
             let needs_scan = report.assessment.problem.as_ref().is_some_and(|problem| problem.kind == ProblemKind::Log);
@@ -262,7 +264,7 @@ impl Logs {
 
     pub(crate) fn on_lifecycle(&mut self, seen: Lifecycle) {
         let known = &mut self.results.check.lifecycle;
-        // A process that has closed its ports looks like a new one, but it launches only once.
+        // A stopping broker that has closed its ports looks like a starting one, so ignore `Launching` for a known pid.
         let is_known = known.is_some_and(|known| known.pid == seen.pid);
         if !(is_known && matches!(seen.phase, LifecyclePhase::Launching(_))) {
             *known = Some(seen);
@@ -364,7 +366,8 @@ impl Logs {
         Some(PartitionFindings { log_dir: &self.dir_of(row)?.path, dir_name: &row.dir_name, findings: &row.findings })
     }
 
-    /// Of an outdated row, only the damage that a recovery leaves in place is still known.
+    /// Checks whether a problem still holds. If its partition has changed since the scan, only damage that Kafka's
+    /// startup leaves in place does.
     fn is_current(&self, problem: &Problem) -> bool {
         let dir = problem.dir.as_deref().and_then(|dir| self.dir_at(dir));
         let id = dir.zip(problem.partition.as_deref()).and_then(|(dir, name)| self.id(dir, name));

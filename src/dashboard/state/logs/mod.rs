@@ -1,4 +1,5 @@
-//! The log dirs of the broker, their partitions and topics, and what the dashboard knows of them.
+//! The broker's log dirs and partitions, as the dashboard knows them. Each partition dir has one *row*, which collects
+//! what listings, scans, jobs and Kafka's startups report. The *check* is the automatic `krescue preflight`.
 //!
 //! A crash loop is held as one state, although its broker is down, launching, starting and failing by turns.
 
@@ -41,7 +42,7 @@ use crate::present::prescan::CrashCost;
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::{Order, Timestamp, TopicPartition};
 
-/// Launches within this many ms belong to one crash loop.
+/// Starts of the broker's process within this many ms belong to one crash loop.
 const LOOP_LAUNCHES_MS: i64 = 60_000;
 
 /// All log dirs and partitions of the broker.
@@ -73,7 +74,6 @@ impl Logs {
         self.rows.get(usize::try_from(id.0).ok()?)
     }
 
-    /// Returns the partition with this id, mutably.
     pub(crate) fn row_mut(&mut self, id: LogId) -> Option<&mut PartitionRow> {
         self.rows.get_mut(usize::try_from(id.0).ok()?)
     }
@@ -208,7 +208,6 @@ impl Logs {
         rows
     }
 
-    /// Returns all rows, mutably.
     pub(super) fn rows_mut(&mut self) -> impl Iterator<Item = &mut PartitionRow> {
         self.rows.iter_mut()
     }
@@ -507,7 +506,7 @@ pub(super) struct Check {
     stage: CheckStage,
     rules: Rules,
     source: VerdictSource,
-    /// Whether the gate is comparing a confirmed plan with the disk.
+    /// Whether a confirmed plan is being checked against the disk, just before its job starts.
     is_at_gate: bool,
     advice: Option<Arc<BrokerAdvice>>,
     held: Option<HeldVerdict>,
@@ -533,7 +532,7 @@ pub(super) struct Check {
 #[derive(Debug, Clone, PartialEq)]
 struct HeldVerdict {
     verdict: HostVerdict,
-    /// Whether only a scan can show that the cause of a ban is gone.
+    /// Whether only a scan can show that the reason for DO NOT START is gone.
     needs_scan: bool,
 }
 
@@ -584,7 +583,7 @@ struct Derived {
 fn dir_labels(paths: &[PathBuf]) -> Vec<String> {
     let mut all: Vec<Vec<_>> =
         paths.iter().map(|path| path.iter().map(|part| part.to_string_lossy()).collect()).collect();
-    // Each keeps a part besides the root.
+    // Drop the last components that all paths share, but leave each path one component besides the root.
     while all.len() > 1
         && all.iter().all(|parts| parts.len() > 2 && parts.last() == all.first().and_then(|first| first.last()))
     {
@@ -623,7 +622,7 @@ pub(crate) struct CrashLoop {
     pub(crate) is_forbidden: bool,
     /// The command of the service that ends it.
     pub(crate) stop: Option<String>,
-    /// When it was last seen to go on.
+    /// When the loop was last observed.
     pub(crate) seen_at: Timestamp,
 }
 

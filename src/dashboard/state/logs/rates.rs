@@ -65,7 +65,8 @@ impl Rates {
         self.job.as_ref().filter(|job| job.id == id)
     }
 
-    /// Adds a sample if one is due. Without a `rate`, the sample is the slope since the previous one.
+    /// Adds a point to the trend if one is due. Without a `rate`, it uses the bytes per second since the previous
+    /// point.
     fn sample(&mut self, now: ByteReading, rate: Option<u64>) {
         let last = *self.last.get_or_insert(now);
         let elapsed = now.at.0.saturating_sub(last.at.0);

@@ -1,7 +1,7 @@
-//! Decides which rows a scan, a plan or a job may change.
+//! Decides which rows a scan, a plan or a job may change. A *row* is the dashboard's state of one partition dir.
 //!
-//! The rows describe the host as it is on disk. A preview changes no row. A scan of some partitions changes only their
-//! rows, and each row keeps its old result until the new one is complete.
+//! The rows describe the host as it is on disk, so a plan that is not applied shows none of its own changes. A scan of
+//! some partitions changes only their rows, and each row keeps its old result until the new one is complete.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -98,7 +98,6 @@ impl Logs {
         }
     }
 
-    /// Adds a finding to a row.
     pub(super) fn on_finding(&mut self, id: LogId, finding: &Finding) {
         if !self.results.reaches(id) {
             return;
@@ -136,7 +135,7 @@ impl Logs {
         if !is_recovery(plan) {
             return;
         }
-        // A decision changes nothing until it is applied.
+        // A damaged partition still needs a decision until the plan with the chosen repair is applied.
         self.take_rows(plan, |row, log| {
             !(decision(log).is_some() && row.verdict.as_ref().is_some_and(Verdict::is_unresolved))
         });
@@ -316,7 +315,8 @@ fn keep_damage(row: &mut PartitionRow, mut before: Vec<Finding>) {
     row.findings.extend(before);
 }
 
-/// Checks whether `known` has a finding about the same file with the same severity. The rules word theirs differently.
+/// Checks whether `known` has a finding about the same file with the same severity. The texts are not compared, because
+/// the preflight rules and a scan describe one problem in different words.
 fn is_reported(known: &[Finding], finding: &Finding) -> bool {
     let is_same = |other: &Finding| (&other.file, other.severity) == (&finding.file, finding.severity);
     is_problem(finding) && finding.file.is_some() && known.iter().any(is_same)

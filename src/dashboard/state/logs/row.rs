@@ -1,4 +1,6 @@
-//! The facts about one log dir, and about one partition.
+//! The dashboard's state of one log dir and of one partition dir, from which the Recovery pane draws its rows. A
+//! partition *needs a decision* if Kafka's recovery would delete valid records, so that the operator must choose a
+//! repair.
 
 use std::path::PathBuf;
 
@@ -46,7 +48,7 @@ impl StartupDamage {
 }
 
 impl StartupRow {
-    /// Takes an event of the partition.
+    /// Notes a problem that Kafka has logged for this partition during startup. Only the most severe one is kept.
     pub(crate) fn record_event(&mut self, severity: Severity, told: &TroubleText) {
         let damage = match told.code {
             "cut" => StartupDamage::Truncated,
@@ -204,7 +206,6 @@ impl PartitionRow {
         self.findings.iter().reduce(|worst, finding| if finding.severity > worst.severity { finding } else { worst })
     }
 
-    /// Returns the severity of its worst finding.
     pub(crate) fn severity(&self) -> Option<Severity> {
         self.worst().map(|finding| finding.severity)
     }

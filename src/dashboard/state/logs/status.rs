@@ -1,4 +1,5 @@
-//! What happens to a partition, or would happen at startup, and what that loses.
+//! Derives the status of a partition's row, such as "Needs decision" or "To trim", and the records that it loses. The
+//! verdict's *loss account* lists the records that Kafka's startup would delete, and whether a leader has a copy.
 
 use std::cmp::Reverse;
 
@@ -52,7 +53,8 @@ pub(crate) struct RowLoss {
 }
 
 impl Logs {
-    /// Returns the loss of `row`. What Kafka would cut has the numbers of the verdict's loss account.
+    /// Returns the loss to show for `row`. An undecided partition takes its numbers from the loss account, so that the
+    /// row agrees with the verdict. The records are unknown until the account has counted them.
     pub(crate) fn loss_of(&self, row: &PartitionRow) -> RowLoss {
         let own = row.loss();
         let is_open = matches!(row.status(), RowStatus::NeedsDecision | RowStatus::Postponed);
@@ -111,6 +113,7 @@ impl PartitionRow {
         })
     }
 
+    /// Returns the status by the newest scan or job: by its progress first, then by its plan, then by its findings.
     fn scan_status(&self) -> RowStatus {
         let by_findings = |otherwise| match self.severity() {
             _ if self.findings.iter().any(Finding::survives_startup) => RowStatus::Damaged,
@@ -143,12 +146,12 @@ impl PartitionRow {
         }
     }
 
-    /// Checks whether it is empty or internal.
+    /// Checks whether the partition is empty or belongs to an internal topic.
     pub(crate) fn is_minor(&self) -> bool {
         is_minor(&self.dir_name, self.bytes)
     }
 
-    /// Checks whether it is empty or internal, and has no result yet.
+    /// Checks whether the partition is empty or internal, and has no scan result yet.
     pub(crate) fn is_unread_minor(&self) -> bool {
         self.is_minor() && matches!(self.status(), RowStatus::Waiting | RowStatus::NotScanned | RowStatus::Skipped)
     }

@@ -79,6 +79,7 @@ impl WriteRates {
         self.periods.iter().map(|period| period.to).max()
     }
 
+    /// Recomputes the rate of each partition and of each topic from the appends within the window.
     fn sum_up(&mut self) {
         self.partitions.clear();
         for appends in self.recent.values() {
@@ -151,7 +152,8 @@ impl Period {
 }
 
 impl Appends {
-    /// A copy for a move between log dirs is no new data, and a partition that has just appeared may have brought its own.
+    /// Returns what was appended between two samples. It skips `-future` dirs, which only copy old data, and partitions
+    /// that the older sample lacks, whose size need not be new writes.
     fn between(old: &SampledDir, new: &SampledDir) -> Self {
         let mut by_partition = Vec::new();
         for sampled in new.files.partitions.iter().filter(|partition| partition.usage.kind != UsageKind::FutureDirs) {
