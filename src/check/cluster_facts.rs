@@ -68,7 +68,8 @@ impl ClusterFacts {
         }
     }
 
-    /// Returns the rows that the verdict reads. Every sample has them, whichever view is open.
+    /// Returns the replicas of the partitions that concern this host's broker. The verdict reads only these, because a
+    /// partial sample has no others.
     pub(crate) fn judged_rows(&self) -> impl Iterator<Item = &ReplicaRow> + Clone {
         self.rows.iter().filter(|row| row.concerns(self.node_id))
     }

@@ -1,4 +1,7 @@
 //! Detects crash loops, predicts a kill of the current startup, and compares waiting with an offline recovery.
+//!
+//! A *limit* here is whatever kills a slow startup: a systemd timeout, a Kubernetes probe or a lack of memory. Kafka
+//! then begins its log recovery anew. An *offline recovery* is `krescue recover` on the stopped broker.
 
 use crate::observe::server_log::{StartupEnd, StartupPhase};
 use crate::observe::{StartupAttempt, StartupHistory, StartupReport, TimeEstimate};
@@ -253,7 +256,8 @@ pub(super) fn lacks_memory(history: &StartupHistory) -> bool {
     silent > 0 && (in_cgroup > Some(0) || supervision.kills.len() >= silent)
 }
 
-/// Returns the unit's limit, or else the time after which `at_least` earlier startups were killed.
+/// Returns the systemd unit's timeout. Without one, it infers a limit from the latest killed startups, if `at_least` of
+/// them lasted about equally long.
 fn limit(history: &StartupHistory, at_least: usize) -> Option<Limit<'_>> {
     let supervision = &history.supervision;
     if let Some(unit) = &supervision.unit
@@ -289,6 +293,7 @@ fn limit(history: &StartupHistory, at_least: usize) -> Option<Limit<'_>> {
     Some((ms, format!("{who} ended the previous {startups} after about {age}"), setting))
 }
 
+/// Describes the failed startups and the prospects of the current one. Fewer than two failures are no loop.
 fn crash_loop(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
     let failed = &prospect.history.failed;
     if failed.len() < 2 {

@@ -1,7 +1,7 @@
-//! The facts that a verdict rests on.
+//! What a check has read about a broker. `ops::check` gathers it, and `judge` turns it into a verdict.
 //!
-//! A fact that was not read keeps its default, and raises no alarm. It allows no all-clear either, because its source
-//! is then missing.
+//! A fact that was not read keeps its default, and raises no alarm. It cannot lead to SAFE TO START either, because
+//! `CheckSources` then lists its source as missing.
 //!
 //! The same holds for files that krescue's user may not read. The broker usually runs as another user, so such an error
 //! says nothing about Kafka's startup: the result is unknown, not fatal.
@@ -180,7 +180,7 @@ pub(crate) struct Denials {
     pub(crate) is_broker_user: bool,
     /// The error of each partition dir that may not be listed. The rules see such a dir as empty.
     pub(crate) partitions: BTreeMap<PathBuf, String>,
-    /// The same for the metadata log, without which every partition looks stray.
+    /// The error of a metadata log that may not be read. Without that log, every partition looks stray.
     pub(crate) metadata_log: Option<String>,
 }
 

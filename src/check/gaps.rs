@@ -1,4 +1,7 @@
 //! Judges a gap between two segments by what the leader has there.
+//!
+//! Offsets that are in no segment can be normal, as after a compaction, or can mean that a segment file was deleted. If
+//! the leader has records at those offsets, this replica lacks them.
 
 use std::path::Path;
 

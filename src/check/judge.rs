@@ -1,6 +1,10 @@
 //! Gives each problem its severity, once, and the broker its verdict.
 //!
 //! The problems of several sources are combined first, so that each is reported once.
+//!
+//! A problem arrives with the severity that its files suggest. An `Excuse` lowers that if other evidence shows that the
+//! start is acceptable: for example, Kafka truncates a partition, but its leader has all the records. The *preflight
+//! rules* find the problems that need no batches, and the *scan* simulates Kafka's log recovery.
 
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
@@ -55,6 +59,8 @@ pub(crate) fn judge_rules(by_rules: &[Problem], evidence: &MitigatingEvidence) -
     problems
 }
 
+/// Merges the problems of all sources. Those of a stored plan or a verification count only for partitions in which the
+/// other sources have found no loss or no serious problem, respectively.
 fn problems(facts: &CheckFacts) -> Vec<Problem> {
     let evidence = &facts.evidence;
     let mut problems = judge_rules(&facts.by_rules, evidence);
@@ -107,6 +113,7 @@ enum Excuse {
     Formatted,
 }
 
+/// Returns why `problem` need not forbid the start, if `evidence` gives a reason. The first matching arm wins.
 fn excuse(problem: &Problem, origin: Origin, evidence: &MitigatingEvidence) -> Option<Excuse> {
     let finding = &problem.finding;
     let is_in = |names: &BTreeSet<String>| problem.partition.as_ref().is_some_and(|name| names.contains(name));
@@ -167,7 +174,7 @@ pub(crate) fn can_accept(problem: &Problem) -> bool {
         && (has_lost_tail(finding) || matches!(finding.code, FindingCode::SegmentEmptied | FindingCode::LogDir))
 }
 
-/// The scan itself applies the acceptances of lost tails.
+/// Checks whether an operator has accepted an emptied segment or lost partitions. The scan handles lost tails itself.
 fn is_accepted(problem: &Problem, evidence: &MitigatingEvidence) -> bool {
     match (&problem.partition, PartitionFile::parse(problem.finding.file.as_deref().unwrap_or_default())) {
         (Some(name), PartitionFile::Segment { offset, .. }) => {
@@ -179,7 +186,7 @@ fn is_accepted(problem: &Problem, evidence: &MitigatingEvidence) -> bool {
 
 /// Checks whether the next step of a stopped broker deals with `finding`, so that its own advice is not needed.
 pub(crate) fn is_covered_by_step(finding: &Finding) -> bool {
-    // Only the operator can tell whether that checkpoint is wrong.
+    // Only the operator can tell whether a log start offset beyond the log's end is a wrong checkpoint.
     (finding.damage.is_some() || finding.is_cut()) && finding.code != FindingCode::LogStartBeyondEnd
 }
 

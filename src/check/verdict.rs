@@ -1,4 +1,7 @@
 //! The fixed set of verdicts on a host, and the decision whether a broker may start.
+//!
+//! A *verdict* is the headline of `preflight`, `status` and the dashboard, such as DO NOT START or HEALTHY. A *source*
+//! is something that a check must have read before it may call a start safe.
 
 use std::collections::BTreeMap;
 
@@ -214,6 +217,7 @@ impl StartAssessment {
     }
 }
 
+/// Returns the cause for a start that loses data, with a problem of the partition or log dir that loses most records.
 fn worst_loss<'a>(losses: &[&'a Problem]) -> Option<(StartCause, &'a Problem)> {
     let first = *losses.first()?;
     if first.at_boot == StartupEffect::MarksStray {

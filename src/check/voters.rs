@@ -39,6 +39,8 @@ pub(crate) enum StopEffect {
 }
 
 impl Voters {
+    /// Returns what stopping this node does. It is harmless if a majority of the voters, without this node, is known to
+    /// fetch from the leader, if this node is no voter, or if it is the only node.
     pub(crate) fn stop_effect(&self) -> StopEffect {
         let all: Vec<i32> = match &self.leader_view {
             Some(quorum) => quorum.voters.iter().map(|voter| voter.id).collect(),

@@ -1,4 +1,8 @@
-//! What a route is chosen from.
+//! The inputs from which `route::choose` picks a route: the steps back to a broker that serves.
+//!
+//! The *driver*, `ops::next_step`, fills them in. It reads a costly fact only when a route asks for it (`Unread`), and
+//! notes each plan that it tried in vain (`RouteAttempts`). A volume is *served* if a running broker uses it. A
+//! *remedy* is one way to free space, and a *flood* is a topic whose writes are filling a volume.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -44,7 +48,7 @@ pub(crate) struct RouteChoices {
     pub(crate) spared: BTreeSet<String>,
     /// The limits that wait for a broker.
     pub(crate) pending: Vec<PendingLimit>,
-    /// Whether the operator has confirmed a cleanup that leaves the unrecognized files. None is then worth a question.
+    /// Whether the operator has confirmed a cleanup that leaves the unrecognized files. The route then skips them.
     pub(crate) keeps_unknown_files: bool,
 }
 
@@ -101,7 +105,7 @@ pub(crate) struct Cleanups<'a> {
     pub(crate) held: Option<String>,
 }
 
-/// One of those volumes.
+/// A volume that Kafka does not serve and that lacks space.
 #[derive(Debug)]
 pub(crate) struct ShortVolume {
     pub(crate) part: VolumePart,
@@ -137,7 +141,7 @@ pub(crate) enum Unread {
     Lists(Vec<PathBuf>),
     Cluster,
     Commits,
-    /// The writes beside those to this topic.
+    /// The rate of the writes to all topics other than this one.
     OtherWrites(String),
 }
 

@@ -1,10 +1,13 @@
-//! Stage 3: frees space on the volumes that Kafka does not serve, and chooses how much and by which remedies.
+//! Stage 3 of a route (see `route`): chooses how much to free on the volumes that no running broker uses, and how.
 //!
-//! As far as it loses nothing, a cleanup makes room for an hour of new records. Moves keep the broker down, so they
-//! make room only for its first hours. While topics flood the volume, only they lose records. If they are compacted or
-//! internal, no topic does. If the active segments of one topic are most of the volume, or nothing else is enough, only
-//! that topic loses records. Records are deleted only for the time until a new limit acts.
-//! The route adds what its 12 hours require.
+//! A *remedy* is one way to free space, such as a move to another log dir. `Candidates` lists what a cleanup could
+//! take, and `Choices` says what it may take. A topic *floods* a volume if its writes are filling it, and *pays* if it
+//! loses records. A *limit* is a lower retention setting, which acts only at Kafka's next retention check.
+//!
+//! Lossless remedies make room for an hour of new records. Moves keep the broker down, so they make room only for its
+//! first hours. While topics flood the volume, only they pay. If they are compacted or internal, no topic does. If the
+//! active segments of one topic are most of the volume, or nothing else is enough, only that topic pays. Records are
+//! deleted only to last until a new limit acts, or as far as the volume needs it to last 12 hours.
 
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
@@ -329,7 +332,7 @@ impl VolumePlanner<'_> {
         ControlFlow::Continue(())
     }
 
-    /// Returns `cleanup`, or a larger one if the 12 hours require more records than the start does.
+    /// Returns `cleanup`, or a larger one if the volume would not last 12 hours without deleting more records.
     fn for_rescue(&self, cleanup: VolumeCleanup, steps: &[RouteStep]) -> Stage<VolumeCleanup> {
         // The check after a move or a compaction decides on the rest.
         if self.size != Size::WithHeadroom || cleanup.selection.marked().any(Remedy::has_no_undo) {
@@ -475,6 +478,8 @@ impl Chooser<'_> {
         self.files_or_records(selection.plan.missing, choices, self.needed, self.needed)
     }
 
+    /// Chooses the needed bytes plus room for new records. The extra room comes from lossless remedies. If those cannot
+    /// free the needed bytes, the result is a question about other files, or else a deletion of records.
     fn with_headroom(&self) -> ChosenCleanup {
         let budget = &self.list.others.budget;
         let roomy = self.needed.saturating_add(budget.headroom());
@@ -532,7 +537,8 @@ impl Chooser<'_> {
         added > self.list.others.budget.least_step()
     }
 
-    /// Moves that do not spare the flooding topic's records would only delay the start by a plan.
+    /// Returns a cleanup without moves, if that is enough. When the culprit loses records either way, the moves would
+    /// only delay the start.
     fn without_moves(&self) -> Option<ChosenCleanup> {
         self.culprit?;
         let allowed = &self.allowed.clone().without(Also::Moves);
@@ -558,8 +564,8 @@ impl Chooser<'_> {
         ChosenCleanup { target: self.select(wanted, &choices).gain.min(wanted).max(self.needed), choices, files }
     }
 
-    /// Moves and compactions that are not enough come first in a plan of their own, so that the deletion of the rest
-    /// can have a backup.
+    /// Checks whether the `lossless` selection deserves a plan of its own. It does if it is enough. Sizable moves and
+    /// compactions do even if they are not, so that the later deletion of records can have a backup.
     fn is_a_step(&self, lossless: &Selection) -> bool {
         let has_no_undo = lossless.marked().any(Remedy::has_no_undo);
         lossless.plan.missing == 0 || has_no_undo && lossless.gain >= self.list.others.budget.least_step()

@@ -1,4 +1,4 @@
-//! The choice among remedies that the operator has asked to see.
+//! Picks the remedy (a way to free space) to recommend when the operator asks for a volume's list of remedies.
 
 use super::next_step::{NextStep, StepKind};
 use super::relief::{QUESTION_DIVISOR, ReliefSteps};
@@ -31,7 +31,9 @@ pub(crate) fn best_for_volume(
     }
 }
 
-/// Returns the row of `list` that frees its target with the least loss. It need not last.
+/// Returns the index of the remedy that frees the target of `list` with the least loss, even if only for a while. It
+/// prefers a harmless one, then a large file that may be needed, then records of the topic that fills the volume, then
+/// a segment roll, and last a shorter retention for all large topics.
 pub(crate) fn best_for_amount(list: &RemedyList, choices: &Choices) -> Option<usize> {
     let budget = VolumeBudget::of(&list.pressure);
     let missing = list.target.saturating_sub(list.pending);

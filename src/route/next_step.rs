@@ -1,4 +1,7 @@
-//! The next step, as the commands print it and the dashboard gives it a key. `present::next_step` has its words.
+//! The one action that krescue recommends next. The commands print it, and the dashboard binds a key to it.
+//!
+//! This file has only the data, and `present::next_step` has the text. A *cut* is a truncation of a log, a *remedy* is
+//! one way to free space, and a volume is *served* if a running broker uses it.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -83,7 +86,7 @@ pub(crate) enum StepKind {
         cause: String,
         hints: Vec<String>,
     },
-    /// The same, if the cause is an unknown Kafka version.
+    /// Names the Kafka version, without which a plan was refused.
     NameVersion {
         cause: String,
         hints: Vec<String>,
@@ -93,11 +96,11 @@ pub(crate) enum StepKind {
         failure: Box<Problem>,
         start: Option<String>,
     },
-    /// The same, with a check of the batches in place of the start.
+    /// Removes the cause of the last failure, and then checks the batches.
     CureThenCheck(Box<Problem>),
     /// Runs the check that reads batches, because only that can compare the repairs.
     FindRepair,
-    /// Runs that check, because nothing has read what the startup will read.
+    /// Runs the check that reads batches, because nothing has read what the startup will read.
     CheckBatches,
     /// Reads all segments that may have lost their transaction indexes. That can take hours, so no trial plan does it.
     VerifyTransactionIndexes(CommandLine),
@@ -151,7 +154,7 @@ pub(crate) enum StepKind {
         missing: u64,
         held: String,
     },
-    /// The same for the files of a cleanup that has freed nothing. The command resumes it.
+    /// Removes the links to the files of a cleanup that has freed nothing. The command resumes the cleanup.
     ResumeCleanup {
         command: String,
     },
@@ -274,7 +277,7 @@ pub(crate) enum StepKind {
     /// Starts the other voters first, because this one has lost metadata records.
     StartVoters,
     Quorum(QuorumTask),
-    /// Waits until one of the brokers that have those records leads.
+    /// Waits until one of the `brokers` leads. They have the records that the `partitions` would lose.
     AwaitLeader {
         brokers: Vec<i32>,
         partitions: Vec<String>,
@@ -346,14 +349,14 @@ pub(crate) enum StepKind {
         busy: BTreeSet<String>,
         reset: CommandLine,
     },
-    /// The same, once the broker is running.
+    /// Resets the groups that have committed beyond a cut, once the broker is running.
     ResetGroupsLater(CommandLine),
     /// Starts the broker, with this command of its service, while the `consumers` that need a reset stay stopped.
     StartWithoutConsumers {
         consumers: Consumers,
         start: Option<String>,
     },
-    /// The reset that follows such a start. Its plan needs the running broker.
+    /// Resets the consumers that `StartWithoutConsumers` kept stopped. Its plan needs the running broker.
     ResetAfterStart(Consumers),
 }
 
@@ -403,7 +406,7 @@ pub(crate) enum CleanupObstacle {
         topic: String,
         any_topic: CommandLine,
     },
-    /// These sentences say why the gate has refused the plan, or what a compaction lacks.
+    /// These sentences say which precondition of the plan has failed, or what a compaction lacks.
     Refused(String),
 }
 
@@ -575,7 +578,7 @@ impl NextStep {
 }
 
 impl Diagnosis {
-    /// Returns the step that ends it.
+    /// Returns the step that fixes the diagnosed problem: krescue's plan if there is one, or else the advice.
     pub(crate) fn step(&self) -> NextStep {
         let kind = match &self.command {
             Some(command) => StepKind::Plan(command.clone()),

@@ -1,4 +1,7 @@
 //! A route as the operator sees and confirms it: each step with its effect and its cost, and where the volumes end up.
+//!
+//! A *route* is the list of steps back to a broker that serves. A *limit* is a new retention setting for a topic.
+//! `Class` is the risk of a step: A loses no data, B deletes what Kafka would delete anyway, and C loses data.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -182,7 +185,7 @@ impl Outline {
         total
     }
 
-    /// Returns the topics that pay for the space.
+    /// Returns the topics that lose records to free space, by a cleanup or by a limit.
     pub(crate) fn paying_topics(&self) -> BTreeSet<String> {
         let cleanups = self.steps.iter().filter(|step| step.task == OutlineTask::Cleanup);
         let deleted = cleanups.flat_map(|step| step.cost.lost()).filter(|entry| entry.cause == LossCause::Plan);

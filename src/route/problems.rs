@@ -1,4 +1,8 @@
 //! Picks from a report the problems that each step is about, and knows the kind of step that settles each finding.
+//!
+//! The stages of a route (the steps back to a broker that serves) call these queries. A `Problem` is a finding with its
+//! place, and its `Cure` says which kind of repair to try. To *accept* a loss is to confirm that records are gone, so
+//! that their loss no longer forbids the start.
 
 use super::next_step::NextStep;
 use crate::check::can_accept;
@@ -124,7 +128,7 @@ pub(super) fn is_unreadable_file(problem: &Problem) -> bool {
     problem.finding.code == FindingCode::Unreadable && problem.partition.is_some()
 }
 
-/// The operations that are tried for a finding. Whether one helps in a given state is decided by its trial plan.
+/// The kind of repair that is tried for a finding. Only making its plan shows whether it helps in a given state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cure {
     /// krescue sees the wrong files, or not all of them. Until that is fixed, any repair could destroy data.

@@ -1,8 +1,11 @@
-//! Slows the producers while a volume would fill before its remedy acts.
+//! Sets and lifts a producer quota, for a volume that would fill before its remedy has freed space.
 //!
 //! Kafka has no quota for a topic. A quota holds back every client id by itself, so it is the last resort, and only the
 //! writes after it show whether it is low enough. It never goes below what the other topics need. If that is still too
 //! much, the operator must stop the producers.
+//!
+//! A *remedy* is, for example, a move or a *limit*: a lower retention setting, which acts at Kafka's next retention
+//! check. A *flood* is a topic whose writes are filling the volume.
 
 use std::ops::ControlFlow;
 
@@ -32,7 +35,8 @@ struct Shortfall<'a> {
 }
 
 impl Shortfall<'_> {
-    /// Returns a quota that slows the topic more than the `current` one, unless the other topics need more than that.
+    /// Returns a quota that slows the flood. Returns `None` unless it is below both the present writes and three
+    /// quarters of the `current` quota. If the volume leaves no time to try a second quota, the first is the lowest.
     fn quota(&self, space: SpaceOptions<'_>, current: Option<u64>) -> Option<RouteStep> {
         if !is_flood(self.budget, self.topic) || space.attempts.contains_key(&RouteAttempt::Quota) {
             return None;
@@ -132,6 +136,8 @@ pub(super) fn bridge(space: SpaceOptions<'_>, remedies: &[RouteStep], steps: &mu
     ControlFlow::Continue(())
 }
 
+/// Returns the shortfall of a running broker's volume, if it will be full before the `remedies` have freed space. That
+/// time is the duration of the planned changes, or else the wait for Kafka's retention, or else `SHORT_SECONDS`.
 fn while_served<'a>(
     space: SpaceOptions<'a>,
     budget: &'a VolumeBudget,

@@ -1,4 +1,7 @@
-//! Stage 4: the repairs of a stopped broker, in the order in which they depend on each other.
+//! Stage 4 of a route (see `route`): the repairs of a stopped broker, in the order in which they depend on each other.
+//!
+//! This file only names each repair. The *driver*, `ops::next_step`, tries to make its plan. If that fails, the driver
+//! notes why in `attempts` and asks again, and the repair is then skipped or replaced by a step for the operator.
 
 use std::ops::ControlFlow;
 
@@ -12,7 +15,7 @@ use crate::log::{FindingCode, Severity};
 use crate::plan::loss::RecordState;
 use crate::plan::preflight::Problem;
 
-/// A plan whose content the driver finds by trials.
+/// A kind of repair. The driver finds its exact operations by trying to plan it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RouteRepair {
     /// Copies the partitions off a failing or read-only disk.
@@ -40,7 +43,7 @@ pub(crate) enum RouteRepair {
     AcceptLoss,
     /// Recovers an undamaged broker offline, because a limit kills Kafka's own recovery.
     SkipRecovery,
-    /// The same, because it spares Kafka a second pass over what the check has scanned.
+    /// Recovers an undamaged broker offline, to spare Kafka a second pass over what the check has scanned.
     RecoverFaster,
     /// Has the operator read all segments that may have lost their transaction indexes.
     VerifyTransactionIndexes,
@@ -48,7 +51,7 @@ pub(crate) enum RouteRepair {
     Elect,
 }
 
-/// What may settle some problems.
+/// A step that may fix some of the problems: a plan of krescue, or a task for the operator.
 enum Candidate {
     Plan(RouteRepair),
     Manual(NextStep),
@@ -83,14 +86,15 @@ fn candidates(facts: RouteFacts<'_>) -> Vec<Candidate> {
     if report.harmful_indexes().next().is_some() {
         all.push(after_scan(RouteRepair::RebuildIndexes, FindingCode::IndexCorrupt));
     }
-    // An emptied segment can be such a gap, and a truncation leaves less to refetch.
+    // The gap at the end can be an emptied segment. Truncating it first leaves less to refetch.
     if report.gap_at_end().is_some() {
         all.push(Candidate::Plan(RouteRepair::TruncateGap));
     }
     if report.problems.iter().any(needs_refetch) {
         all.push(Candidate::Plan(RouteRepair::Refetch));
     }
-    // A recovery would rebuild the indexes of such a segment, which show the outcome of its transactions.
+    // This precedes the recovery, which would rebuild an emptied segment's indexes. Those show how its transactions
+    // ended.
     if report.emptied_segments().next().is_some() {
         all.push(after_scan(RouteRepair::SalvageEmptied, FindingCode::SegmentEmptied));
     }

@@ -1,6 +1,8 @@
 //! Decides what a confirmed run does next, within what the operator has agreed to.
 //!
-//! Each decision rests on a check that began after the last step had ended.
+//! A *run* takes the steps of a route, the way back to a broker that serves, one by one. The *outline* is the list of
+//! steps and costs that the operator saw and confirmed. A *limit* is a lower retention setting for a topic. Each
+//! decision rests on a check of the broker that began after the last step had ended.
 //!
 //! Each step is planned again when its turn has come, and its real plan may differ from the one that was shown. It runs
 //! only if it gives up nothing beyond the outline. Cleanups and limits together delete no more records of a topic than
@@ -131,6 +133,8 @@ impl Run {
         self.last(OutlineTask::Quota) > self.last(OutlineTask::LiftQuota)
     }
 
+    /// Decides what to do after a new check, whose route is `outline`. A failed start halts the run before anything
+    /// else. A further limit waits while the last one, or the startup, has yet to show its effect on the volumes.
     pub(crate) fn decide(&self, report: &HostReport, next: &NextStep, outline: &Outline, now: Timestamp) -> Decision {
         let first = due_step(report, next, outline);
         let is_stopped = matches!(report.broker, BrokerState::Stopped | BrokerState::Unknown);
@@ -147,7 +151,8 @@ impl Run {
                 return if is_restarting || is_launching { Decision::Wait } else { Decision::Ask(Halt::FailedStart) };
             }
         }
-        // A backlog and a catch-up are no reason for a second cut. If that could not wait, a quota would come first.
+        // The burst of writes after a start is no reason to lower retention again. In an emergency, a quota comes
+        // first.
         if let Some(until) = self.watch_until.max(self.settles_at)
             && now < until
             && (self.has_just_started(now) || report.label() == Label::Healthy || self.has_quota())
@@ -425,7 +430,8 @@ impl Consent {
         if self.lower_limit(wanted).is_some() && !shown.is_empty() { shown } else { wanted.to_vec() }
     }
 
-    /// Checks whether a step needs no mention, because it is a usual part of such a route and loses nothing by itself.
+    /// Checks whether `task` may run although it was not shown: it is usual beside the shown steps, and loses nothing
+    /// itself.
     fn is_routine(&self, task: OutlineTask) -> bool {
         match task {
             OutlineTask::Fix | OutlineTask::Recover | OutlineTask::Cleanup => {
@@ -444,6 +450,7 @@ impl Consent {
         limits.iter().find(|limit| !is_shown(limit)).map(|limit| Excess::Limit(limit.topic.clone()))
     }
 
+    /// Returns the topic of which `cost` and the applied steps together delete more records than were confirmed.
     fn more_records(&self, task: OutlineTask, cost: &StepCost) -> Option<Excess> {
         let mut total = self.spent.clone();
         total.add(task, cost);

@@ -1,7 +1,8 @@
 //! The route of a broker whose log dirs are in use, and the step that its health calls for.
 //!
-//! That step may go before the one that was planned. The dashboard judges the health by newer samples than its last
-//! check had, and so asks this again for each frame.
+//! A *route* is the list of steps back to a broker that serves. Two sources compete for the next step: the steps that
+//! this file *plans*, mostly to free volumes, and the cause of the health verdict. `health_first` decides between them.
+//! The dashboard calls it for each frame, because its samples are newer than its last check.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -42,6 +43,7 @@ pub(crate) enum Planned {
     Advice,
 }
 
+/// Plans the route, and then puts the step of the health verdict in front if that is more urgent.
 pub(super) fn route(facts: RouteFacts<'_>) -> Route {
     let health = facts.report.health.as_ref();
     let mut route = Route::default();
@@ -154,7 +156,8 @@ fn restart(space: SpaceOptions<'_>, dir: &Path, steps: &mut Vec<RouteStep>) -> S
     ControlFlow::Break(End::Open)
 }
 
-/// Adds the rescue of the served volumes. If they need none, it returns the first step of the capacity advice.
+/// Adds the rescue: the steps that make the volumes in use last 12 hours. Returns the first step of the capacity
+/// advice, which makes them fit for good. There is advice only if no rescue is needed.
 fn relieve_served_volumes(space: SpaceOptions<'_>, steps: &mut Vec<RouteStep>) -> Stage<Option<RouteStep>> {
     let mut dirs = Vec::new();
     for budget in relief::volumes_to_fix(space) {
@@ -273,6 +276,7 @@ fn log_in(command: Subcommand) -> NextStep {
     NextStep::from(StepKind::LogIn(command)).with_code("broker_login")
 }
 
+/// Checks whether the step of the health verdict goes before the `planned` step.
 fn is_first(health: &Health, planned: Planned) -> bool {
     if planned == Planned::Nothing || is_busy(health) {
         return true;

@@ -1,4 +1,7 @@
-//! A route and its steps.
+//! A route, which is the list of steps back to a broker that serves, and the helpers with which its stages build it.
+//!
+//! Each *stage* (see `route`) appends steps, and returns a `Stage` so that `?` can end the route early. The *driver* is
+//! `ops::next_step`. A *remedy* is one way to free space, and a volume is *served* if a running broker uses it.
 
 use std::ops::ControlFlow;
 use std::path::PathBuf;

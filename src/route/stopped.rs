@@ -1,4 +1,7 @@
-//! The route of a stopped broker.
+//! Builds the route of a stopped broker: the steps after which it serves again. `route` lists the numbered stages.
+//!
+//! A route is *open* if it ends at a step whose result decides what follows. `try_plan` adds a repair unless planning
+//! it has failed before. A *budget* says how many bytes a volume lacks, and a *limit* is a lower retention setting.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -19,6 +22,8 @@ use crate::plan::cleanup::{CleanerNeed, VolumeGoal};
 use crate::plan::loss::{GroupEffect, LossCause, LossEntry, OtherCopies, RecordState};
 use crate::plan::preflight::{Problem, ProblemKind};
 
+/// Runs the stages in order. If a repair leaves the route open, the start and the steps after it are still added, so
+/// that the operator sees the whole way.
 pub(super) fn add_steps(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage {
     let is_starting = facts.report.pending_start().is_some();
     match end_crash_loop(facts.report, facts.space.broker) {
@@ -90,7 +95,8 @@ fn manual_task(step: &RouteStep) -> Option<OutlineTask> {
     if let RouteStep::Manual(step) = step { Some(OutlineTask::of_manual(step)) } else { None }
 }
 
-/// Checks whether a loss will still forbid the start after the check or the repair that `steps` end with.
+/// Checks whether records that are already gone will still forbid the start after the check or the repair that `steps`
+/// end with. The operator must then accept that loss.
 fn needs_acceptance(facts: RouteFacts<'_>, steps: &[RouteStep]) -> bool {
     let is_open_loss = |entry: &LossEntry| {
         (entry.cause, entry.state) == (LossCause::AlreadyLost, RecordState::Missing) && !entry.accepted
@@ -252,7 +258,7 @@ fn start(facts: RouteFacts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<Ro
     if let Some(step) = unrepaired {
         return end_with_manual(facts, steps, step);
     }
-    // These steps need the files as they are.
+    // The advice for these three problems needs the files as they are, so the optional recovery is skipped.
     let keeps_files = report.of_kind(ProblemKind::UnfinishedJob).is_some()
         || report.unsafe_first_start().is_some()
         || report.lack_of_records().is_some();
@@ -284,7 +290,7 @@ fn last_step(facts: RouteFacts<'_>, steps: &mut Vec<RouteStep>) -> Stage<NextSte
     if let Some(unit) = report.of_kind(ProblemKind::Unit) {
         return ControlFlow::Continue(NextStep::fix(unit));
     }
-    // The route gets here despite such a problem only if a repair comes first.
+    // A blocking problem is left at this point only if a repair precedes it. These are the ones that no repair cures.
     if let Some(problem) = report.blocking().find(|problem| outlasts_repairs(problem)) {
         return ControlFlow::Continue(NextStep::fix(problem));
     }

@@ -224,6 +224,8 @@ impl ControllerSample {
         }
     }
 
+    /// Judges the quorum by the leader's answer, worst first: this node does not fetch, a voter's disk was replaced
+    /// (its id fetches as an observer while the voter is silent), voters are down, or this node or a voter lags.
     fn cause_by_leader(&self, quorum: &Quorum) -> QuorumCause {
         let members = self.members();
         let is_voter = |member: &&QuorumMember| member.role != MemberRole::Observer;
@@ -290,7 +292,8 @@ impl QuorumFacts {
         self.controllers > 0 && self.unreachable.len() * 2 >= self.controllers
     }
 
-    /// A silent log alone proves nothing, because `metadata.max.idle.interval.ms` can turn the idle records off.
+    /// Checks whether the quorum is lost. A silent metadata log alone does not prove that, because
+    /// `metadata.max.idle.interval.ms` can turn the idle records off.
     pub(crate) fn is_lost(&self) -> bool {
         self.silent_seconds >= MAX_SILENCE_SECONDS
             && match self.answer {

@@ -1,4 +1,7 @@
 //! A cause of trouble on a running broker, with the advice that ends it.
+//!
+//! An example is a lost controller quorum, or a follower that has stopped fetching. The health rules in `rules` rank
+//! each diagnosis by its `Harm`, and the advice of the worst can become the operator's next step.
 
 use serde::Serialize;
 

@@ -1,7 +1,7 @@
-//! The samples that the health rests on, and what follows from them together.
+//! The inputs of the health verdict on a starting or running broker, which `rules` decides.
 //!
-//! They sum up the cluster's answer, and show whether a startup or a follower has stood still, so that waiting is no
-//! step.
+//! The functions here total the cluster's answer, and detect a startup or a follower that has stalled. The operator
+//! must then be told to act, not to wait.
 
 use std::path::PathBuf;
 
@@ -164,9 +164,9 @@ impl KnownHealth<'_> {
         Some(self.problems?.iter().any(|problem| problem.dir.as_ref() == Some(&dir.path) && matches(problem)))
     }
 
-    /// Returns the free bytes of `dir` if they are too few. Until the preflight rules have run, only the least that
-    /// any startup needs is known. A failed write leaves a little more, so a dir that is not served is full with that
-    /// too.
+    /// Returns the free bytes of `dir` if it counts as full. The preflight rules decide that, or a fixed minimum until
+    /// they have run. A failed write leaves a little space, so a dir that the broker does not serve has a higher
+    /// threshold.
     pub(super) fn full_at(self, dir: &DirSample) -> Option<u64> {
         let lacks_space = |problem: &Problem| {
             problem.finding.code == FindingCode::NoSpace && problem.finding.severity > Severity::Routine

@@ -1,4 +1,7 @@
 //! The verdict on a broker whose log dirs are in use, and its causes.
+//!
+//! `facts` has the inputs, and `rules` turns them into a `Health`. Each `HealthCause` maps to a `Label`, such as
+//! DEGRADED. *The check* is the inspection of the broker's files that `preflight` makes.
 
 pub(crate) mod controller;
 pub(crate) mod diagnosis;

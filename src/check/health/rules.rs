@@ -1,6 +1,7 @@
 //! Decides the verdict on a starting or running broker.
 //!
-//! If no rule finds a problem, [`without_problems`] decides whether the broker is HEALTHY.
+//! A *rule* is a function in `RULES` that returns a cause if it sees its problem. If none does, `without_problems`
+//! decides whether the broker is HEALTHY. *The check* is the inspection of the files that `preflight` makes.
 
 use super::controller::{ControllerSample, NoLeaderView, QuorumCause};
 use super::diagnosis::{Diagnosis, Harm, is_replaced};
@@ -93,6 +94,7 @@ impl Area {
 type Rule = fn(KnownHealth<'_>) -> Option<HealthCause>;
 
 impl Health {
+    /// Runs the rules. The first cause gives the verdict, and the next one that it does not explain becomes `also`.
     pub(in crate::check) fn of(facts: &HealthFacts<'_>, problems: Option<&[Problem]>) -> Self {
         let known = KnownHealth { facts, problems };
         let mut found = RULES.iter().filter_map(|(area, rule)| Some((*area, rule(known)?)));
@@ -189,7 +191,7 @@ fn doomed_recovery(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthC
     Some(HealthCause::DoomedLoop { history, stop })
 }
 
-/// After a process crash, krescue reads only a part of what Kafka's recovery reads.
+/// Applies if a stop and an offline recovery would be faster. After a process crash, krescue reads less than Kafka.
 fn slow_recovery(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     let check = facts.check?;
     let OngoingStartup { report, history, watched_since, now, .. } = facts.starting()?;
@@ -281,7 +283,7 @@ fn dir_reported_offline(known: KnownHealth<'_>) -> Option<HealthCause> {
     Some(HealthCause::FailedDir { dir: local.map_or(path, |dir| &dir.name).clone(), state: LogDirState::Offline })
 }
 
-/// The broker serves from its open files, until it needs a new one.
+/// Applies if a log dir lacks inodes or permissions. The broker serves from its open files until it needs a new one.
 fn cannot_write(known: KnownHealth<'_>) -> Option<HealthCause> {
     let blocks_writes = |problem: &&Problem| match problem.finding.code {
         FindingCode::NoInodes => true,
@@ -352,7 +354,7 @@ fn peer_fault(KnownHealth { facts, .. }: KnownHealth<'_>, effect: WorstPartition
     Some(HealthCause::PeerFault { peer, dir, effect })
 }
 
-/// A follower does not catch up, so waiting is no step.
+/// Applies if a follower will never catch up by itself, so that the operator is not told to wait.
 fn stuck(KnownHealth { facts, .. }: KnownHealth<'_>) -> Option<HealthCause> {
     let health = facts.answer().filter(|health| health.under_replicated > 0)?;
     let is_never = facts.in_sync_in == Some(InSyncIn::Never) && health.behind_here > 0;

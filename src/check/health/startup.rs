@@ -1,4 +1,7 @@
-//! What the rules know about a startup besides its progress: what forbids it, and whether earlier failures still count.
+//! Helps the health rules to judge a starting broker: whether it should be stopped, and whether earlier failures count.
+//!
+//! *The check* is the inspection of the files that `preflight` makes. A *hazard* is a failure or a data loss that it
+//! predicts for this startup.
 
 use super::OngoingStartup;
 use super::diagnosis::Diagnosis;
@@ -17,7 +20,8 @@ pub(crate) struct Hazard {
 /// The part of a startup that meets a hazard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum HazardStage {
-    /// Only a recovery does. Kafka deletes the clean shutdown marker first, so the files do not show whether one runs.
+    /// Only a log recovery meets it. Kafka deletes the clean shutdown marker first, so the files do not show a
+    /// recovery.
     Recovery,
     Loading,
     /// The broker fails even after it has loaded its partitions.
@@ -71,7 +75,8 @@ fn is_clean(report: &StartupReport, check: Option<&StartupCheck>) -> bool {
     logged.all(|is_unclean| !is_unclean)
 }
 
-/// Checks for evidence that `startup` will not end as `earlier` did. Nothing forbids that startup.
+/// Checks for evidence that `startup` will not fail as `earlier` did. What counts depends on the cause of that failure.
+/// The rule about hazards has a higher priority, so a `check` here has found none ahead.
 pub(super) fn is_overcome(earlier: &StartupAttempt, startup: OngoingStartup<'_>, check: Option<&StartupCheck>) -> bool {
     let StartupEnd::Died { cause } = &earlier.end else {
         return has_outlived(earlier, startup) || skips_recovery(startup, check) && !lacks_memory(startup.history);
@@ -92,7 +97,8 @@ pub(super) fn is_overcome(earlier: &StartupAttempt, startup: OngoingStartup<'_>,
     }
 }
 
-/// A limit on the time or the memory ends each startup at another point, so getting further alone proves nothing.
+/// Checks whether this startup has got further and lived longer than the failed ones. A limit on the time or the memory
+/// ends each startup at another point, so getting further alone proves nothing.
 fn has_outlived(earlier: &StartupAttempt, OngoingStartup { report, history, .. }: OngoingStartup<'_>) -> bool {
     let (Some(began), Some(end)) = (report.began, latest_end(history)) else {
         return false;

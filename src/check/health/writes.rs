@@ -23,6 +23,8 @@ pub(crate) enum Writes {
 }
 
 impl Writes {
+    /// Returns `Accepted` only on full evidence: a current ISR, known `min.insync.replicas` for all partitions, and no
+    /// diagnosed outage. Anything less is `Unknown`, so that "Writes still succeed" never rests on missing data.
     pub(super) fn of(facts: &HealthFacts<'_>) -> Self {
         if !facts.is_serving() {
             return Self::Unknown;

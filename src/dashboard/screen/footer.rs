@@ -33,7 +33,7 @@ pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
     let mut text = Prose::default();
     let view = &state.view;
     let is_pane_in_front = view.overlays.is_empty() && view.viewer.is_none();
-    // The first hint describes the host as it was at launch.
+    // `hint` describes the host as it was when the dashboard opened, so a finished job replaces it.
     let hint = match state.world.ended {
         None if view.notice.is_some() => None,
         None => view.hint.as_ref(),
@@ -72,7 +72,7 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
     optional.extend(GLOBAL.into_iter().filter(is_new));
     if state.can_start_and_stop() {
         let last_stop = state.shown().logs.report().and_then(|report| report.last_stop.as_ref());
-        // While the next step is a repair, this key must not take the place of the main actions.
+        // While the next step is a repair, the key that starts or stops the broker goes after the repair keys.
         let after_repairs = optional.iter().rposition(|hint| matches!(hint.key, "T" | "W" | "F")).map(|at| at + 1);
         let place = match after_repairs {
             Some(place) if HostVerdict::of(state).key == Some('R') => place.max(of_pane.len()),

@@ -1,6 +1,6 @@
 //! Draws the header: which broker this is, the verdict with the next step, and the tabs.
 //!
-//! The verdict and the next step must fit into a few rows.
+//! The verdict and the next step are together called the *banner*. It must fit into a few rows.
 //!
 //! ```text
 //!  DO NOT START  Log dir data1 is full.                  D More problems
@@ -29,7 +29,7 @@ use crate::present::text;
 
 /// A host name is shortened to this before the parts beside it are dropped.
 const HOST_WIDTH: u16 = 24;
-/// The same for the name in the broker's login.
+/// The user name of the broker's login is shortened to this many columns.
 const LOGIN_WIDTH: u16 = 18;
 
 /// The rows of the verdict and the step from 80 columns on, and the columns of their text there.
@@ -192,7 +192,7 @@ impl Banner {
         let rows = banner_rows(width);
         let short = |text: &str| with_short_names(&with_dir_labels(state.shown(), text), width);
         let mut verdict = HostVerdict::of(state);
-        // Any other step may hold a command, which needs whole paths and names.
+        // A step with the key R only opens a plan. Other steps may hold a command, which needs whole paths and names.
         if verdict.key == Some('R') {
             verdict.step = short(&verdict.step);
         }

@@ -186,9 +186,9 @@ fn dialog_key(overlay: &Overlay, state: &State, key: KeyEvent) -> Option<Action>
     own_key(overlay, key)
 }
 
-/// Checks whether the field that has the focus takes one of the common letters as text.
+/// Checks whether the focused field takes `letter` (j, k, q, d or y) as text, so that it must not act as a shortcut.
 fn is_text(overlay: &Overlay, state: &State, letter: char) -> bool {
-    // No value starts with one of the letters. They occur in `1 day`, `2 weeks`, `high-watermark` and `500k`.
+    // No value starts with one of those letters. They occur in `1 day`, `2 weeks`, `high-watermark` and `500k`.
     let in_value = |field: &TextField| match letter {
         'j' | 'q' => false,
         'k' => field.is_typed() && field.value().ends_with(['e', 'r']),

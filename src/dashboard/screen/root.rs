@@ -164,7 +164,7 @@ impl Root {
 
         mentions::record(verdict_area, buf);
         mentions::record(message_area, buf);
-        // Records and the logs quote the text of others.
+        // Records and log lines are not krescue's text, so a "press X" in them must not become clickable.
         if state.view.viewer.is_none() && !matches!(state.view.pane, PaneId::Log | PaneId::KafkaLog) {
             mentions::record(pane, buf);
         }
@@ -220,7 +220,8 @@ fn takes_step_keys(overlay: &Overlay) -> bool {
     !matches!(overlay, Overlay::Command(_) | Overlay::Filter { .. } | Overlay::Acts { .. })
 }
 
-/// Draws a dialog over the panes in `screen`. A loss that does not fit there also gets the verdict's lines, in `tall`.
+/// Draws a dialog over the panes in `screen`. If its essential text, such as a data loss, does not fit there, it uses
+/// `tall`, which also covers the verdict.
 fn render_dialog(
     overlay: &Overlay,
     state: &State,

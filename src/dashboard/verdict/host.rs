@@ -1,5 +1,7 @@
-//! Chooses the verdict that fits the broker's state, and adds what it says about a crash loop, a route and a change of
-//! retention.
+//! Builds the verdict in the dashboard's header, such as DO NOT START, with its reason and the next step.
+//!
+//! It picks `jobs`, `running` or `stopped` by the broker's state. A *route* is the list of steps back to a broker that
+//! serves, and a *run* takes those steps after the operator has confirmed them.
 
 use super::wording::sentence;
 use super::{HostVerdict, jobs, running, step, stopped};
@@ -194,7 +196,7 @@ fn of_crash_loop(state: &State, found: &CrashLoop) -> HostVerdict {
     }
 }
 
-/// Names the run in place of the step that it takes, or says that the step begins a longer route.
+/// During a run, replaces the next step with "wait for the run". Otherwise it adds the length of a longer route.
 fn with_route(state: &State, verdict: HostVerdict) -> HostVerdict {
     let route = state.route();
     let left = route.current().map_or(0, |outline| outline.listed().count());
@@ -225,6 +227,7 @@ fn with_countdown(state: &State, verdict: HostVerdict) -> HostVerdict {
     }
 }
 
+/// Says when Kafka will act on the newest change that frees space: first the retention check, then the file deletion.
 fn countdown(state: &State) -> Option<String> {
     let world = state.shown();
     if !matches!(world.presence(), Some(BrokerRunState::Running { .. })) {

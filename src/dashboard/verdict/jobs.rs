@@ -1,4 +1,6 @@
 //! The verdict while a job changes the log dirs, and after a job that did not finish.
+//!
+//! A *job* is the separate process that applies a plan. *The check* is the dashboard's automatic preflight check.
 
 use super::HostVerdict;
 use super::wording::{sentence, work_progress};

@@ -1,4 +1,4 @@
-//! Gives the rules of a starting or running broker the dashboard's newest samples, and words their verdict.
+//! Builds the header's verdict for a starting or running broker, by passing the newest samples to `check::health`.
 
 use super::wording::dir_label;
 use super::{CheckStage, HostVerdict, VerdictCauseKind};
@@ -39,7 +39,7 @@ fn reported_phase(world: &World) -> Option<LifecyclePhase> {
     (world.presence() == Some(&BrokerRunState::Running { pid: seen.pid })).then_some(seen.phase)
 }
 
-/// Checks whether the startup of that process has failed. The process then lives for some more seconds.
+/// Checks whether the startup of the current process has failed. The process then lives for some more seconds.
 pub(super) fn has_failed_to_start(world: &World) -> bool {
     let failed = world.boot.as_ref().filter(|startup| matches!(startup.report.end, Some(StartupEnd::Died { .. })));
     failed.is_some_and(|boot| match reported_phase(world) {
@@ -72,7 +72,7 @@ pub(super) fn phase(state: &State) -> Option<LifecyclePhase> {
     (!is_over).then_some(phase)
 }
 
-/// Returns the sums, unless the cluster has stopped answering or the broker was still starting when it answered.
+/// Returns the cluster's totals, unless it has stopped answering or the broker was still starting when it answered.
 fn health(world: &World) -> Option<&ClusterHealth> {
     let facts = world.cluster.facts.as_ref()?;
     (world.cluster.lost.is_none() && !world.logs.is_before_startup(facts.at)).then_some(&world.health)
@@ -95,6 +95,8 @@ pub(super) fn broker_state(world: &World) -> (&'static str, Urgency) {
     }
 }
 
+/// Judges the newest samples, and adds the next step: that of the health, or else the one that the last check planned.
+/// A shutdown, a recording without cluster answers and a failed check each get their own text.
 pub(super) fn verdict(state: &State) -> HostVerdict {
     let world = state.shown();
     let facts = samples(state);
@@ -146,7 +148,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     }
 }
 
-/// Returns `None` until both the diagnosis and the check of the files have ended.
+/// Returns which sources of facts were read, or `None` until both the diagnosis and the check of the files have ended.
 fn sources(world: &World) -> Option<CheckSources> {
     if !world.logs.has_check() {
         // A recording has no logs to read, so it is judged by its samples.

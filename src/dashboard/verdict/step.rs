@@ -1,4 +1,6 @@
-//! Gives a next step its key, and words it for the screen. `route` has chosen it.
+//! Writes the `Next:` line of the dashboard's header, for the action that `route` recommends to the operator.
+//!
+//! Where a command would print another command to run, the dashboard names a key: "press F to free space".
 
 use super::HostVerdict;
 use crate::check::verdict::StartVerdict;
@@ -30,7 +32,7 @@ pub(super) fn advised(state: &State) -> Option<&NextStep> {
     (!matches!(step.kind, StepKind::Start(_) | StepKind::Nothing)).then_some(step)
 }
 
-/// A step that leads to a pane has other words while that pane is open.
+/// Returns the text and the key for `step`. A step that opens a pane has another text while that pane is open.
 fn with_key(state: &State, step: &NextStep) -> Words {
     const WATCH_REPLAY: &str = "watch the replay.";
     let is_replay = state.setup.subject == ScreenSource::Recording;
@@ -56,7 +58,7 @@ fn with_key(state: &State, step: &NextStep) -> Words {
             (remedy_then_start(failure, Some(&format!("press {START_KEY}."))), None)
         }
         StepKind::EndCrashLoop(_) if has_service => press(STOP_KEY, "to stop the broker now, before it is restarted."),
-        // These steps need the host.
+        // A replay of a recording has no host on which to take these steps.
         StepKind::Attend(_) | StepKind::Healthy { .. } if is_replay => (WATCH_REPLAY.to_owned(), None),
         StepKind::SeeReplicas(task) if is_replay => open(PaneId::Replicas, &replica_purpose(task), WATCH_REPLAY),
         StepKind::Attend(task) => (startup_task(*task), None),
@@ -120,7 +122,7 @@ fn lacks_login(state: &State) -> bool {
         && loss.is_some_and(|loss| loss.unchecked.contains(&Unchecked::Leader))
 }
 
-/// Returns `None` for a step that reads the same on the screen as in a command's output.
+/// Returns the text and the key for a step about disk space, or `None` if the commands' text fits the screen too.
 fn key_for_volume(state: &State, step: &StepKind) -> Option<Words> {
     Some(match step {
         StepKind::AskOwner { .. } | StepKind::DeleteOtherFiles { .. } | StepKind::DeleteIfUnneeded { .. } => {

@@ -1,7 +1,8 @@
-//! Words the verdict on a stopped broker. It is that of `preflight`, and so is its next step.
+//! Builds the header's verdict for a stopped broker. The verdict and its next step are the same as in `preflight`.
 //!
-//! The failed startups that the dashboard has watched are added to it. A recording holds no report, so there the rows
-//! of the partitions stand in for a scan, and the listing for the preflight rules.
+//! The dashboard adds the failed startups that it has watched. *The check* is its automatic preflight check, and a
+//! *report* is that check's result. A *recording* is a saved session that is replayed. It has no report, so
+//! `recorded_report` makes one from the recorded partitions and log dirs.
 
 use super::step::{advised, start_command};
 use super::wording::{dir_label, gist, place, sentence, work_progress};
@@ -50,7 +51,8 @@ pub(super) fn maybe_running(state: &State, why: &str) -> HostVerdict {
     }
 }
 
-/// Returns the verdict of the newest report, or else how far the check is.
+/// Returns the verdict of the newest report, or else how far the check is. DO NOT START is shown as soon as it is
+/// known, but a verdict that allows the start waits for the end of the check.
 pub(crate) fn of_disk(state: &State) -> HostVerdict {
     let world = state.shown();
     let progress = progress(state);
@@ -159,6 +161,7 @@ fn of_report(world: &World, (report, text): (&HostReport, &StartText)) -> HostVe
 }
 
 impl StartText {
+    /// Builds all sentences about `report`. The header shows only the first one to three, which become `brief`.
     pub(crate) fn of(logs: &Logs, report: &HostReport) -> Self {
         let statements = start_statements(&report.assessment, &report.loss);
         let mut sentences: Vec<_> = statements.iter().map(|statement| sentence(statement)).collect();
@@ -383,7 +386,7 @@ fn of_rows(state: &State) -> HostVerdict {
     HostVerdict::new(Label::START_WITH_CARE, reason).with_words(step, Some(PaneId::Recovery.digit()))
 }
 
-/// Without the preflight rules, the measured space decides.
+/// Names a full volume by its measured free space, because a recording has no results of the preflight rules.
 fn full_volume(world: &World) -> Option<String> {
     let row = world.volumes.as_ref()?.report.rows.iter().find(|row| row.is_exhausted())?;
     let free = row.facts.space.map_or_default(|space| format!(" ({} free)", bytes(space.free)));

@@ -1,4 +1,8 @@
 //! Looks past the steps of a route: what a stopped broker needs once it runs, and where the volumes end up.
+//!
+//! A *route* is the list of steps back to a broker that serves, and its *rescue* makes the volumes last 12 hours. This
+//! file applies the steps chosen so far to a simulation of the volumes, and lets the parent's `Planner` add what is
+//! still missing. A *flood* is a topic that is filling a volume, and a *limit* is a lower retention setting.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -212,7 +216,7 @@ impl<'a> Planner<'a> {
             RemedyAction::Retention(limit) => return self.layout.set_limits(&limit.change()),
             RemedyAction::KeepCompacted { topic, change } => return self.layout.set_cleaner(topic, *change),
             RemedyAction::DeleteRecords(cuts) => return self.delete_before(volume, cuts),
-            // Kafka fetches it again.
+            // Deleting a replica frees nothing for long, because Kafka fetches it again.
             RemedyAction::Replica { .. } => return,
             RemedyAction::Move { partition, to, .. } => vec![(partition, to)],
             RemedyAction::Balance(moves) => moves.iter().map(|planned| (&planned.partition, &planned.to)).collect(),

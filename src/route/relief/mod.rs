@@ -9,6 +9,10 @@
 //! 4. A size limit for a topic that floods the volume. It is sized for the moves that it makes possible.
 //! 5. For a rescue, the oldest records. For capacity, the same share of the retention of all large topics.
 //! 6. For capacity, a larger volume.
+//!
+//! A *remedy* is one way to free space. A topic *floods* a volume if its writes are filling it, and a *cut* lowers a
+//! retention setting. A volume is *served* if a running broker uses it. It is *tight*, and raises the *alarm*, if it is
+//! 90% full or will be full within a day. Its *peak* is its highest predicted usage.
 
 pub(super) mod ahead;
 
@@ -239,6 +243,8 @@ impl<'a> Planner<'a> {
         if self.is_rescue() { full_at(volume.budget) } else { self.layout.part(volume.index, ENOUGH_PERCENT) }
     }
 
+    /// Chooses the remedies for `volumes`, the one with the highest peak first. A volume may lose records if it is in
+    /// danger itself, or if another one is and this one will fill too.
     fn plan(&mut self, mut volumes: Vec<Volume<'a>>) {
         let is_rescue = self.is_rescue();
         let justifies_loss =
@@ -314,7 +320,7 @@ impl<'a> Planner<'a> {
         excess == 0
     }
 
-    /// No topic pays for a file that keeps growing.
+    /// Asks the operator to stop the program that writes a growing file, so that no topic loses records for that file.
     fn stop_other_writer(&mut self, volume: Volume<'a>) {
         let mut growing = volume.pressure.shares.iter().filter(|share| share.bytes_per_s > 0);
         let is_notable = |next_hour: u64| next_hour.saturating_mul(WEEK_SECONDS / 3600) > volume.budget.headroom();
@@ -329,6 +335,8 @@ impl<'a> Planner<'a> {
         }
     }
 
+    /// Asks about the largest file that may be needed, if all such files together free the `excess` bytes or it is
+    /// large.
     fn ask_about_file(&mut self, volume: Volume<'a>, excess: u64) {
         if self.space.attempts.contains_key(&RouteAttempt::Remedy) {
             return;
@@ -507,7 +515,7 @@ impl<'a> Planner<'a> {
         (continues || !self.is_rescue()).then(|| topic.to_owned())
     }
 
-    /// Returns whether the flood has a size limit afterwards.
+    /// Adds a size limit for the flooding `topic`, or else a segment roll. Returns whether it has a limit afterwards.
     fn limit_flood(&mut self, volume: Volume<'a>, topic: &str) -> bool {
         // The flood's own limit is judged once it has acted. No other topic pays for a spared one.
         let choices = self.space.choices;

@@ -57,7 +57,8 @@ pub(crate) fn sparkline(values: &[u64], width: u16) -> String {
     format!("{:>width$}", shown.map(glyph).collect::<String>())
 }
 
-/// Turns the curve that a chart has drawn in `area` with `Marker::Block` into a thin line.
+/// Turns the curve that a chart has drawn in `area` with `Marker::Block` into a thin line. In each column, it joins the
+/// height of the previous column to the block that is farthest from it.
 pub(crate) fn thin_line(area: Rect, buf: &mut Buffer) {
     let area = area.intersection(buf.area);
     let mut last: Option<u16> = None;

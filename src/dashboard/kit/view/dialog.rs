@@ -176,6 +176,7 @@ impl Dialog {
         }
     }
 
+    /// Returns how far the page keys move: a cursor by the paragraphs on screen, or else the text by one full screen.
     fn paging(&self, first: usize, width: u16, height: usize) -> Paging {
         let mut used = 0;
         let whole = self.body.paragraphs(first, width).take_while(|lines| {

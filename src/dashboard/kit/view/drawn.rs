@@ -1,4 +1,4 @@
-//! What the last frame has put where. Clicks, page keys and sort keys are answered from it.
+//! Remembers where the last frame drew its rows, keys and tables, so that `screen::input` can resolve a click or a key.
 //!
 //! Widgets draw into a bare buffer, so they add to a record that belongs to the drawing thread.
 //! Outside of [`record`], they add nothing.

@@ -1,7 +1,8 @@
 //! A table that formats only the rows on screen, sizes its columns to their content and drops optional ones that do not
 //! fit.
 //!
-//! If the state does not sort the rows, the table orders them by what the cells show.
+//! Most panes sort their rows themselves, and say so with `Column::sorted`. Any other table with a cursor *sorts
+//! itself*: it orders the rows by the text of the cells, and reads `2 GiB` or `5 min` as a quantity.
 
 use std::cmp::Ordering;
 
@@ -399,7 +400,8 @@ fn clickable_titles(columns: &[Column], widths: &[Option<u16>], header: Rect) {
     }
 }
 
-/// Returns the width of each column, or `None` for a dropped one.
+/// Returns the width of each column, or `None` for a dropped one. Optional columns are dropped until the minimum widths
+/// fit. Names then shrink or grow, and flexible columns take what is left.
 fn fit(columns: &[Column], rows: &[TableRow<'_>], available: u16) -> Vec<Option<u16>> {
     let limits = |(index, column): (usize, &Column)| {
         let cells = rows.iter().filter_map(|row| row.cells.get(index));

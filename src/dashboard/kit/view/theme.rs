@@ -189,6 +189,7 @@ impl Theme {
     }
 }
 
+/// Parses a style such as `bold white on red`. A color after `on` is the background.
 fn style(role: &'static str, words: &str) -> Result<Style, ThemeError> {
     let mut style = Style::new();
     let mut on = false;

@@ -1,4 +1,4 @@
-//! The rows of the table of the cluster's log dirs.
+//! The rows and the cursor of the table of all brokers' log dirs, which the key `v` opens in the Volumes pane.
 
 use super::state::ClusterVolumesView;
 use crate::dashboard::action::PaneId;

@@ -1,4 +1,4 @@
-//! Kafka's own log. [`PaneId`](crate::dashboard::action::PaneId) cannot grow, so this page takes the place of the Log pane.
+//! The page that shows the broker's server log (key 8). It is not about the logs of partitions.
 
 pub(crate) mod state;
 pub(crate) mod update;

@@ -1,4 +1,7 @@
-//! The entries of Kafka's log, and which of them are listed.
+//! The state of the page that shows the broker's server log: its entries, which of them are listed, and the cursor.
+//!
+//! An *entry* is a log line with the lines that continue it, such as a stack trace, which is *folded* until Enter is
+//! pressed. Similar entries share a *pattern*.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -152,6 +155,7 @@ impl KafkaLogView {
         self.rows.get(self.cursor).map(|row| Arc::clone(&row.entry))
     }
 
+    /// Rebuilds the rows. The cursor stays on its entry, or else moves to one of the same pattern or to the next entry.
     fn list_rows(&mut self) {
         self.rows = self.log().map_or_default(|log| rows_of(&log.entries, self.scope, &self.filter));
         let last = self.rows.len().saturating_sub(1);

@@ -1,4 +1,4 @@
-//! The keys and events of Kafka's log.
+//! Opens and closes the page that shows the broker's server log, and handles its keys and newly read lines.
 
 use super::state::{KafkaLogView, LogRead};
 use crate::dashboard::action::{Action, PaneId};
@@ -27,7 +27,7 @@ pub(crate) fn open(state: &mut State, effects: &mut Effects) {
     state.view.kafka_log = Some(page);
 }
 
-/// The error of an earlier run says nothing about a broker that serves.
+/// Jumps to the error that ended the broker's last run, unless the broker serves again, which makes that error old.
 fn open_cause(state: &mut State) {
     let is_serving = !is_before_serving(state) && state.world.logs.crash_loop().is_none();
     if !is_serving && let Some(page) = &mut state.view.kafka_log {
@@ -63,7 +63,7 @@ pub(crate) fn after_event(state: &mut State, effects: &mut Effects) {
     }
 }
 
-/// Returns `false` to leave it to the shared keys.
+/// Handles an action on the page. Returns `false` to leave it to the keys that all panes share.
 pub(crate) fn on_action(state: &mut State, action: &Action) -> bool {
     let Some(page) = &mut state.view.kafka_log else {
         return false;

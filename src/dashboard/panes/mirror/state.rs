@@ -1,4 +1,7 @@
 //! The state of the Mirror pane: its page, its columns, the order of its rows and its cursor.
+//!
+//! A *flow* is MirrorMaker 2's replication from one cluster to another. A *lint* is a finding about it. A *failover*
+//! moves the consumer groups to the target cluster, and a group's *position* is the offset at which it resumes there.
 
 use std::cmp::Ordering;
 

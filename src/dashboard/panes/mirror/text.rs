@@ -1,4 +1,7 @@
 //! The labels and sentences of the Mirror pane.
+//!
+//! A *flow* is MirrorMaker 2's replication from a source cluster to a target, and a *lint* is a finding about it. A
+//! *failover* moves the consumers to the target, and loses the records that were not copied yet.
 
 use super::state::{MirrorItem, MirrorPage, MirrorView};
 use crate::dashboard::panes::replicas::text::{TextTone, TonedText};

@@ -1,4 +1,6 @@
-//! The keys and the facts of the Mirror pane.
+//! Handles the keys of the Mirror pane, and requests the state of MirrorMaker 2 and the checklist for a failover.
+//!
+//! A *flow* is the replication from one cluster to another. A *failover* moves the consumer groups to its target.
 
 use super::state::MirrorPage;
 use super::text::{details, is_running};

@@ -1,7 +1,7 @@
 //! Draws pane 1: the writes, the summaries of Recovery, Segments, Volumes and Replicas, and the newest events.
 //!
-//! The space is divided among the summaries by what they have to show. The first one shows what the running broker is
-//! writing now, as a graph of the host and a list of the fastest topics:
+//! The space is divided among the summaries by what they have to show. The Writes box at the top shows what the running
+//! broker is writing now, as a graph of the host and a list of the fastest topics:
 //!
 //! ```text
 //! ┌ Writes ──────────────── 1.42 MiB/s, this broker accepts writes ┐
@@ -126,7 +126,7 @@ impl Pane for OverviewPane {
             let inner = frame.render(theme, area, buf);
             summary.render(state, theme, inner, buf);
         }
-        // The words mark the focus without color too. A border that two panes share has no room for them.
+        // The hint marks the focus even without color. A border that two panes share has room only for an arrow.
         let y = focused_area.height.saturating_sub(1);
         let hint = " Enter Open ";
         if layout.has_own_borders && y > 0 {
@@ -177,7 +177,7 @@ fn pane_width(area: Rect) -> u16 {
     if area.width < TWO_COLUMNS { area.width } else { area.width / 2 }
 }
 
-/// `writes` is the pane above the others, which only a running broker has.
+/// Lays out the boxes in one or two columns. `writes` is the height of the top box, which only a running broker has.
 fn arrange(area: Rect, writes: Option<Height>, heights: [Height; 4]) -> Arrangement {
     if area.width >= TWO_COLUMNS {
         return in_two_columns(area, writes, heights);

@@ -1,4 +1,7 @@
-//! Finds the loss that a record belongs to.
+//! Tells the record viewer which of its rows would be lost, so that it can mark them.
+//!
+//! A `LossAccount` lists ranges of lost offsets. The viewer uses that of the plan from which it was opened, or else
+//! that of the broker's next startup.
 
 use super::state::Viewer;
 use crate::dashboard::state::State;

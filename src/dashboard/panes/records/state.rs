@@ -1,4 +1,8 @@
-//! The record viewer: a window of one partition, and the cursor in it.
+//! The state of the record viewer. It holds a *window*: a run of rows of one partition, read around an offset or a
+//! time.
+//!
+//! The `Grain` says whether a row is a batch or a record. A *loss* is a range of offsets that a plan or the broker's
+//! next startup would lose.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

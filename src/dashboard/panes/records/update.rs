@@ -1,4 +1,8 @@
 //! Opens the record viewer, reads its windows and handles its keys.
+//!
+//! A *window* is the run of rows that is in memory, and its *anchor* is the offset, time or text at which it is read.
+//! The `Grain` says whether a row is a batch or a record. A *loss* is a range of offsets that a plan or the broker's
+//! next startup would lose.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -184,6 +188,7 @@ fn read(state: &mut State, anchor: WindowAnchor, purpose: WindowPurpose, effects
     ask(question, effects);
 }
 
+/// Takes the result of the read `id`, unless a newer read has replaced it. `Ok(None)` means that nothing matched.
 pub(crate) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<RecordWindow>>, String>) {
     let Some(viewer) = &mut state.view.viewer else {
         return;

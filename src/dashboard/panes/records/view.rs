@@ -204,7 +204,7 @@ struct ShownRecords<'a> {
 }
 
 impl ShownRecords<'_> {
-    /// Neither retention nor a refetch may look like a loss of data.
+    /// Returns the color of a loss. Records that have expired or have a proved copy elsewhere are only a warning.
     fn style(self, loss: &LossEntry) -> Style {
         match (loss.state, loss.other_copies) {
             (RecordState::Expired, _) | (_, OtherCopies::Proved) => self.theme.warn,

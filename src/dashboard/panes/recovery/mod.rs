@@ -1,4 +1,4 @@
-//! Pane 2: a scan, an apply or a startup.
+//! Pane 2, Recovery: the state of each partition during and after a scan, a job of krescue or a Kafka startup.
 
 pub(crate) mod state;
 pub(crate) mod text;

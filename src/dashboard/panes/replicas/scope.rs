@@ -1,4 +1,5 @@
-//! Which brokers the screen shows.
+//! Two queries about the screen's brokers: the state of this host's broker, and whether other brokers' replicas are
+//! shown.
 
 use super::state::table::{BrokerSummary, ReplicaListScope, ReplicaPage};
 use crate::dashboard::action::PaneId;

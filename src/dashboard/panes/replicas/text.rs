@@ -1,4 +1,6 @@
-//! The labels and sentences of the Replicas pane. Nothing here walks the rows of a sample.
+//! The labels and sentences of the Replicas pane. They are built for each frame, so none loops over all replicas.
+//!
+//! They describe a *sample*: one poll of the running cluster, or else the leaders and ISRs in this host's metadata log.
 
 use super::state::history::{LagSource, TotalLag};
 use super::state::table::{BrokerSummary, BrokerSyncState, ClusterSummary, ReplicaListScope, ReplicaPage};
@@ -182,7 +184,8 @@ impl<'a> ShownSample<'a> {
         }
     }
 
-    /// Returns the state of a broker in a word or two.
+    /// Returns the state of a broker in a word or two. An old sample is described in the past tense. A broker that the
+    /// cluster does not list is "fenced" if its process runs on this host, and otherwise "down".
     pub(crate) fn broker_label(self, broker: &BrokerSummary) -> TonedText {
         let world = self.state.shown();
         let presence = if broker.is_local { world.presence() } else { None };

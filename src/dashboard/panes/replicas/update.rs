@@ -1,4 +1,4 @@
-//! The keys and the facts of the Replicas pane.
+//! Handles the keys of the Replicas pane, and takes each new *sample*: the result of one poll of the running cluster.
 
 use std::sync::Arc;
 

@@ -1,4 +1,7 @@
-//! The text of the Segments pane.
+//! The text of the Segments pane, which shows what retention does with each segment.
+//!
+//! A segment's *fate* is what will happen to it, and a `FateTally` counts segments by fate. A *mark* is a range of
+//! offsets that is damaged, or that a startup or a plan would delete. The *map* is the bar that draws the segments.
 
 use super::state::facts::{HostRow, RetentionFacts};
 use super::state::map::{MarkKind, SegmentMark};

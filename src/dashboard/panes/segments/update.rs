@@ -1,7 +1,8 @@
 //! Handles the keys and the events of the Segments pane.
 //!
-//! It decides when the pane's facts are read, starts and cancels the read of a compacted partition's keys, and takes
-//! the results. It also keeps the marks of the segment map current.
+//! It decides when the *facts*, the segments and their retention settings, are read again. It starts and cancels the
+//! read of a compacted partition's record keys. It also updates the *marks*: the offsets that the pane draws as
+//! damaged, or as deleted by a startup or a plan.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,7 +27,7 @@ use crate::present::facts::BrokerRunState;
 use crate::present::retention;
 use crate::terms::Timestamp;
 
-/// A listing this soon after a read does not cause another one. Several listings arrive at launch.
+/// A listing of the log dirs this soon after a read causes no other read. Several arrive when the dashboard opens.
 const FRESH_MS: i64 = 10_000;
 /// The pause between two reads while the broker is running. They renew the settings; the sizes come from the samples.
 const RUNNING_PAUSE_MS: i64 = 60_000;
@@ -34,10 +35,10 @@ const RUNNING_PAUSE_MS: i64 = 60_000;
 const STOPPED_PAUSE_MS: i64 = 300_000;
 /// A pause is also at least this many times as long as the last read, which limits the load on a large host.
 const PAUSE_PER_READ: i64 = 200;
-/// The same two values while the retention form shows a preview.
+/// The pause, and its least multiple of the last read's duration, while the retention form shows a preview.
 const FORM_PAUSE_MS: i64 = 5_000;
 const FORM_PAUSE_PER_READ: i64 = 5;
-/// The factor for facts that are known to be outdated, as by a new partition.
+/// The least multiple of the last read's duration, for facts that are known to be outdated, as by a new partition.
 const OUTDATED_PAUSE_PER_READ: i64 = 20;
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.

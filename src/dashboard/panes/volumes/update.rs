@@ -1,4 +1,6 @@
-//! The keys of the Volumes pane, and the facts that arrive for it.
+//! Handles the keys of the Volumes pane, and decides when the volumes are measured.
+//!
+//! A *walk* counts every file in the log dirs, and is rare. A *sample* reads only the free space, and is frequent.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,6 +1,7 @@
 //! The rows of the Recovery pane: their order, the fold of healthy partitions, the selection and the marks.
 //!
-//! The sums and the most urgent rows of the whole host are computed once for each change.
+//! A *fold* is one row that stands for many partitions, and a *mark* selects a partition for an action (Space). The
+//! `Digest` has the sums and the most urgent rows of the whole host. It is computed once for each change.
 
 pub(crate) mod column;
 pub(crate) mod detail;

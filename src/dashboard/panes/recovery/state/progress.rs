@@ -1,4 +1,4 @@
-//! The progress of a scan, an apply or a startup, in one form for all three.
+//! Converts the progress of krescue's scans and jobs, and of a Kafka startup, into one `Meter` for the Recovery pane.
 
 use super::Digest;
 use crate::dashboard::state::logs::row::{DirRow, PartitionRow};

@@ -218,6 +218,7 @@ fn startup_events(world: &World, row: &PartitionRow) -> Vec<LabelledNote> {
     notes
 }
 
+/// Describes a partition of which Kafka would delete valid records, so that the operator must choose a repair.
 fn decision(state: &State, row: &PartitionRow, ask: &LossDecision) -> Vec<LabelledNote> {
     let cut = state.shown().logs.loss_of(row);
     let bytes = text::bytes(cut.bytes);
@@ -230,7 +231,7 @@ fn decision(state: &State, row: &PartitionRow, ask: &LossDecision) -> Vec<Labell
     let text = format!("Kafka would {verb} {amount} at startup.");
     let mut notes = vec![LabelledNote::new("", text).with(super::loss_urgency(logs, row))];
     notes.extend(options(state.shown(), row));
-    // An undamaged replica can be set aside too.
+    // The operator can quarantine an undamaged replica too, and there is then no reason to show.
     if (ask.decided, ask.reason) != (OnLoss::SetAside, crate::plan::LossReason::NotLoaded) {
         notes.push(LabelledNote::new("Reason", sentence(ask_reason(ask.reason))));
     }
@@ -331,7 +332,8 @@ pub(crate) fn segment(state: &State, segment: &SegmentSummary) -> Vec<LabelledNo
     notes
 }
 
-/// Lists the file operations of a partition. Those on the segment of `file` come first.
+/// Lists the file operations of a partition: those of krescue's plan, or Kafka's own while no repair is chosen. Those
+/// on the segment of `file` come first.
 pub(crate) fn operations(world: &World, row: &PartitionRow, file: Option<&str>) -> Vec<LabelledNote> {
     if row.boot.is_some() {
         return Vec::new();

@@ -37,7 +37,8 @@ use crate::terms::Timestamp;
 /// A startup can report thousands of errors. The Log pane has the rest.
 const MAX_EVENTS: usize = 20;
 
-/// Returns the fact for the corner of the frame.
+/// Returns the most urgent fact for the corner of the frame. In order, that is work in progress, records at risk, a
+/// failed startup, other problems, a finished startup, and the result of the scan.
 pub(crate) fn headline(world: &World, digest: &Digest) -> Option<LabelledNote> {
     let note = |text: String, urgency| Some(LabelledNote::new("", text).with(urgency));
     if let Some(activity) = Activity::of(world) {
@@ -273,6 +274,8 @@ fn startup(world: &World, boot: &WatchedStartup, digest: &Digest) -> Vec<Labelle
     notes
 }
 
+/// Describes the host while nothing runs: what a recovery would read if partitions are unscanned, or else the last
+/// scan.
 fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<LabelledNote> {
     let total = &digest.total;
     let plain = |text: String| LabelledNote::new("", text);

@@ -1,4 +1,6 @@
-//! What a crash of the running broker would cost, by log dir and by partition.
+//! Draws how much log recovery a crash of the running broker would cause, by log dir and by partition.
+//!
+//! A *saved scan* is the stored result of an earlier scan by krescue. With it, only the rest must be read.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -76,7 +78,7 @@ pub(super) fn render_costliest(state: &State, theme: &Theme, area: Rect, buf: &m
     let has_titles = area.height > 2 || area.height > 1 && ids.len() == 1;
     let title = |title| if has_titles { title } else { "" };
     let mut columns = vec![Column::name(title("PARTITION"))];
-    // Two numbers without their titles would be a riddle.
+    // Without titles, two sizes could not be told apart, so a low table leaves this one out.
     columns.extend(has_titles.then(|| Column::number("SIZE")));
     columns.extend([Column::flexible("", 4, u16::MAX), Column::number(title(COLUMN))]);
     let row = |index: usize| {

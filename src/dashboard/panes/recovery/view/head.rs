@@ -65,7 +65,8 @@ pub(super) struct Head {
 }
 
 impl Head {
-    /// Chooses the most important lines for an area of `width` columns and at most `height` lines.
+    /// Chooses the lines that fit into `width` columns and `height` lines. They get space in this order: one bar, the
+    /// counts, a bar for each log dir, the throughput and the status, and the startup phases.
     pub(super) fn new(state: &State, theme: &Theme, width: u16, height: u16, trend: Trend) -> Self {
         let world = state.shown();
         let digest = state.view.table.digest();
@@ -315,7 +316,7 @@ fn shutdown_label(world: &World, dir: Option<&DirRow>) -> &'static str {
     }
 }
 
-/// The cells have a fixed minimum width, so that the bar does not change its length with the numbers.
+/// Returns the cells of a log dir that is being read. Their minimum widths keep the bar's length steady.
 fn moving_cells(meter: Meter, theme: &Theme) -> Vec<Cell<'_>> {
     let Fraction { done, total } = meter.fraction().unwrap_or(Fraction { done: 0, total: 0 });
     let is_done = total > 0 && done == total;
@@ -340,6 +341,7 @@ fn moving_cells(meter: Meter, theme: &Theme) -> Vec<Cell<'_>> {
     ]
 }
 
+/// Returns the cells of an idle log dir, whose bar shows the shares of healthy, warned, damaged and unread partitions.
 fn still_cells<'a>(tally: &PartitionTally, shutdown: &'static str, theme: &'a Theme) -> Vec<Cell<'a>> {
     let unread = [RowStatus::Waiting, RowStatus::NotScanned, RowStatus::Skipped];
     let unread: u64 = unread.into_iter().map(|status| tally.count(status)).sum();

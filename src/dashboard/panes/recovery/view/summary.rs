@@ -1,4 +1,4 @@
-//! The Recovery pane as the overview shows it.
+//! Draws the Recovery pane's box on the overview: the progress of each log dir and the partitions that need attention.
 
 use std::sync::LazyLock;
 
@@ -115,6 +115,8 @@ fn render_crash_cost(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer)
     crash_cost::render_costliest(state, theme, rest, buf);
 }
 
+/// Divides the lines among the head (bars and status), the table of notable rows, the chart and the filler, in that
+/// order.
 fn render_tall(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let world = state.shown();
     let digest = state.view.table.digest();

@@ -1,4 +1,4 @@
-//! Draws the table of partitions and findings.
+//! Draws the Recovery pane's table of partitions and findings, in the pane itself and in its summary on the overview.
 //!
 //! ```text
 //!   PARTITION        DIR    STATE▲             SIZE         LOSS  FINDING
@@ -6,7 +6,7 @@
 //!   ▸ 17 partitions         OK             2.10 MiB
 //! ```
 //!
-//! The partitions that have no row in the table are listed in columns, in the space that the table leaves.
+//! A *fold* is one row that stands for many partitions. The `Grid` lists their names in the space below the table.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -96,6 +96,7 @@ impl<'a> Listing<'a> {
         table.render(&rows, self.theme, area, buf);
     }
 
+    /// Chooses the columns. A summary has fewer than the pane, and a scan or a startup adds those for its progress.
     fn fields(&self, width: u16) -> Vec<ListingColumn> {
         use ListingColumn::{
             CrashCost, Dir, Finding, Loss, Name, Progress, Rate, Result, Segments, Size, State, TimeLeft,
@@ -117,7 +118,7 @@ impl<'a> Listing<'a> {
         }
     }
 
-    /// Checks whether a row says nothing without its finding.
+    /// Checks whether a row is a warning or a finding, which cannot be understood without the FINDING column.
     fn has_warning(&self) -> bool {
         let logs = &self.world.logs;
         self.entries.iter().any(|entry| {

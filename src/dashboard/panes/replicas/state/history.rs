@@ -1,4 +1,5 @@
-//! The lag of each replica and each broker over the last minutes.
+//! The lag of each replica and each broker over the last minutes, for the Replicas pane. A *sample* is one poll of the
+//! cluster.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
@@ -104,7 +105,7 @@ pub(crate) struct LagHistory {
 }
 
 impl LagHistory {
-    /// Adds a sample. Adding the same one again changes nothing.
+    /// Adds a sample. Adding the same one again changes nothing, and one older than the last point resets the history.
     pub(super) fn record(&mut self, facts: &ClusterFacts) {
         if self.times.back().is_some_and(|last| facts.at < *last) {
             *self = Self::default();

@@ -1,6 +1,7 @@
 //! The table of the Replicas pane: its page, its columns, the order of its rows and its cursors.
 //!
-//! The figures of the cluster and of each broker are computed once for each sample.
+//! A *sample* is one poll of the cluster, and the figures are computed once for each. The cursor is *pinned* once the
+//! user has chosen a row, and then follows it. A *fold* hides the healthy empty and internal partitions.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -286,6 +287,7 @@ impl ReplicaTable {
         self.place_cursor(facts);
     }
 
+    /// Orders the rows of the page, with replicas outside the ISR first, and picks the worst ones for the overview.
     fn sort_rows(&mut self, facts: &ClusterFacts) {
         let ranks = topic_ranks(&facts.rows);
         let replica = |(index, (row, rank))| {

@@ -1,4 +1,6 @@
-//! The facts of the Segments pane, and the keys of its rows.
+//! What the Segments pane has read about retention, and the keys that identify its rows across reads.
+//!
+//! The *host map* is the pane's list of topics or partitions. A *verdict* is what retention does with a segment.
 
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
-//! The segment map: it divides its columns among the segments of a partition, and marks some of them.
+//! The segment map, a bar that shows a partition's segments. This file divides its screen columns among the segments.
 //!
-//! The marks are drawn over the verdicts of retention. They show damage, and what a start or the open plan would
-//! delete.
+//! A segment's *fate* is what will happen to it, such as deletion by retention, and decides its glyph. A *mark* is a
+//! range of offsets that is drawn over that: damage, or what a startup or the plan on screen would delete.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -214,13 +214,15 @@ impl SegmentMark {
         Some(Self { kind, first, end, is_loss })
     }
 
+    /// Returns the mark for a finding that is damage. `others` are the findings of the same partition.
     fn of_finding(finding: &Finding, others: &[Finding], log_dir: PathBuf) -> Option<Self> {
         let (first, last) = match (finding.damage, finding.code) {
             (Some(damage), _) => (damage.first_offset, damage.last_offset),
             (_, FindingCode::SegmentMissing) => (finding.offset?, None),
-            // That is only the result of damage.
+            // A dropped segment is only the result of damage in an earlier one, which has its own mark.
             (_, FindingCode::SegmentDropped) => return None,
-            // A crash leaves such a tail in the last segment of a healthy log. In an earlier one, it costs the later segments.
+            // A torn last segment is normal after a crash. It is damage only if Kafka drops later segments because of
+            // it.
             (_, FindingCode::TornTail | FindingCode::ZeroTail) => {
                 others.iter().find(|other| other.code == FindingCode::SegmentDropped)?;
                 // The offset after the last batch may be the first one of the next segment.
@@ -367,7 +369,7 @@ impl SegmentMarks {
     }
 }
 
-/// A row keeps its findings after a job or a startup has repaired them.
+/// Checks whether the findings of `row` still apply. A row keeps them after a job or a startup has repaired them.
 fn has_current_findings(row: &PartitionRow) -> bool {
     let status = row.status();
     status.is_problem() || matches!(status, RowStatus::ToTrim | RowStatus::ToChange | RowStatus::Warning)

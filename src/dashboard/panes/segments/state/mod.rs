@@ -1,5 +1,8 @@
 //! The state of the Segments pane: the verdicts on what was read, the selection, the retention form, and the reads of a
 //! compacted partition's keys.
+//!
+//! The *host map* lists topics or partitions. An *outlook* is what retention does with all segments, under the current
+//! settings or under the limits that the operator *tries* in the form. *Marks* show damage and planned deletions.
 
 pub(crate) mod facts;
 pub(crate) mod map;
@@ -145,7 +148,8 @@ impl SegmentsView {
         }
     }
 
-    /// Computes the verdicts and the rows again if they are outdated or `facts` are new.
+    /// Computes the outlooks and the rows again if they are outdated or `facts` are new. The outlook for tried limits
+    /// exists only while the form is open, or while such limits are set and not submitted.
     pub fn refresh(&mut self, facts: Option<&Arc<RetentionFacts>>) {
         let are_new = facts.map(Arc::as_ptr) != self.facts.as_ref().map(Arc::as_ptr);
         if !std::mem::take(&mut self.is_stale) && !are_new {

@@ -1,7 +1,8 @@
 //! What retention does on a whole host under one set of limits.
 //!
-//! The verdicts are summed and ranked once, so that drawing is cheap. They also show what tried limits would delete,
-//! compared with the current settings, and which segment retention deletes next.
+//! The *limits* are `retention.ms` and `retention.bytes`, either as they are set or as the operator *tries* them in the
+//! retention form. The Segments pane draws from these sums, which are computed and ranked once. A `FateTally` counts
+//! segments by what will happen to them, and *marks* add damage and what a startup or a plan would delete.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -306,6 +307,7 @@ pub(crate) fn next_expiry<'a>(
     logs.filter_map(|(log, judged)| expiry_of_oldest(host, log, judged, rate(log))).min_by_key(|expiry| expiry.seconds)
 }
 
+/// Returns when the oldest segment of `log` expires, by time or by size. `rate` is the bytes written per second.
 fn expiry_of_oldest<'a>(
     host: &HostRetention,
     log: &'a RetainedLog,

@@ -1,6 +1,7 @@
 //! Draws pane 3: what retention does with each segment, and why.
 //!
-//! Its upper levels are the map of the host's topics, and that of the partitions of one topic.
+//! This file draws the *host map*: a row for each topic, or for each partition of one topic. Each row has a bar whose
+//! glyphs show the *fate* of the segments, such as expired or kept. `partition` draws an open partition.
 //!
 //! ```text
 //!   PARTITION     SIZE  OLDEST → NEWEST                 EXPIRED
@@ -417,7 +418,7 @@ impl<'a> HostMap<'a> {
             .columns(&log.facts, view.marks().of(&log.facts))
     }
 
-    /// Damage stands where it does on the map of its partition.
+    /// Returns the bar of a topic: its bytes grouped by fate. Damage is drawn where the bar of its partition has it.
     fn topic_columns(&self, row: &HostRow, tally: &FateTally, width: u16) -> Vec<Option<SegmentFate>> {
         let marks = self.state.view.segments.marks();
         let loses_oldest = |log: &RetainedLog| {

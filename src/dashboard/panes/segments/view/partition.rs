@@ -1,6 +1,8 @@
 //! Draws one partition: its limits, its strip, the table of its segments and the reason for the selected one.
 //!
-//! The strip shows the segments, with the marks above them and the time axis below.
+//! The *strip* is a bar with a block for each segment, whose glyph shows its *fate*, such as expired or kept. The log
+//! start offset and the high watermark are above it, and the time axis is below. A *cause* explains why retention or
+//! compaction does not do what the settings suggest.
 //!
 //! ```text
 //! ▼ log start 0                high watermark 8,000 (checkpointed) ▼

@@ -1,8 +1,8 @@
 //! The parts that the levels of the Segments pane share: the glyphs and colors of the map, its legend, and the text
 //! around it.
 //!
-//! The taller a block is, the sooner Kafka deletes it. The legend names the fates that occur, so its counts add up to
-//! the number of segments.
+//! The *map* is a bar with a block for each segment, whose glyph shows its *fate*: what will happen to it. The taller a
+//! block is, the sooner Kafka deletes it. The legend's counts of fates add up to the number of segments.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

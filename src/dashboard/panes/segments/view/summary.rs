@@ -1,4 +1,4 @@
-//! The Segments pane as the overview shows it: the top of the host map and its legend.
+//! Draws the Segments pane's box on the overview: the next deletion by retention, and the most urgent partitions.
 
 use std::cmp::Reverse;
 

@@ -1,4 +1,7 @@
-//! The newest projection of each volume. The samples of the free space between two walks show when it is out of date.
+//! Keeps the newest projection of each volume (a `Pressure`): when it will be full, and what is filling it.
+//!
+//! Projections come from a *walk*, which counts all files and is slow. Between two walks, cheap *samples* of the free
+//! space show when a projection is out of date.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -107,7 +110,8 @@ impl Loads {
         self.pressures.iter().any(|pressure| pressure.bytes_per_s() > 0)
     }
 
-    /// Returns after how many seconds the projections of a running broker should be renewed, if any may change soon.
+    /// Returns the seconds until the next walk is due, if a projection may change soon. That is a hundredth of the time
+    /// that a volume may have left, and at most `MAX_BUSY_PAUSE` during a copy or an alarm.
     pub(crate) fn renewal_pause(&self) -> Option<u64> {
         let pause = |(dir, used): (&PathBuf, &Sizes)| {
             let known = self.pressures.iter().find(|pressure| pressure.holds(dir))?;

@@ -1,7 +1,7 @@
 //! The state of the Volumes pane: the log dirs, and the drill-down by kind, topic, partition and segment.
 //!
-//! The drill-down also has what is on the volume but outside the open log dir. Its items can be marked, and then stand
-//! for rows of a cleanup.
+//! The drill-down also has what is on the volume but outside the open log dir. The operator can *mark* items (Space)
+//! for a cleanup to delete first. A *walk* counts all files and is slow, while a *sample* updates sizes in between.
 
 pub(crate) mod items;
 mod load;

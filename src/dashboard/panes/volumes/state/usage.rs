@@ -1,6 +1,7 @@
 //! The usage of each file system as the Volumes pane draws it: its sums now, and its history.
 //!
-//! The history is measured where there are samples. Before them, it is estimated if the segments show what was deleted.
+//! The history is measured where there are *samples* of the used space. Before them, it is estimated from the segments
+//! (`Past`). A *walk* is the slow count of all files, from which the sums come.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -47,7 +47,7 @@ struct Part {
     style: Style,
 }
 
-/// Returns the used parts of a volume. What was written since the files were counted is not given to any kind of file.
+/// Splits the used space of a volume into the parts of its bar. Bytes written since the last count are "uncounted".
 fn parts(volume: &VolumeSums, theme: &Theme) -> Vec<Part> {
     let space = volume.space;
     if volume.has_shrunk {

@@ -183,7 +183,7 @@ impl Content<'_> {
                 line.push_span(Span::styled(format!("  {word}"), theme.urgency(urgency)));
             } else if let Some(forecast) = parts::projection(self.state, self.facts, volume) {
                 let style = theme.urgency(volumes::text::outlook_urgency(forecast));
-                // The usage is on the same line.
+                // The line shows the usage already, so a steady volume needs only the word.
                 let is_steady = matches!(forecast.outlook, VolumeOutlook::Steady { .. });
                 let outlook = if is_steady { "steady".to_owned() } else { outlook_text(forecast) };
                 line.push_span(Span::styled(format!("  {outlook}"), style));
