@@ -1,6 +1,9 @@
 //! The flow of every command that changes the running cluster: show the plan, confirm it, apply it, report the result.
 //!
 //! The space that a change has freed on the brokers is reported once, or until the deletion has finished.
+//!
+//! The *gate* (`ops::admin::gate`) checks a plan's preconditions. The *next step* is the command or advice that ends
+//! the output. A change is temporary unless it is *lasting*, and krescue reminds the operator to restore it.
 
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
@@ -157,7 +160,8 @@ impl<'a> AdminRun<'a> {
         self.finish(plan, exit, &NextStep::NOTHING, None, None)
     }
 
-    /// Asks the gate, and then the operator.
+    /// Checks the plan's preconditions, and then asks the operator, who thus never confirms a plan that would be
+    /// refused.
     fn confirm(&mut self, plan: &AdminPlan) -> Result<(), OpError> {
         self.live.run(self.admin().gate(plan, Some(&self.words())).pass(Confirmed::Typed))?;
         if !confirm::can_ask() {
@@ -170,7 +174,8 @@ impl<'a> AdminRun<'a> {
         confirm::ask(&PlanReview::of_admin(plan), &self.context.host)
     }
 
-    /// Reports why a plan was not applied, with the step that leads on from it.
+    /// Reports why a plan was not applied. With `--json` the summary also names the next step, which for a stale plan
+    /// is to make it again if a new one would pass the gate.
     fn refuse(&mut self, plan: &AdminPlan, error: OpError) -> Result<Exit, OpError> {
         if !self.json {
             return Err(error);
@@ -224,7 +229,7 @@ impl<'a> AdminRun<'a> {
         self.finish(&AdminPlan { loss: applied.loss, ..plan.clone() }, exit, &next, cause, None)
     }
 
-    /// Returns the step that follows an applied plan. Text output gets the same.
+    /// Returns the step that follows an applied plan, and prints it unless the output is JSON.
     fn step_after(&mut self, plan: &AdminPlan, applied: &AppliedPlan) -> io::Result<NextStep> {
         let later = if self.is_lasting && self.mark_lasting(plan) { None } else { self.later_command(plan) };
         let out: &mut dyn Write = if self.json { &mut io::sink() } else { self.out };
@@ -312,7 +317,8 @@ impl<'a> AdminRun<'a> {
         writeln!(self.out)
     }
 
-    /// Returns the step that applies the plan, or the reason why it would be refused. Text output gets the same.
+    /// Returns the step that applies the plan, or the reason why the gate would refuse it. Prints that unless the
+    /// output is JSON.
     fn offer(&mut self, plan: &AdminPlan) -> io::Result<NextStep> {
         let checked = self.live.run(self.admin().gate(plan, Some(&self.words())).check(Confirmed::ByHash));
         let command = self.apply_command(plan);

@@ -20,7 +20,7 @@ pub(super) fn can_ask() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
-/// Asks for the phrase that the risk of a plan requires, after the warning about its loss.
+/// Prints the warning about a plan's loss, and asks for the answer that its risk requires: `y`, or an exact phrase.
 pub(super) fn ask(review: &PlanReview<'_>, host: &str) -> Result<(), OpError> {
     let confirmation = review.confirmation(host);
     let question = match (&confirmation.shown, &confirmation.meaning) {
@@ -35,7 +35,6 @@ pub(super) fn ask(review: &PlanReview<'_>, host: &str) -> Result<(), OpError> {
     typed(&question, |typed| confirmation.accepts(typed))
 }
 
-/// Asks for one of `phrases`.
 pub(super) fn ask_for_any(question: &str, phrases: &[&str]) -> Result<(), OpError> {
     typed(question, |typed| {
         let accepts = |phrase: &&str| Phrase::Exactly((*phrase).to_owned()).accepts(typed);

@@ -15,11 +15,12 @@ use crate::terms::broker_login::{LOGIN_KEY, PURPOSE, general_step, set_step};
 use crate::terms::{CommandLine, GlobalOptions};
 
 impl Context {
-    /// Reads the settings; `flags` are those of the command.
+    /// Builds the context from the settings files, the environment, the global options and the command's own `flags`.
+    /// It also sets two limits for the whole process: a demo stays in its folder, and a read-only run changes nothing.
     ///
     /// # Errors
     ///
-    /// A settings file or a value that cannot be used.
+    /// A settings file or a value cannot be used.
     pub(crate) fn read(global: &GlobalArgs, flags: SettingFlags) -> Result<Self, OpError> {
         let mut switches = flags.switches;
         for (on, name) in
@@ -75,8 +76,8 @@ fn command_config_variable() -> Option<PathBuf> {
     std::env::var_os("KRESCUE_COMMAND_CONFIG").filter(|path| !path.is_empty()).map(Into::into)
 }
 
-/// Takes `--broker-login` for this process, or else words the offer to use it. `words` are the command line, with the
-/// program's name first.
+/// With `--broker-login`, makes this process connect with the broker's own credentials. Without it, prepares the hint
+/// that suggests this option after a failed login. `words` are the command line, with the program's name first.
 pub(super) fn choose_login(global: &GlobalArgs, console: Console, words: &[OsString]) -> Result<(), OpError> {
     if !global.broker_login {
         set_step(login_offer(console, words));
@@ -95,6 +96,7 @@ pub(super) fn choose_login(global: &GlobalArgs, console: Console, words: &[OsStr
     Ok(())
 }
 
+/// Returns the hint that suggests `--broker-login`: a key in the dashboard, or else this command with that option.
 fn login_offer(console: Console, words: &[OsString]) -> String {
     if console == Console::Dashboard {
         return format!("To {PURPOSE}, press {LOGIN_KEY} in any pane.");

@@ -1,4 +1,6 @@
-//! What the commands share to list their choices when the command line is incomplete.
+//! Helps a command to list its choices when the command line does not say what to change.
+//!
+//! For example, a bare `krescue cleanup` shows what each kind of cleanup would free, with the command for each.
 
 use std::io::{self, Write};
 
@@ -24,6 +26,7 @@ pub(super) fn when_running(error: OpError, alternative: String) -> OpError {
     if error.code == ErrorCode::BrokerRunning { error.hint(alternative) } else { error }
 }
 
+/// Makes a *trial plan*: the real plan of `request`, checked as for an apply, but neither stored nor applied.
 pub(super) fn try_plan(
     context: &Context,
     host: &Host,

@@ -1,4 +1,4 @@
-//! The headless root: arguments, one module for each command, reports as text and JSON, errors to exit codes.
+//! The command line: it parses the arguments, runs one command, prints text or JSON, and turns errors into exit codes.
 
 mod admin_run;
 pub(crate) mod args;

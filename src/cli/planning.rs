@@ -1,4 +1,7 @@
 //! Makes a plan while showing its progress, and describes the run that it belongs to.
+//!
+//! The observers here show the progress of the scans that `ops` starts. A *candidate* is a broker that was found on
+//! this host.
 
 use std::collections::BTreeSet;
 use std::sync::mpsc::RecvTimeoutError;
@@ -81,7 +84,8 @@ const TICK: Duration = Duration::from_millis(50);
 
 /// Shows only the progress of a check.
 pub(super) enum CheckProgressObserver {
-    /// The caller wants no trial plan.
+    /// The caller wants only the verdict. `Step` also plans the next step, and `Route` all steps until the broker
+    /// serves.
     Verdict,
     Step,
     Route,

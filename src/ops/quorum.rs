@@ -1,6 +1,7 @@
 //! Asks the controllers about their quorum, and samples the quorum and the metadata log of a dedicated controller.
 //!
-//! Each voter is asked for the state of the quorum. The active controller answers with it, and the others refuse.
+//! Each voter is asked for the state of the quorum. The active controller answers with it, and the others refuse. That
+//! answer is the *leader view*. The health check and the dashboard take the samples.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -97,7 +98,9 @@ impl ControllerSampler {
         }
     }
 
-    /// Asks again while an election explains the answer. A new leader knows nothing of a voter until that has fetched.
+    /// Asks for the leader view, and repeats that for up to `ELECTION_TIME` while an election may explain the answer:
+    /// there is no leader, or a new one has had no fetch from some voter yet. A state that the last sample showed too
+    /// is no election, and is returned at once.
     fn settled_view(&mut self, addresses: &[(i32, String)]) -> Result<Quorum, NoLeaderView> {
         let begin = Instant::now();
         loop {
@@ -121,7 +124,8 @@ impl ControllerSampler {
         }
     }
 
-    /// Returns the voters that accept no connection, where this node's own connection would end in the same way.
+    /// Returns the voters that refuse krescue's connection. A voter is left out if the controller itself may still
+    /// reach it, for example from another network namespace.
     fn unreachable_voters(&self, recorded: &[Voter]) -> Vec<i32> {
         let mut ids = Vec::new();
         for (id, voter) in reach_voters(&self.candidate.broker, recorded) {
@@ -234,6 +238,9 @@ impl VoterClients {
         Ok(self.runtime.as_ref()?.block_on(requests.join_all()))
     }
 
+    /// Takes the leader view with the highest epoch from the replies, and keeps the connections that are still usable.
+    /// Without a view, the quorum counts as leaderless only if a voter has denied being the leader, and every failure
+    /// was a timeout or a failed connect.
     fn combine(&mut self, answers: Vec<VoterReply>) -> VoterAnswers {
         let mut views = Vec::new();
         let mut silent = Vec::new();

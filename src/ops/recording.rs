@@ -1,6 +1,7 @@
 //! Writes and reads recordings, one JSON line for each fact. [`crate::present::recording`] describes the file format.
 //!
-//! `krescue --record night.rec` records the dashboard, without plans, retention or MirrorMaker 2 data.
+//! A *fact* is one observation, such as a startup report or a sample of the cluster. `krescue replay` plays the facts
+//! back. `krescue --record night.rec` records the dashboard, without plans, retention or MirrorMaker 2 data.
 
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, BufWriter, Read, Write as _};
@@ -61,7 +62,6 @@ impl Recorder {
         Ok(recorder)
     }
 
-    /// Returns the error for a failed write to this recording.
     pub(crate) fn write_error(&self, error: &io::Error) -> OpError {
         OpError::failed(format!("cannot write to the recording {}", self.path.display()))
             .code(ErrorCode::FileUnwritable)
@@ -132,7 +132,6 @@ pub struct Recording {
 }
 
 impl Recording {
-    /// Reads the recording in `path`.
     pub(crate) fn open(path: &Path) -> Result<Self, OpError> {
         let name = path.display().to_string();
         let file = File::open(path).map_err(|error| {

@@ -1,6 +1,8 @@
 //! Reads the records that the dashboard shows, searches and exports. Nothing here logs a record.
 //!
-//! An export writes a new file in the format of `krescue export`.
+//! The dashboard shows a *window*: the rows around one record, the *anchor*, which is chosen by offset, time or text.
+//! The *grain* says whether a row is a record or a batch. An export writes a new file in the format of `krescue
+//! export`.
 
 use std::collections::{HashMap, VecDeque};
 use std::fs::File;
@@ -345,6 +347,8 @@ impl<'a> WindowCollector<'a> {
         self.add(segment, (first, last.unwrap_or(Offset(i64::MAX)).max(first)), content);
     }
 
+    /// Adds a row before or after the anchor. Each side keeps the `ROWS` nearest rows, and notes whether there are
+    /// more.
     fn add(&mut self, segment: Offset, (first, last): (Offset, Offset), content: WindowRowContent) {
         let entry = WindowRow { first, last, segment, content, outcome: None };
         self.next = last.0.checked_add(1).map(Offset);
@@ -375,7 +379,8 @@ impl<'a> WindowCollector<'a> {
     }
 }
 
-/// Decides each transaction by its marker in the window, or else by the transaction indexes.
+/// Marks each transactional row as committed or aborted by the next marker of its producer in the window. Without such
+/// a marker, the transaction indexes can still show that it was aborted.
 fn mark_outcomes(entries: &mut [WindowRow], source: &ExportSource) {
     let mut markers = HashMap::new();
     for entry in entries.iter_mut().rev() {

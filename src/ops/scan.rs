@@ -1,4 +1,7 @@
 //! Scans the batches, checksums and indexes of the partitions. Nothing is changed.
+//!
+//! This is the use case of `krescue scan`. The engine scans by making a recovery plan that is never applied, so the
+//! results come as a `RecoveryPlan`, and the *spec* is the input of that plan.
 
 use crate::engine::{PlanSpec, Reading};
 use crate::host::Host;
@@ -49,7 +52,6 @@ pub(crate) fn has_problem(log: &PartitionPlan) -> bool {
     has_problems(&log.findings) || log.verdict.is_unresolved()
 }
 
-/// Returns the exit code of a scan.
 pub(crate) fn exit(host: &Host, plan: &RecoveryPlan) -> Exit {
     let of_host = host.findings();
     let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.findings);

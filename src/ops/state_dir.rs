@@ -1,4 +1,6 @@
-//! Checks that the state dir can take a plan, and finds another if it cannot. It may be on the very volume that has to be freed.
+//! Checks that the state dir can store a plan, and finds a *spare* one if it cannot.
+//!
+//! The *state dir* holds krescue's plans, journals, backups and audit log. It may be on the very volume that is full.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -48,6 +50,7 @@ pub(crate) fn check_state_dir(context: &Context) -> Result<(), OpError> {
     }))
 }
 
+/// Returns why the state dir cannot be used, without a hint.
 fn fault(context: &Context) -> Option<OpError> {
     let message = match context.state_dir().map(|dir| &dir.value) {
         Err(error) => return Some(OpError { hints: Vec::new(), ..error }),
@@ -82,7 +85,8 @@ fn kept_text(dir: &Path) -> String {
     format!("the undo and the audit log in {}{}", dir.display(), if is_tmpfs(dir) { " until a reboot" } else { "" })
 }
 
-/// Returns a usable state dir, on a disk if there is one.
+/// Creates and returns a usable state dir, on a disk if there is one. A demo, or a host whose policy fixes the state
+/// dir, gets none.
 fn spare_dir(context: &Context) -> Option<PathBuf> {
     if context.whose == DataOrigin::Demo || context.settings.policy.state_dir.is_some() {
         return None;
@@ -103,7 +107,8 @@ fn spare_dir(context: &Context) -> Option<PathBuf> {
     all.find(|dir| is_usable(dir) && claim(dir))
 }
 
-/// A plan that could not be stored cannot be applied by its hash, so the command leaves that out too.
+/// Returns this process's command line with `state_dir`. It leaves out `--yes HASH`, because that plan is not stored
+/// there.
 fn current_command_with(state_dir: &Path) -> String {
     let mut words = vec!["--state-dir".to_owned(), state_dir.display().to_string()];
     let mut typed = std::env::args_os().skip(1).map(|arg| arg.to_string_lossy().into_owned());

@@ -1,7 +1,11 @@
 //! Verifies every batch and index entry of every segment, including those below the recovery point.
 //!
-//! The KRaft metadata log gets the same checks as in `preflight`. The bytes that a recovery has skipped after a process
-//! crash can be found and checked alone.
+//! The KRaft metadata log gets the same checks as in `preflight`. After a crash of only the process, krescue's recovery
+//! may skip batches to save time. It records those *unchecked* segments in the state dir, and `verify --skipped` reads
+//! only them.
+//!
+//! The engine reads by making a recovery plan that is never applied. A `listing` is such a plan, made from file names
+//! and sizes alone.
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -198,7 +202,8 @@ impl<'a> Verification<'a> {
         }
     }
 
-    /// Picks the results by name. Verdicts are of no use: while the broker is running, every partition is skipped.
+    /// Takes the findings of each pending partition from `plan`. Its verdicts are ignored, because they all say
+    /// "skipped" while the broker is running.
     fn add_results(&mut self, plan: &RecoveryPlan) {
         for dir in &plan.log_dirs {
             for log in &dir.partitions {
@@ -294,7 +299,7 @@ impl VerifyResult {
         self.findings().filter(|(_, finding)| is_damage(finding)).count()
     }
 
-    /// Returns the partitions that have such a problem.
+    /// Returns the partitions that have a problem which rebuilding the indexes does not repair.
     pub(crate) fn damaged(&self) -> impl Iterator<Item = TopicPartition> {
         let logs = self.logs.iter();
         let logs = logs.filter(|log| log.findings.iter().any(is_damage));
@@ -390,7 +395,6 @@ enum MetadataResult {
     Checked(VerifiedLog),
 }
 
-/// Returns whether `partition` is the metadata log.
 fn is_metadata_log(partition: &TopicPartition) -> bool {
     DirName::parse(&partition.to_string()).is_cluster_metadata()
 }

@@ -1,4 +1,5 @@
-//! The options that every command with a plan shares.
+//! Defines the options that every command with a plan shares. Such a command only shows its plan unless `--apply` is
+//! given.
 
 use clap::{Args as ClapArgs, ValueEnum};
 

@@ -1,6 +1,6 @@
 //! Turns the words of a command line into an [`Invocation`].
 //!
-//! A guessed command or option is answered with the one that does what was meant.
+//! A command or option that an operator may guess, such as `fsck` or `--force`, gets a hint that names the real one.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -47,6 +47,8 @@ impl Invocation {
         })
     }
 
+    /// Parses `undo`, `cleanup` or `truncate` without the argument that says what to change, so that the command can
+    /// list the choices instead of a usage error.
     fn parse_incomplete(words: &[OsString]) -> Option<Self> {
         let optional = |group| move |command: clap::Command| command.mut_group(group, |group| group.required(false));
         let parser = help::grammar()
@@ -197,6 +199,7 @@ fn with_hint(mut error: clap::Error, root: &clap::Command, words: &[OsString]) -
     error
 }
 
+/// Returns the command that fits a path which was typed in the wrong place, such as `krescue dump` for a file.
 fn path_hint(word: &str) -> Option<String> {
     let path = Some(Path::new(word)).filter(|path| word.contains('/') || path.exists())?;
     let is_config =

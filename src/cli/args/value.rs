@@ -35,7 +35,7 @@ pub(in crate::cli) fn parse_topic(text: &str) -> Result<String, String> {
     }
 }
 
-/// Like [`parse_topic`], where a setting without its option would pass for a topic.
+/// Works like `parse_topic`, but rejects `KEY=VALUE`, so that a forgotten `--set` does not make a setting a topic.
 pub(in crate::cli) fn parse_further_topic(text: &str) -> Result<String, String> {
     if text.contains('=') {
         Err("expected the name of a topic; a setting needs --set".to_owned())
@@ -66,7 +66,8 @@ pub(in crate::cli) fn parse_topic_or_partition(text: &str) -> Result<String, Str
     Ok(text.to_owned())
 }
 
-/// Parses `orders-7=cut-here`. `rest=best` names no repair, so it has [`OnLoss::Ask`].
+/// Parses a value of `--decide`, the repair for one damaged partition, such as `orders-7=cut-here`. `rest=best` lets
+/// krescue choose for all others, and is returned as the partition `rest-0` with `OnLoss::Ask`.
 pub(in crate::cli) fn parse_decision(text: &str) -> Result<(TopicPartition, OnLoss), String> {
     if [REST_BEST, "best"].contains(&text) {
         return Ok((TopicPartition::new("rest", 0), OnLoss::Ask));
@@ -87,7 +88,7 @@ pub(in crate::cli) fn parse_decision(text: &str) -> Result<(TopicPartition, OnLo
             return Err(format!("unknown repair \"{other}\"; use salvage, set-aside, cut-here, like-kafka or leave"));
         }
     };
-    // The command reads a saved list, once it knows the state dir.
+    // The name may stand for a list of partitions in the state dir. The command expands it later.
     if names::parse_name(partition).is_some() {
         return Ok((TopicPartition::new(partition, 0), repair));
     }

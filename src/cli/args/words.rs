@@ -114,7 +114,8 @@ pub(in crate::cli) fn first_value(root: &Command, words: &[OsString], long: &str
     word.text.into_string().ok()
 }
 
-/// Finds the argument of each value, and joins a list that the shell has split after a comma.
+/// Finds the argument that each word is a value of, by following clap's grammar in `root`. It joins what the shell has
+/// split: a list after a comma (`a, b`), and a number and its unit (`1.5 GiB`).
 fn classify(root: &Command, words: Vec<OsString>) -> Vec<ArgumentWord<'_>> {
     let mut commands = vec![root];
     let mut classified: Vec<ArgumentWord<'_>> = Vec::new();
@@ -171,7 +172,8 @@ fn is_dashed(text: &OsStr) -> bool {
     text.len() > 1 && text.as_bytes().starts_with(b"-")
 }
 
-/// Checks whether a word that starts with a dash is a name. `open` is the option that waits for a value.
+/// Checks whether a word that starts with a dash is a name, such as the partition `-x-0`, and not an option. `open` is
+/// the option that waits for a value.
 fn is_name(text: &OsStr, open: Option<&Arg>) -> bool {
     let text = text.to_string_lossy();
     let is_cluster = open.and_then(Arg::get_long) == Some("cluster") && !text.starts_with("--");

@@ -1,4 +1,6 @@
 //! `balance`: evens out the log dirs of a broker, whether it is running or stopped.
+//!
+//! A running broker gets an `AdminRun`, which sends it requests. A stopped one gets a `PlanRun`, which moves its files.
 
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
@@ -135,6 +137,8 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
     }
 }
 
+/// Removes the throttle that a balance has left. With `--as-guard`, this process is the *guard* that a throttled
+/// balance starts. Its input closes when the balance ends or is killed, and it then retries for up to `GUARD_TIMEOUT`.
 fn remove_throttle(context: &Context, args: &BalanceArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if args.as_guard {
         // An error ends the input as well.

@@ -2,6 +2,11 @@
 //!
 //! A bare `cleanup` lists what each kind of cleanup would free. For a volume that a running broker serves,
 //! `cleanup --free` lists the remedies that free it.
+//!
+//! A *remedy* is one way to free space, and it is *marked* if the plan includes it. The *offer* sums up the plan: its
+//! deletions, what it keeps, its warnings and what the next startup needs. `Class` is the risk: A loses no data, B
+//! deletes only what Kafka would delete, and C loses valid records. `PlanRun` makes and applies the plan, and calls the
+//! `report_*` functions here.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -253,6 +258,8 @@ fn report_served_remedies(run: &mut PlanRun<'_>, host: &Host) -> Result<(), OpEr
     Ok(())
 }
 
+/// Prints a drafted cleanup as text or JSON lines: its deletions, the other remedies, and a warning for each volume
+/// that would still be too full for a startup.
 fn write_offer(
     run: &mut PlanRun<'_>,
     host: &Host,
@@ -278,7 +285,7 @@ fn write_offer(
         offer.commands = cleanup.single_commands(made, offer.target);
         offer.costless.extend(cleanup.selection.remedies.iter().filter_map(file_finding));
     } else if is_listed && cleanup.selection.deletes_records() {
-        // The rows that lose records can push the dump's row out of the list.
+        // The rows that lose records can push a heap dump out of the list, so the largest one is named separately.
         let remedies = cleanup.selection.remedies.iter();
         let dumps = remedies.filter(|remedy| remedy.is_heap_dump() && !remedy.is_marked);
         let largest = dumps.max_by_key(|dump| dump.freed);
@@ -374,7 +381,7 @@ fn report_afterwards(run: &mut PlanRun<'_>, host: &Host, plan: &RecoveryPlan) ->
     Ok(())
 }
 
-/// What a trial plan of a cleanup found.
+/// What a cleanup would free, by a trial plan, which is made only for its figures and never stored.
 #[derive(Default)]
 struct Freeable {
     bytes: u64,
@@ -631,10 +638,13 @@ fn write_kept(out: &mut dyn Write, offer: &FreeOffer) -> io::Result<()> {
     })
 }
 
+/// Checks whether there is a command for `remedy`. A `Fit`, which shortens several topics' retention until they fit the
+/// volume, may have no change to request.
 fn has_command(remedy: &Remedy) -> bool {
     remedy.fit().is_none() || remedy.request().is_some()
 }
 
+/// Writes the retention that a `Fit` gives each topic, and the usage at which the volume then levels off.
 fn write_fit(out: &mut dyn Write, fit: &Fit) -> io::Result<()> {
     let mut table = Table::without_headings(&[Align::Left; 2]).indented(4);
     for topic in &fit.topics {

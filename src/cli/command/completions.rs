@@ -20,7 +20,6 @@ pub(crate) struct CompletionsArgs {
     pub shell: clap_complete::Shell,
 }
 
-/// Writes the completion script of a shell.
 pub(in crate::cli) fn completions(
     args: &CompletionsArgs,
     mut root: clap::Command,

@@ -1,4 +1,6 @@
-//! No command: the dashboard.
+//! Opens the dashboard, for `krescue` without a command and for `demo`, `replay` and `mirror`.
+//!
+//! The *candidates* are the brokers that krescue has found on this host.
 
 use std::io::{IsTerminal as _, Write};
 use std::path::PathBuf;
@@ -25,7 +27,7 @@ pub(in crate::cli) fn has_terminal() -> bool {
 ///
 /// # Errors
 ///
-/// No broker, a theme that is none, no terminal.
+/// No broker is found, the theme is invalid, or there is no terminal.
 pub(in crate::cli) fn dashboard(
     context: Context,
     record: Option<PathBuf>,
@@ -49,7 +51,7 @@ pub(super) fn open(context: Context, show: Show, note: Option<String>, start: St
         found.candidates.clear();
     }
     if found.candidates.is_empty() && context.mirror.is_empty() {
-        // Says where was looked and what to give.
+        // This fails with an error that lists the searched places and the options that name a broker.
         only_candidate(found)?;
         return Ok(Exit::Usage);
     }
@@ -78,7 +80,7 @@ pub(super) fn open(context: Context, show: Show, note: Option<String>, start: St
 ///
 /// # Errors
 ///
-/// No terminal.
+/// There is no terminal.
 pub(in crate::cli) fn show_recording(recording: Recording, speed: u32, global: &GlobalArgs) -> Result<Exit, OpError> {
     open_recording(recording, speed, Start::default(), global)
 }
@@ -106,7 +108,7 @@ pub(super) fn open_recording(
     Ok(Exit::Ok)
 }
 
-/// Returns how the screen looks.
+/// Returns the theme and the character set that the settings and `--color` select.
 fn appearance(context: &Context) -> Result<Appearance, OpError> {
     let settings = &context.settings;
     let name = settings.theme.value.as_str();

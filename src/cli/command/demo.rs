@@ -1,7 +1,7 @@
 //! `demo`: the dashboard on embedded data, in a temporary folder.
 //!
-//! Each scenario has a place where it starts, and suggests what to try. `demo large` writes its data first. The demo
-//! also takes the one step of an evacuation that krescue leaves to the operator.
+//! Each scenario writes a broker's files, starts a simulated Kafka on them, and opens a pane with a hint what to try.
+//! After the partitions of a dying disk are copied, the demo edits `log.dirs`, which an operator would do by hand.
 
 use std::fs;
 use std::io::{IsTerminal as _, Write as _};
@@ -349,12 +349,10 @@ fn lock(folder: &Path) -> Option<fs::File> {
     open.filter(|file| file.try_lock().is_ok())
 }
 
-/// Returns the state dir of the demo in `folder`.
 fn state_dir(folder: &Path) -> PathBuf {
     folder.join("state")
 }
 
-/// Returns whether a job still works on the demo in `folder`.
 fn has_running_job(folder: &Path) -> bool {
     let jobs = list_jobs(&state_dir(folder)).unwrap_or_default();
     jobs.iter().any(|job| job.state == JobState::Running)
@@ -444,7 +442,7 @@ fn wait_for_writer<T>(writer: &std::thread::JoinHandle<T>, cancel: &AtomicBool) 
     })
 }
 
-/// Runs `show`, and removes a log dir from `log.dirs` once it is evacuated.
+/// Runs `show`, while a thread plays the operator: it removes a log dir from `log.dirs` once that is evacuated.
 fn with_operator<T>(folder: &Path, show: impl FnOnce() -> T) -> T {
     let (open, closed) = channel::<()>();
     let operator = move || {

@@ -75,7 +75,7 @@ pub(in crate::cli) fn evacuate(context: &Context, args: &EvacuateArgs, out: &mut
         return Ok(exit);
     };
     wait_for_job_exit(&candidate);
-    // A hash names the first plan only.
+    // `--yes HASH` confirms only the copy, so the salvage plan is then shown and not applied.
     let answers = match args.answers.yes {
         Some(_) => ApplyArgs::default(),
         None => args.answers.clone(),

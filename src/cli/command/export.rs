@@ -406,7 +406,7 @@ pub(in crate::cli) enum ReportLine<'a> {
     Summary { records: u64, partitions: u64, skipped: u64, exit: u8 },
 }
 
-/// A closed standard error must not stop the export.
+/// Writes one line to standard error, and ignores a failure, which must not stop the export.
 fn write_report_line(line: &ReportLine<'_>) {
     if let Ok(text) = serde_json::to_string(line) {
         let _ = writeln!(io::stderr(), "{text}");

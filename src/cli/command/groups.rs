@@ -1,4 +1,5 @@
-//! `groups`: shows each consumer group's position against the logs, and resets the commits that are beyond a cut.
+//! `groups`: compares each consumer group's commits with the logs, and resets those that are beyond a *cut*. A cut is
+//! the offset at which a log was truncated. A group that has committed a later offset would skip new records.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -104,7 +105,7 @@ pub(in crate::cli) fn groups(context: &Context, args: &GroupsArgs, out: &mut dyn
     Ok(exit)
 }
 
-/// Narrows `report` to the plain arguments. Returns the reset that covers no other commits.
+/// Keeps only the rows that the positional arguments name. Returns the request that resets just those commits.
 fn narrow(report: &mut GroupReport, args: &GroupsArgs) -> Result<AdminRequest, OpError> {
     report.check_named(&args.group).map_err(OpError::failed)?;
     if args.only.is_empty() {

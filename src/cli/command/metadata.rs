@@ -111,7 +111,6 @@ pub(crate) struct MetadataArgs {
 }
 
 impl MetadataArgs {
-    /// Returns the value of `--quarantine`.
     pub(crate) fn quarantine(&self) -> Option<QuarantineSetting> {
         match &self.command {
             MetadataCommand::Repair { plan, .. } | MetadataCommand::Rebuild(plan) | MetadataCommand::Quorum(plan) => {
@@ -241,7 +240,7 @@ pub(in crate::cli) fn metadata(context: &Context, args: &MetadataArgs, out: &mut
     PlanRun::new(context, Request::Metadata(action, sources), &plan.answers, json, out).run()
 }
 
-/// Runs `metadata check`.
+/// Runs `metadata check`. It recommends no repair while an earlier one is unfinished or the log cannot be checked.
 fn check(context: &Context, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
     let host = inspect(context)?.with_access(HostAccess::NODE_CHECK);
     let node = read_node(&host)?;
@@ -321,7 +320,6 @@ fn metadata_log_line(
     })
 }
 
-/// Runs `metadata show`.
 fn show(context: &Context, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
     let host = inspect(context)?;
     let node = read_node(&host)?;

@@ -1,4 +1,7 @@
 //! `preflight`: checks whether the broker can be started or stopped, and plans repairs.
+//!
+//! The verdict on a start is printed in stages: first by the *rules*, which need no batches, and then after the scan.
+//! The *route* is the list of steps back to a broker that serves, and the *next step* is what to do now.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -101,7 +104,7 @@ pub(crate) enum FailOn {
     Warning,
 }
 
-/// The answer for a running broker whose next startup nothing forbids.
+/// Returns the text that replaces the verdict for a running broker, unless that verdict is DO NOT START.
 fn running_text() -> String {
     format!(
         "The broker is running, and preflight checks a stopped one. Use {} for its health, \
@@ -111,7 +114,7 @@ fn running_text() -> String {
     )
 }
 
-/// The verdict is printed early. It leaves these lines for the next step, and for the loss account or the plan.
+/// The lines of the page that the findings leave free for the next step, the table of losses and the route.
 const CLOSING_LINES: usize = 8;
 const TABLE_LINES: usize = 9;
 const ROUTE_LINES: usize = 6;
@@ -267,6 +270,7 @@ fn outlasts(handle: &PlanHandle, time: Duration) -> bool {
     true
 }
 
+/// Returns the note that tells the operator to take `step` now, instead of waiting for the scan.
 fn early_step(report: &HostReport, step: &NextStep) -> Option<String> {
     let verdict = report.verdict().map(|_| start_headline(report) + " ");
     let command = step.command().map(|command| format!(" Stop the scan with Ctrl-C, and run: {command}"));

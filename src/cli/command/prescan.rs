@@ -1,4 +1,5 @@
-//! `prescan`: prints a line for each pass, and a warning for each new problem.
+//! `prescan`: keeps checking a running broker's new batches, so that a recovery after a crash need not read them. This
+//! file prints a line for each pass, and a warning for each new problem.
 
 use std::io::Write;
 use std::time::Duration;

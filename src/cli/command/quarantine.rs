@@ -219,7 +219,7 @@ fn quarantine_purge(context: &Context, args: &PurgeArgs, out: &mut dyn Write) ->
 }
 
 fn quarantine_save(context: &Context, args: &SaveArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    // This process soon has the last copy, so a lost terminal must not end it.
+    // Once Kafka has unlinked the files, only this process has them open, so a lost terminal must not end it.
     let _ = SigSet::from(Signal::SIGHUP).thread_block();
     let saved = save(context, args.topic.as_deref(), |size| {
         if !args.json {

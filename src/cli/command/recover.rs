@@ -1,4 +1,6 @@
 //! `recover`: recovers the partitions of a stopped broker after a crash.
+//!
+//! A *decision* (`--decide`) is the operator's choice of a repair for a partition in which Kafka would delete records.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -116,7 +118,7 @@ pub(in crate::cli) fn recover(context: &Context, args: &RecoverArgs, out: &mut d
     if !args.before_start {
         return PlanRun::new(context, request, &args.answers, args.json, out).run();
     }
-    // A refusal for a full state dir would leave the partitions to Kafka.
+    // A full state dir is replaced by another, because after a refusal Kafka would start and truncate by itself.
     let spare = with_spare_dir(context).map(|(spare, _)| spare);
     let run = PlanRun::new(spare.as_ref().unwrap_or(context), request, &args.answers, args.json, out);
     run_unattended(run, &recovery)

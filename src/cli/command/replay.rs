@@ -1,4 +1,4 @@
-//! `replay`: shows a recording in the dashboard on a terminal, and as lines elsewhere. It needs no broker.
+//! `replay`: plays a file of `--record` in the dashboard, or prints it if there is no terminal. It needs no broker.
 
 use std::io::{self, Write};
 use std::path::PathBuf;

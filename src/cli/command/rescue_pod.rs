@@ -1,4 +1,5 @@
-//! `rescue-pod`: prints a pod manifest, with the commands to use it as comments.
+//! `rescue-pod`: prints the manifest of a pod that mounts a stopped broker's volumes, with the commands as comments.
+//! Its hidden `--plugin` option runs the checks of `kubectl krescue` before that stops or restarts Kafka in a pod.
 
 use std::fs::File;
 use std::io::{self, IsTerminal as _, Write};
@@ -160,7 +161,6 @@ fn instructions(rescue: &RescuePod) -> Vec<String> {
     lines
 }
 
-/// Returns the lines of `value` as YAML.
 fn yaml(value: &Value) -> Vec<String> {
     let mut lines = Vec::new();
     match value {

@@ -1,6 +1,7 @@
 //! `retention`: shows, changes or restores the config of topics on the running cluster, and reports the freed space.
 //!
-//! `--after-start` keeps new limits until a stopped broker answers, or drops them.
+//! A change is *temporary* until the operator restores the old values or keeps the new ones, and gives exit code 3 when
+//! the topic is shown. `--after-start` stores limits in the state dir, to be set once a stopped broker is up.
 
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
@@ -278,6 +279,7 @@ fn after_start(
     Ok(Exit::Ok)
 }
 
+/// Returns the limits of `request`, and refuses an unknown topic or a setting that cannot wait for the start.
 fn checked_limits(host: &Host, request: &AdminRequest) -> Result<Vec<PendingLimit>, OpError> {
     let limits = PendingLimit::of(request, false);
     for limit in &limits {

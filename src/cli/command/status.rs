@@ -1,6 +1,7 @@
 //! `status`: the state of one broker, or of many hosts in one table.
 //!
-//! `--merge` reads the status lines of the hosts, and prints the worst first.
+//! `--merge` reads the status lines of the hosts, and prints the worst first. For a *cold start*, in which all brokers
+//! of a cluster are stopped, it also compares their replicas and says in which order to start them.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -67,7 +68,7 @@ pub(in crate::cli) fn status(context: &Context, args: &StatusArgs, out: &mut dyn
     let candidate = only_candidate_with_notes(find_candidates(context)?)?;
     let host = Host::open_in_any_state(context, candidate, HostAccess::STATUS)?;
     let log_ends = if args.json { LogEnds::Read } else { LogEnds::Skip };
-    // A timer that only writes the metrics must not start a trial plan.
+    // A timer that only writes the metrics must not pay for planning the next steps.
     let mut progress = if args.prometheus.is_none() || args.json {
         CheckProgressObserver::Route
     } else {
@@ -241,6 +242,7 @@ fn write_differing_replicas(cluster: &ColdStartPlan, out: &mut dyn Write) -> io:
     Ok(())
 }
 
+/// Prints how to start a stopped cluster: a metadata repair, or else the replicas to refill and the order of brokers.
 fn write_start_order(cluster: &ColdStartPlan, steps: &StartSteps, out: &mut dyn Write) -> io::Result<()> {
     if let Some(quorum) = &cluster.quorum {
         writeln!(out, "\n{}", output::heading("Controller quorum"))?;

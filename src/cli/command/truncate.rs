@@ -52,7 +52,6 @@ pub(crate) struct TargetArgs {
 }
 
 impl TargetArgs {
-    /// Returns the truncation point that was chosen.
     pub(crate) fn target(&self) -> TruncationTarget {
         match (self.to_offset, self.to_epoch) {
             (Some(offset), _) => TruncationTarget::Offset(Offset(offset)),
@@ -93,6 +92,7 @@ pub(in crate::cli) fn truncate(context: &Context, args: &TruncateArgs, out: &mut
     PlanRun::new(context, request, &args.answers, args.json, out).run()
 }
 
+/// Lists where `partition` can be truncated and what that deletes, for a `truncate` without a target.
 pub(in crate::cli) fn list_truncations(
     context: &Context,
     partition: &TopicPartition,

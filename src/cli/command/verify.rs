@@ -102,7 +102,7 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
         JsonReport::new(run.out).run(&line)?;
     }
     let result = read(&mut run, &host, args)?;
-    // Some intact partitions say nothing about the broker, and a plan has its own answer.
+    // The broker gets no verdict from a stopped run, from a few intact partitions, or if a plan is printed instead.
     let is_selection = args.skipped || !args.partition.is_empty();
     let is_partial = result.is_stopped || is_selection && result.exit() == Exit::Ok;
     let is_judged = !(is_partial || wants_plan && !result.wrong_indexes().is_empty());
@@ -153,7 +153,7 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
     Ok(exit)
 }
 
-/// Gives the check what a verification has found.
+/// Gives the preflight check what a verification has found.
 struct Verified<'a>(&'a VerifyResult);
 
 impl Observer for Verified<'_> {
@@ -200,6 +200,8 @@ fn write_text(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError>
     Ok(write_findings(out, &problems, Occasion::Startup, layout())?)
 }
 
+/// Chooses the advice that ends the output: to continue a stopped run, to repair damage, or to rebuild indexes.
+/// `of_check` is the step that the preflight check has proposed.
 fn next_step(
     context: &Context,
     host: &Host,
@@ -229,7 +231,7 @@ fn next_step(
     }
     let mut progress = CheckProgressObserver::Step;
     let mut advisor = Advisor::new(context, host, None, &mut progress);
-    // The check before a start does not read what Kafka trusts.
+    // The preflight check may advise a start, because Kafka does not read the damage below the recovery point.
     if matches!(of_broker.kind, StepKind::Start(_))
         && let Some(salvage) = advisor.first_salvage(result.damaged())
         && (salvage.step.is_some() || wrong.is_empty())

@@ -1,6 +1,7 @@
 //! `volumes`: the state, usage and growth of each log dir and of its volume.
 //!
-//! With `--bootstrap`, it shows the log dirs of every broker of a cluster.
+//! A `Pressure` is the forecast for one volume. With `--bootstrap`, the command shows the log dirs of every broker of a
+//! cluster.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};

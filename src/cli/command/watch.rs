@@ -1,4 +1,7 @@
 //! `watch`: prints the progress of a broker's startup every second, and how it ended.
+//!
+//! `ops::startup::follow` does the watching, and this file prints its updates. The *verdict* says whether to wait or to
+//! intervene, and its *step* is what to do.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -224,6 +227,8 @@ fn write_outcome_json(out: &mut dyn Write, outcome: &StartupOutcome, exit: Exit)
     )
 }
 
+/// Builds the JSON `progress` line. `history` has the earlier startups, and `foresight` predicts whether a timeout will
+/// kill this one.
 fn startup_line<'a>(
     report: &'a StartupReport,
     history: Option<&'a StartupHistory>,

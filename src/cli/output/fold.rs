@@ -126,6 +126,7 @@ struct MarkedText<'a> {
 }
 
 impl<'a> MarkedText<'a> {
+    /// Gives each line the turn of the innermost marked part around it, and removes the marks.
     fn parse(all: &'a str, mark: &str) -> Self {
         let mut parsed = Self::default();
         let mut open = Vec::<Turn>::new();
@@ -161,6 +162,9 @@ impl<'a> MarkedText<'a> {
     }
 
     /// Returns the lines whose turn is not after `until`, and those that say what is left out.
+    ///
+    /// Each run of hidden items becomes one line such as `... 7 more (--verbose)`. If only details are hidden, one line
+    /// points to `--verbose`.
     fn up_to(&self, until: Turn) -> Vec<String> {
         let mut shown: Vec<String> = Vec::new();
         // The list, the indent and the number of the items that were left out since the last line.

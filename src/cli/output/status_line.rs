@@ -1,7 +1,8 @@
 //! The line of progress on standard error. A terminal redraws it in place, and a file gets a new line now and then.
 //!
 //! All other output goes through [`Shared`], which removes the line first. When a command has shown nothing for two
-//! seconds, a thread shows what it has read so far. A phase therefore needs no code of its own to show progress.
+//! seconds, a thread shows what it has read so far, which is the *heartbeat*. A phase therefore needs no code of its
+//! own to show progress.
 
 use std::io::{self, IsTerminal as _, LineWriter, Write};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
@@ -160,7 +161,6 @@ pub(in crate::cli) fn question_answered() {
     screen.next_beat = Instant::now() + MAX_SILENCE;
 }
 
-/// Returns standard output.
 pub(in crate::cli) fn stdout() -> Box<dyn Write> {
     let out = io::stdout().lock();
     let is_file = fstat(&out).is_ok_and(|stat| FileType::from_raw_mode(stat.st_mode) == FileType::RegularFile);

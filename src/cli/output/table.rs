@@ -50,7 +50,6 @@ impl Table {
         Self { aligns: aligns.to_vec(), headings: None, rows: Vec::new(), indent: 0 }
     }
 
-    /// Indents every line by `indent` spaces.
     pub(crate) fn indented(self, indent: usize) -> Self {
         Self { indent, ..self }
     }

@@ -1,6 +1,7 @@
 //! Repeats a command's verdict at the end of its result, if it has scrolled off the terminal.
 //!
-//! A pipe or a file gets each verdict once, so scripts find the same first and last lines whatever the length.
+//! The *verdict* is the sentence that answers the command, such as `DO NOT START`. A pipe or a file gets each verdict
+//! once, so scripts find the same first and last lines whatever the length.
 
 use std::fmt::Display;
 use std::io::{self, Write};

@@ -112,7 +112,6 @@ impl<W: Write> Write for IgnoreBrokenPipe<W> {
     }
 }
 
-/// Writes a value as one line of JSON.
 pub(in crate::cli) fn write_json_line(out: &mut dyn Write, line: &impl Serialize) -> io::Result<()> {
     serde_json::to_writer(&mut *out, line)?;
     out.write_all(b"\n")

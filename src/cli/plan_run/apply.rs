@@ -1,4 +1,6 @@
 //! Starts the job that applies a stored plan, and shows its progress until it ends.
+//!
+//! The job is a separate process. It needs a `Token`, the proof that the plan has passed all precondition checks.
 
 use std::collections::HashMap;
 use std::io::Write as _;

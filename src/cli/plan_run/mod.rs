@@ -1,7 +1,12 @@
-//! The command line's side of the route from a request to a job: show the plan, ask, apply it and report the result.
+//! Runs every command that changes a stopped broker's files: it shows the plan, asks, applies it and reports the
+//! result.
 //!
 //! Each part is printed as text or as JSON lines. `recover --before-start` runs several plans unattended: those that
 //! keep Kafka from deleting records, and the recovery last.
+//!
+//! The *gate* (`ops::offline::gate`) checks a plan's preconditions. A *decision* is the operator's choice of a repair
+//! for a partition in which Kafka would delete valid records. The *next step* is the command or advice that ends the
+//! output, and the `Advisor` chooses it. A *sequel* is the salvage that follows an evacuation.
 
 mod apply;
 mod text;
@@ -112,7 +117,6 @@ impl<'a> PlanRun<'a> {
         }
     }
 
-    /// Runs the whole command.
     pub(super) fn run(mut self) -> Result<Exit, OpError> {
         self.run_in_place()
     }
@@ -150,7 +154,7 @@ impl<'a> PlanRun<'a> {
         Ok(ControlFlow::Continue(host))
     }
 
-    /// Checks whether the ways of a running broker are printed in place of the plan.
+    /// Checks whether the plan is hidden, because `cleanup` has listed the ways to free space without a stop instead.
     pub(super) fn hides_plan(&self) -> bool {
         self.live_step.is_some() && !self.json && !output::verbose()
     }
@@ -187,7 +191,8 @@ impl<'a> PlanRun<'a> {
         if self.answers.apply { PlanPurpose::Apply } else { PlanPurpose::Review }
     }
 
-    /// Plans the request, prints the plan, and applies it if `--apply` was given.
+    /// Plans the request, prints the plan, and applies it if `--apply` was given. A hidden plan is still made, because
+    /// it decides the exit code.
     pub(super) fn plan_and_show(&mut self, host: &Host) -> Result<Exit, OpError> {
         let context = self.context;
         let request = self.request.clone();
@@ -272,7 +277,8 @@ impl<'a> PlanRun<'a> {
         }
     }
 
-    /// If the plan leaves decisions open, prints their options and returns the step that makes them.
+    /// If a recovery leaves partitions without a decision, prints their repair options and returns the step that
+    /// chooses one. The decisions already given are kept in that step, unless the plan `is_applied`.
     fn open_decisions(&mut self, shown: PrintablePlan<'_>, is_applied: bool) -> Result<Option<NextStep>, OpError> {
         let (Request::Recover(recovery), Some(warning)) =
             (&self.request, start_warning(shown.plan, &shown.host.holders()))
@@ -346,7 +352,7 @@ impl<'a> PlanRun<'a> {
         Ok(error.exit)
     }
 
-    /// Asks the gate, and then the operator.
+    /// Passes the gate, and asks the operator unless `--yes` or `--yes-to-all` has answered already.
     fn confirm(&mut self, shown: PrintablePlan<'_>) -> Result<(Token, Confirmed), GateRefusal> {
         let context = self.context;
         let answers = self.answers;
@@ -364,6 +370,7 @@ impl<'a> PlanRun<'a> {
         Ok((pass()?, Confirmed::Typed))
     }
 
+    /// Confirms a stored plan, runs its job, and prints the result and the summary.
     fn apply(&mut self, shown: PrintablePlan<'_>, stored: &StoredPlan) -> Result<Exit, OpError> {
         let (token, confirmed) = match self.confirm(shown) {
             Ok(passed) => passed,
@@ -463,7 +470,7 @@ impl<'a> PlanRun<'a> {
     #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
     fn print_plan(&mut self, shown: PrintablePlan<'_>) -> Result<(), OpError> {
         let PrintablePlan { host, plan, .. } = shown;
-        // These two start with their own answer.
+        // A cleanup and a new balance have printed their own headline already.
         let has_answer = matches!(self.request, Request::Cleanup(_))
             || matches!(self.request, Request::Balance { .. }) && self.answers.stored().is_none();
         if !self.json && !has_answer {
@@ -662,6 +669,9 @@ impl Observer for Printer<'_, '_> {
 
 /// Runs `recover --before-start`. `base` is the recovery that `run` requests. Without `--apply`, only the first plan is
 /// shown.
+///
+/// It first finishes an interrupted job. Then it applies one fix or repair at a time and inspects the broker again,
+/// until only the recovery is left. `tried` keeps a failed request from being repeated.
 pub(super) fn run_unattended(mut run: PlanRun<'_>, base: &RecoverRequest) -> Result<Exit, OpError> {
     let mut host = match run.open()? {
         ControlFlow::Continue(host) => host,

@@ -1,4 +1,5 @@
-//! The text around an offline plan: the answer before it, and the next step or the result after it.
+//! Prints the text around a plan for a stopped broker: the headline before it, and the next command or the job's result
+//! after it. `PlanRun` decides which parts are printed.
 //!
 //! For `metadata quorum`, this includes the table of the nodes that it compares.
 
@@ -94,7 +95,6 @@ impl PlanText<'_> {
         write_lines(self.out, &review.rows(output::verbose()))
     }
 
-    /// Prints the command that applies the plan.
     pub(super) fn how_to_apply(&mut self, better: Option<&NextStep>) -> io::Result<()> {
         writeln!(self.out)?;
         let command = apply_command(self.context, self.request, self.plan, self.hash);
@@ -112,7 +112,8 @@ impl PlanText<'_> {
         paragraph(self.out, 0, text)
     }
 
-    /// Prints why the gate refuses the plan, and the step that leads on.
+    /// Prints the precondition that the plan fails, and what to do. If `step` only repeats the error, the error's first
+    /// hint is printed instead.
     pub(super) fn refusal(&mut self, error: &OpError, step: &NextStep) -> io::Result<()> {
         writeln!(self.out)?;
         let text = with_period(&format!("This plan cannot be applied, because {error}"));
@@ -179,6 +180,7 @@ impl PlanText<'_> {
         of_dirs.map(|log| log.dir_name.clone()).collect()
     }
 
+    /// Returns the command that reverses the job: `undo` if the plan keeps a backup, or else the opposite move.
     fn way_back(&self, applied: &Applied) -> Option<String> {
         let plan = self.plan;
         if plan.keeps_backup() && applied.began {
@@ -187,6 +189,7 @@ impl PlanText<'_> {
         if applied.exit == Exit::Ok { move_back_command(self.context, plan) } else { None }
     }
 
+    /// Prints what to do after a successful job. Usually that is to run `preflight` and then start the broker.
     fn how_to_start(&mut self) -> io::Result<()> {
         writeln!(self.out)?;
         if self.plan.is_outside_only() {

@@ -1,4 +1,4 @@
-//! The report of a balance, for a running broker and for a stopped one.
+//! Prints how `krescue balance` would spread the data over the log dirs, for a running broker and for a stopped one.
 
 use std::io::{self, Write};
 

@@ -1,7 +1,9 @@
 //! Prints the parts that the inspecting commands share.
 //!
-//! These are the answer, the log dirs, the findings, the next step, the route with its totals, and the repair options
-//! of the damaged partitions.
+//! These are the verdict, the log dirs, the findings and the repair options of damaged partitions. The *route* is the
+//! list of steps back to a broker that serves, and the *next step* is what to do now.
+//!
+//! Output is limited to one page. `Foldable` marks a part that may be left out, and a higher *rank* is left out sooner.
 
 use std::collections::HashMap;
 use std::io::{self, Write};
@@ -46,7 +48,6 @@ pub(in crate::cli) fn layout() -> FindingLayout {
     if output::verbose() { FindingLayout::Verbose } else { FindingLayout::Brief }
 }
 
-/// Returns the color of a verdict.
 pub(in crate::cli) fn verdict_style(verdict: StartVerdict) -> Style {
     match verdict {
         StartVerdict::DoNotStart => Style::Danger,
@@ -55,7 +56,6 @@ pub(in crate::cli) fn verdict_style(verdict: StartVerdict) -> Style {
     }
 }
 
-/// Returns the color of the worst problem.
 pub(in crate::cli) fn worst_style(problems: &[Problem]) -> Style {
     let worst = problems.iter().map(StartupImpact::of).min();
     impact_style(worst.unwrap_or(StartupImpact::Note))
@@ -103,7 +103,6 @@ pub(in crate::cli) fn write_diagnoses(out: &mut dyn Write, report: &HostReport, 
     Ok(())
 }
 
-/// Prints a command's verdict.
 pub(in crate::cli) fn write_verdict(out: &mut dyn Write, style: Style, text: &str) -> io::Result<()> {
     output::verdict::write(out, style, printable(text))
 }

@@ -1,4 +1,5 @@
-//! The JSON form of a report: one object a line.
+//! Prints the output of `--json`, one object on each line. Scripts depend on these fields, and `docs/json.md` lists
+//! them.
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -95,6 +96,8 @@ impl Report for JsonReport<'_> {
         self.line(&JsonLine::Run(run))
     }
 
+    /// Prints each log dir and its partitions. An apply calls this twice: with `Parts::Steps` before the job, and with
+    /// `Parts::Partitions` after it, when `reached` says whether each partition was finished.
     fn log_dirs(
         &mut self,
         plan: &RecoveryPlan,
@@ -271,6 +274,8 @@ impl JsonReport<'_> {
         Ok(())
     }
 
+    /// Prints a repair of the log dir itself, such as a rewritten checkpoint file, as a `step` line without a
+    /// partition.
     pub(crate) fn mend(&mut self, dir: &LogDirPlan, mend: &DirRepair) -> io::Result<()> {
         let (action, from, to, new_name) = match mend {
             DirRepair::Write { text, replaces, .. } => ("write", *replaces, Some(text.len() as u64), None),

@@ -463,7 +463,7 @@ pub(crate) enum AdminPlanLine<'a> {
 }
 
 impl<'a> AdminPlanLine<'a> {
-    /// `options` connect Kafka's own tools.
+    /// Builds the line of `plan`. `options` are the connection options for the same change with Kafka's own tools.
     pub(crate) fn of(plan: &'a AdminPlan, options: &str) -> Self {
         let kafka_line = plan.kafka_command(options);
         let line = |part: &'a AdminChange, command: String| AdminChangeLine {

@@ -22,8 +22,8 @@ thread_local! {
 
 /// The progress of one scan or job.
 ///
-/// Only one scan of a command shows a total. Later scans, such as those of trial plans, continue the command's own
-/// counters, so that no count restarts.
+/// Only one scan of a command shows a total. Later scans, such as those that test a suggested step, continue the
+/// command's own counters, so that no count restarts.
 #[derive(Debug)]
 pub(crate) struct ProgressReport {
     /// When the listing ended. The rate is measured from here.
@@ -33,7 +33,6 @@ pub(crate) struct ProgressReport {
 }
 
 impl ProgressReport {
-    /// Starts the clock.
     pub(crate) fn start() -> Self {
         let started = Instant::now();
         Self { started, due: started + status_line::delay(), follows_scan: HAS_SHOWN_TOTAL.get() }

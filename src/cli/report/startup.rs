@@ -32,7 +32,7 @@ pub(in crate::cli) struct StartupText {
     reads: OfflineReads,
     forecast: StartupForecast,
     has_first_pass: bool,
-    /// Whether the newest verdict has another step than to wait. It is `None` until there is one.
+    /// Whether the newest verdict tells the operator to act instead of waiting. It is `None` until there is one.
     has_step: Option<bool>,
     /// The state of the sources when they were last printed.
     sources: Option<String>,
@@ -119,6 +119,7 @@ impl StartupText {
         Ok(())
     }
 
+    /// Prints the errors and losses in the server log. Of harmless events with one code, only `MAX_SIMILAR` are shown.
     fn troubles(&mut self, out: &mut dyn Write, troubles: &[LoggedProblem]) -> io::Result<()> {
         let losses = troubles.iter().filter(|trouble| trouble.is_loss());
         let damaged: HashSet<_> = losses.filter_map(|loss| TroubleText::of(loss).partition).collect();

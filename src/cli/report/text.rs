@@ -1,6 +1,7 @@
-//! The text form of a report: an offline plan and its findings.
+//! Prints a plan for a stopped broker and its findings as text.
 //!
-//! Partitions with a problem are named, and the others are counted.
+//! Partitions with a problem are named, and the others are counted. `Foldable` marks a part that may be left out to fit
+//! the output on one page, and a higher rank is left out sooner.
 
 use std::collections::{HashMap, HashSet};
 use std::io::{self, Write};
@@ -177,6 +178,7 @@ fn worst(log: &PartitionPlan) -> Severity {
     log.findings.iter().map(|finding| finding.severity).max().unwrap_or(Severity::Routine)
 }
 
+/// Prints the partitions with a problem, worst first, and counts those that have only routine changes.
 fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io::Result<()> {
     let mut notable = Vec::new();
     let mut routine = Vec::new();

@@ -6,8 +6,8 @@
 //! The rescue pod gets none of the broker's labels, because a Service would send it traffic and Strimzi would delete
 //! it. It gets none of the broker's variables or secrets either.
 //!
-//! A controller recreates a deleted pod at once, and scaling down stops other brokers too and may delete their claims.
-//! So the controller's object is deleted with `--cascade=orphan`, which leaves all its pods running.
+//! A Kubernetes controller recreates a deleted pod at once, and scaling down stops other brokers too and may delete
+//! their claims. So the controller's object is deleted with `--cascade=orphan`, which leaves all its pods running.
 
 pub(crate) mod plugin;
 mod storage;
@@ -135,7 +135,6 @@ pub(crate) struct RescueStep {
     pub(crate) commands: Vec<String>,
 }
 
-/// Builds the manifest of the rescue pod.
 fn manifest(
     pod: &BrokerPod<'_>,
     vendor: Option<Vendor>,
@@ -281,6 +280,8 @@ fn kubectl(pod: &BrokerPod<'_>, words: &[&str]) -> String {
     shell::join(["kubectl"].into_iter().chain(namespace).chain(words.iter().copied()))
 }
 
+/// Returns the commands that delete the broker's pod and keep its owner from recreating it, and those that undo this. A
+/// Kubernetes operator such as Strimzi is paused first and resumed last, because it would restore the owner.
 fn hold_down(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> HoldDown {
     let run = |words: &[&str]| kubectl(pod, words);
     let mut hold = HoldDown { is_known: true, ..HoldDown::default() };
@@ -351,7 +352,7 @@ fn is_restarting(pod: &BrokerPod<'_>) -> bool {
     has_ended && status.get("ready") != Some(&Value::Bool(true))
 }
 
-/// Returns all steps. `copies_binary` is set if the image has no krescue.
+/// Returns the four steps of the rescue. `copies_binary` is set if the image has no krescue.
 fn steps(pod: &BrokerPod<'_>, hold: HoldDown, copies_binary: bool) -> Vec<RescueStep> {
     let name = pod.rescue_name();
     let mut start = vec![

@@ -1,4 +1,8 @@
-//! Answers `kubectl krescue` before it holds a pod and before it releases one.
+//! Runs the checks that the kubectl plugin (`kubectl krescue`) requests through `rescue-pod --plugin`.
+//!
+//! To *hold* a pod is to stop its broker's container and keep Kafka from starting, while the pod and its volumes stay.
+//! Only then may krescue apply an *offline plan*, which changes a stopped broker's files. To *release* it ends the
+//! hold.
 
 use crate::disk::{mount_of, read_mounts};
 use crate::engine::JobState;
@@ -14,7 +18,7 @@ fn pod() -> Result<&'static Pod, OpError> {
     Pod::of_session().ok_or_else(|| OpError::usage("only the kubectl plugin can use --plugin"))
 }
 
-/// A broker with an invalid setting or without a log dir can be held too.
+/// Opens the broker in any state, because one with an invalid setting or without a log dir can be held too.
 fn open(context: &Context) -> Result<Host, OpError> {
     Host::open_in_any_state(context, only_candidate(SearchResult::to_check(context)?)?, HostAccess::POLL)
 }
@@ -23,7 +27,9 @@ fn set_held(is_held: bool) -> Result<(), OpError> {
     pod()?.set_held(is_held).map_err(|error| OpError::failed("cannot record whether the pod is held").because(&error))
 }
 
-/// Refuses a hold that would delete data. Returns the lines for the plugin: `serving`, and how to pause an operator.
+/// Refuses a hold if a log dir is not on a volume of the pod, because stopping the container would delete it. Returns
+/// the lines that the plugin reads: `serving` if the broker is up, and `pause ...` with the words that pause the pod's
+/// Kubernetes operator, such as Strimzi.
 pub(crate) fn check_hold(context: &Context) -> Result<Vec<String>, OpError> {
     let pod = pod()?;
     let pause = pod.read(|spec| {
@@ -31,7 +37,7 @@ pub(crate) fn check_hold(context: &Context) -> Result<Vec<String>, OpError> {
         let words = ["pause", &pause.resource, pause.name, pause.annotation];
         Some(words.into_iter().chain(pause.condition).collect::<Vec<_>>().join(" "))
     });
-    // The plugin holds a pod in which Kafka is not running before it asks.
+    // If Kafka was not running, the plugin has held the pod before this check.
     if pod.is_held() {
         return Ok(pause.into_iter().collect());
     }
@@ -61,7 +67,7 @@ pub(crate) fn confirm_hold() -> Result<(), OpError> {
 /// Ends offline plans, unless a job is running. Returns a warning if the audit log and the backups will not last.
 pub(crate) fn release(context: &Context) -> Result<Option<String>, OpError> {
     let was_held = pod()?.is_held();
-    // This comes first, so that no job passes the gate after the check.
+    // This comes first, so that no new job can start after the search for a running one.
     set_held(false)?;
     let busy = open(context).ok().and_then(|host| {
         let job =

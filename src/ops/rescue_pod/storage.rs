@@ -1,6 +1,7 @@
 //! Finds a broker's log dirs and the volumes that outlive its pod.
 //!
-//! What the pod does not state comes from the known users, log dirs and version tags of the common Kafka images.
+//! The *rescue pod* mounts those volumes in place of the broker's pod, which is deleted. What the broker's pod does not
+//! state comes from the known users, log dirs and version tags of the common Kafka images.
 
 use std::path::{Path, PathBuf};
 
@@ -43,7 +44,11 @@ pub(super) struct RescueStorage {
 }
 
 impl RescueStorage {
-    /// Finds the storage. `given` replaces the log dirs that the pod implies.
+    /// Finds the volumes to mount, the log dirs, and a place for the state dir. `given` replaces the log dirs that the
+    /// pod implies.
+    ///
+    /// A configured log dir that would be deleted with the pod is an error. If it is only the image's default, the
+    /// guess is probably wrong, so the log dirs count as unknown.
     pub(super) fn of(pod: &BrokerPod<'_>, vendor: Option<Vendor>, given: Option<&[PathBuf]>) -> Result<Self, OpError> {
         let all_mounts = items(pod.container, "/volumeMounts");
         let volume_of = |mount: &Value| pod.volume_of(mount);

@@ -1,4 +1,7 @@
 //! Reads the facts that explain the size of a compacted partition.
+//!
+//! The *kept share* is the part of the written bytes that survives compaction. A topic *lacks room* if its volume
+//! cannot hold the copies of segments that the log cleaner writes before it deletes the originals.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,7 +46,8 @@ struct SampledKeys {
 /// The samples by partition dir. The projection, the list of remedies and each check of the dashboard share them.
 static KEY_SAMPLES: Mutex<BTreeMap<PathBuf, SampledKeys>> = Mutex::new(BTreeMap::new());
 
-/// Notes in the compacted partitions what the log cleaner has kept so far, and whether it has room for another run.
+/// Adds to each compacted partition its kept share, the free space that the log cleaner lacks for its next run, and the
+/// settings that would keep the topic from filling the volume.
 pub(crate) fn add_cleaner_facts(host: &Host, retention: &mut HostRetention) {
     if !host.skips_batches() {
         sample_kept_shares(host, &mut retention.logs, &TopicOnVolume::may_lack_room);

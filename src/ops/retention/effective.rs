@@ -1,4 +1,8 @@
 //! Resolves the log settings of each topic, with the level that set each value, and reports invalid ones.
+//!
+//! A *level* is a place that can set a value. In order of precedence, they are the topic's override, this broker's
+//! dynamic config, the cluster-wide default, `server.properties` and Kafka's default. The `named` overrides come from
+//! `--topic-config`. The `candidate` is the broker's configuration as krescue found it on this host.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -106,7 +110,6 @@ impl EffectiveConfig {
         Self { reported: told, from_other_brokers: true, ..self }
     }
 
-    /// Returns the values that brokers reported.
     pub(crate) fn live_settings(&self) -> &ReportedSettings {
         &self.reported
     }
@@ -283,6 +286,9 @@ fn pairs(map: &BTreeMap<String, String>) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// Returns the value that this broker uses, given another broker's `answer` and this broker's own levels for the key.
+///
+/// Only a topic override or a cluster-wide default in the answer applies here too. The local copy of the cluster-wide
+/// default may be stale, so it counts only if the other broker's own dynamic config hides the current one.
 fn value_here(answer: &ReportedConfig, local: Option<&EffectiveSetting>) -> Option<ReportedConfig> {
     let is_shared = matches!(answer.source, ConfigSource::Topic | ConfigSource::AllBrokers);
     let hides_cluster_default = answer.source == ConfigSource::Broker;

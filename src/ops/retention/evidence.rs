@@ -48,7 +48,8 @@ pub(crate) struct RetentionAssessment {
     pub(crate) findings: Vec<Finding>,
 }
 
-/// Sets the evidence of every log, and protects the logs that may be tiered.
+/// Records in each partition which of its retention settings are known, and marks those that may use tiered storage, so
+/// that no cleanup deletes their segments. Returns the topics with unknown settings, and the warnings about them.
 pub(crate) fn assess(
     logs: &mut [RetainedLog],
     host: &Host,
@@ -113,8 +114,8 @@ pub(crate) fn assess(
     assessment
 }
 
-/// Checks whether a dir belongs to another topic than the one whose settings have its name. Kafka sets such a dir aside
-/// at startup, so a running broker has none.
+/// Checks whether a dir belongs to another topic than the one whose settings have its name. Kafka renames such a dir to
+/// `-stray` at startup, so a running broker has none.
 pub(crate) fn has_other_topic_id(host: &Host, topics: &TopicSettings, log: &LogFacts) -> bool {
     if !host.presence.is_down() {
         return false;
@@ -208,6 +209,7 @@ impl<'a> TopicSources<'a> {
         self.by_this_broker() || (is_complete && self.config.has_server_properties())
     }
 
+    /// Checks whether the value of `setting` is known, by the table in the module comment.
     fn is_known<T>(&self, setting: &LogConfigValue<T>) -> bool {
         match setting.source {
             _ if self.by_this_broker() => true,
@@ -250,6 +252,9 @@ impl<'a> TopicSources<'a> {
         }
     }
 
+    /// Decides how well `cleanup.policy` is known. It is unknown if a setting is invalid, may be misspelled or was lost
+    /// with the metadata log, or if the topic looks compacted and no source confirms its policy. If the policy is only
+    /// assumed and nothing hints at compaction, the result is `NeverCompacted`.
     fn policy(&self, log: &RetainedLog, looks_compacted: bool) -> PolicyEvidence {
         let has_invalid_value = self.config.of(self.topic).1.is_some();
         let may_have_typo = self.entry.is_some() && !self.overrides_known();

@@ -1,4 +1,7 @@
 //! Reports the transactions of this host's partitions that have been open for longer than Kafka allows.
+//!
+//! Such a *hanging* transaction holds back the last stable offset, which blocks compaction and `read_committed`
+//! consumers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -75,7 +78,8 @@ pub(crate) struct ReportedTransactions {
 }
 
 impl ReportedTransactions {
-    /// Asks broker `id` about its `partitions`, and the coordinators about the transactions that look idle.
+    /// Asks broker `id` for the oldest open transaction in each of its `partitions`. One that looks idle counts as
+    /// alive if its coordinator reports it as active, or if a second request no longer returns it.
     pub(crate) async fn ask(
         client: &Client,
         metadata: &ClusterMetadata,

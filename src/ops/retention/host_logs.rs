@@ -1,4 +1,5 @@
-//! Reads the segments and the retention settings of all partitions on this host, as far as a question needs them.
+//! Reads the segments and the retention settings of all partitions on this host, as far as the caller's `Extent` needs
+//! them. In this file, a *log* is one partition on disk, and `live` holds the answers of running brokers.
 //!
 //! The leaders report which local segments are in tiered storage. Without them, `__remote_log_metadata` is read from
 //! disk.
@@ -79,7 +80,9 @@ impl<'a> Extent<'a> {
         }
     }
 
-    /// Returns the engine's lookup of how far to read.
+    /// Returns the function that gives the engine a partition's *frontier*: the age and size limits that decide how far
+    /// it must be read. `None` means that every segment is read. Of the topic's own limit and the one that a cleanup
+    /// proposes, the stricter counts.
     fn frontiers(
         self,
         config: &'a EffectiveConfig,
@@ -93,7 +96,8 @@ impl<'a> Extent<'a> {
                 .partitions()
                 .filter(|log| matches!(log.verdict, Verdict::Nothing | Verdict::Recover | Verdict::Ask(_)));
             scanned.extend(logs.map(|log| match (&log.verdict, log.segments.split_last()) {
-                // A decision can keep the records after the damage.
+                // The operator may choose a repair that keeps the records after the damage, so the plan's scan of the
+                // last segment is not reused.
                 (Verdict::Ask(_), Some((active, closed))) if active.valid_bytes < Some(active.bytes) => {
                     (&*log.dir_name, closed)
                 }
@@ -248,7 +252,6 @@ pub(crate) fn read_logs(
     })
 }
 
-/// Returns the warning that the topic overrides are unknown.
 fn unknown_overrides(zookeeper: Option<&ZooKeeperReading>) -> Finding {
     let why = zookeeper.and_then(|reading| reading.cluster().err());
     let no_log = "this host has no readable KRaft metadata log. A broker in ZooKeeper mode has none";
@@ -329,7 +332,6 @@ fn with_cleaner_error(mut log: RetainedLog, cleaner: &CleanerLog) -> RetainedLog
     log
 }
 
-/// Returns the warning that the brokers could not be queried.
 fn cluster_unreachable(why: &str) -> Finding {
     let text = format!("The brokers could not be queried, so krescue uses the files on disk: {why}");
     Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text).next(
@@ -338,7 +340,8 @@ fn cluster_unreachable(why: &str) -> Finding {
     )
 }
 
-/// Notes in each partition the write whose records arrived with almost no retention left.
+/// Notes in each partition a write whose records had such old timestamps that almost no retention was left for them.
+/// Topics with broker timestamps are skipped, because their producers cannot cause that.
 fn add_late_writes(
     logs: &mut [RetainedLog],
     write_times: &[Vec<Timestamp>],
@@ -511,7 +514,7 @@ fn local_replicas(metadata: &ClusterMetadata, host: &Host) -> BTreeMap<i32, BTre
     by_leader
 }
 
-/// Returns for each replica the offset up to which it equals its `leader`, and the leader has uploaded.
+/// Returns for each replica the offset below which its records both match those of `leader` and are in tiered storage.
 async fn uploaded_by(
     client: &Client,
     leader: i32,

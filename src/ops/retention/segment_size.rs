@@ -1,4 +1,7 @@
 //! Names the topics of a host whose segments are too large for their volume.
+//!
+//! Retention frees only closed segments, so large active ones can fill a volume. `segments` and `cleanup` show this
+//! warning.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -10,7 +13,8 @@ use crate::plan::retention::host::{OversizedSegments, oversized_segments};
 use crate::present::text::bytes;
 use crate::terms::{Order, shell};
 
-/// Returns a finding for each such topic in `log_dirs`, with the `segment.bytes` that fits its tightest volume.
+/// Returns a finding for each topic with oversized segments in `log_dirs`, with the `segment.bytes` that fits its
+/// tightest volume.
 pub(crate) fn segment_size_findings<'a>(logs: &'a [RetainedLog], log_dirs: &[PathBuf]) -> BTreeMap<&'a str, Finding> {
     let mut volumes: BTreeMap<Option<u64>, Vec<&PathBuf>> = BTreeMap::new();
     for dir in log_dirs {

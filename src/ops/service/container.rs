@@ -3,6 +3,8 @@
 //! The stop is immediate if Kafka does not run in the container, and clean if it does. An entry script ignores SIGTERM,
 //! so a stop that waits lets it start Kafka once more. Until Kafka's JVM runs, there is nothing to shut down. A JVM
 //! that starts between the check and the kill needs seconds before it opens a log dir.
+//!
+//! The *engine* is Docker or Podman, and `host.launch` describes how the broker is started on this host.
 
 use std::path::Path;
 use std::time::Duration;
@@ -26,7 +28,8 @@ const MAX_ATTEMPTS: usize = 10;
 /// Runs a program with its arguments, and returns what it has printed.
 pub(super) type Call = fn(&[String]) -> Result<String, OpError>;
 
-/// Returns a line for a shell that makes the same choice when it is pasted, which can be several turns of a crash loop later.
+/// Returns a shell line that stops the container at once if Kafka is not running in it, and else cleanly. The line
+/// checks that itself, because it may be pasted several turns of a crash loop later.
 ///
 /// With `-z`, grep takes the list of processes as one line. It fails if that names Kafka, and also if there is no list.
 pub(super) fn stop_line(engine: ContainerEngine, name: &str) -> String {
@@ -38,6 +41,9 @@ pub(super) fn stop_line(engine: ContainerEngine, name: &str) -> String {
 }
 
 /// Runs `words`, which stop the broker's container or its unit, until the container stays down.
+///
+/// While the command runs, the container is killed if it has no Kafka. A Kafka that appears meanwhile has missed the
+/// stop's signal, and gets its own SIGTERM.
 pub(super) fn stop(host: &Host, words: &[String], call: Call) -> Result<String, OpError> {
     let Some((engine, name)) = host.launch.engine_container() else {
         return call(words);
@@ -150,6 +156,7 @@ fn removal_problem(severity: Severity, text: String) -> Problem {
     }
 }
 
+/// Describes a log dir that is deleted or left unmounted when its container is removed, and the command that saves it.
 fn dir_problem(removal: &Removal, dir: &RemovedDir) -> Problem {
     let name = shell::quote(&removal.container);
     let inside = dir.inside.display();

@@ -1,4 +1,7 @@
-//! The gate of a start or a stop, and its audited run.
+//! Runs the command that starts or stops the broker through systemd, supervisord or a container engine.
+//!
+//! The dashboard passes a `ServiceOrder`: the action and the exact command that the operator has confirmed. `check`
+//! tests the preconditions, and `run` repeats them and records the command in the audit log before and after it runs.
 
 use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
@@ -61,6 +64,7 @@ pub(crate) fn check(context: &Context, host: &Host, action: ServiceAction) -> Re
     }
 }
 
+/// Refuses unless krescue knows the broker's service manager (`host.launch.service`) and can safely run its program.
 fn check_service(context: &Context, host: &Host) -> Result<(), OpError> {
     let manager = match &host.launch.service {
         _ if simulation::is_active() => return Ok(()),

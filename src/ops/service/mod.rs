@@ -1,4 +1,7 @@
-//! Starts and stops the broker through its service manager. The command line prints a command that does what the dashboard does.
+//! Builds the commands that start and stop the broker through its service manager. The dashboard runs them with
+//! `control`, and the command line only prints them.
+//!
+//! The manager is systemd, supervisord, a container engine or, in a pod, `kubectl krescue`. `host.launch` says which.
 
 pub(crate) mod container;
 pub(crate) mod control;
@@ -14,8 +17,8 @@ fn save_first() -> String {
     format!("a stop deletes its data, so save that as {} shows", CommandLine::preflight().stop())
 }
 
-/// Returns the command for `action`, if the broker's service is known and the command costs the broker no log dir. A stop
-/// also ends the manager's restarts.
+/// Returns the command for `action`. Returns `None` if the service is unknown, or if the command would lose a log dir,
+/// as a stop does with the data inside a `--rm` container. A stop also ends the manager's automatic restarts.
 pub(crate) fn command(host: &Host, action: ServiceAction) -> Option<ServiceCommand> {
     use BrokerService::{Container, Pod, Supervisord, Systemd};
     use ServiceAction::{Start, Stop};
@@ -49,13 +52,13 @@ pub(crate) fn command_line(host: &Host, action: ServiceAction) -> Option<String>
     })
 }
 
-/// Returns the line that stops the broker, or else the advice not to stop it unprepared.
+/// Returns the shell line that stops the broker, or the advice to save the data first if a stop would delete it.
 pub(crate) fn stop_line(host: &Host) -> Option<String> {
     let advice = container::removal_obstacle(host, ServiceAction::Stop).map(|_| save_first());
     advice.or_else(|| command_line(host, ServiceAction::Stop))
 }
 
-/// Returns [`stop_line`] for a repair. It also keeps other units of systemd from starting the broker.
+/// Works like `stop_line`, but also keeps systemd from starting the broker again during a repair.
 pub(crate) fn hold_line(host: &Host) -> Option<String> {
     let is_harmless = container::removal_obstacle(host, ServiceAction::Stop).is_none();
     match (&host.launch.service, &host.candidate.unit) {
@@ -66,7 +69,7 @@ pub(crate) fn hold_line(host: &Host) -> Option<String> {
     }
 }
 
-/// Checks whether this is the packaged recovery, after which systemd starts the broker by itself.
+/// Checks whether this process runs in `krescue-recover.service`, after which systemd starts the broker by itself.
 pub(crate) fn is_unattended() -> bool {
     let groups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     groups.lines().any(|line| std::path::Path::new(line).ends_with("krescue-recover.service"))

@@ -1,4 +1,7 @@
-//! What the packaged services do without an operator: choose the broker, and wait for its volumes.
+//! Chooses the broker and waits for its volumes when no operator is present.
+//!
+//! The systemd services in krescue's package need this. They run `prescan`, and `recover --before-start` before each
+//! start of Kafka.
 
 use std::time::{Duration, Instant};
 
@@ -15,7 +18,8 @@ const MOUNT_POLL: Duration = Duration::from_millis(200);
 /// A volume that is missing this many seconds after the host's boot has failed, and must not delay each start.
 const BOOT_SECONDS: f64 = 300.0;
 
-/// Names the broker's configuration, if the other nodes of this host are controllers. Those have no partitions.
+/// Returns `context` with `--config` set to the host's only broker, if its other nodes are dedicated controllers. Those
+/// have no partitions, and no operator is there to choose.
 pub(crate) fn without_controllers(context: &Context) -> Context {
     let mut context = context.clone();
     if context.settings.config.is_none() && context.settings.log_dirs.is_none() {
@@ -30,11 +34,13 @@ pub(crate) fn without_controllers(context: &Context) -> Context {
     context
 }
 
-/// Prepares the recovery before a start. Returns `false` if the broker is running already.
+/// Waits for the volumes of the log dirs while the host is booting. Returns `false` if the broker is running already.
+/// Refuses if an operator has blocked the start of the broker's unit in order to repair it.
 pub(crate) fn await_stopped_broker(context: &Context) -> Result<bool, OpError> {
     let node = only_candidate(find_candidates(context)?)?;
     let log_dirs = &node.broker.log_dirs.value;
-    // A controller that was not named may hide a broker that the search has missed.
+    // If the search has found only a controller, it may have missed the broker. So a running controller counts only if
+    // it was chosen explicitly.
     let is_meant =
         !is_dedicated_controller(&node.broker) || context.settings.config.is_some() || chosen_node().is_some();
     if is_meant && broker_state_of(&node, log_dirs).is_running() {

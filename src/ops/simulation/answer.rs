@@ -1,4 +1,5 @@
-//! Answers krescue's requests from the state of the simulated cluster.
+//! Answers Kafka protocol requests from the simulated cluster of `krescue demo`. krescue's client passes each request
+//! as a value instead of sending it over a socket.
 //!
 //! The requests concern the cluster as a whole, replicas and their records, settings and quotas, and consumer groups.
 //! No consumer runs, so the groups are empty.
@@ -275,6 +276,7 @@ fn fetch(cluster: &Cluster, broker: i32, request: &FetchRequest) -> FetchRespons
     FetchResponse::default().with_responses(topics.collect())
 }
 
+/// Answers a fetch of one partition. A request with a `last_fetched_epoch` gets only the end of that epoch.
 fn records(replica: &SimulatedReplica, wanted: &FetchPartition) -> FetchedPartition {
     let mut answer = FetchedPartition::default().with_log_start_offset(replica.start.0);
     (answer.high_watermark, answer.last_stable_offset) = (replica.end.0, replica.end.0);
@@ -452,6 +454,7 @@ fn describe_configs(cluster: &Cluster, request: &DescribeConfigsRequest) -> Desc
     DescribeConfigsResponse::default().with_results(results.collect())
 }
 
+/// Applies the changes, and rolls all of them back if a topic's setting is invalid or the request only validates.
 fn alter_configs(cluster: &mut Cluster, request: &IncrementalAlterConfigsRequest) -> IncrementalAlterConfigsResponse {
     let image = cluster.image.clone();
     let unwritten = cluster.unwritten.len();
@@ -515,6 +518,7 @@ fn read_groups(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<Box<
         .or_else(|| on(request, |request| fetch_commits(cluster, request)))
 }
 
+/// Returns the offset of each group and partition from `__consumer_offsets`, replaced by what krescue has committed.
 fn commits(cluster: &Cluster) -> BTreeMap<(String, TopicPartition), Offset> {
     let mut found = BTreeMap::new();
     for (_, replica) in

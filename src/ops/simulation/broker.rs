@@ -1,4 +1,4 @@
-//! The simulated broker of this host, from its startup to its shutdown.
+//! Simulates this host's broker in `krescue demo`, from its startup to its shutdown. It works in *ticks* of 500 ms.
 //!
 //! The logs are so small that a startup is stretched to a time in which it can be watched. On a full volume, a
 //! simulated supervisor keeps starting the broker and writes the server log of those startups.
@@ -120,6 +120,7 @@ impl SimulatedBroker {
         Ok(())
     }
 
+    /// Appends one tick's records to the leaders of the busy topic, unless a producer quota delays them.
     fn produce(&mut self, cluster: &mut Cluster) -> Outcome {
         let record_bytes: u64 = self.producers.iter().map(|producer| producer.1.record_bytes()).sum();
         let bytes = f64::from(u32::try_from(record_bytes)? * RECORDS_PER_TICK);
@@ -161,7 +162,9 @@ impl SimulatedBroker {
     }
 }
 
-/// Has the engine recover the logs as Kafka would. It takes the `locks` over, and keeps its records apart from the user's.
+/// Has krescue's engine recover the logs as Kafka would. `hand_over` says which checkpoints and markers are written
+/// afterwards. A stopping broker passes its `locks`, which are released for the job. The plan and the job get a state
+/// dir of their own, so that they do not appear in the user's history.
 fn recover(cluster: &Cluster, hand_over: HandOver, locks: Vec<LogDirLock>) -> Outcome<StoredPlan> {
     let mut spec = cluster.host.spec(cluster.host.context());
     (spec.hand_over, spec.beside, spec.damage_state_dir) = (hand_over, LogDirUse::Nobody, None);
@@ -214,7 +217,8 @@ fn open(cluster: &mut Cluster) -> Outcome {
     Ok(())
 }
 
-/// Deletes what Kafka deletes at startup. Files that are ahead of the demo's clock count as `written` then.
+/// Deletes the `-delete` dirs and `.deleted` files, as Kafka does at startup. A file whose time is ahead of the demo's
+/// clock gets the time `written`.
 fn tidy(dir: &Path, written: Timestamp) -> Outcome {
     let now = clock::now();
     for entry in fs::read_dir(dir)?.flatten() {
@@ -389,6 +393,7 @@ fn losses(recovery: &RecoveryPlan) -> Vec<LoggedProblem> {
     losses.collect()
 }
 
+/// Returns the progress of the recovery thread of log dir number `dir`, which has read `bytes_done` of `log`.
 fn work(dir: usize, log: &LogBytes, bytes_done: u64) -> WorkReport {
     let bases = log.segments.iter().map(|segment| segment.base_offset);
     let begun = (0..).zip(bases).take_while(|(_, base)| log.before(*base) <= bytes_done);

@@ -1,7 +1,7 @@
-//! The state of the simulated cluster: its metadata, its replicas and the records that they begin with.
+//! Holds the state of the cluster that `krescue demo` simulates: its metadata and the replicas of all brokers.
 //!
-//! The logs of the other brokers continue from where the recording of the real ones begins. A flood is the records with
-//! which a producer has filled the volume before the demo begins.
+//! A demo ships with a *recording* of real brokers' answers. The simulated peers begin with the leaders and log ends of
+//! that recording. A *flood* is the records with which a producer has filled the volume before the demo begins.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -69,7 +69,6 @@ impl Cluster {
         })
     }
 
-    /// Reads the replicas in this host's log dirs.
     pub(super) fn read_local(&self) -> Outcome<Replicas> {
         read_replicas(self.host.log_dirs.clone())
     }
@@ -160,7 +159,8 @@ impl Cluster {
         });
     }
 
-    /// Takes this host's broker out of the cluster.
+    /// Fences this host's broker and removes it from the ISRs. A partition that it led becomes leaderless, and keeps
+    /// the broker as its only candidate: in the ELR, or in the ISR if the cluster has no ELR.
     pub(super) fn fence(&mut self) {
         let id = self.id;
         let has_elr = self.image.feature("eligible.leader.replicas.version").is_some();
@@ -236,6 +236,8 @@ pub(super) fn take_over(cluster: &mut Cluster, is_flooded: bool) -> Outcome {
     live.run(copy_recording(cluster, &live.client, is_flooded))
 }
 
+/// Sets each partition's state from the recording, and builds the leader's log. That log gets the valid batches that it
+/// shares with this host's replica, and then generated records up to the recorded log end.
 async fn copy_recording(cluster: &mut Cluster, client: &Client, is_flooded: bool) -> Outcome {
     let metadata = client.metadata(None).await?;
     let local = cluster.read_local()?;

@@ -46,7 +46,7 @@ type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;
 type Watcher = Box<dyn Fn(StartupReport) + Send>;
 
 static SIMULATION: Mutex<Option<Simulation>> = Mutex::new(None);
-/// These are apart from the simulation, which stays locked for a whole recovery.
+/// This and the next two are outside `SIMULATION`, which stays locked for a whole recovery.
 static IS_ACTIVE: AtomicBool = AtomicBool::new(false);
 static PROGRESS: Mutex<Option<StartupReport>> = Mutex::new(None);
 static WATCHER: Mutex<Option<Watcher>> = Mutex::new(None);
@@ -94,7 +94,8 @@ impl Simulation {
         }
     }
 
-    /// A broker without peers has only its disk, so its cluster is formed again for each start.
+    /// Builds the cluster from the metadata log, and routes this process's Kafka requests to it. A broker without peers
+    /// has only its disk, so its cluster is built again for each start.
     fn form_cluster(&mut self, host: &Host) -> Outcome {
         if self.cluster.as_ref().is_none_or(|cluster| cluster.copies.is_empty()) {
             let mut cluster = Cluster::of(host, self.folder)?;
@@ -159,6 +160,7 @@ impl Simulation {
         }
     }
 
+    /// Advances the simulation by one `TICK`: restarts, the broker's work and retention. Then it shares the new state.
     fn tick(&mut self) {
         self.restart_if_due();
         let Some(cluster) = &mut self.cluster else { return };

@@ -1,4 +1,7 @@
-//! The files of one replica of a simulated broker.
+//! Reads and writes the real segment, index and epoch files of one replica in the cluster that `krescue demo`
+//! simulates.
+//!
+//! A replica's `start` and `end` are its log start offset and its log end offset. A follower fetches by copying files.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -228,6 +231,8 @@ impl SimulatedReplica {
     }
 
     /// Copies the batches of `source` that are before `limit` and before its first damage.
+    ///
+    /// Whole closed segments keep their indexes. The last segment is truncated, and its indexes are rebuilt.
     pub(super) fn copy_valid(&mut self, source: &Self, limit: Offset) -> io::Result<()> {
         let mut bases = source.segments().into_iter().filter(|base| *base <= limit).peekable();
         while let Some(base) = bases.next() {

@@ -1,4 +1,7 @@
 //! Watches the startup of a running broker process until it has caught up, and reports each change.
+//!
+//! The dashboard runs this on a thread. A broker has *caught up* when it is unfenced and in the ISR of all its
+//! partitions. Its *incarnation* id tells this run's registration in the metadata log from that of an earlier run.
 
 use std::io;
 use std::path::Path;
@@ -23,7 +26,7 @@ use crate::terms::Timestamp;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The number of retries before the broker is assumed to have no log file.
 const LOG_RETRIES: u32 = 4;
-/// The same for a node whose startup cannot be watched without a log.
+/// The number of retries for a node whose startup cannot be watched without a log.
 const MAX_LOG_RETRIES: u32 = 240;
 /// The time between two polls of a broker that is catching up.
 const CATCH_UP_INTERVAL: Duration = Duration::from_secs(2);
@@ -112,7 +115,8 @@ impl BackgroundWatch<'_> {
         self.stop.load(Ordering::Relaxed)
     }
 
-    /// Returns `None` if there is no startup that can be watched.
+    /// Sets up the watch. Returns `None` if the process has exited or cannot be watched, or if a broker without a
+    /// server log is already up and in sync.
     fn start(&self, catch_up: Option<&mut CatchUpWatch>) -> Option<StartupWatch> {
         let log = self.wait_for_log()?;
         let ports = client_ports(&self.host.candidate.broker);

@@ -48,6 +48,8 @@ pub(crate) fn metadata_dir(host: &Host) -> Option<PathBuf> {
     own.chain(&host.log_dirs).map(|dir| dir.join(METADATA)).find(|dir| crate::disk::is_answering_dir(dir))
 }
 
+/// Counts the partitions of `broker` and those whose ISR lacks it. Its fencing is known only once it has registered
+/// with `incarnation`.
 pub(crate) fn of_image(image: &MetadataImage, broker: i32, incarnation: Option<&str>) -> CatchUp {
     let registered = image
         .broker(broker)

@@ -1,5 +1,8 @@
 //! Forecasts what the first retention pass after a startup deletes. It runs in a thread, because a broker can have many
 //! partitions.
+//!
+//! Kafka runs that pass 30 seconds after it has loaded the partitions, and deletes all that expired while it was down.
+//! `krescue watch` and the dashboard show the forecast. The `candidate` is the configuration of the watched broker.
 
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Receiver, channel};

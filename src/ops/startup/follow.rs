@@ -1,7 +1,11 @@
-//! Follows a startup until it ends, from the broker's process, a log file or standard input, and draws up its outcome.
+//! Follows a startup for `krescue watch`, from the broker's process, a log file or standard input, and reports how it
+//! ends.
 //!
-//! The verdict of the check is reported whenever it changes. After a failed startup the files are checked, because
-//! Kafka's error often does not name the file.
+//! The *verdict* says whether to wait or to intervene, and is reported whenever it changes. After a failed startup the
+//! files are checked, because Kafka's error often does not name the file.
+//!
+//! A log is *ours* if it belongs to this host's broker, and *foreign* if it is no Kafka server log at all.
+//! `watch.boot()` is the newest startup in the log, and the `candidate` is the configuration of the local broker.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -160,7 +164,7 @@ pub(crate) fn follow_startup(
         && origin == LogOrigin::Own
         && process.is_some()
         && host.is_some_and(|host| matches!(starting_process(host), Err(StartupProbe::NotStarting)));
-    // The named log of a broker that was up already is explained, so no port is awaited.
+    // For a broker that was up already, `--log` only explains the file, so the watch waits for no port.
     let ports = match host {
         Some(host) if !was_up => client_ports(&host.candidate.broker),
         _ => Vec::new(),
@@ -487,12 +491,12 @@ impl StartupFollower<'_, '_> {
         }
     }
 
-    /// Checks whether the log begins after the startup, and no startup is awaited.
+    /// Checks whether the log shows only a broker that was running already, so that there is no startup to wait for.
     fn is_log_of_running_broker(&mut self) -> bool {
         let has_ended = self.watch.boot().is_some_and(|startup| startup.end.is_some()) || !self.watch.may_grow();
         let is_file = self.watch.is_by_file_alone();
         let startup = self.watch.boot();
-        // The process outranks a log whose startup has no last line.
+        // The process is known to be up, even if the log lacks the line that says so.
         if self.was_up {
             return startup.is_none_or(|startup| startup.end != Some(StartupEnd::Up));
         }
@@ -530,6 +534,9 @@ impl StartupFollower<'_, '_> {
         self.watch.symptoms().map_or_default(|symptoms| diagnose_log(self.context, symptoms))
     }
 
+    /// Builds the outcome and the exit code from how the startup has ended and what happened `after` it. It fails if
+    /// the input was no server log, or had no startup. A broker that is up gets exit code 3 if it has lost data, or if
+    /// it is unknown whether it is in sync.
     fn finish(
         &mut self,
         end: StartupEnd,
@@ -614,6 +621,7 @@ impl StartupFollower<'_, '_> {
         self.watch.is_ours() && self.watch.has_process()
     }
 
+    /// Returns what the outcome is based on, so that the report can say how certain it is.
     fn evidence(&self) -> StartupEvidence {
         if self.watch.no_log().is_some() {
             StartupEvidence::NoLog
@@ -725,7 +733,8 @@ impl VerdictWatch {
         }
     }
 
-    /// Reports a new verdict. An ordinary startup has only its progress. `is_ours` is false for the log of another broker.
+    /// Reports the verdict if it has changed. The first one is shown only if it is urgent or two startups have failed,
+    /// so an ordinary startup prints only its progress. `is_ours` is false for the log of another broker.
     fn poll(
         &mut self,
         context: &Context,

@@ -2,6 +2,10 @@
 //!
 //! Kafka's log does not show the failures of the broker's systemd unit or the end of its container, so those are judged
 //! too. If Kafka ran out of space, the cause remains until the volume has been freed.
+//!
+//! A *run* is one life of Kafka's process, and its end is `Silent` if the log shows no signal, error or shutdown. The
+//! *rules* are the preflight checks that predict whether a startup fails. `host.launch` describes how the broker is
+//! started, and the *engine* is Docker or Podman.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -76,7 +80,7 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
     Some((stop, found))
 }
 
-/// Most demos have no server log, nor do log dirs that krescue never saw in use.
+/// Checks whether a server log can be expected. Most demos have none, nor do bare log dirs without a configuration.
 pub(crate) fn may_have_log(host: &Host) -> bool {
     match host.context().whose {
         DataOrigin::Demo => !server_logs(host).is_empty(),
@@ -84,7 +88,7 @@ pub(crate) fn may_have_log(host: &Host) -> bool {
     }
 }
 
-/// Returns when Kafka closed every log dir, if the log of that run shows no end. The files outrank a missing line.
+/// Returns the time of a clean shutdown that the server log does not show, but the markers in all log dirs prove.
 fn unlogged_shutdown(facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
     let closed_at = |dir: &LogDirFacts| {
         let at = modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER))?;
@@ -124,6 +128,9 @@ impl FailureWatch {
 }
 
 /// Returns the last run of this broker, and the name of the log that shows it.
+///
+/// The container's output or the unit's journal replaces the server log if it shows a newer failed start, such as one
+/// in which Kafka never logged a line.
 pub(super) fn last_run(
     host: &Host,
     container: Option<&ContainerRun>,
@@ -176,6 +183,8 @@ fn checkpoint_times(facts: &StartupFacts) -> impl Iterator<Item = Timestamp> {
     dirs.filter_map(|dir| modified_at(&dir.path.join(HIGH_WATERMARK_CHECKPOINT)))
 }
 
+/// Decides whether the cause of a failed `run` is still there. `written_at` is Kafka's last write to the log dirs. If
+/// it is much later than the log, a newer run has logged elsewhere.
 fn cause_now(
     run: &LastRun,
     written_at: Option<Timestamp>,
@@ -206,7 +215,8 @@ fn cause_now(
     if facts.dirs.iter().filter(|dir| dir.has_logs).all(is_recovered) { CauseNow::NoFailure } else { CauseNow::Unknown }
 }
 
-/// Judges an error that was logged at `since`, given that no rule predicts a failure now.
+/// Decides whether the error `cause`, logged at `since`, is gone, given that no rule predicts a failure now. That takes
+/// positive evidence for its kind, such as a free port, a freed volume or a changed file.
 fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, problems: &[Problem]) -> CauseNow {
     let launch = &host.launch;
     let is_changed = |path: &Path| changed_at(path) > Some(since);
@@ -285,11 +295,13 @@ fn has_space_for_logs(host: &Host) -> bool {
     spaces.all(|space| space.total == 0 || space.free >= freed_threshold(space.total))
 }
 
+/// Returns the free bytes from which `volume` counts as freed, if it has fewer.
 fn unmet_threshold(volume: &SpaceNeed) -> Option<u64> {
     Some(freed_threshold(VolumeSpace::of(volume.dirs.first()?).ok()?.total)).filter(|needed| volume.free < *needed)
 }
 
-/// A cleanup may not reach the threshold. Only another startup can show whether it has freed enough.
+/// Checks whether a cleanup job has worked on `volume` after `since`, with no undo after it. That counts as freeing the
+/// volume even below the threshold, because only another startup can show whether it was enough.
 fn has_cleanup_since(host: &Host, volume: &SpaceNeed, since: Timestamp) -> bool {
     let context = host.context();
     let jobs = host.jobs(context).take_while(|job| job.spec.started_at >= since && job.spec.undoes.is_none());

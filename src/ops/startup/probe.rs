@@ -70,8 +70,9 @@ pub(crate) fn starting_process(host: &Host) -> Result<ProcessIdentity, StartupPr
     Ok(process)
 }
 
-/// Samples the startup of the running broker. `plan` provides the names and sizes of its segments. A startup that
-/// `is_forbidden` gets one poll, because its rate does not matter.
+/// Samples the startup of the running broker. `plan` provides the names and sizes of its segments. `is_forbidden` means
+/// that the check has found a reason against this startup. It then gets only one poll, because its rate does not
+/// matter.
 pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool) -> StartupProbe {
     let process = match starting_process(host) {
         Ok(process) => process,
@@ -163,6 +164,8 @@ impl ShutdownWatch {
         self.has_shutdown_thread || self.has_logged_signal() == Some(true)
     }
 
+    /// Checks whether Kafka's shutdown thread exists. A thread gets its name a moment after it starts, so each one is
+    /// read in two polls, and then no more.
     fn find_shutdown_thread(&mut self) -> bool {
         let tasks = Path::new(PROC).join(self.process.pid.to_string()).join("task");
         let entries = fs::read_dir(&tasks).into_iter().flatten().flatten();
@@ -174,6 +177,7 @@ impl ShutdownWatch {
         found
     }
 
+    /// Reads the new end of the server log, and checks whether it shows a signal that came after this process began.
     fn has_logged_signal(&mut self) -> Option<bool> {
         let mut file = File::open(self.log.as_ref()?).ok()?;
         let meta = file.metadata().ok()?;

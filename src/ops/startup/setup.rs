@@ -1,7 +1,8 @@
 //! Sets up the watch of a startup from the server log, or from the process and its files if no log can be read.
 //!
-//! The watch needs the server log of a broker in any state, the bytes that the startup reads in each partition, and the
-//! stray dirs that lose nothing. The bytes come from a plan that read no batches.
+//! `follow`, `probe` and `background` use this. To show progress, the watch needs the bytes that Kafka reads in each
+//! partition. They come from a recovery plan that is made from file names and sizes alone. `Launch` translates this
+//! host's paths into those that a broker in a container logs.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -66,7 +67,6 @@ pub(super) struct WatchSetup {
     pub(super) agents: Vec<MetricsAgent>,
 }
 
-/// Starts to watch a startup.
 pub(super) fn start_watch(setup: WatchSetup) -> Result<StartupWatch, CannotWatch> {
     let logs = setup.dirs.as_deref().map(startup_logs);
     let told_by = match setup.log {
@@ -184,6 +184,7 @@ pub(crate) fn startup_logs(dirs: &[LoadedDir]) -> Vec<LogBytes> {
     dirs.iter().flat_map(|dir| dir.logs.iter().cloned()).collect()
 }
 
+/// Returns the segments that Kafka recovers, oldest first. One without an index is read twice.
 fn segments(log: &PartitionPlan) -> Vec<SegmentToRecover> {
     let read = log.segments.iter().filter(|segment| segment.scanned);
     let mut read: Vec<SegmentToRecover> = read
@@ -235,7 +236,8 @@ fn path_in_container(path: &Path) -> String {
     inside.unwrap_or(text)
 }
 
-/// Returns a filter that reads the metadata log only when Kafka has logged a stray.
+/// Returns a filter that picks the harmless ones among the dirs that Kafka has renamed to `-stray`, so that they are
+/// not reported as losses. It reads the metadata log only when Kafka has logged a stray.
 pub(super) fn stray_filter(host: &Host) -> Option<StrayFilter> {
     let broker = host.node_id()?;
     let metadata = metadata_dir(host)?;
@@ -254,7 +256,8 @@ pub(super) fn stray_filter(host: &Host) -> Option<StrayFilter> {
     })))
 }
 
-/// Checks whether the topic was deleted, other brokers serve the partition now, or a kill interrupted the dir's creation.
+/// Checks whether the stray dir at the path `logged` loses nothing: its topic was deleted, other brokers serve the
+/// partition now, or a kill interrupted its creation and it is empty.
 fn is_harmless(logged: &str, log_dirs: &[PathBuf], known: &ReadableRecords, broker: i32) -> Option<bool> {
     // A broker in a container logs other paths. The name is unique.
     let name = logged.rsplit('/').next()?;

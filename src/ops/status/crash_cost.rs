@@ -1,4 +1,7 @@
-//! Estimates the recovery after a crash, with and without the saved scan. It reads no batch.
+//! Estimates how many bytes and seconds the recovery after a crash takes, for the metrics and the dashboard.
+//!
+//! One estimate is for Kafka alone. The other is for krescue with the *saved scan*: the record of the bytes that
+//! `krescue prescan` has checked already, which a recovery need not read again. No batch is read here.
 
 use std::path::Path;
 use std::time::Duration;

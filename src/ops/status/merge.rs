@@ -1,4 +1,7 @@
 //! Merges the status lines of many hosts, and compares the replicas of each cluster that is completely stopped.
+//!
+//! This is `status --merge`. The *fleet* is all hosts in the input. A *cold start* is the start of a cluster whose
+//! brokers are all stopped, where a replica that lacks records must not become the leader.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -107,6 +110,7 @@ impl Fleet {
     }
 }
 
+/// Compares the log ends within each cluster that has at least two stopped brokers and no running one.
 fn cold_starts(hosts: &mut [FleetHost]) -> Vec<ColdStart> {
     let mut clusters: BTreeMap<Option<String>, Vec<&mut FleetHost>> = BTreeMap::new();
     for host in hosts {

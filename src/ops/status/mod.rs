@@ -66,7 +66,8 @@ pub(crate) struct StatusReport {
     facts: Arc<StartupFacts>,
 }
 
-/// Checks the names and sizes of a broker, and adds its totals and its unfinished work.
+/// Builds the result of `krescue status`: the check of file names and sizes, the totals, and unfinished work such as
+/// killed jobs and temporary changes to the cluster.
 ///
 /// # Errors
 ///
@@ -158,7 +159,8 @@ fn starting_text(report: &StartupReport) -> String {
     format!("The broker is starting: {progress}.")
 }
 
-/// Returns what matters more than the broker's state: an open decision, or a reason why startup fails.
+/// Returns the sentence that replaces the broker's state in the status: a data loss for which the operator has yet to
+/// choose a repair, or a reason why the startup fails. A running broker has none.
 fn alarm(host: &Host, checked: &CheckedHost) -> Option<String> {
     let mut open = LossAccount::default();
     open.merge(checked.decisions.iter().flat_map(|decision| decision.loss.clone()));
@@ -354,6 +356,7 @@ fn quorum_vote(host: &Host, facts: &StartupFacts) -> Option<HostVote> {
     })
 }
 
+/// Checks whether a KRaft node's metadata dir could be listed, and has no metadata log.
 fn is_log_lost(facts: &StartupFacts) -> bool {
     let Some(home) = facts.dirs.iter().find(|dir| Some(&dir.path) == facts.config.metadata_dir.as_ref()) else {
         return false;

@@ -1,4 +1,4 @@
-//! Writes the file for the textfile collector of `node_exporter`.
+//! Writes the metrics of `status --prometheus` to a file for the textfile collector of `node_exporter`.
 
 use std::path::Path;
 

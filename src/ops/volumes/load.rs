@@ -1,4 +1,7 @@
 //! Lists the replicas of each volume, with the sizes and times of their segments.
+//!
+//! The result is a `VolumeLoad`, from which krescue projects when the volume will be full. A volume is *served* if a
+//! running broker uses it. *Returning* bytes are those that Kafka will free by itself, such as a new `.deleted` file.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -128,7 +131,8 @@ impl ListedVolume {
 }
 
 impl ReplicaDir {
-    /// Sets the sizes and the times of `replica` from its `files`.
+    /// Sets the sizes and the times of `replica` from its `files`. The bytes are split into live and stale ones, and
+    /// `begun` is when the oldest segment was started, if a file shows that.
     fn count(&mut self, replica: &mut ReplicaLoad, files: &[ListedEntry], now: Timestamp) {
         (replica.bytes, replica.stale_bytes, replica.returning) = (0, 0, 0);
         let is_recent = |stat: &FileStat| now.0.saturating_sub(stat.changed_ns / 1_000_000) < FORGOTTEN_MS;
@@ -169,6 +173,8 @@ impl ReplicaDir {
         });
     }
 
+    /// Lists the dir again if its entries have changed or it has stale files. Otherwise one `stat` of the active
+    /// segment is enough.
     fn refresh(&mut self, replica: &mut ReplicaLoad, now: Timestamp) -> Result<(), DiskError> {
         let stat = RealStorage.stat(&replica.path)?;
         // The cleaner's files grow without a change of the entries.
@@ -188,7 +194,8 @@ impl ReplicaDir {
     }
 }
 
-/// Restores the time of the last write, if a recovery has trimmed the log since the broker's last `checkpoint`.
+/// Moves the time of the newest segment back to the broker's stop, which is about its last `checkpoint`. A recovery
+/// that has trimmed the segment since would otherwise look like a write and distort the rate.
 fn date_before_repairs(replica: &mut ReplicaLoad, checkpoint: Timestamp) {
     // The stop is only known to within one checkpoint, so it gives no rate for files that were written faster.
     let oldest = replica.begun.or(replica.segments.first().map(|segment| segment.written_at));

@@ -3,6 +3,9 @@
 //! - For replicas that lag or are not served, the leaders report how large their logs are and how fast they grow.
 //! - For busy compacted replicas, the facts include how far the log cleaner has come, and what it has kept.
 //! - A running broker keeps the space of deleted files in use until it closes them.
+//!
+//! The result is a `Pressure` for each volume: how full it is, and when it will be full. A volume is *served* if a
+//! running broker uses it. A *flood* is a burst of writes that threatens to fill it.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -101,6 +104,9 @@ fn worst_first(volumes: &[ListedVolume]) -> Vec<Pressure> {
     all
 }
 
+/// Lists the volumes, and adds the facts that cost more only where they can change the result: topic limits, the log
+/// cleaner's progress, repeated samples and the leaders' answers. `has_started` means that the caller has seen the end
+/// of the startup.
 fn read_volumes(context: &Context, host: &Host, examine: Examine, has_started: bool) -> Vec<ListedVolume> {
     let changes = active_changes(context, host);
     let active_quota = if host.presence.is_down() { None } else { quota(context, &changes) };
@@ -163,7 +169,8 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine, has_started: b
     volumes
 }
 
-/// The time of a file shows only the average rate of its segment, so a large one that was just written can hide a flood.
+/// Checks whether the volume is worth sampling: it is projected to fill, or its newest segments are large compared with
+/// its free space. A file's time shows only the average rate of its segment, which can hide a flood.
 fn may_fill(load: &VolumeLoad) -> bool {
     let is_new = |segment: &&SegmentTimes| load.is_served && load.now.0 - segment.written_at.0 < WRITING_MS;
     let written = load.replicas().flat_map(|replica| replica.segments.iter().rev().take_while(is_new));
@@ -171,12 +178,11 @@ fn may_fill(load: &VolumeLoad) -> bool {
     is_proved_by(bytes, load.space.free) || Projection::of(load).may_fill()
 }
 
-/// Only samples show that other files than Kafka's grow. Those that are too small to prove a rate raise no alarm.
+/// Checks whether the files that are not Kafka's are large enough to be worth sampling. Only samples show their growth.
 fn may_fill_by_other_files(load: &VolumeLoad) -> bool {
     load.is_served && is_proved_by(load.other_bytes(), load.space.free)
 }
 
-/// Returns when the running broker started.
 fn process_start(host: &Host) -> Option<Timestamp> {
     let proc = Path::new("/proc");
     ProcessIdentity::of(proc, host.presence.pid()?)?.began_ms(proc).map(Timestamp)
@@ -223,7 +229,7 @@ fn is_live(context: &Context) -> bool {
     !context.now_given && context.whose != DataOrigin::Demo
 }
 
-/// A move ends when the copy is as large as its source.
+/// Sets the bytes that each `-future` replica has yet to copy, which is what it lacks of its source's size.
 fn add_moves(volumes: &mut [ListedVolume]) {
     let all = volumes.iter_mut().flat_map(ListedVolume::replicas);
     let (copies, sources): (Vec<_>, Vec<_>) = all.partition(|(_, replica)| replica.cause == UsageCause::Move);
@@ -234,6 +240,8 @@ fn add_moves(volumes: &mut [ListedVolume]) {
     }
 }
 
+/// Gives each replica the retention limits of its topic, if they are known for certain. A compacted replica that the
+/// log cleaner no longer works on grows without a limit.
 fn add_limits(volumes: &mut [ListedVolume], host: &Host, topics: &TopicSettings) {
     let version = host.version.version;
     let config = EffectiveConfig::new(&host.candidate, topics, host.node_id(), version).without(host.config_edits());
@@ -306,7 +314,8 @@ fn add_replication(volume: &mut ListedVolume, image: &MetadataImage, broker: i32
     }
 }
 
-/// A catch-up ends at the size of the leader's log. The leaders are asked only while one is writing.
+/// Asks the leaders how much each lagging replica has yet to fetch. They are asked only if such a replica was written
+/// in the last minute.
 fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: &Host, image: &Arc<MetadataImage>) {
     let since = Some(Timestamp(volume.load.now.0.saturating_sub(60_000)));
     if !volume
@@ -403,7 +412,8 @@ fn add_outage(volume: &mut ListedVolume, host: &Host) {
     }
 }
 
-/// Adds the answer of each leader to `sizes`. Its records are taken to be equally large.
+/// Adds to `sizes` the size of each leader's log now and at the start of each window, in seconds before now. Earlier
+/// sizes are estimated from offsets, as if all records were equally large.
 async fn read_sizes(client: &Client, wanted: &ByLeader, windows: &[i64], sizes: &mut LeaderSizes) {
     for (&leader, partitions) in wanted {
         let now = clock::now();
@@ -506,7 +516,8 @@ fn cleaner_checkpoint(disk: &dyn Storage, log_dir: &Path) -> Vec<(PathBuf, Offse
     entries.map(|(partition, offset)| (log_dir.join(partition.to_string()), offset)).collect()
 }
 
-/// Returns the files that the broker holds on a volume, if they take much of it. It waits for those that were just deleted.
+/// Returns the deleted files that the broker still has open, if they take much of the volume. It waits up to
+/// `CLOSING_MS`, so that files which Kafka is about to close do not count.
 fn held_files(load: &VolumeLoad, host: &Host) -> Option<HeldFiles> {
     let least = load.space.total / NOTABLE_HELD_DIVISOR;
     if load.other_bytes() < least {

@@ -1,7 +1,7 @@
 //! Reads the state of each log dir's volume from the file system, the kernel log and the broker's `server.log`.
 //!
-//! Counting the files of the log dirs takes one `stat` for each file. A file system that is smaller than its device can
-//! be grown.
+//! `krescue volumes` and the dashboard show that state first. A `Walk` then counts what fills the log dirs, which takes
+//! one `stat` for each file.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -31,7 +31,7 @@ pub(crate) fn inspect_volumes(host: &Host, log: Option<&Path>) -> Vec<VolumeFact
     inspect_volumes_and_log(host, log).0
 }
 
-/// Does the same as [`inspect_volumes`], and also returns why `log` could not be used.
+/// Works like `inspect_volumes`, and also returns why `log` could not be used.
 pub(crate) fn inspect_volumes_and_log(host: &Host, log: Option<&Path>) -> (Vec<VolumeFacts>, Option<String>) {
     let mut known = FailureLog::default();
     known.read(host, log);
@@ -78,6 +78,8 @@ fn log_new_problems(volumes: &[VolumeFacts], logged: &mut Vec<String>) {
     }
 }
 
+/// Returns the facts of each log dir's volume in the order of `log.dirs`, with its problems: offline, I/O errors,
+/// cordoned or missing. `failures` are the log dirs that the server log reports as failed, each with its time.
 pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -> Vec<VolumeFacts> {
     let errors = DiskErrors::read();
     let cordoned = cordoned(host, host.topics().image.as_deref(), &host.log_dirs);
@@ -114,7 +116,6 @@ pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -
     facts
 }
 
-/// Returns the log dirs that can be listed.
 fn listable(facts: &[VolumeFacts]) -> Vec<PathBuf> {
     let is_there =
         |facts: &&VolumeFacts| !facts.problems.iter().any(|problem| matches!(problem, DirProblem::Missing { .. }));

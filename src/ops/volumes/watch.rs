@@ -1,6 +1,10 @@
 //! Samples the volumes of a running broker, and finds the other files that grow on them.
 //!
 //! A segment's indexes show when its records were written, which gives earlier samples too. No batch is read.
+//!
+//! `pressure` calls this to measure write rates. A *flood* is a burst of writes that threatens to fill a volume. To
+//! *date* a replica is to correct the times of its segments by its records' timestamps, because a copied or fetched
+//! file looks newer than its data.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -72,11 +76,13 @@ pub(super) fn has_history(load: &VolumeLoad) -> bool {
     lock(&SEEN).contains_key(&load.dirs)
 }
 
+/// Checks whether the newest writes would fill the volume within `URGENT_SECONDS`, but have not raised the alarm yet.
 fn is_undecided(pressure: &Pressure) -> bool {
     !pressure.is_soon_full() && pressure.projection.lasts_under_new_writes().is_some_and(|left| left < URGENT_SECONDS)
 }
 
-/// Samples the served volumes, and adds all that this process has seen of them.
+/// Samples the volumes that the broker is using until `examine` is satisfied for all of them, or for `MAX_WATCH`. Each
+/// volume also gets the earlier samples of this process.
 pub(super) fn watch(volumes: &mut [ListedVolume], examine: Examine) {
     let begun = Instant::now();
     let mut first = Vec::new();
@@ -144,7 +150,7 @@ impl Probe {
     }
 }
 
-/// The times of copied files look like a flood, until their records have corrected them.
+/// Checks whether the volume is soon full even after dating its replicas. Copied files alone look like a flood.
 fn is_soon_full_by_records(load: &VolumeLoad) -> bool {
     if !Pressure::of(load).is_soon_full() {
         return false;
@@ -224,7 +230,7 @@ fn open_index<const LEN: usize>(
     Some((count, read))
 }
 
-/// Returns the last of `count` entries that `holds`, which all before it must too.
+/// Returns the last of `count` entries for which `holds` is true, by binary search. It must be true for all before it.
 fn last_where(count: u64, holds: impl Fn(u64) -> bool) -> Option<u64> {
     let mut low = 0;
     let mut high = count;
@@ -272,7 +278,8 @@ fn ends_of(replica: &mut ReplicaLoad) -> Ends {
     (replica.path.clone(), [closed.next(), closed.nth_back(1)])
 }
 
-/// Gives `date` a reader of time indexes that reads the ends of many `replicas` at once.
+/// Calls `date` with a function that returns the record times of a segment. The first call for a replica reads the time
+/// indexes of its whole group of `MAX_WAITING` replicas in parallel, so that the waits for the disk overlap.
 fn with_read_ahead(replicas: &[Ends], date: impl FnOnce(&dyn Fn(&ReplicaLoad, i64) -> Option<RecordTimes>)) {
     let places: HashMap<_, _> = replicas.iter().enumerate().map(|(at, (dir, _))| (dir.as_os_str(), at)).collect();
     let groups: Vec<_> = replicas.chunks(MAX_WAITING).map(|group| (group, OnceCell::new())).collect();
@@ -319,6 +326,9 @@ pub(super) fn add_earlier_samples(load: &mut VolumeLoad) {
 }
 
 /// Returns earlier sizes of a segment, newest first and ever further apart.
+///
+/// The time index maps a time to an offset, and the offset index maps that to a size. Returns `None` for a small
+/// segment, and if the records' timestamps are not the times of writing.
 fn indexed_sizes(replica: &ReplicaLoad, segment: SegmentTimes) -> Option<Vec<(Timestamp, u64)>> {
     if segment.bytes < MIN_SEGMENT_BYTES {
         return None;

@@ -186,7 +186,7 @@ impl Walk<'_, '_> {
         }
     }
 
-    /// Computes the checksum of a batch.
+    /// Computes the checksum of a batch. If `bytes` is only its header, the rest is read from the file in pieces.
     fn checksum(&self, framed: Frame, bytes: &[u8]) -> Result<u32, OpError> {
         let append = |sum, bytes: &[u8]| {
             if framed.is_legacy() { crc32_append(sum, bytes) } else { crc32c_append(sum, bytes) }
@@ -333,7 +333,8 @@ fn dump_records(
     Ok(())
 }
 
-/// A segment of the metadata log that was copied to another folder has the same name as one of a topic.
+/// Checks whether a record is decoded as KRaft metadata, which hides its secrets. The content counts too, because a
+/// metadata segment that was copied to another folder looks like one of a topic.
 fn is_metadata(kind: RecordKind, record: &Record<'_>) -> bool {
     let has_only_value = record.key.is_none() && record.header_count() == 0;
     kind == RecordKind::Metadata || has_only_value && record.value.is_some_and(is_config_or_credential)

@@ -1,6 +1,4 @@
-//! The two ends that every decoder of `dump` works between: the file, and the report of its rows.
-//!
-//! The file is read by position. The report writes the rows as text or JSON, and counts the findings.
+//! Reads the file that `krescue dump` decodes, and writes the decoded rows as text or JSON. All decoders use this.
 
 use std::fmt::{self, Display, Write as _};
 use std::io::{self, BufWriter, Write};

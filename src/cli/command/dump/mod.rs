@@ -289,7 +289,6 @@ fn time_index(
     Ok(DumpRow::new("summary").with("entries", entries))
 }
 
-/// Reports an index of aborted transactions.
 fn txn_index(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
     let mut last: Option<Offset> = None;
     let entries = each_entry(source, txn_index::ENTRY_LEN, report, |at, bytes, report| {

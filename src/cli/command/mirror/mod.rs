@@ -1,4 +1,5 @@
-//! The `mirror` commands, which inspect MirrorMaker 2 and fail consumer groups over to its target cluster.
+//! The `mirror` commands, which inspect MirrorMaker 2 and fail consumer groups over to its target cluster. A *flow* is
+//! the replication from one cluster to another, such as `primary->secondary`.
 //!
 //! - `flows` shows the state, topics and lag of each flow.
 //! - `lint` finds problems in the configuration and the state of MirrorMaker 2.
@@ -248,7 +249,6 @@ fn write_flow_lines(
     Ok(())
 }
 
-/// Runs `mirror lint`.
 fn lint(mut report: MirrorReport<'_>) -> Result<Exit, OpError> {
     let known = report.known;
     let mut found = lint_with_version(&known.facts, &known.flows, known.version.is_some());
@@ -312,7 +312,6 @@ fn write_lint_headline(report: &mut MirrorReport<'_>, findings: &[MirrorFinding]
     Ok(())
 }
 
-/// Runs `mirror translate`.
 fn translate(mut report: MirrorReport<'_>, args: &TranslateArgs) -> Result<Exit, OpError> {
     let result = ops::translate(report.known, args.flow.as_ref(), args.group.as_deref())?;
     report.begin("mirror translate")?;
@@ -398,7 +397,7 @@ fn write_translations(report: &mut MirrorReport<'_>, flow: &Flow, all: &[Transla
     legend.into_iter().flatten().try_for_each(|line| output::paragraph(report.out, 2, dim(line)))
 }
 
-/// Runs `mirror failover`.
+/// Runs `mirror failover`. `--restore` and `--yes HASH` skip the report and go straight to the plan.
 fn failover(mut report: MirrorReport<'_>, args: &FailoverArgs) -> Result<Exit, OpError> {
     let context = report.context;
     let known = report.known;
@@ -619,7 +618,6 @@ fn set_offsets(
     run.show(&plan.into()).map(Some)
 }
 
-/// Runs `mirror promote`.
 fn promote(mut report: MirrorReport<'_>, args: &PromoteArgs) -> Result<Exit, OpError> {
     let context = report.context;
     let known = report.known;

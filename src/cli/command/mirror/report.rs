@@ -1,4 +1,4 @@
-//! The output that the `mirror` commands share: the findings, the sources and the JSON lines.
+//! Prints what the `mirror` commands share: the findings, the places that each cluster was read from, and JSON lines.
 //!
 //! The field names of the JSON lines must not change. An unknown value is `null`.
 
@@ -67,7 +67,6 @@ impl<'a> MirrorReport<'a> {
         }))
     }
 
-    /// Prints one JSON line.
     pub(super) fn line(&mut self, line: &MirrorLine) -> Result<(), OpError> {
         serde_json::to_writer(&mut *self.out, line).map_err(io::Error::from)?;
         self.out.write_all(b"\n")?;

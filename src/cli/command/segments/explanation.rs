@@ -1,6 +1,6 @@
-//! The explanations of `segments`, as text and as JSON.
+//! Builds the two kinds of explanation that `krescue segments` prints, as text and as JSON.
 //!
-//! One explains an unexpected verdict. The other draws a compacted partition and says why it is large.
+//! One says why Kafka unexpectedly deletes or keeps segments. The other says why a compacted partition is large.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -238,7 +238,7 @@ fn write_bar(out: &mut dyn Write, label: &str, sections: [BarSection; 3]) -> io:
     writeln!(out, "  {label:5}  {bar:width$}  {}", legend.join("  "), width = usize::from(BAR_CELLS))
 }
 
-/// Returns the number of the largest partition of each compacted topic that takes much of the host.
+/// Returns the index of the largest partition of each compacted topic that takes much of the host.
 pub(crate) fn large_partitions(host: &HostRetention) -> Vec<usize> {
     let bytes = |number: &usize| host.logs.get(*number).map_or(0, |log| log.facts.bytes());
     let mut topics: BTreeMap<&str, Vec<usize>> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! The JSON lines of `segments`.
+//! Builds the JSON lines of `krescue segments`. A segment's *verdict* is what Kafka's retention does with it.
 
 use serde::Serialize;
 
@@ -148,7 +148,6 @@ pub(crate) struct OverriddenLine {
     pub(crate) source_key: String,
 }
 
-/// Returns the lines of a topic's settings.
 pub(crate) fn setting_lines<'a>(table: &SettingsTable, topic: &'a str) -> Vec<SettingLine<'a>> {
     let settings = table.of(topic).into_iter();
     settings
@@ -207,7 +206,6 @@ pub(crate) struct JudgedLine<'a> {
     pub(crate) text: Option<String>,
 }
 
-/// Returns the line of a partition.
 pub(crate) fn log_line<'a>(
     log: &'a RetainedLog,
     judged: &LogRetention,

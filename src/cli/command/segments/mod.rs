@@ -144,7 +144,7 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
     Ok(exit)
 }
 
-/// A topic can have too many partitions to show the segments of each.
+/// Checks whether the text has totals instead of segments: for the host, and for whole topics without `--verbose`.
 fn shows_totals(args: &SegmentsArgs) -> bool {
     let is_topic = args.partition.len() > 1 && topic_arguments(&args.partition).is_some();
     args.partition.is_empty() || is_topic && !output::verbose()
