@@ -1,4 +1,6 @@
-//! What a [`Host`](super::Host) may read. Each kind of command has one entry here.
+//! Limits what a `Host` (the lazy reader of this machine's broker) may read, and whom it may ask over the network.
+//!
+//! Each kind of command opens the host with one of the `HostAccess` constants, so that a cheap poll stays cheap.
 
 use super::ports::Ports;
 
@@ -7,7 +9,7 @@ use super::ports::Ports;
 pub(crate) enum Batches {
     /// No batch of a partition is read, apart from the headers before a suspected gap.
     Never,
-    /// The batches that a rule or a trial plan needs are read, as far as the broker's state allows.
+    /// Batches are read for a preflight rule or the preview of a repair, as far as the broker's state allows.
     AsNeeded,
 }
 
@@ -70,13 +72,13 @@ impl HostAccess {
     pub(crate) const PREFLIGHT: Self =
         Self { network: Network::PeersIfStopped, listeners: Ports::Try, controllers: Ports::Try, ..Self::FILES };
 
-    /// A requested check that does not scan the partitions, and so needs no proof of their copies.
+    /// A requested check that does not scan the partitions, and so need not ask other brokers for their copies.
     pub(crate) const PREFLIGHT_STRUCTURE: Self = Self { network: Network::ZooKeeper, ..Self::PREFLIGHT };
 
     /// A requested check of the metadata log, which asks no broker.
     pub(crate) const NODE_CHECK: Self = Self { listeners: Ports::Try, controllers: Ports::Try, ..Self::ALL_FILES };
 
-    /// A plan, whose loss account names the copies on other brokers.
+    /// A repair plan, which reports whether other brokers have copies of the records that it deletes.
     pub(crate) const PLAN: Self = Self { network: Network::Peers, ..Self::FILES };
 
     /// A plan that needs the topic settings even while the broker is running, as one that frees space does.

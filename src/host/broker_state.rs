@@ -1,5 +1,8 @@
 //! Decides whether the broker is running. This is the only rule for that: every other form of the broker's state is
 //! derived from [`HostBrokerState`] here.
+//!
+//! A `BrokerCandidate` is a broker's configuration as krescue found it. A job is the krescue process that applies a
+//! repair plan. It takes the same locks as Kafka, so it also counts as a user of the log dirs.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -52,7 +55,6 @@ impl HostBrokerState {
         }
     }
 
-    /// Returns the process id, if it is known.
     pub(crate) fn pid(&self) -> Option<u32> {
         match self {
             Self::Running { pid, .. } => *pid,
@@ -60,12 +62,10 @@ impl HostBrokerState {
         }
     }
 
-    /// Checks whether the broker is known to be stopped.
     pub(crate) fn is_down(&self) -> bool {
         *self == Self::Down
     }
 
-    /// Checks whether the broker is known to be running.
     pub(crate) fn is_running(&self) -> bool {
         matches!(self, Self::Running { .. })
     }
@@ -133,7 +133,8 @@ pub(crate) fn broker_state_of(candidate: &BrokerCandidate, log_dirs: &[PathBuf])
         let how = format!("process {pid} is the broker for these log dirs");
         return HostBrokerState::Running { pid: Some(pid), how, locked };
     }
-    // An entry script formats the log dirs. Its engine shows that a start is pending.
+    // A container's entry script writes to the log dirs when it formats them, but is not a running broker. Docker or
+    // Podman reports that state as a pending start.
     let container = std::cell::LazyCell::new(|| Launches::container_of(candidate));
     let is_entry_script = |pid| container.as_ref().is_some_and(|launch| launch.is_in_entry_script(pid));
     if let Some(writer) = writers_in(log_dirs).into_iter().find(|writer| !is_entry_script(writer.pid)) {

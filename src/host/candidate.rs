@@ -1,4 +1,6 @@
 //! A broker that was found on this host or named on the command line.
+//!
+//! It is a *candidate* because the search may find several. A command picks one and opens it as a `Host`.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -31,7 +33,6 @@ impl BrokerCandidate {
         self.broker.id().or(identity.node_id)
     }
 
-    /// Returns a candidate with only a configuration.
     pub(crate) fn new(found_by: impl Into<String>, broker: BrokerConfig) -> Self {
         Self { found_by: found_by.into(), broker, replaced_log_dirs: Vec::new(), pid: None, unit: None, jar: None }
     }
@@ -83,7 +84,6 @@ impl BrokerCandidate {
         }
     }
 
-    /// Returns the log dirs as a comma-separated list.
     pub(crate) fn log_dirs_text(&self) -> String {
         let dirs = self.broker.log_dirs.value.iter();
         let names: Vec<String> = dirs.map(|dir| dir.display().to_string()).collect();
@@ -101,7 +101,6 @@ impl BrokerCandidate {
     }
 }
 
-/// Applies [`real_path`] to each path.
 pub(crate) fn real_paths(paths: &[PathBuf]) -> BTreeSet<PathBuf> {
     paths.iter().map(|path| real_path(path)).collect()
 }

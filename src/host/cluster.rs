@@ -1,8 +1,9 @@
 //! Collects evidence about the other replicas of this host's partitions, for offline plans.
 //!
-//! The running cluster shows where the leaders' logs start and how large they are. This host's replicas are compared
-//! with their leaders for the [proof of a copy](crate::plan::copy_proof). If the cluster does not answer, the replicas
-//! are known only from the metadata log or ZooKeeper.
+//! An offline plan changes the files of a stopped broker, and must show whether the records that it deletes exist
+//! elsewhere. The running cluster shows where the leaders' logs start and how large they are. Comparing leader epochs
+//! with each leader gives the [proof of a copy](crate::plan::copy_proof): how much of the local replica the leader has
+//! too. If the cluster does not answer, the replicas are known only from the metadata log or ZooKeeper.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,7 +56,7 @@ pub(crate) struct ClusterEvidence {
     pub(crate) leaders: BTreeMap<TopicPartition, LeaderCopy>,
     /// How the replicas that this host does not serve compare with their leaders.
     pub(crate) comparisons: Comparisons,
-    /// The partitions whose commits were asked first, and the answer.
+    /// The partitions of the first query for consumer group commits, and the answer to that query.
     pub(crate) commits: OnceLock<(BTreeSet<TopicPartition>, Option<GroupCommits>)>,
     at: Timestamp,
 }
@@ -208,7 +209,6 @@ impl Host {
         self.cluster_answer().as_ref().ok()?.as_deref()
     }
 
-    /// Returns why the running cluster has not answered.
     pub(crate) fn cluster_error(&self) -> Option<&Finding> {
         self.cluster_answer().as_ref().err().map(AsRef::as_ref)
     }
@@ -253,17 +253,19 @@ impl Host {
         if !known.is_empty() {
             return (known, if topics.is_zookeeper { "ZooKeeper" } else { "this host's metadata log" });
         }
-        // The controllers are found through the startup facts, which must not wait for this answer.
+        // Asking the controllers needs the startup facts, which normally include the answer of the other brokers. That
+        // answer is being computed here, so use an access that does not wait for it.
         let without_peers = self.with_access(self.access.limited_to(Network::ZooKeeper));
         (image_if_lost(context, &without_peers).as_ref().map_or_default(peers_in), "the controllers")
     }
 
-    /// Returns what the broker's own login would add to this run.
+    /// Returns what krescue would gain by logging in with the broker's own credentials.
     pub(crate) fn login_offer(&self) -> LoginOffer {
         login_offer(&self.context, &self.candidate)
     }
 
-    /// Names the broker's login, and a file of client settings in the folder of its configuration, if neither was chosen.
+    /// Adds login advice to `finding`: to use the broker's own login, or a client properties file that is next to the
+    /// broker's configuration.
     fn with_client_settings(&self, mut finding: Finding) -> Finding {
         if self.login_offer() != LoginOffer::Nothing {
             finding.next = format!("{} {}", finding.next, general_step());
@@ -465,7 +467,9 @@ async fn compare_with_leaders(
     answers.flatten().flatten().collect()
 }
 
-/// Asks one leader. Each round covers all of its partitions.
+/// Compares the replicas in `led` with their `leader`, through rounds of `OffsetsForLeaderEpoch` requests.
+///
+/// Each round asks the next question of every unfinished comparison. A partition whose question fails is dropped.
 async fn compare_with_leader(
     client: &Client,
     broker: i32,
@@ -527,7 +531,7 @@ async fn leader_copies(
         asked.spawn(async move {
             let deadline = Instant::now() + LEADER_COPY_TIMEOUT;
             let mut copies = timeout_at(deadline, ask_for_copies(&client, leader, ends)).await.ok()??;
-            // Without an answer, the sizes count as they are.
+            // If this times out, the sizes are taken to include no deleted segments.
             let _ = timeout_at(deadline, find_deleted(&client, leader, &mut copies)).await;
             Some(copies)
         });

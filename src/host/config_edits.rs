@@ -1,4 +1,6 @@
 //! Finds what was edited in `server.properties` since the running broker read it.
+//!
+//! The next startup will use those edits, so they can break a broker that works now.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt as _;
@@ -59,7 +61,8 @@ pub(crate) fn dropped_log_dirs(candidate: &BrokerCandidate, presence: &HostBroke
     used
 }
 
-/// Asks the broker only if its file has changed.
+/// Compares the file with the running broker. Returns `None` if no broker runs, or if the file has not changed since
+/// the broker started. The broker is not queried in that case.
 pub(super) fn find(context: &Context, host: &Host) -> Option<ConfigEdits> {
     let path = host.candidate.broker.path.as_ref()?;
     let pid = host.presence.pid().filter(|pid| is_broker(Path::new("/proc"), *pid))?;
@@ -77,6 +80,8 @@ pub(super) fn find(context: &Context, host: &Host) -> Option<ConfigEdits> {
     is_changed.then(|| compare(context, host, path).unwrap_or(ConfigEdits::Unknown))
 }
 
+/// Asks the broker for its settings, and lists the static ones that differ from the file plus its `--override` values.
+/// Returns `None` if the file cannot be read or the broker does not answer.
 fn compare(context: &Context, host: &Host, path: &Path) -> Option<ConfigEdits> {
     let file = Properties::parse(read_text(path).ok()?.as_bytes()).ok()?;
     let file = file.entries.into_iter().map(|property| (property.key, property.value.trim().to_owned()));
@@ -122,6 +127,8 @@ pub(crate) async fn broker_settings(client: &Client, id: i32) -> Option<BTreeMap
     client.unconfirmed().is_none().then_some(settings)
 }
 
+/// Checks whether the value `in_file` differs from the running broker's `entry`. Case, list order and the spelling of
+/// numbers are ignored. A password never differs, because Kafka does not report it.
 fn differs(key: &str, definition: &Key, in_file: Option<&str>, entry: &ConfigEntry) -> bool {
     let canonical = |text: &str| -> BTreeSet<String> {
         let items = text.split(',').map(str::trim).filter(|part| !part.is_empty());

@@ -1,4 +1,7 @@
-//! Finds out whether the disk of a log dir is failing. The verdicts, `volumes` and the saved scans all ask here.
+//! Finds out whether the disk of a log dir is failing, from the kernel log and the error counter of ext4.
+//!
+//! The checks of a broker and `krescue volumes` report the answer. Saved results of earlier scans are not trusted on
+//! such a disk.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,4 +1,7 @@
 //! Reports a properties file whose encoding hides settings from Java, and therefore from krescue.
+//!
+//! Java reads such a file as Latin-1. A UTF-8 byte order mark then becomes a part of the first key, and UTF-16 garbles
+//! every key.
 
 use std::path::Path;
 

@@ -1,5 +1,8 @@
 //! Reports what limits the check of a host: unusable log dirs, an untested release, sources that could not be read, and
 //! files that krescue's user may not read.
+//!
+//! A *finding* is one reported anomaly, and a *source* is one input of the check, such as the kernel log. `Denials`
+//! lists what krescue's user may not read, so that its own lack of rights is not reported as a fault of the broker.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -81,7 +84,8 @@ impl Host {
         dirs.filter(|dir| self.disk_errors().of(dir).is_some()).cloned().collect()
     }
 
-    /// Most hosts show the kernel log only to root, and a container does not have it.
+    /// Returns whether the kernel log was read. It is normal that it is out of reach: most hosts show it only to root,
+    /// and a container does not have it.
     pub(crate) fn kernel_log_state(&self) -> SourceState {
         if self.context().whose == DataOrigin::Demo {
             return SourceState::Read;
@@ -106,7 +110,7 @@ impl Host {
         dirs.map(|dir| dir.path.clone()).collect()
     }
 
-    /// Returns whether krescue's own permissions can explain an error, without inspecting the partitions.
+    /// Returns `Denials` that record only whether krescue runs as the broker's user. No partition is inspected.
     pub(crate) fn user_denials(&self) -> Denials {
         Denials { is_broker_user: self.candidate.runs_as_broker_user(), ..Denials::default() }
     }

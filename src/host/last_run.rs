@@ -1,4 +1,6 @@
 //! Finds the broker's last run in its server logs, or else in the journal of its unit.
+//!
+//! A *run* is what Kafka logged from one startup on. The last one shows why the broker stopped.
 
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
@@ -43,7 +45,10 @@ pub(crate) fn journal_of(unit: &str) -> String {
     format!("the journal of {unit}")
 }
 
-/// Returns the last run in the newest log that Kafka wrote to.
+/// Returns the last run in the newest server log, with the name of that source. The unit's journal is the fallback.
+///
+/// A run that names only other log dirs belongs to another broker and is skipped. A log that exists but cannot be read
+/// is an error, because an older log would show the wrong run.
 pub(crate) fn last_logged_run(host: &Host) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
     let candidate = &host.candidate;
     let ours = logged_dirs(host);

@@ -1,7 +1,8 @@
-//! Checks what the log dirs of a broker prove: which of them answer, which may be changed, and that a partition is in
-//! none.
+//! Checks a broker's log dirs: which of them answer, which may be changed, and whether a missing partition is really in
+//! none of them.
 //!
-//! A log dir whose disk hangs is excluded before anything else touches it.
+//! A log dir whose disk hangs is excluded before anything else touches it. A directory may be changed only if its files
+//! show that it is a log dir, so that a wrong path cannot damage other data.
 
 use std::path::{Path, PathBuf};
 
@@ -46,7 +47,7 @@ impl Host {
         Ok(())
     }
 
-    /// Takes the fixes away from the problems of a directory that is not provably a log dir.
+    /// Removes the automatic fixes from the problems of a directory that is not provably a log dir.
     pub(crate) fn withhold_fixes(&self, problems: &mut [Problem]) {
         for problem in problems.iter_mut().filter(|problem| !problem.fixes.is_empty()) {
             if let Some(dir) = problem.dir.as_deref().filter(|dir| self.is_foreign_dir(dir)) {

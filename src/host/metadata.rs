@@ -65,6 +65,7 @@ pub(crate) fn image_if_lost(context: &Context, host: &Host) -> Option<MetadataIm
     (is_lost && has_other_controllers(host)).then(|| committed_image(context, host))?
 }
 
+/// Checks whether the configuration shows a controller other than this node.
 pub(crate) fn has_other_controllers(host: &Host) -> bool {
     let properties = &host.candidate.broker.properties;
     let is_list = |key: &str| properties.get(key).is_some_and(|list| list.contains(','));
@@ -134,7 +135,6 @@ fn own_addresses(node: &LocalNode) -> Vec<String> {
     addresses
 }
 
-/// Returns the `HOST:PORT` of a named endpoint.
 pub(super) fn address_text((_, host, port): &(String, String, u16)) -> String {
     Address { host: host.clone(), port: *port }.to_string()
 }

@@ -1,6 +1,9 @@
-//! Finds and opens a broker. A [`Host`] reads each fact on first use, within its [`HostAccess`], and remembers it.
+//! Finds and opens the broker of this machine. A [`Host`] reads each fact on first use, within its [`HostAccess`], and
+//! remembers it, so that all parts of a command or of the dashboard see the same facts.
 //!
-//! The check, the trial plans, the panes and the forms share what a host has read.
+//! A *candidate* is a broker's configuration as the search found it. Its *launch* is how it is started: by which
+//! process, unit or container. The *presence* is whether it is running. A *plan* is a list of changes to its files, and
+//! a *job* is the process that applies one.
 
 mod access;
 pub(crate) mod broker_state;
@@ -89,7 +92,7 @@ pub(crate) struct Host {
     first_topics: Arc<TopicSettings>,
     reads: Arc<DiskReads>,
     answers: Arc<HostAnswers>,
-    /// What became of the saved scans in the plans that may be applied.
+    /// Records how the plans that may be applied have used the saved results of earlier scans.
     pub(crate) plan_ledger: Arc<ScanLedger>,
 }
 
@@ -313,8 +316,11 @@ impl Host {
             && topics.image.as_ref().is_some_and(|image| image.brokers().all(|(id, _)| Some(id) == self.node_id()))
     }
 
-    /// Returns a function that reads the commits of the consumer groups on its first call. Without `reach`, no batch may
-    /// be read.
+    /// Returns a function that reads the consumer groups' commits from the local `__consumer_offsets` on its first
+    /// call.
+    ///
+    /// `reach` limits how much of each partition's end is read. With `None`, no batch is read. A full read is
+    /// remembered and also answers later partial ones. A partial read for `Newest` is not remembered.
     pub(crate) fn commit_reader(&self, context: &Context, reach: Option<CommitReach>) -> GroupsLookup {
         let reach = if self.skips_batches() { None } else { reach };
         let image = self.topics().image.as_ref();
@@ -367,7 +373,7 @@ struct DiskReads {
     had_disk_error: OnceLock<bool>,
     logged_truncations: OnceLock<HashMap<String, Vec<Offset>>>,
     checked_with: Mutex<Option<Arc<ScanStore>>>,
-    /// The newest startup facts that were read with batches. Another access takes their log dirs.
+    /// The newest startup facts that were read with batches. A clone with another access reuses their log dirs.
     startup: Mutex<Weak<StartupFacts>>,
     /// What the controllers answered to a connection.
     controllers: OnceLock<Vec<ControllerFacts>>,

@@ -25,13 +25,14 @@ static BY_TOPIC: OnceLock<(Vec<TopicPartition>, Vec<String>)> = OnceLock::new();
 /// The hashes of the lists that this process has found in the state dir.
 static SAVED_LISTS: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
 
-/// Returns the few arguments that stand for `partitions` in a printed command, if they were selected by topic.
+/// Returns the short arguments, such as a topic's name, that selected exactly `partitions` on the command line.
 pub(crate) fn topic_arguments(partitions: &[TopicPartition]) -> Option<Vec<String>> {
     let (selected, arguments) = BY_TOPIC.get()?;
     (selected == partitions).then(|| arguments.clone())
 }
 
-/// Adds the partitions of `names` to `selected`. `a-1` is a topic only if this host has no such partition.
+/// Adds the partitions that `names` mean to `selected`. A name is `@HASH`, a partition or a whole topic. An ambiguous
+/// one such as `a-1` is a topic only if this host has no such partition.
 pub(crate) fn select_on_host(
     context: &Context,
     names: &[String],
@@ -76,7 +77,7 @@ pub(crate) fn select_on_host(
     Ok(())
 }
 
-/// Leaves out a log dir that cannot be listed, which the command reports.
+/// Returns the partitions in `log_dirs`. A log dir that cannot be listed is skipped, because the command reports it.
 pub(crate) fn partitions_in(log_dirs: &[PathBuf]) -> BTreeSet<TopicPartition> {
     let listings = log_dirs.iter().filter_map(|dir| RealStorage.list_sparing(dir, |_| true).ok());
     let names = listings.flat_map(|(entries, dirs)| entries.into_iter().map(|entry| entry.name).chain(dirs));
@@ -170,7 +171,6 @@ pub(crate) fn save(context: &Context, list: &PartitionList) {
     }
 }
 
-/// Reads the list that has this hash.
 pub(crate) fn load(context: &Context, hash: u64) -> Result<PartitionList, OpError> {
     let read = || -> Option<PartitionList> {
         let mut text = String::new();
@@ -178,7 +178,7 @@ pub(crate) fn load(context: &Context, hash: u64) -> Result<PartitionList, OpErro
         file.take(limits::PARTITION_LIST.bytes()).read_to_string(&mut text).ok()?;
         text.lines().map(|line| parse_partition(line).ok()).collect()
     };
-    // To a command, no partitions means all.
+    // An empty list is rejected, because a command would take it for "all partitions".
     let list = read().filter(|list| !list.is_empty() && hash_of(list) == hash);
     let list = list.ok_or_else(|| {
         OpError::usage(format!("the state dir has no list of partitions named @{hash:016x}"))
@@ -189,7 +189,7 @@ pub(crate) fn load(context: &Context, hash: u64) -> Result<PartitionList, OpErro
     Ok(list)
 }
 
-/// Returns the partitions that `rows` move, or none if there is any other row.
+/// Returns the partitions that the selected `rows` of `krescue cleanup` move, or none if any row is not a move.
 pub(crate) fn moved_by(rows: &[RowName]) -> PartitionList {
     let moved = rows.iter().map(|row| match row {
         RowName::Move(name) => parse_partition(name).ok(),

@@ -1,7 +1,10 @@
-//! Starts the plans and scans of a host, and finds its jobs.
+//! Gives the engine what it needs from a `Host` to plan a recovery, and finds the host's jobs.
 //!
-//! A plan may skip batches after a process crash. The host answers what the proof of such a crash asks about its disks
-//! and about the running leaders.
+//! A *plan* lists the changes to the log dirs, and a *job* is the process that applies one. Planning *scans* the
+//! batches. Saved or stored scans are earlier results in krescue's state dir, which spare reading a segment again.
+//!
+//! If only Kafka's process crashed, the page cache has survived and a plan may skip batches. The `CrashWitness`
+//! supplies evidence for that: whether a disk has errors, and whether a partition's leader knows any producer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -85,7 +88,7 @@ impl Host {
         spec
     }
 
-    /// Returns what a plan reads through.
+    /// Returns the storage and the caches through which a plan reads the log dirs.
     pub(crate) fn plan_sources(&self, usage: PlanUse) -> PlanSources {
         PlanSources {
             foreign_dirs: Vec::new(),
@@ -107,7 +110,8 @@ impl Host {
         (context.forbidden().is_none() && check_state_dir(dir, &self.log_dirs).is_ok()).then_some(dir.value.as_path())
     }
 
-    /// Returns the stored scans for one plan.
+    /// Returns the store of saved scans for one plan, or `None` without a state dir. The saved scans are ignored if the
+    /// operator has asked for that, or if the broker's last run ended with a disk error.
     pub(crate) fn scan_store(&self, context: &Context, spec: &PlanSpec) -> Option<ScanStore> {
         let dir = context.settings.state_dir.as_ref()?;
         if self.usable_state_dir(context).is_none() {
@@ -190,7 +194,6 @@ impl Host {
         Some(Arc::new(HostWitness { host: self.clone(), without_producers: OnceLock::new() }))
     }
 
-    /// Checks whether the broker's last run ended with a disk error.
     fn had_disk_error(&self) -> bool {
         *self.reads.had_disk_error.get_or_init(|| stopped_with_disk_error(self))
     }
@@ -221,7 +224,7 @@ impl CrashWitness for HostWitness {
     }
 }
 
-/// Asks each leader once about all partitions that this broker follows.
+/// Returns the partitions whose leader has a proved copy and knows no producer. Each leader is asked once.
 fn partitions_without_producers(host: &Host) -> Option<BTreeSet<TopicPartition>> {
     let cluster = host.cluster()?;
     let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();

@@ -46,13 +46,11 @@ impl Ports {
     }
 }
 
-/// Checks whether `process.roles` contains `role`.
 pub(crate) fn has_role(broker: &BrokerConfig, role: &str) -> bool {
     let roles = broker.process_roles.as_deref().unwrap_or_default();
     roles.split(',').any(|of| of.trim() == role)
 }
 
-/// Checks whether the node is a controller and no broker.
 pub(crate) fn is_dedicated_controller(node: &BrokerConfig) -> bool {
     has_role(node, "controller") && !has_role(node, "broker")
 }
@@ -118,7 +116,6 @@ pub(crate) fn listeners(broker: &BrokerConfig, ports: Ports) -> Vec<PortFacts> {
     .collect()
 }
 
-/// Returns the ports on which the broker accepts clients.
 pub(crate) fn client_ports(broker: &BrokerConfig) -> Vec<u16> {
     let all = listeners_of(broker).into_iter();
     all.filter(|listener| !listener.is_controller).filter_map(|listener| listener.port()).collect()
@@ -149,7 +146,8 @@ fn bind_error(address: &str) -> Option<String> {
     obstacle(&error, || conflict(address, &listening_here(Path::new("/proc"))))
 }
 
-/// Returns what a failed bind means for the broker. Its service may have the right to a low port that this user lacks.
+/// Returns why the broker cannot bind a port, given krescue's own bind `error`. A denial counts only if the port is
+/// also taken, because the broker's service may have the right to a low port that this user lacks.
 fn obstacle(error: &io::Error, find_conflict: impl FnOnce() -> Option<String>) -> Option<String> {
     match error.kind() {
         io::ErrorKind::PermissionDenied => find_conflict(),
@@ -228,8 +226,8 @@ pub(crate) fn reach_voters(broker: &BrokerConfig, recorded: &[Voter]) -> Vec<(i3
     voters.iter().map(|(id, _)| *id).zip(reach(broker, source, &listed)).collect()
 }
 
-/// Connects to each of the controllers in `all` except this node, in parallel. A name that is not resolved in time
-/// counts as unreachable.
+/// Connects to each of the controllers in `all` except this node, in parallel. `key` names where the list is from. A
+/// name that is not resolved in time counts as unreachable.
 fn reach(broker: &BrokerConfig, key: &'static str, all: &[(Option<i32>, String)]) -> Vec<ControllerFacts> {
     let node = broker.id();
     let own = OwnController::of(broker);

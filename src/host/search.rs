@@ -1,5 +1,9 @@
 //! Finds the broker from the command line, or else from the evidence on this host.
 //!
+//! A *candidate* is a broker that a command could work on. Most come from a *launch*: a process, unit, script or
+//! container that starts Kafka. A launch's *standing* says how strongly it shows that the broker exists. A log dir is
+//! *used* if it has a `meta.properties`.
+//!
 //! A stopped broker that no service starts is found by a configuration in a usual place whose log dirs were used. A
 //! broker whose configuration is unknown is found by the `meta.properties` of its log dirs.
 //!
@@ -170,7 +174,11 @@ fn configured(context: &Context, config: &Sourced<PathBuf>, read: ReadConfig) ->
     Ok(BrokerCandidate { found_by: config.source.to_string(), ..launch.candidate(read)? })
 }
 
-/// Searches in steps from the strongest evidence to the weakest, and stops at the first step that finds a broker.
+/// Searches from the strongest evidence to the weakest: launches, configurations in the usual places, log dirs on the
+/// volumes, and `./server.properties`. It stops once it has found a convincing broker.
+///
+/// A doubtful configuration is not chosen, but suggested in a note. That happens if a service's command is unknown or a
+/// broker cannot be inspected, because the real broker may then use other log dirs.
 fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
     let mut found = SearchResult { candidates: Vec::new(), notes: launches.notes.clone() };
     let mut packaged = Vec::new();
@@ -212,8 +220,8 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
     if found.candidates.iter().any(|candidate| !is_temporary(candidate)) {
         return found;
     }
-    // Log dirs alone, or those in `/tmp`, may be a copy or what a trial left. They are no substitute for a broker that is
-    // there but cannot be inspected.
+    // Log dirs without a configuration, or those in `/tmp`, may be a copy or left from an experiment. They are no
+    // substitute for a broker that is there but cannot be inspected.
     if has_gaps || found.candidates.is_empty() && !found.notes.is_empty() {
         found.notes.extend(found.candidates.drain(..).filter_map(|candidate| offer(&candidate)));
     } else {
@@ -302,7 +310,8 @@ fn identity(candidate: &BrokerCandidate) -> BrokerIdentity {
     BrokerIdentity::read(&candidate.broker.log_dirs.value)
 }
 
-/// Keeps the candidates that are named `name`. `weaker` searches on, because a search stops at its strongest evidence.
+/// Keeps the candidates that are named `name`. If there is none, it calls `weaker` to search without the launches,
+/// because a search stops at its strongest evidence and may not have reached that broker.
 fn narrow(mut found: SearchResult, name: &str, weaker: impl FnOnce() -> SearchResult) -> Result<SearchResult, OpError> {
     let is_named = |candidate: &BrokerCandidate| NodeNames::of(candidate).has(name);
     let (mut named, others): (Vec<_>, Vec<_>) = found.candidates.into_iter().partition(is_named);
@@ -426,8 +435,8 @@ fn add_configured(found: &mut SearchResult, launches: &Launches, read: ReadConfi
     unused
 }
 
-/// Adds the broker of `./server.properties`, the weakest evidence. It is only offered if the search has noted a broker that
-/// it cannot inspect, because the file may be an old copy.
+/// Adds the broker of `./server.properties`, the weakest evidence. If its log dirs are unused or the search has noted a
+/// problem, the file is only suggested in a note, because it may be an old copy.
 fn add_working_dir(found: &mut SearchResult, launches: &Launches, read: ReadConfig) {
     let Ok(dir) = std::env::current_dir().map(|dir| open_under(&launches.root, &dir)) else { return };
     let path = dir.join("server.properties");
@@ -514,6 +523,7 @@ fn is_data_volume(root: &Path, point: &Path) -> bool {
     point.starts_with(root) && !is_hidden && !is_system
 }
 
+/// Finds the directories with a `meta.properties` below `start`, breadth first, within `MAX_DEPTH` and `MAX_ENTRIES`.
 fn log_dirs_below(start: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut queue = VecDeque::from([(start.to_owned(), 0)]);

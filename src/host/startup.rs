@@ -1,7 +1,9 @@
 //! Collects the inputs of the preflight rules: the configuration, the broker's user, its log dirs, its KRaft metadata
 //! log and the host's limits.
 //!
-//! The rules judge permissions for the user that the broker runs as, and a job gives new files to that user.
+//! The preflight rules in `plan::preflight` predict whether Kafka will start. They judge permissions for the user that
+//! the broker runs as, and a repair gives new files to that user. The host's `launch` is how the broker is started, and
+//! its `candidate` has the broker's configuration.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -37,7 +39,8 @@ const DEDUPE_BUFFER: u64 = 128 << 20;
 const UNSTABLE_FEATURE_KEYS: [&str; 2] = ["unstable.feature.versions.enable", "unstable.metadata.versions.enable"];
 
 impl Host {
-    /// Returns the inputs of the preflight rules.
+    /// Returns the inputs of the preflight rules. They list every file, so they are cached only while a caller holds
+    /// them.
     pub(crate) fn startup(&self) -> Arc<StartupFacts> {
         let mut known = lock(&self.answers.startup);
         known.upgrade().unwrap_or_else(|| {
@@ -127,6 +130,8 @@ impl Host {
         users.iter().map(|(user, _)| user).max_by_key(|user| (user.uid != 0, partitions_of(user.uid))).cloned()
     }
 
+    /// Guesses the broker's user from one log dir: the owner of `meta.properties`. If the log dir and a partition
+    /// belong to another user who is not root, it is that user.
     fn user_of_dir(&self, listing: &LogDirListing) -> Option<StartupUser> {
         let meta = listing.file(META_PROPERTIES);
         let dir_owner = self.disk().stat(&listing.path).map_or(0, |dir| dir.uid);
@@ -148,6 +153,7 @@ impl Host {
     }
 }
 
+/// Builds the startup facts, apart from the checks of ports and controllers.
 fn without_ports(host: &Host, dirs: Vec<LogDirFacts>) -> StartupFacts {
     let context = host.context();
     let broker = &host.candidate.broker;
@@ -339,7 +345,6 @@ fn group_id(name: &str) -> Option<u32> {
     name.parse().ok().or_else(|| Some(Group::from_name(name).ok()??.gid.as_raw()))
 }
 
-/// Returns the user with this name or numeric id.
 fn named_user(name: &str, source: String) -> Option<StartupUser> {
     let uid = name.parse().ok().or_else(|| Some(User::from_name(name).ok()??.uid.as_raw()))?;
     Some(user_with_id(uid, source))
@@ -384,6 +389,9 @@ pub(crate) fn metadata_log_facts(host: &Host, facts: &StartupFacts, while_runnin
     log
 }
 
+/// Looks in the log dirs for signs that the metadata log has lost its end: the broker epoch of a clean shutdown, and a
+/// producer id that the log never allocated. Only a stopped sole voter needs this, because other nodes fetch the log
+/// again.
 fn traces(host: &Host, facts: &StartupFacts, log: &MetadataLogFacts) -> Option<Traces> {
     let LogContents::Inspected(inspection) = &log.contents else {
         return None;

@@ -1,4 +1,4 @@
-//! Collects what a shutdown of the broker depends on.
+//! Collects the facts from which `plan::preflight` judges whether the broker can be stopped safely.
 
 use std::path::Path;
 
@@ -7,7 +7,8 @@ use crate::observe::{seconds_of, unit_setting};
 use crate::plan::preflight::{Grace, StopFacts};
 
 impl Host {
-    /// Collects the settings and host state that a shutdown depends on.
+    /// Collects the settings and host state that a shutdown depends on. The *grace* is how long systemd or a
+    /// container's runtime waits for the broker before it sends SIGKILL.
     pub(crate) fn stop_facts(&self) -> StopFacts {
         let root = Path::new("/");
         let unit = self.candidate.unit.as_deref();

@@ -3,6 +3,9 @@
 //!
 //! The sources are, in this order: the `--topic-config` file, the broker's copy of the metadata log or else ZooKeeper,
 //! and the broker's defaults.
+//!
+//! The *image* is the cluster metadata that results from replaying ("folding") the metadata log. A *candidate* is the
+//! broker's configuration as krescue found it. A problem here becomes a *finding*, a note in the command's report.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -208,6 +211,8 @@ enum Reach {
     ZooKeeper,
 }
 
+/// Reads the sources up to `reach`. The `--topic-config` file is applied last, so its topics replace those of the
+/// metadata. Only an invalid file is an error.
 fn collect(
     settings: &Settings,
     candidate: &BrokerCandidate,
@@ -532,7 +537,6 @@ fn unused_finding(severity: Severity, text: String) -> Finding {
     Finding::new(FindingCode::TopicConfigUnused, severity, text)
 }
 
-/// Returns a note that some topic settings are unknown.
 fn unknown_finding(text: String) -> Finding {
     Finding::new(FindingCode::TopicConfigUnknown, Severity::Routine, text)
 }

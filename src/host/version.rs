@@ -1,4 +1,4 @@
-//! Chooses the Kafka version that a plan is made for, and records how certain it is.
+//! Chooses the Kafka version whose recovery krescue simulates, and records how certain that version is.
 //!
 //! If the broker's jars are gone, krescue looks for the release that wrote the log dirs. A recovery by the rules of
 //! that release leaves what the broker itself could have left, so a later release reads it too.
@@ -49,7 +49,6 @@ pub(crate) struct VersionChoice {
 }
 
 impl VersionChoice {
-    /// Returns a guess that rests on `evidence`.
     pub(super) fn guess(version: KafkaVersion, evidence: &str) -> Self {
         Self { version, source: guessed(evidence), basis: VersionBasis::Assumed }
     }
@@ -116,7 +115,9 @@ pub(crate) struct LastRelease {
 }
 
 impl LastRelease {
-    /// `level` is the highest `metadata.version` with which the broker has registered.
+    /// Finds the release from the server log, the jar that krescue last saw, the only fitting Docker image, or else the
+    /// metadata. `level` is the highest `metadata.version` with which the broker has registered, and rules out the
+    /// releases of other series.
     pub(super) fn find(candidate: &BrokerCandidate, launch: &Launch, level: Option<i16>) -> Option<Self> {
         let registered = level.and_then(release_with_highest_level);
         let fits = |version: &KafkaVersion| match registered {
@@ -155,7 +156,8 @@ impl LastRelease {
     }
 }
 
-/// Brokers that share an installation also share its log, so the run must name one of the log dirs.
+/// Returns the version in the server log's last run. Brokers that share an installation also share its log, so the run
+/// must name one of this broker's log dirs.
 fn logged_version(candidate: &BrokerCandidate, launch: &Launch) -> Option<KafkaVersion> {
     let run = LastRun::read(launch.server_log()?).ok()??;
     let version = run.version?;
@@ -165,7 +167,8 @@ fn logged_version(candidate: &BrokerCandidate, launch: &Launch) -> Option<KafkaV
 }
 
 impl Host {
-    /// Checks whether what is known of the broker's version leaves no other result than that of `plan`.
+    /// Checks whether the broker's version is certain enough for `plan`. A guess is enough if the last release is known
+    /// exactly, or if its series is known and the plan has no damage that patch releases treat differently.
     pub(crate) fn settles_version_of(&self, plan: &RecoveryPlan) -> bool {
         let needs_patch = || {
             plan.partitions()

@@ -1,4 +1,7 @@
 //! Reads the cluster metadata of a broker in ZooKeeper mode, and confirms that it belongs to these log dirs.
+//!
+//! `host::topics` uses the result in place of a KRaft metadata log. The *image* is that metadata: the topics, their
+//! settings and replicas, and the brokers.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};

@@ -1,6 +1,6 @@
 //! Asks Docker and Podman about containers: their state, how their recent runs ended, and their output.
 //!
-//! krescue asks through the command line clients, because Podman has no daemon that could be asked in another way.
+//! An *engine* is either of the two. krescue asks through the command line clients, because Podman has no daemon.
 //! Docker's daemon and its data root are found without asking it.
 //!
 //! How a run ended comes from the engine's events, because a restart overwrites that in the container's state.
@@ -100,7 +100,7 @@ impl ContainerEngine {
         client.env("DOCKER_CONTEXT", "default")
     }
 
-    /// Checks whether the host at `root` has this engine, and a question changes nothing.
+    /// Checks whether the host at `root` has this engine, and whether asking it would start or create nothing.
     pub(crate) fn can_be_asked(self, root: &Path) -> bool {
         if !MAY_ASK.load(Ordering::Relaxed) || root != Path::new("/") {
             return false;
@@ -233,6 +233,8 @@ pub(crate) struct EndedRun {
     pub(crate) is_out_of_memory: bool,
 }
 
+/// Turns the engine's events, one JSON object on each line, into the runs that have ended. A run counts as out of
+/// memory if it failed within `MAX_EXIT_MS` of an `oom` event.
 fn runs_in(events: &str) -> Vec<EndedRun> {
     let mut runs = Vec::new();
     let mut started_at = None;
@@ -284,6 +286,7 @@ impl OutputCopy {
         jiff::Timestamp::now().duration_since(self.asked_at).abs() > MAX_COPY_AGE
     }
 
+    /// Appends the lines that the container has printed since the last one in the copy.
     fn extend(&mut self) -> Option<()> {
         self.asked_at = jiff::Timestamp::now();
         let known = self.last_line;
@@ -372,7 +375,6 @@ pub(crate) fn is_dockerd_running(root: &Path) -> bool {
     Daemon::of(root).is_running
 }
 
-/// Returns Docker's data root on the host at `root`.
 pub(crate) fn docker_dir(root: &Path) -> PathBuf {
     Daemon::of(root).data_root
 }
@@ -387,8 +389,8 @@ fn path_option(command: &[String], names: &[&str]) -> Option<PathBuf> {
     values.next_back().map(PathBuf::from).filter(|path| path.is_absolute())
 }
 
-/// Returns the command line of this host's dockerd. Any user can give a process that name, and a container can run a dockerd
-/// of its own.
+/// Returns the command line of this host's dockerd. Only a process of root in this PID namespace counts, because any
+/// user can give a process that name, and a container can run a dockerd of its own.
 fn dockerd_command(proc: &Path) -> Option<Vec<String>> {
     let namespace = |dir: &Path| dir.join("ns/pid").read_link().ok();
     let ours = namespace(&proc.join("self"));

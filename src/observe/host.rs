@@ -98,7 +98,8 @@ fn parse_fstab(line: &str) -> Option<(String, PathBuf)> {
     Some((source.to_owned(), PathBuf::from(point)))
 }
 
-/// Returns why `source` cannot be mounted, if its device is missing or the kernel logged an error for it.
+/// Returns why `source` cannot be mounted, if its device is missing or the kernel logged an error for it. Errors from
+/// before the disk was last attached are ignored.
 pub(crate) fn mount_error(root: &Path, source: &str) -> Option<String> {
     let by = |kind: &str, name: &str| format!("/dev/disk/by-{kind}/{}", name.trim_matches('"'));
     let device = match source.split_once('=') {

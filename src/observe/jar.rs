@@ -55,7 +55,6 @@ pub(crate) fn version_of_class_path(class_path: &str, under: &dyn Fn(&Path) -> P
     best(&names)
 }
 
-/// Returns the release of the jars in `dir`.
 pub(crate) fn version_of_jar_dir(dir: &Path) -> Option<JarVersion> {
     best(&jar_names(dir))
 }

@@ -1,4 +1,7 @@
-//! A command in a unit or a script that starts a broker.
+//! Parses a command that starts a broker, as a systemd unit or a shell script has it.
+//!
+//! krescue uses it to find a stopped broker's configuration, jars and server log. The configuration is left unknown if
+//! any argument is uncertain, because an unseen `--override` could name other log dirs.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,7 @@
-//! Checks the stores and the JAAS entries of the broker's listeners, with the rights of the broker's user.
+//! Checks the keystores, truststores and JAAS entries of the broker's listeners, with the rights of the broker's user.
+//!
+//! Each fault has an effect, such as `Exits` if Kafka would fail to start. `Unconfirmed` means that the fault may not
+//! apply at the next startup, and `OutOfReach` that krescue could not check the listener.
 
 use std::path::Path;
 
@@ -42,6 +45,8 @@ pub(crate) fn listener_faults(host: &Host, config: &Path) -> Vec<FaultyListener>
     found
 }
 
+/// Checks the TLS settings and each SASL mechanism of one listener. An unreadable file is a certain fault only if
+/// krescue has read with exactly the broker's rights.
 fn check(host: &Host, files: &BrokerFiles, listener: &SecuredListener) -> Vec<FaultyListener> {
     let settings = match files.sources().listener_settings(listener) {
         Ok(settings) => settings,

@@ -3,6 +3,9 @@
 //! The broker's login is the one with which it connects to its peers. The broker's user can often write its
 //! configuration, and so choose both a file and the address that gets its content. Every file of that login is
 //! therefore read with that user's rights, also the configuration itself.
+//!
+//! The *node* or *candidate* is this host's broker or controller. Its `Launch` is how it is started: by which process,
+//! unit or container, and with which variables.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
@@ -72,7 +75,6 @@ impl<'a> LoginChoice<'a> {
         }
     }
 
-    /// Returns the `bootstrap.servers` of the client properties.
     pub(crate) fn bootstrap_servers(&self) -> Option<&str> {
         match self {
             Self::File(_, file) => file.get("bootstrap.servers"),
@@ -109,7 +111,7 @@ impl<'a> LoginChoice<'a> {
     }
 }
 
-/// Returns the security of the operator's `properties`.
+/// Returns a client factory with the TLS and SASL settings in the operator's `properties` and JVM options.
 pub(crate) fn connector_of(properties: Option<&Properties>) -> Result<ClientFactory, ClientError> {
     let mut all = jvm_properties();
     all.entries.extend(properties.iter().flat_map(|file| file.entries.iter().cloned()));
@@ -126,7 +128,8 @@ fn may_use_broker_login(context: &Context) -> bool {
     context.whose == DataOrigin::Broker && context.command_config.is_none() && broker_login_ban().is_none()
 }
 
-/// Returns what the login of `node` would add to this run. It reads no secret.
+/// Returns what krescue would gain by logging in as `node`: a connection at all, or more permissions than a plaintext
+/// listener gives. It reads no secret.
 pub(crate) fn login_offer(context: &Context, node: &BrokerCandidate) -> LoginOffer {
     let has_login = !PeerListener::of(&node.broker, main_peers(node)).is_plaintext();
     if !has_login || is_requested() || is_remembered() || !may_use_broker_login(context) {
@@ -147,7 +150,7 @@ pub(crate) fn broker_identity(context: &Context, node: &BrokerCandidate) -> Resu
         return Ok(None);
     }
     if context.bootstrap.is_some() && uses_broker_login(context) {
-        // The named addresses decide whether the login applies.
+        // With `--bootstrap`, the addresses decide whether the broker's login is used, so ask the real client.
         return Ok(super::live_client(context, Ok(node.clone()))?.client.broker_login().map(str::to_owned));
     }
     let connector = read_broker_login(context, node, &listener)?;
@@ -196,6 +199,7 @@ pub(super) struct BrokerFiles {
 }
 
 impl BrokerFiles {
+    /// Reads the configuration with the rights of the broker's user, and prepares to open other files in the same way.
     pub(super) fn open(launch: &Launch, candidate: &BrokerCandidate, path: &Path) -> Result<Self, String> {
         let jvm = Jvm::of(launch, candidate, path)?;
         let roots = launch.view().mounts.into_iter().map(|(_, on_host)| on_host).collect();

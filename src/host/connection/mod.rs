@@ -133,7 +133,6 @@ impl BlockingClient {
         Ok(Self { client, found_by, node_id, host, runtime: runtime()? })
     }
 
-    /// Blocks until `future` has finished.
     pub(crate) fn run<T>(&self, future: impl Future<Output = T>) -> T {
         self.runtime.block_on(future)
     }
@@ -147,7 +146,6 @@ impl BlockingClient {
         })
     }
 
-    /// Returns the bootstrap list as text.
     pub(crate) fn bootstrap(&self) -> String {
         bootstrap_list(&self.client)
     }
@@ -168,7 +166,10 @@ pub(crate) fn live_client(
     live_client_with(context, candidate, None)
 }
 
-/// Works like [`live_client`]. With the `image` of the metadata log, it does not read that log.
+/// Works like [`live_client`]. A given `image` saves reading the metadata log.
+///
+/// The bootstrap addresses come from `--bootstrap`, else from `bootstrap.servers` in the client properties, else from a
+/// listener in the broker's configuration.
 pub(crate) fn live_client_with(
     context: &Context,
     candidate: Result<BrokerCandidate, OpError>,
@@ -413,7 +414,7 @@ fn local_listener<'a>(
 /// Returns a file in the directory of `config` with a client's settings for `protocol`, or for any secured protocol if that
 /// is `None`.
 ///
-/// krescue only offers it: the file decides as whom krescue logs in.
+/// krescue only suggests the file and never uses it unasked, because the file decides as whom krescue logs in.
 pub(crate) fn client_properties_beside(config: &Path, protocol: Option<&str>) -> Option<PathBuf> {
     let patterns = ["client.properties", "*client*.properties", "*admin*.properties", "*command*.properties"];
     let dir = config.parent()?;
@@ -563,7 +564,6 @@ impl ExpectedCluster {
         self.ids.first().map(String::as_str)
     }
 
-    /// Restricts `client` to this cluster.
     fn restrict(&self, client: Client) -> Client {
         client.restricted(self.ids.iter().cloned().collect(), self.unconfirmed.clone())
     }

@@ -1,6 +1,8 @@
-//! The launch of a broker in a container of Docker or Podman, or in a pod, and what its engine knows about it.
+//! Builds the `Launch` of a broker in a Docker or Podman container, or in a Kubernetes pod.
 //!
-//! The broker's directories are separated from those of the containers beside it.
+//! A *launch* is how a broker is started: its configuration, variables, jars and server log. The *engine* is Docker or
+//! Podman, and a *candidate* is a broker's configuration as krescue found it. To *enter* a container means that krescue
+//! translates paths and host names as the broker sees them, for the rest of this process.
 
 use std::cmp::Reverse;
 use std::io;
@@ -43,7 +45,8 @@ pub(crate) struct LeftVolume {
     pub(crate) mount_point: PathBuf,
 }
 
-/// Returns a launch that translates the paths of that container. Kafka's protocol has the broker's own paths.
+/// Returns a launch that translates the paths of the container in `ENTERED`. Kafka's responses name log dirs by their
+/// paths inside the container.
 pub(crate) fn entered() -> Launch {
     Launch { container: ENTERED.read().unwrap_or_else(PoisonError::into_inner).clone(), ..Launch::default() }
 }
@@ -83,6 +86,8 @@ impl Launches {
     }
 
     /// Returns the launch of the container that has the log dirs of `candidate`, however that was found.
+    ///
+    /// A container whose configuration is unknown counts only if it is the only one that mounts one of the log dirs.
     pub(in crate::host) fn container_of(candidate: &BrokerCandidate) -> Option<Launch> {
         let root = Path::new("/");
         if Pod::of_session().is_none() && !has_engine(root) {
@@ -123,6 +128,8 @@ impl Launches {
     }
 }
 
+/// Returns the launch of a container in which no broker is running. It is `Intended`, and so counts even without used
+/// log dirs, if the container is a broker that is starting or whose volumes are not mounted.
 fn of_docker(found: DockerContainer) -> Launch {
     let files = ContainerFiles::new(found.mounts(), found.layers().unwrap_or_default());
     let server_logs = match found.log_file() {
@@ -145,7 +152,8 @@ fn of_docker(found: DockerContainer) -> Launch {
     Launch { standing, server_logs, docker: Some(found), ..launch }
 }
 
-/// krescue's container has the broker's image and variables.
+/// Returns the launch of the broker in `pod`. It uses krescue's own files and variables, because `kubectl krescue`
+/// gives krescue's container the broker's image and variables.
 fn of_pod(pod: &'static Pod) -> Option<Launch> {
     let variables =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
@@ -189,7 +197,7 @@ impl Launch {
         Some(())
     }
 
-    /// Makes this process use the container's network and paths, and distrust the links that it can place.
+    /// Makes this process use the container's network and paths, and refuse the symlinks in its volumes.
     pub(super) fn enter(&self, candidate: &BrokerCandidate) {
         let route =
             |container: DockerContainer| -> network::Router { Arc::new(move |host, port| container.route(host, port)) };
@@ -218,7 +226,8 @@ impl Launch {
         }
     }
 
-    /// Checks whether a connection of krescue to `address` ends as one of the broker would.
+    /// Checks whether krescue reaches `address` over the same network as the broker. Only then does a failed connection
+    /// show that the broker would fail too.
     pub(crate) fn reaches_alike(&self, address: &Address) -> bool {
         let shares_network =
             self.pod.is_some() || self.docker.as_ref().is_some_and(|container| container.is_on("host"));
@@ -268,7 +277,7 @@ impl Launch {
             {
                 (uid, gids)
             }
-            // The plugin gives krescue the broker's image and security context, and so also its groups.
+            // `kubectl krescue` gives krescue the broker's image and security context, and so also its groups.
             Some(_) => {
                 (geteuid().as_raw(), [getegid()].into_iter().chain(getgroups().ok()?).map(Gid::as_raw).collect())
             }
@@ -278,7 +287,8 @@ impl Launch {
         (uid != 0).then(|| StartupUser { uid, gids, name: uid.to_string(), source })
     }
 
-    /// The accounts of this host mean nothing in the container.
+    /// Returns the uid and the gids of a Docker or Podman container, the primary group first. Names are looked up in
+    /// the container's own `/etc/passwd` and `/etc/group`.
     fn docker_user(&self) -> Option<(u32, Vec<u32>)> {
         let (given, added) = self.docker.as_ref()?.user();
         let (user, group) = given.split_once(':').map_or((given, None), |(user, group)| (user, Some(group)));
@@ -297,7 +307,7 @@ impl Launch {
         Some((id(&users, user)?, names.filter_map(|name| id(&groups, name)).collect()))
     }
 
-    /// Returns the volumes that an earlier container may have had for one of `log_dirs`.
+    /// Returns the unused anonymous volumes, which a removed container may have had for one of `log_dirs`.
     pub(crate) fn left_volumes(&self, log_dirs: &[PathBuf]) -> Vec<LeftVolume> {
         let Some(container) = &self.docker else { return Vec::new() };
         let others = container.others();
@@ -322,7 +332,8 @@ impl Launch {
         found
     }
 
-    /// Returns whose directories are on the volume at `mount_point`. The paths in `log_dirs` must have no links.
+    /// Separates the broker's directories on the volume at `mount_point` from those of other containers. The paths in
+    /// `log_dirs` must have no links.
     pub(crate) fn container_data(&self, mount_point: &Path, log_dirs: &[PathBuf]) -> ContainerData {
         let mut own = log_dirs.to_vec();
         own.extend(self.server_logs.iter().filter_map(|file| file.parent()?.canonicalize().ok()));

@@ -1,6 +1,8 @@
-//! A container of Docker, or of Podman, which describes its containers in Docker's format.
+//! Describes a container of Docker or Podman (the *engine*) from the JSON of `container inspect`: its state, mounts,
+//! layers and networks.
 //!
-//! A name or an address is reached as the container does, or would if it were running.
+//! `route` resolves a host name as the container does, so that krescue can reach peers such as `kafka-2:9092` from
+//! outside.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -239,7 +241,7 @@ impl DockerContainer {
         .filter(|path| path.is_absolute())
     }
 
-    /// Returns that file, or else a copy of the output that the engine has.
+    /// Returns the `log_file`, or else a copy of the output that the engine has.
     pub(super) fn output(&self) -> Option<PathBuf> {
         match self.log_file() {
             Some(file) => Some(file.to_owned()),
@@ -258,7 +260,6 @@ impl DockerContainer {
         ContainerName { name: self.name().to_owned(), image: self.config.image.clone(), project_paths }
     }
 
-    /// Returns the name of its Compose project.
     pub(super) fn project(&self) -> Option<&str> {
         self.label(PROJECT_LABEL)
     }
@@ -283,7 +284,6 @@ impl DockerContainer {
         self.config.image.contains("kafka") || self.variables().keys().any(|name| name.starts_with("KAFKA_"))
     }
 
-    /// Returns its `--stop-timeout`.
     pub(super) fn stop_seconds(&self) -> Option<u64> {
         self.config.stop_timeout.map(|timeout| u64::try_from(timeout).unwrap_or(u64::MAX))
     }
@@ -382,7 +382,11 @@ impl DockerContainer {
         read_text(&self.hosts_file()).unwrap_or_default().lines().filter_map(address).collect()
     }
 
-    /// Returns the way to `host`, or `None` if only this host's own way is known.
+    /// Returns the addresses and the network namespace through which the container reaches `host`, or `None` if krescue
+    /// should connect as usual.
+    ///
+    /// It tries loopback inside the container, the container's `/etc/hosts`, the containers on the same networks, and
+    /// then Docker's name server. A peer container that is stopped gives an error.
     pub(super) fn route(&self, host: &str, port: u16) -> Option<io::Result<NetworkPath>> {
         let mut all = Self::all(&self.root, &mut Vec::new());
         all.retain(|container| container.engine == self.engine);

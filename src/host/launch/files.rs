@@ -1,4 +1,7 @@
 //! Resolves a container's paths from outside. Its files are untrusted, so no link may lead out of it.
+//!
+//! The paths are mapped through the container's mounts and its *layers*, the stacked directories of its root file
+//! system. This also works while the container is stopped.
 
 use std::ffi::OsString;
 use std::path::{Component, Path, PathBuf};
@@ -64,7 +67,8 @@ impl ContainerFiles {
         )
     }
 
-    /// Returns the container's path without links, or `None` if it has too many.
+    /// Resolves `..` and symbolic links as the container would: an absolute link starts again at the container's root.
+    /// Returns `None` after `MAX_LINKS` links.
     fn resolve(&self, path: &Path) -> Option<PathBuf> {
         let parts = |path: &Path| -> Vec<OsString> {
             let named =
@@ -103,7 +107,7 @@ impl ContainerFiles {
         self.mounts.iter().cloned().chain(layers).collect()
     }
 
-    /// Returns where a path without symbolic links is.
+    /// Returns this host's path of a resolved container path. A file that does not exist is placed in the top layer.
     fn place(&self, path: &Path) -> PathBuf {
         let in_top_layer = || open_under(self.layers.first().map_or(Path::new(NOWHERE), PathBuf::as_path), path);
         self.copies(path).into_iter().next().unwrap_or_else(in_top_layer)

@@ -81,7 +81,7 @@ pub(super) struct IdleContainer {
 }
 
 impl IdleContainer {
-    /// Returns the launch. Its configuration is the empty path if that is unknown.
+    /// Returns how the container starts its broker (a `Launch`). The configuration is the empty path if it is unknown.
     pub(super) fn launch(self, found_by: String) -> Launch {
         let named = Script::of_container(&self.command, &self.variables);
         let named =
@@ -101,6 +101,10 @@ impl IdleContainer {
         Some(self.files.on_host(path.as_ref())).filter(|file| file.is_file())
     }
 
+    /// Returns the configuration that the image's start script gives to Kafka.
+    ///
+    /// A generated file is used if it has every key that the operator has set, and is not older than the operator's
+    /// mounted file. Otherwise the settings are derived from the variables, and kept in memory under `derived_path`.
     fn config(&self) -> Option<PathBuf> {
         // A file of the image is a sample.
         let is_own = |file: &PathBuf| {

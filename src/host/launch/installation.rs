@@ -1,4 +1,7 @@
 //! The places where packages, tarballs, cluster managers and images put a broker's configuration, jars and logs.
+//!
+//! A *home* is a directory that Kafka is installed in, such as `/opt/kafka`. A `Launch` is what krescue knows about how
+//! a broker is started. This file fills in the jars and logs that the broker's process or service does not show.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -60,7 +63,7 @@ const LOG4J_CONFIGS: [&str; 3] = ["log4j.properties", "log4j2.yaml", "log4j2.pro
 /// The dirs that packages log to.
 const PACKAGE_LOG_DIRS: [&str; 3] =
     ["/var/log/kafka", "/var/log/confluent/kafka", "/var/snap/*kafka*/common/var/log/kafka"];
-/// The same for a controller that Confluent's Ansible roles or the snap install, possibly on the host of a broker.
+/// The log directories of a controller that Confluent's Ansible roles or the snap install, possibly beside a broker.
 const CONTROLLER_LOG_DIRS: [&str; 2] = ["/var/log/controller", "/var/snap/*kafka*/common/var/log/kraft"];
 /// Cloudera Manager puts the host's name into that of the log.
 const CLOUDERA_LOG: &str = "/var/log/kafka/kafka-broker-*.log";

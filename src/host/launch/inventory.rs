@@ -1,8 +1,8 @@
 //! Lists the containers and the volumes of this host, and finds their files while no container runs.
 //!
-//! Their engine is asked first. If Docker's daemon is down or does not answer, its private files stand in, which only
-//! root can read. The layers in Docker's containerd image store are also found from files, because the daemons may be
-//! down.
+//! The *engine* (Docker or Podman) is asked first. If Docker's daemon is down or does not answer, krescue reads
+//! Docker's private files instead, which needs root. The layers in Docker's containerd image store are also found from
+//! files, because the daemons may be down.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -85,6 +85,7 @@ impl EngineVolume {
 /// What an engine has answered, or `None` if it has not.
 type EngineAnswer = Option<Vec<DockerContainer>>;
 
+/// Returns the containers of `engine`, or `None` if it does not answer. Either result is reused for `max_age`.
 fn containers_of(engine: ContainerEngine, root: &Path, max_age: Duration) -> EngineAnswer {
     static ANSWERS: Mutex<Vec<(ContainerEngine, Instant, EngineAnswer)>> = Mutex::new(Vec::new());
     if !engine.can_be_asked(root) {
@@ -101,6 +102,8 @@ fn containers_of(engine: ContainerEngine, root: &Path, max_age: Duration) -> Eng
     answer
 }
 
+/// Lists and inspects all containers, and attaches its volume to each mount. Docker does not report whether a volume is
+/// anonymous, so one counts as such if it has a generated name that no option of the container asks for.
 fn ask_for_containers(engine: ContainerEngine, root: &Path) -> EngineAnswer {
     let ids = engine.ask(&["ps", "--all", "--quiet", "--no-trunc"])?;
     let mut all: Vec<DockerContainer> = engine.inspect("container", &ids.split_whitespace().collect::<Vec<_>>())?;
@@ -143,7 +146,6 @@ pub(crate) fn is_podman_silent() -> bool {
     engine.can_be_asked(root) && containers_of(engine, root, MAX_AGE).is_none()
 }
 
-/// Returns the volumes of all engines.
 pub(in crate::host) fn engine_volumes(root: &Path, notes: &mut Vec<String>) -> Vec<EngineVolume> {
     ContainerEngine::ALL.into_iter().flat_map(|engine| volumes_of(engine, root, notes)).collect()
 }
@@ -249,7 +251,6 @@ fn read_json<T: DeserializeOwned>(file: &Path) -> Option<T> {
     serde_json::from_str(&read_text(file).ok()?).ok()
 }
 
-/// Reads all containers from Docker's files.
 fn stored_containers(root: &Path, notes: &mut Vec<String>) -> Vec<DockerContainer> {
     let files = expand(&docker_dir(root), "/containers/*/config.v2.json", notes).into_iter();
     files.filter_map(|file| stored_container(root, file.parent()?)).collect()
@@ -277,7 +278,6 @@ fn stored_container(root: &Path, home: &Path) -> Option<DockerContainer> {
     Some(found)
 }
 
-/// Reads all volumes from Docker's files.
 fn stored_volumes(root: &Path, notes: &mut Vec<String>) -> Vec<EngineVolume> {
     let dirs = expand(&docker_dir(root), "/volumes/*/_data", notes).into_iter();
     dirs.filter_map(|data| Some(stored_volume(data.parent()?))).collect()
@@ -361,7 +361,9 @@ fn snapshot_dirs(root: &Path, docker: &Path, snapshotter: &str, id: &str) -> Opt
     })
 }
 
-/// Returns the number of the container's snapshot, and those of its ancestors. A key is `NAMESPACE/SEQUENCE/NAME`.
+/// Reads containerd's Bolt database, and returns the numbers of the container's snapshot and of its ancestors.
+///
+/// A key is `NAMESPACE/SEQUENCE/NAME`, and Docker's namespace is `moby`. A snapshot's `id` is a varint.
 fn snapshot_numbers(database: &[u8], id: &str) -> Option<Vec<u64>> {
     let file = BoltFile::open(database)?;
     let bucket = file.get(file.get(file.root, "v1")?, "snapshots")?;

@@ -1,5 +1,8 @@
 //! Follows a broker's container between two runs of Kafka: its state, how its last run ended, and what a stop and a
 //! start remove.
+//!
+//! The *engine* is Docker or Podman. The *entry script* is what the image runs before Kafka's JVM. A `Launch` is what
+//! krescue knows about how the broker is started, including its container and the systemd unit that runs it.
 
 use std::path::{Path, PathBuf};
 
@@ -93,7 +96,8 @@ fn now_ms() -> i64 {
 }
 
 impl DockerContainer {
-    /// Returns how far it is with a start of the broker. This does not change once Kafka runs.
+    /// Returns how far the container is with starting the broker, or `None` if no start is under way. It does not look
+    /// for Kafka's process, so the answer is still `EntryScript` once Kafka runs.
     fn start_phase(&self) -> Option<StartPhase> {
         let state = &self.state;
         // The process may be hidden from this user.
@@ -134,6 +138,9 @@ impl DockerContainer {
     }
 
     /// Returns the run that shows why the broker went down.
+    ///
+    /// After a restart that is often not the newest run, which may still be running or may have been killed by an
+    /// operator to end a crash loop. The engine is then asked for the run before it.
     fn last_run(&self) -> Option<EndedRun> {
         let last = self.run_in_state()?;
         if self.restart_count == 0 {
@@ -175,7 +182,6 @@ fn may_catch_sigterm(proc: &Path, pid: u32) -> bool {
 }
 
 impl Launch {
-    /// Returns the engine and the name of the broker's container.
     pub(crate) fn engine_container(&self) -> Option<(ContainerEngine, &str)> {
         self.docker.as_ref().map(|container| (container.engine, container.name()))
     }
@@ -239,6 +245,9 @@ impl Launch {
         Some((pod.last_exit()?, pod.server_log()))
     }
 
+    /// Works out which log dirs a stop and a start would lose: those in memory, and if the container is replaced, those
+    /// in its writable layer or in a volume that is deleted or not mounted again.
+    ///
     /// Returns `None` unless the broker is in a container of Docker or Podman.
     pub(crate) fn removal(&self, candidate: &BrokerCandidate) -> Option<Removal> {
         let container = self.docker.as_ref()?;

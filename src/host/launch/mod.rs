@@ -1,4 +1,8 @@
-//! How a broker is started on this host: its configuration, jars and server log, by process, unit, script or container.
+//! Describes how a broker is started on this host.
+//!
+//! A *launch* is one way of starting it that krescue has found in a process, a systemd unit, a script or a container.
+//! It has the configuration file, overrides, variables, jars and server logs, and it translates a container's paths.
+//! `host::search` reads each launch's configuration to get a *candidate*: a broker that a command could work on.
 
 mod container;
 mod docker;
@@ -41,7 +45,8 @@ pub(super) use crate::observe::container_engine::docker_dir;
 pub(super) type ReadConfig =
     fn(&Path, &[(String, String)], &Path, &ProviderEnvironment<'_>) -> Result<BrokerConfig, SettingsError>;
 
-/// What a launch proves about the broker.
+/// How strongly a launch shows that its broker really exists. A launch that *counts* becomes a result of the search,
+/// and a log dir is *used* if it has a `meta.properties`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum Standing {
     /// Someone set up or started this broker. It counts even if its log dirs are missing.
@@ -107,7 +112,7 @@ impl Launch {
         Self { found_by, config: config.to_owned(), cwd, ..Self::default() }
     }
 
-    /// Reads the broker's configuration.
+    /// Reads the broker's configuration with `read`, and translates a container's log dirs to this host's paths.
     pub(super) fn candidate(&self, read: ReadConfig) -> Result<BrokerCandidate, SettingsError> {
         let cwd = self.cwd.as_deref().unwrap_or(Path::new("/"));
         if self.is_in_container() && self.config.exists() && !self.config.is_file() {
@@ -183,7 +188,7 @@ impl Launch {
 
     /// Returns the prefix of the variables from which the container writes its configuration, if it does.
     pub(crate) fn settings_prefix(&self) -> Option<&'static str> {
-        // A file that is mounted by itself is the operator's.
+        // A configuration that is mounted as a single file was written by the operator, not from the variables.
         let places = self.container.as_ref()?.places();
         let is_mounted = places.iter().any(|(_, host)| *host == self.config);
         let keys = ["LOG_DIRS", "PROCESS_ROLES", "ZOOKEEPER_CONNECT"];

@@ -1,7 +1,10 @@
-//! Finds the service that starts and stops a broker.
+//! Finds the service that starts and stops a broker: a systemd unit, a supervisord program, a container or a pod.
 //!
-//! Root passes its name to a service manager, so the name must come from that manager's own files. The cgroup of a process
-//! is not enough: it may be that of cron, of supervisord, or of a unit that the broker's user has named.
+//! krescue may run as root and passes the service's name to its manager, so the name must come from that manager's own
+//! files. The cgroup of a process is not enough: it may be that of cron, of supervisord, or of a unit that the broker's
+//! user has named.
+//!
+//! A `Launch` is one way in which a broker is started, and `Launches` has all that were found on this host.
 
 use std::path::{Path, PathBuf};
 
@@ -83,6 +86,8 @@ impl Launches {
         }
     }
 
+    /// Returns the service of a broker outside a container: the unit or the supervisord program that starts the same
+    /// configuration. Among several such units, only `seen_unit` counts.
     fn on_host(&self, launch: &Launch, seen_unit: Option<&str>) -> Option<BrokerService> {
         let config = real_path(&launch.config);
         let defined = self.found.iter().filter(|other| other.pid.is_none() && other.unit.is_some());
@@ -108,6 +113,8 @@ impl Launches {
     }
 }
 
+/// Returns the supervisord programs from the files that no other user can change. Returns none if others can change
+/// a `supervisord.conf`.
 fn programs(root: &Path) -> Vec<SupervisedProgram> {
     let files = SUPERVISORD_FILES.iter().flat_map(|pattern| expand(root, pattern, &mut Vec::new()));
     let (files, open): (Vec<_>, Vec<_>) = files.partition(|file| is_protected(file));
@@ -127,7 +134,7 @@ fn console_log(program: &SupervisedProgram) -> Option<PathBuf> {
     LastRun::read(file).ok()?.map(|_| file.clone())
 }
 
-/// Returns that file for the process `pid`, if supervisord has started it.
+/// Returns the `console_log` of the process `pid`, if supervisord has started it.
 pub(super) fn console_log_of_process(pid: u32) -> Option<PathBuf> {
     let environment = std::fs::read(format!("/proc/{pid}/environ")).ok()?;
     let environment = String::from_utf8_lossy(&environment);

@@ -1,5 +1,9 @@
 //! Collects the launches of this host from processes, units, init scripts and containers.
 //!
+//! A *launch* is one way in which a broker is started: its configuration, overrides, jars and log. Its *standing* is
+//! how strongly it shows that the broker exists, from `Intended` (someone set it up) to `Possible`. `host::search`
+//! turns launches into *candidates*, the brokers that a command could work on.
+//!
 //! krescue also remembers the broker that it last saw running, because a stopped one leaves fewer traces.
 
 use std::collections::BTreeSet;
@@ -70,7 +74,6 @@ pub(in crate::host) struct Launches {
 }
 
 impl Launches {
-    /// Inspects this host.
     pub(in crate::host) fn of_host(context: &Context) -> Self {
         Self { last: LastBroker::read(context), ..Self::under(Path::new("/")) }
     }
@@ -117,6 +120,7 @@ impl Launches {
         launch
     }
 
+    /// Returns the launch of a broker that is known only by its log dirs: its container, or else the remembered broker.
     fn of_log_dirs(context: &Context, candidate: &BrokerCandidate) -> Launch {
         let last = LastBroker::read(context).filter(|last| last.log_dirs == candidate.broker.log_dirs.value);
         let mut launch = Self::container_of(candidate).or_else(|| Some(last?.launch())).unwrap_or_default();
@@ -124,6 +128,8 @@ impl Launches {
         launch
     }
 
+    /// Returns the launch that uses `config`, preferring the candidate's own process and unit. If no launch is certain,
+    /// it records the service that may start the broker with other log dirs.
     fn of_configured(context: &Context, candidate: &BrokerCandidate, config: &Path) -> Launch {
         let mut launches = Self::of_host(context);
         // The instances of a template unit can share one configuration.
@@ -230,6 +236,8 @@ impl Launches {
         self.found.push(launch);
     }
 
+    /// Adds a launch for each command that a systemd unit may run. A unit with exactly one command is the strongest
+    /// evidence. Several commands, such as the branches of a script, are alternatives unless a broker is running.
     fn add_units(&mut self) {
         for unit in unit_starts(&self.root) {
             let name = unit.name;

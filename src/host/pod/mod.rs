@@ -1,9 +1,11 @@
-//! The pod in which `kubectl krescue` runs krescue, in an ephemeral container.
+//! The broker's pod, as krescue sees it from the ephemeral container that `kubectl krescue` (the *plugin*) adds to it.
 //!
 //! A pod has no right to read itself, so the plugin keeps copies of its JSON and of the broker's output in a directory.
+//! To keep the broker down, the plugin *holds* its container by setting an invalid image. A *release* restores the
+//! image.
 //!
-//! The pod's limits decide how much space is left for new files. No file system shows these limits: the kubelet
-//! enforces them later.
+//! *Headroom* is the space that the pod's limits leave for new files, such as backups. No file system shows these
+//! limits: the kubelet enforces them later.
 
 pub(crate) mod spec;
 
@@ -78,7 +80,7 @@ impl Pod {
         POD.as_ref()
     }
 
-    /// Asks the pod's JSON as it is now.
+    /// Parses the plugin's current copy of the pod's JSON, and passes it to `ask`.
     pub(crate) fn read<T>(&self, ask: impl FnOnce(&BrokerPod<'_>) -> Option<T>) -> Option<T> {
         let json = spec::read(&mut File::open(self.dir.join("pod.json")).ok()?, "the pod").ok()?;
         ask(&BrokerPod::of(&json, Some(&self.container)).ok()?)
@@ -213,15 +215,16 @@ impl Pod {
         if has_target && is_writable(&shared) { shared } else { self.dir.join("state") }
     }
 
-    /// Returns the folder for what a route leaves for later. The dashboard after a hold or a release runs in another
-    /// container, which cannot see a `state_dir` in this one.
+    /// Returns the folder that stores the pending steps of a *route*, the list of steps back to a serving broker. The
+    /// dashboard after a hold or a release runs in another container, which cannot see a `state_dir` in this one.
     pub(crate) fn route_dir<'a>(&self, state_dir: &'a Path) -> &'a Path {
         let shared = Path::new(SHARED_DIR);
         let is_private = state_dir.starts_with(&self.dir) && is_writable(shared);
         if is_private || RouteStore::is_in(shared) { shared } else { state_dir }
     }
 
-    /// Tells the plugin to leave this dashboard open once the broker runs. A new one would lack its confirmation.
+    /// Tells the plugin to leave this dashboard open once the broker runs. A new dashboard would not know what the
+    /// operator has confirmed.
     pub(crate) fn keep_dashboard(&self) -> io::Result<()> {
         files::write(&self.dir.join(format!("stay.{}", std::process::id())), "")
     }
@@ -269,7 +272,7 @@ impl PodStorage<'_> {
         self.mounts.iter().filter(|mount| dir.starts_with(mount_path(mount))).max_by_key(|mount| mount_path(mount))
     }
 
-    /// Returns the limit of the pod that files in `dir` count against. A claim counts against none.
+    /// Returns the limit of the pod that files in `dir` count against. Files on a persistent volume count against none.
     fn limit_of(&self, dir: &Path) -> Option<SpaceLimit> {
         match self.mount_of(dir) {
             Some(mount) => limit_of_volume(self.pod.volume_of(mount)?),
@@ -288,6 +291,8 @@ impl PodStorage<'_> {
         }
     }
 
+    /// Returns what is left of a pod-wide `limit` after a safety margin and the files that krescue can see. Returns
+    /// `None` if the pod has no such limit.
     fn pod_headroom(&self, limit: SpaceLimit, own_dirs: &[&Path]) -> Option<BackupHeadroom> {
         let parts = self.parts_of(limit);
         if parts.is_empty() {

@@ -85,7 +85,6 @@ pub(crate) fn read(input: &mut dyn Read, source: &str) -> Result<Value, OpError>
     }
 }
 
-/// Returns the string at a JSON pointer.
 pub(crate) fn text<'a>(json: &'a Value, pointer: &str) -> Option<&'a str> {
     json.pointer(pointer)?.as_str()
 }
@@ -139,7 +138,7 @@ impl<'a> BrokerPod<'a> {
         Ok(pod)
     }
 
-    /// Returns the pod with the image that it had before the plugin held it.
+    /// Returns the pod with its original image. `kubectl krescue --hold` replaces that to keep the broker down.
     pub(crate) fn without_hold(self) -> Self {
         match self.annotation("krescue/image") {
             Some(image) if self.image == super::HELD_IMAGE => Self { image, ..self },
@@ -226,7 +225,6 @@ impl<'a> BrokerPod<'a> {
             .find(|status| status.get("name") == self.container.get("name"))
     }
 
-    /// Returns the volume of a container's `mount`.
     pub(crate) fn volume_of(&self, mount: &Value) -> Option<&'a Value> {
         items(self.json, "/spec/volumes").iter().find(|volume| volume.get("name") == mount.get("name"))
     }
@@ -301,6 +299,8 @@ pub(crate) enum PodValue {
 }
 
 impl ImageSetting {
+    /// Returns what `pod` shows about this setting. An `--override` wins over an assignment in the command, which wins
+    /// over the container's variables.
     pub(crate) fn in_pod(&self, pod: &BrokerPod<'_>) -> PodValue {
         let statements = statements(&pod.command().join(" "));
         let words = || statements.iter().flatten().map(String::as_str);

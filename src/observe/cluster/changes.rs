@@ -1,4 +1,6 @@
-//! Logs what changes between two samples of the cluster.
+//! Writes to krescue's own log what changes between two samples of the cluster, such as a broker that leaves.
+//!
+//! A *sample* is one poll of all brokers. `ReplicaMeter` passes each one here.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -22,7 +24,6 @@ pub(super) struct ClusterChanges {
 }
 
 impl ClusterChanges {
-    /// Logs what is new in `sample`.
     pub(super) fn log(&mut self, sample: &ClusterSample) {
         let is_first = self.brokers.is_none();
         let notices = self.notices(sample);
@@ -73,7 +74,7 @@ impl ClusterChanges {
         }
     }
 
-    /// A dir that its broker did not report keeps its last known state.
+    /// Reports the log dirs that went offline or came back. A dir that its broker did not report keeps its last state.
     fn compare_log_dirs(&mut self, sample: &ClusterSample, notices: &mut Vec<ChangeNotice>) {
         for (id, broker) in &sample.brokers {
             for dir in broker.log_dirs.iter().flatten() {
@@ -115,7 +116,7 @@ impl ClusterChanges {
     }
 }
 
-/// A broker without a failure may not have been asked.
+/// Checks whether broker `id` has answered in `sample`. Having no failure is not enough: it may not have been asked.
 fn has_answered(sample: &ClusterSample, id: i32) -> bool {
     sample.brokers.get(&id).is_some_and(|broker| broker.log_dirs.is_some())
         || sample.replicas.keys().any(|(_, holder)| *holder == id)

@@ -106,6 +106,9 @@ impl BurstEstimator {
 
     /// Estimates the time to fetch `left` while the leader adds `appends` per second. Returns `None` if the replica
     /// does not fetch in bursts, or has stopped.
+    ///
+    /// Each period reduces the lag by one burst minus what the leader appends meanwhile. The estimate is the wait for
+    /// the next burst, plus the whole periods needed, plus the part of the last burst.
     #[expect(clippy::cast_precision_loss, clippy::cast_possible_truncation, reason = "an estimate in whole seconds")]
     pub(super) fn ends_in(&self, left: u64, appends: f64, now: Timestamp) -> Option<InSyncIn> {
         let last = self.bursts.back()?;
@@ -217,8 +220,8 @@ impl Backlog {
         }
     }
 
-    /// The replica with the most lag ends with the backlog, and no other ends later. A backlog that does not shrink
-    /// leaves each replica its own estimate.
+    /// Gives `rows` the estimate of their broker's backlog. The replica with the most lag is in sync when the backlog
+    /// is gone, and no other one later. If the backlog does not shrink, each replica keeps its own estimate.
     fn share(&self, rows: &mut [&mut ReplicaRow]) {
         let left = self.0.back().zip(self.shrink_rate()).and_then(|((_, records), rate)| seconds(*records, rate));
         let most_lag = rows.iter().map(|row| row.lag_records).max().flatten();

@@ -1,4 +1,5 @@
-//! Samples the partitions that concern one broker, at a cost that does not grow with the cluster.
+//! Samples the partitions that *concern* one broker, at a cost that does not grow with the cluster. A partition
+//! concerns it if it has a replica there, or has no leader. A *sample* is one poll of the cluster.
 //!
 //! Kafka describes only whole topics, so the topics of one broker can be as large as the cluster. Their metadata is
 //! therefore kept between samples. A sample describes the topics whose offsets suggest a change, and the others in turns.
@@ -116,7 +117,8 @@ impl BrokerFocus {
         Ok(())
     }
 
-    /// Returns the topics to describe, or `None` for all topics of the cluster.
+    /// Returns the topics to describe, or `None` for all topics of the cluster. They are the `suspects`, plus this
+    /// broker's least recently described topics until `PARTITIONS_PER_SAMPLE` is reached.
     fn due_topics(&self, now: Timestamp) -> Option<BTreeSet<String>> {
         let age = now.0.saturating_sub(self.surveyed_at?.0);
         if !(0..SURVEY_INTERVAL_MS).contains(&age) || self.cluster_partitions() <= PARTITIONS_PER_SAMPLE {

@@ -1,4 +1,5 @@
-//! Turns samples into rows with lag, rates, the time until in sync, and causes.
+//! Turns successive samples of the cluster into one row for each replica, with its lag, its rates, the time until it is
+//! in sync, and the causes of its lag. A *sample* is one poll of all brokers, and a *track* is one replica's history.
 //!
 //! A replica's lag in time comes from the history of the leader's log end offset.
 
@@ -195,7 +196,6 @@ pub(crate) struct MoveMeter {
 }
 
 impl MoveMeter {
-    /// Adds a sample.
     pub(crate) fn note(&mut self, at: Timestamp, left: i64) {
         push(&mut self.left, at, left);
     }
@@ -243,6 +243,8 @@ fn lag_bytes(replica: &ReplicaSample, leader: Option<&ReplicaSample>, lag_record
     (Some(lag.bytes), lag.is_exact)
 }
 
+/// Estimates when a replica joins the ISR: from its fetch bursts if it has any, else from its fetch rate minus the
+/// leader's append rate. `row.causes` must be set already.
 fn in_sync_in(row: &ReplicaRow, track: &Track, appended_bytes: Option<f64>) -> InSyncIn {
     if row.is_in_sync() {
         return InSyncIn::Now;
@@ -293,6 +295,8 @@ pub(super) fn seconds(left: u64, per_second: f64) -> Option<u64> {
     (per_second > 0.0).then(|| (left as f64 / per_second).ceil() as u64)
 }
 
+/// Returns why a replica lags or is out of sync, the most important cause first. A stall, and a replica that has no lag
+/// but stays outside the ISR, count only after `LASTING_MS`.
 fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<LagCause> {
     let mut causes = Vec::new();
     if row.leader.is_none() {

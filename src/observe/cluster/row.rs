@@ -1,4 +1,6 @@
-//! The measured state of one replica.
+//! The measured state of one replica in a running cluster, as `ReplicaMeter` computes it from successive polls.
+//!
+//! A *row* is one line of the replica tables. In the comments of its fields, "it" is the replica.
 
 use std::path::PathBuf;
 
@@ -162,7 +164,7 @@ pub enum LagCause {
 }
 
 impl ReplicaRow {
-    /// Checks whether its partition counts for the verdict on `broker`.
+    /// Checks whether the partition has a replica on `broker`, or has no leader. Without a broker, this is always true.
     pub(crate) fn concerns(&self, broker: Option<i32>) -> bool {
         super::focus::concerns(broker, &self.replicas, self.leader)
     }

@@ -147,6 +147,8 @@ pub(super) enum Coverage {
 }
 
 /// Measures the replicas of the partitions that `described` returns.
+///
+/// Leaders are asked for their log end offsets before and after the followers, which bounds each lag from both sides.
 #[tracing::instrument(level = "debug", target = "cluster", name = "sample_cluster", skip_all)]
 pub(super) async fn measure(
     client: &Arc<Client>,

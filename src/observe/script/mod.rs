@@ -3,6 +3,10 @@
 //! Conditions are not evaluated and functions are not called. The script is read from top to bottom, with the files
 //! that it sources or runs, once for each value that a branch gives a variable. What is not modeled makes the variables
 //! that it may change, or the command, unknown. A value with `DOUBT` in it is a guess.
+//!
+//! `UNKNOWN` and `DOUBT` are marker characters inside strings. `UNKNOWN` replaces text that only running a command
+//! would give, such as `$(hostname)`. `DOUBT` is added to a value that unread code may have changed. A configuration
+//! path with either marker is not trusted, because krescue could then repair the wrong log dirs.
 
 pub(super) mod supervisord;
 mod syntax;
@@ -113,7 +117,11 @@ impl Script {
         })
     }
 
-    /// Calls `read` with every assignment, and again without each one that is in a branch.
+    /// Calls `read` once with every assignment, and again without each one that is in a branch, and merges the
+    /// commands.
+    ///
+    /// If a pass skipped code that may start a broker, or a command's configuration is unknown, the result is a single
+    /// command without a configuration. Otherwise commands whose configuration exists are preferred.
     fn explore(root: &Path, read: impl Fn(&mut ScriptReader)) -> Self {
         let pass = |left_out, late| {
             let mut reader = ScriptReader::new(root, left_out);
@@ -150,7 +158,7 @@ impl Script {
     }
 }
 
-/// Turns the file of a service manager into a script.
+/// Turns the file of a service manager (`OpenRC`, Upstart, supervisord or a systemd user unit) into a shell script.
 fn as_script(file: &Path, text: &str) -> String {
     if text.contains("bin/openrc-run") || text.contains("\ncommand_args=") {
         let name = file.file_name().unwrap_or_default().display();
@@ -256,6 +264,8 @@ impl ScriptReader {
         None
     }
 
+    /// Walks the commands of `text`, and tracks the blocks around each. An assignment below a condition counts as a
+    /// branch. A start inside a function or a loop is *deferred*: assignments later in the text may run before it.
     fn run(&mut self, file: &Path, text: &str) {
         self.reads += 1;
         if self.reads > MAX_READS {
@@ -377,6 +387,8 @@ impl ScriptReader {
         words
     }
 
+    /// Applies one simple command: an assignment or a modeled builtin changes the variables, and any other program goes
+    /// to `follow`. `written` are its words before expansion.
     fn command(&mut self, file: &Path, written: &[&str]) {
         let (prefixes, written) = written.split_at(written.iter().take_while(|word| is_in(PREFIXES, word)).count());
         let declares = prefixes.iter().any(|prefix| is_in("export local readonly declare typeset", prefix));
@@ -534,6 +546,8 @@ impl ScriptReader {
         self.written.append(&mut other.written);
     }
 
+    /// Records a command that starts a broker. Its configuration is dropped if the command is a guess, if the script
+    /// may rewrite the file, or if the file's log dirs use a variable that is not known.
     fn record(&mut self, file: &Path, words: &[String], arguments: &[String]) {
         // Scripts also pass the start script's name to tools that stop a process or check for it.
         let is_config = |argument: &String| argument.contains(['/', '.', UNKNOWN]) && !argument.ends_with("pid");

@@ -87,7 +87,8 @@ impl SupervisedProgram {
         })
     }
 
-    /// Checks whether a startup is coming, given what `supervisorctl status` prints while the log dirs are free.
+    /// Checks whether supervisord is about to start the broker, given what `supervisorctl status` prints while no
+    /// process holds the log dirs. Returns `None` for an unknown state.
     pub(crate) fn is_due(&self, status: &str) -> Option<bool> {
         match status.split_whitespace().nth(1)? {
             "STARTING" | "RUNNING" | "BACKOFF" => Some(true),

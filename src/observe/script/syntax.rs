@@ -2,6 +2,9 @@
 //!
 //! The text may also come from the file of a service manager, which is not valid shell. `brush-parser` rejects a whole
 //! text for one open quote, and expands nothing.
+//!
+//! Expansion runs no command. Text that it cannot compute becomes the marker character `UNKNOWN`, and a value with the
+//! marker `DOUBT` is a guess.
 
 use std::path::Path;
 
@@ -38,6 +41,7 @@ pub(super) fn tokens(text: &str) -> Vec<&str> {
     tokens
 }
 
+/// Returns the length in bytes of the first word, which continues through quotes, escapes, `$(...)` and `${...}`.
 fn word_len(text: &str) -> usize {
     let mut quote = None;
     let mut rest = text;
@@ -74,7 +78,6 @@ fn bracketed(text: &str) -> Option<&str> {
     text.get(2..end)
 }
 
-/// Checks whether `c` can be part of a variable's name.
 pub(super) fn is_name_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_'
 }

@@ -1,4 +1,7 @@
-//! Sorts a broker's errors by what must change, with `assets/signatures.toml`, the one table of known errors.
+//! Classifies a broker's errors by what the operator must change, such as the heap, a port or a full volume.
+//!
+//! A *signature* is an entry of `assets/signatures.toml`: the text by which a known error is recognized, its kind, and
+//! the advice. A *cause* is the text of one or more logged errors with their exceptions.
 
 use std::sync::LazyLock;
 
@@ -56,7 +59,6 @@ impl ErrorCauseKind {
     }
 }
 
-/// Returns the absolute paths in a cause.
 pub(crate) fn paths_in(cause: &str) -> impl Iterator<Item = &std::path::Path> {
     let words = cause.split([' ', ',', ';', '(', ')', '\'', '"', '`']);
     let paths = words.filter(|word| word.starts_with('/'));
@@ -87,8 +89,10 @@ pub(crate) struct Signature {
 }
 
 impl Signature {
-    /// Returns the signature of an error, or of the cause of a failed startup. An earlier error counts only if the fatal
-    /// one has no reason of its own.
+    /// Returns the signature of an error, or of the cause of a failed startup, which lists the fatal error first.
+    ///
+    /// A specific signature wins over a general one. The search ends at an unknown exception: an earlier error counts
+    /// only if the fatal one has no reason of its own.
     pub(crate) fn of(cause: &str) -> Option<&'static Self> {
         let mut general = None;
         for error in errors_in(cause) {

@@ -77,7 +77,7 @@ impl CleanerLog {
         Self::read_last(server_log, began, limits::CLEANER_LOG.bytes(), &|_, _| true)
     }
 
-    /// Works like [`Self::read`] on the last `bytes` of each file.
+    /// Works like [`Self::read`] on the last `bytes` of each file, and keeps only the marks that `applies` accepts.
     pub(crate) fn read_last(server_log: &Path, began: Option<i64>, bytes: u64, applies: MarkFilter<'_>) -> Self {
         let paths = [server_log.to_owned(), server_log.with_file_name(CLEANER_LOG)];
         let files: Vec<OneFile> = paths.iter().filter_map(|path| OneFile::open(path, began, bytes, applies)).collect();

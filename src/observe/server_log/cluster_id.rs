@@ -1,4 +1,4 @@
-//! Finds the cluster ids that KRaft nodes have logged at startup.
+//! Finds the cluster ids that KRaft nodes have logged at startup. They are evidence if `meta.properties` is lost.
 //!
 //! ```text
 //! [BrokerLifecycleManager id=1] Incarnation INCARNATION of broker 1 in cluster CLUSTER is now STARTING.
@@ -62,7 +62,7 @@ impl LoggedClusterId {
     }
 }
 
-/// Returns the id at the start of `text`. An id that nothing follows may be torn.
+/// Returns the id at the start of `text`. An id at the very end is rejected, because the line may be cut short.
 fn leading_id(text: &str) -> Option<String> {
     let (word, _) = text.split_once([' ', '"'])?;
     let id = word.trim_end_matches(['.', ',']);

@@ -56,7 +56,6 @@ pub(crate) struct LogEntry {
 }
 
 impl LogEntry {
-    /// Checks whether the entry is a warning or an error.
     pub(crate) fn is_problem(&self) -> bool {
         self.level >= Some(LogLevel::Warn)
     }
@@ -150,6 +149,7 @@ impl EntryReader {
         }
     }
 
+    /// Returns the id of the entry that has the error of the newest failed run, matched by its time and its text.
     fn logged_cause(&self) -> Option<u64> {
         let problem = newest_failure(&self.startups)?;
         let (StartupEvent::Error(text) | StartupEvent::Fatal(text) | StartupEvent::MetadataNotApplied { what: text }) =

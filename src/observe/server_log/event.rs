@@ -253,6 +253,7 @@ fn is_noise(line: &LogLine<'_>) -> bool {
     )
 }
 
+/// Parses a message that has no `[Component]` prefix.
 fn plain(message: &str) -> Option<StartupEvent> {
     if let Some(event) = older_event(message) {
         return Some(event);
@@ -371,6 +372,7 @@ fn log_loaded(rest: &str) -> Option<StartupEvent> {
     })
 }
 
+/// Parses a message that starts with Kafka's context in brackets, such as `[LogLoader partition=t-0, dir=/d]`.
 fn prefixed(message: &str) -> Option<StartupEvent> {
     // Kafka 2.8 has no separate loader.
     let of_log = message.strip_prefix("[LogLoader partition=");

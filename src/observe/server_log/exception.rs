@@ -44,7 +44,7 @@ const LAUNCH_ERRORS: [&str; 18] = [
     ": No such file or directory",
     "java: not found",
 ];
-/// The number of such lines that are quoted.
+/// The number of lines with one of the `LAUNCH_ERRORS` that are quoted.
 const MAX_LAUNCH_ERRORS: usize = 3;
 /// The number of events that an excerpt keeps. The first ones are the causes.
 const MAX_EXCERPT_EVENTS: usize = 64;
@@ -60,7 +60,7 @@ pub(super) fn nested_cause(line: &str) -> Option<&str> {
     exception(java_line(line)?.strip_prefix(CAUSED_BY)?)
 }
 
-/// Returns a stack frame that a signature needs, as `at Class.method`.
+/// Returns a stack frame as `at Class.method`, if `assets/signatures.toml` needs it to recognize a known error.
 fn needed_frame(line: &str) -> Option<String> {
     let frame = java_line(Some(line).filter(|line| needs_frame(line))?)?.strip_prefix("at ")?;
     let mut names = capped(frame).split('(').next()?.rsplit('.');
@@ -116,7 +116,8 @@ fn exception(text: &str) -> Option<&str> {
     (is_class && fails).then(|| capped(text.trim_end()))
 }
 
-/// The errors of a text so far. They count only if no startup follows, because start scripts print harmless errors.
+/// The errors that are printed outside Kafka's logging, as in a pasted stack trace or a start script's output. They
+/// count only if no startup follows, because start scripts also print harmless errors.
 #[derive(Debug, Default)]
 pub(super) struct Excerpt {
     events: Vec<StartupEvent>,

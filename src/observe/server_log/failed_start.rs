@@ -104,6 +104,7 @@ impl FailedStart {
         Some(Self::new(started_at, exit.at, cause))
     }
 
+    /// Finds the unit's last start in its journal entries, and the first failed exit of its command after that.
     fn in_entries(entries: &[Value]) -> Option<Self> {
         let start =
             entries.iter().rposition(|entry| [STARTING_ID, STARTED_ID].contains(&field(entry, "MESSAGE_ID")))?;

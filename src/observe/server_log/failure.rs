@@ -80,12 +80,15 @@ impl FailureEvidence {
         Some(format!("{} (the log ends after this error)", describe(self.last_error_line(problems, last)?)))
     }
 
-    /// Returns the line that one of the three causes above begins with.
+    /// Returns the line that the cause begins with: that of `fatal`, else of `hang`, else of `last_error`.
     pub(super) fn main_line<'a>(&self, problems: &'a [LoggedProblem], last: LineTime) -> Option<&'a LoggedProblem> {
         let fatal = self.fatal_lines(problems).map(|lines| lines.main);
         fatal.or_else(|| self.hang_line(problems)).or_else(|| self.last_error_line(problems, last))
     }
 
+    /// Chooses the lines that explain the first fatal error. An earlier error replaces it if it names the failed log
+    /// dir, or has the same exception. Otherwise the first error of this phase within `SURVIVED_MS` is added as a
+    /// possible cause.
     fn fatal_lines<'a>(&self, problems: &'a [LoggedProblem]) -> Option<FatalLines<'a>> {
         let is_fatal = |problem: &LoggedProblem| matches!(problem.event, StartupEvent::Fatal(_));
         let at = problems.iter().position(is_fatal)?;
@@ -202,7 +205,7 @@ fn describe(problem: &LoggedProblem) -> String {
     }
 }
 
-/// The newest obstacles between a broker and its controllers.
+/// The newest logged reasons why a broker cannot register with its controllers.
 #[derive(Debug, Default)]
 pub(super) struct RegistrationObstacles {
     /// An error from a controller. It wins, because the broker needs only one of its connections.

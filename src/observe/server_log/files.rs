@@ -68,7 +68,6 @@ impl FileTail {
         &self.path
     }
 
-    /// Returns the unread bytes of the current file.
     pub(crate) fn unread(&self) -> io::Result<u64> {
         Ok(self.file.metadata()?.len().saturating_sub(self.position))
     }

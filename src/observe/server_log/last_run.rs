@@ -1,4 +1,4 @@
-//! Reads how the last run of a stopped broker ended, from the end of its server log.
+//! Reads how the last *run* (one Kafka process) of a stopped broker ended, from the end of its server log.
 
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
@@ -85,6 +85,8 @@ impl LastRun {
         Self::parse(&[journal_end(unit)?], None)
     }
 
+    /// Folds `texts`, oldest first, into startups, and describes the newest. `written_at` is the log's mtime, which
+    /// gives its time zone and stands in for missing timestamps.
     fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Option<Self> {
         let mut reader = ServerLogReader::new();
         let mut startups = LoggedStartups::default();
@@ -230,7 +232,8 @@ fn out_of_space_at(startups: &LoggedStartups) -> Option<LineTime> {
     None
 }
 
-/// A startup that fails on a full volume says nothing about the end of the run before it, which may have been a power cut.
+/// Checks whether the newest run that was up, and that no signal ended, died on a full volume. Failed startups are
+/// skipped: one on a full volume says nothing about the end of the run before it, which may have been a power cut.
 fn has_served_until_full(startups: &LoggedStartups) -> bool {
     let served = startups.all().iter().rev().filter(|startup| !is_unfinished(startup));
     let end = served.map(|startup| end_of_startup(startup, false).0).find(|end| !matches!(end, ProcessEnd::Signal(_)));

@@ -44,7 +44,6 @@ impl LogLevel {
         ("FATAL", Self::Fatal),
     ];
 
-    /// Returns the level as a log writes it.
     pub(crate) fn name(self) -> &'static str {
         Self::NAMES.iter().find(|(_, level)| *level == self).map_or("", |(name, _)| name)
     }

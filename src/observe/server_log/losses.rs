@@ -71,7 +71,6 @@ impl LoggedLoss {
         Ok(written_at.map_or_else(Vec::new, |at| Self::parse(&texts, at.0)))
     }
 
-    /// Reads the end of the journal of `unit`.
     pub(crate) fn of_journal(unit: &str) -> Vec<Self> {
         Self::parse(journal_end(unit).as_slice(), jiff::Timestamp::now().as_millisecond())
     }
@@ -113,7 +112,6 @@ impl LoggedCreation {
         Ok(Self::parse(&log_end(path, limits::LAST_RUN.bytes())?.0))
     }
 
-    /// Reads the end of the journal of `unit`.
     pub(crate) fn of_journal(unit: &str) -> Vec<Self> {
         Self::parse(journal_end(unit).as_slice())
     }
@@ -156,6 +154,8 @@ struct LossCollector {
 }
 
 impl LossCollector {
+    /// Applies one event. A truncation is a loss if a checksum error or the emptying of a segment came before it, or if
+    /// Kafka then deletes later segments that have data. Otherwise it only trims a torn tail.
     fn take(&mut self, TimedEvent { time, event }: TimedEvent) {
         let invalid = self.invalid.take();
         match event {

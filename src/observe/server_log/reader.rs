@@ -208,7 +208,7 @@ impl Events {
         }
     }
 
-    /// Reports the errors outside log lines, if the log has nothing better.
+    /// Reports the errors that a script or the JVM has printed, unless a log line has given an event.
     fn flush_excerpt(&mut self, emit: &mut impl FnMut(TimedEvent)) {
         let events = std::mem::take(&mut self.excerpt).into_events();
         if self.has_reported {
@@ -251,7 +251,7 @@ impl Events {
         }
     }
 
-    /// Notes text that should have been an event.
+    /// Marks the layout as unknown if `text` has one of the `LANDMARKS` but gave no event, and no line has so far.
     fn check_landmark(&mut self, text: &str) {
         if matches!(self.layout, LayoutProof::Unproven) && LANDMARKS.iter().any(|landmark| text.contains(landmark)) {
             self.layout = LayoutProof::Unknown(text.chars().take(QUOTED_CHARS).collect());

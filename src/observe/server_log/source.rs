@@ -89,7 +89,6 @@ impl LogSource {
         Ok(Self { older, ..Self::of(from) })
     }
 
-    /// Reads from standard input.
     pub(crate) fn input() -> Self {
         Self::reader(io::stdin())
     }
@@ -173,7 +172,6 @@ impl LogSource {
         Some(now_ms - tail.written_at().ok()?)
     }
 
-    /// Returns the time of the last line that was read.
     pub(crate) fn last_time(&self) -> Option<LineTime> {
         self.reader.last_time()
     }

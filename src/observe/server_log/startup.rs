@@ -1,6 +1,7 @@
 //! Folds server log events into startups, each with its progress, its problems and its outcome.
 //!
-//! A startup that does not succeed ends by a fatal error, a signal, a hang or a kill.
+//! A startup that does not succeed ends by a fatal error, a signal, a hang or a kill. Its *troubles* are its problems.
+//! A *lane* is a recovery thread as inferred from the order of the lines, because Kafka does not log the thread.
 //!
 //! [`StrayFilter`] takes the harmless stray partitions out of the problems. Kafka logs the same line for a topic that
 //! was deleted while the broker was down, and for one that its metadata has lost.
@@ -399,13 +400,16 @@ impl LoggedStartup {
         self.end.clone().unwrap_or_else(|| {
             let last_error = || self.failure.last_error(&self.troubles, self.last?);
             let cause = self.hang().or_else(last_error);
-            // Opening takes a moment, and a log need not have the line that ends it.
+            // After the unfencing only a moment is left, and the log may lack the "started" line, so assume success.
             let silent = if self.phase == StartupPhase::Opening { StartupEnd::Up } else { StartupEnd::Killed };
             cause.map_or(silent, |cause| StartupEnd::Died { cause })
         })
     }
 
-    /// Checks whether `next` is an event of a broker that is up, although no line has said that it started.
+    /// Checks whether the broker must have been up before `next`, although no line has said that it started.
+    ///
+    /// That holds after the unfencing if `next` is a signal or the version line, or comes more than 10 s later and is
+    /// not an error about the startup.
     fn is_up_before(&self, next: &TimedEvent) -> bool {
         const MAX_OPENING_MS: i64 = 10_000;
         let is_later = self.last.is_some_and(|last| next.time.0.saturating_sub(last.0) > MAX_OPENING_MS);
@@ -448,7 +452,6 @@ impl LoggedStartup {
         self.began.is_none() && matches!(next.event, StartupEvent::Fatal(_)) && self.fatal_at().is_some_and(is_long_ago)
     }
 
-    /// Returns the time of the first fatal error.
     pub(crate) fn fatal_at(&self) -> Option<LineTime> {
         let mut troubles = self.troubles.iter();
         Some(troubles.find(|problem| matches!(problem.event, StartupEvent::Fatal(_)))?.time)
@@ -601,6 +604,7 @@ impl StrayFilter {
         Self { select, kept: BTreeSet::new() }
     }
 
+    /// Removes the harmless stray partitions from the problems of the newest startup.
     pub(crate) fn apply(&mut self, startups: &mut LoggedStartups) {
         let Some(startup) = startups.startups.last_mut() else {
             return;

@@ -1,4 +1,5 @@
-//! Collects what the log of a running broker shows about its health.
+//! Collects what the server log of a running broker shows about its health: ISR changes, failed fetches, refused writes
+//! and other errors. Repeats of a symptom are counted, with their times.
 //!
 //! That includes the log dirs that went offline in the current run, each with the time and the first error.
 
@@ -155,7 +156,6 @@ impl Symptoms {
         found
     }
 
-    /// Returns the newest error of a kind.
     pub(crate) fn error(&self, kind: ErrorCauseKind) -> Option<&LoggedError> {
         self.errors.iter().rfind(|error| error.kind == kind)
     }
@@ -176,6 +176,8 @@ impl Symptoms {
         }
     }
 
+    /// Handles one log line. A new process or a finished startup resets the symptoms. A warning or an error stays open
+    /// until `close_line`, because its exception follows on later lines.
     fn line(&mut self, time: Option<LineTime>, line: &LogLine<'_>) {
         self.close_line();
         let level = line.level;
@@ -294,7 +296,8 @@ impl Symptoms {
         Some(())
     }
 
-    /// Kafka logs other failed appends in the same way, but a producer can cause those.
+    /// Counts an append that failed on an index entry beyond the log end. Other failed appends are ignored, because a
+    /// producer can cause those.
     fn failed_append(&mut self, text: &str) -> Option<()> {
         let rest = after(text, "Error processing append operation on partition ")?;
         let (name, exception) = rest.split_once(": ")?;
@@ -311,7 +314,8 @@ impl Symptoms {
         Some(())
     }
 
-    /// A change of leader also marks a partition as failed for a moment, but without an error.
+    /// Records a partition that a fetcher has marked as failed, if an error in the same second names it. A change of
+    /// leader also marks a partition as failed for a moment, but without an error.
     fn failed_partition(&mut self, message: &str) -> Option<()> {
         let partition = partition_after(after(message, "[ReplicaFetcher ")?, "] Partition ")?;
         let at = self.now();
@@ -330,12 +334,13 @@ impl Symptoms {
         Some(())
     }
 
-    /// Kafka stops a fetcher when its leader leads nothing, so the failures before a new one belong to another outage.
+    /// Forgets the failed fetches from a leader when a new fetcher starts for it. They belong to an earlier outage.
     fn fetcher_start(&mut self, message: &str) -> Option<()> {
         let leader = *ids(after(after(message, "[ReplicaFetcherThread-")?, "-")?).first()?;
         self.failed_fetches.remove(&leader).map(drop)
     }
 
+    /// Counts a fetcher's failed connection to its leader. After a long pause the count restarts, as for a new outage.
     fn failed_fetch(&mut self, text: &str) -> Option<()> {
         let leader = *ids(after(after(text, "[ReplicaFetcher ")?, "leaderId=")?).first()?;
         let has = |parts: &[&str]| parts.iter().any(|part| text.contains(part));

@@ -1,4 +1,6 @@
-//! Earlier failed startups, read from the broker's log.
+//! Reads the broker's earlier failed startups from its log, to show a restart loop and how far each attempt got.
+//!
+//! They come with the *supervision*: the systemd timeouts and memory limits that could kill a slow startup.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Logs what changes between two polls of a startup.
+//! Writes to krescue's own log what changes between two polls of a Kafka startup: its phase, the log dirs in recovery,
+//! and the *sources* of progress (threads, server log, files) that become unreadable or readable again.
 //!
 //! Kafka's own error texts are never logged here, because they may quote a secret setting. The front ends show the
 //! problems and the outcome, so those are debug events.
@@ -19,7 +20,6 @@ pub(super) struct StartupChanges {
 }
 
 impl StartupChanges {
-    /// Logs what is new in `report`.
     pub(super) fn log(&mut self, report: &StartupReport) {
         if self.phase != Some(report.phase) {
             log_details(report);

@@ -1,5 +1,6 @@
-//! Combines the sources of a startup into one report for each log dir: the server log, the meter and the broker's
-//! metrics.
+//! Combines the sources of a startup into one report for each log dir: the server log, the *meter* (`StartupMeter`,
+//! which measures the bytes recovered) and the *gauges* (Kafka's JMX counts of partitions and segments left to
+//! recover).
 
 use super::meter::StartupMeter;
 use super::report::{DirReport, ProgressSource};

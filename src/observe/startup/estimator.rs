@@ -6,6 +6,8 @@
 //! - A partition costs a few milliseconds whatever its size.
 //! - JIT warm-up makes the first hundreds of megabytes several times slower than the rest.
 //!
+//! The *cost* of work is its bytes plus that overhead for each batch.
+//!
 //! Each effect is removed from the measured rate and applied to the remaining work. If the threads wait for the disk
 //! rather than for a CPU, only bytes count.
 //!
@@ -202,7 +204,6 @@ impl Estimator {
         })
     }
 
-    /// Returns the first sample at or after `at_ms`.
     fn since(&self, at_ms: i64) -> Option<&ProgressSample> {
         self.samples.iter().find(|sample| sample.at_ms >= at_ms)
     }
@@ -225,6 +226,8 @@ impl Estimator {
         self.speed(first, last, left.threads)
     }
 
+    /// Measures one thread's speed between two samples, without the fixed time per partition and the JIT warm-up.
+    /// Threads that ran or waited for a CPU under 30% of the time count as disk-bound, and over 70% as CPU-bound.
     fn speed(&self, first: &ProgressSample, last: &ProgressSample, threads: usize) -> Option<Speed> {
         let elapsed = last.at_ms - first.at_ms;
         if elapsed < MIN_INTERVAL_MS {
@@ -251,6 +254,8 @@ impl Estimator {
         })
     }
 
+    /// Returns the ms that `left` takes at `speed`, after the cost `done`. The threads share the work, but cannot
+    /// finish before one thread has recovered the largest partition.
     fn time(&self, left: &RemainingWork, speed: Speed, done: f64) -> f64 {
         let on_processor = |cost: f64| cost * ahead(done, left.all_cost) / speed.cost;
         let of_disk = |bytes: f64| bytes / speed.bytes;

@@ -1,4 +1,7 @@
 //! The source of startup events: the server log, or inference from files if the log cannot be read.
+//!
+//! `StartupWatch` polls either kind through `EventSource`. *Signs* are what the process shows without a log: its
+//! recovery threads, its open files and its ports.
 
 use std::io;
 use std::time::Duration;

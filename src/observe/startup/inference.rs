@@ -78,7 +78,6 @@ enum InferredPhase {
 }
 
 impl InferredStartup {
-    /// Creates a tracker that has not polled yet.
     pub(crate) fn new(sources: InferenceSources) -> Self {
         let InferenceSources { life, dirs, ports, no_log } = sources;
         let began_ms = life.began_ms(Path::new("/proc")).unwrap_or(0);
@@ -98,12 +97,10 @@ impl InferredStartup {
         }
     }
 
-    /// Returns the reason why the server log is unavailable.
     pub(super) fn no_log(&self) -> &str {
         &self.no_log
     }
 
-    /// Returns the time of the last inferred event.
     pub(super) fn at(&self) -> Option<Timestamp> {
         self.at
     }
@@ -136,6 +133,7 @@ impl InferredStartup {
         }
     }
 
+    /// Waits for the recovery threads. If segments or a client port are open without them, loading has already ended.
     fn poll_for_loading(&mut self, threads: usize, now: Timestamp, events: &mut Vec<StartupEvent>) {
         self.polls += 1;
         if threads > 0 {
@@ -274,7 +272,6 @@ impl InferredPartitions {
         self.logs.len()
     }
 
-    /// Returns the number of unfinished partitions.
     fn left(&self) -> usize {
         let done = self.done.iter().sum::<u64>();
         self.logs.len().saturating_sub(usize::try_from(done).unwrap_or(usize::MAX))

@@ -32,7 +32,6 @@ pub(crate) struct LogBytes {
 }
 
 impl LogBytes {
-    /// Returns the total size of the segments in bytes.
     pub(crate) fn bytes(&self) -> u64 {
         self.segments.iter().map(|segment| segment.bytes).sum()
     }

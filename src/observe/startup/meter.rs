@@ -4,6 +4,9 @@
 //! Neither source is enough alone. Kafka logs nothing inside a segment, and it reads slightly more than the size of its
 //! segments. So each thread's position comes from its counter, clamped to the segment that the server log shows.
 //!
+//! A *lane* is a recovery thread as inferred from the server log, and a *log* is a partition. *Cost* is bytes weighted
+//! by how slowly Kafka recovers them: small batches cost more. `StartupWatch` calls `measure` at each poll.
+//!
 //! The meter also measures how many bytes Kafka truncated from a segment, because Kafka logs only the offset.
 
 use std::collections::{BTreeMap, HashMap};
@@ -60,7 +63,6 @@ pub(crate) struct StartupMeter {
 }
 
 impl StartupMeter {
-    /// Creates a meter for a startup that reads `logs`.
     pub(crate) fn new(logs: Vec<LogBytes>) -> Self {
         let mut dirs: Vec<DirMeter> = Vec::new();
         for log in logs {
@@ -84,6 +86,9 @@ impl StartupMeter {
     }
 
     /// Updates the progress at `now_ms`. `reads` is `None` if the thread counters are not readable.
+    ///
+    /// It counts the finished partitions, assigns the threads' counters to the log dirs, positions each thread, and
+    /// then updates the time estimates.
     pub(crate) fn measure(&mut self, startup: &LoggedStartup, reads: Option<&ReadCounters>, now_ms: i64) {
         for done in startup.finished.get(self.counted..).unwrap_or_default() {
             if let Some(dir) = self.dirs.iter_mut().find(|dir| dir.path == done.dir) {
@@ -165,7 +170,6 @@ impl StartupMeter {
         all
     }
 
-    /// Returns the progress of the log dir at `path`.
     pub(crate) fn dir(&self, path: &str) -> Option<RecoveryProgress> {
         let dir = self.dirs.iter().find(|dir| dir.path == path)?;
         Some(dir.progress)

@@ -1,4 +1,5 @@
-//! The result of one poll of a starting broker, with the source of each figure.
+//! The result of one poll of a starting broker, with the source of each figure. `StartupWatch` makes these reports, and
+//! `krescue watch` and the dashboard show them. As in Kafka's own messages, a *log* in a count is a partition.
 //!
 //! A report also covers what follows the loading of the partitions: the broker's progress in rejoining the ISRs, and
 //! the forecast of the first retention pass.
@@ -211,7 +212,6 @@ pub struct FirstPass {
 }
 
 impl FirstPass {
-    /// Checks whether the numbers cover every topic.
     pub(crate) fn is_complete(&self) -> bool {
         self.unknown_topics.is_empty()
     }

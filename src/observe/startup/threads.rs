@@ -1,5 +1,6 @@
-//! Reads a starting broker's state from `/proc`: the counters of its recovery threads, its log file, and whether it is
-//! alive.
+//! Reads a starting broker's state from `/proc`: whether it is alive, and the counters of its recovery threads.
+//!
+//! Kafka logs nothing while it reads a segment, so the bytes that each thread has read are the only finer progress.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -30,7 +31,6 @@ impl ProcessIdentity {
         (!matches!(stat.state, 'Z' | 'X')).then_some(Self { pid, started: stat.starttime })
     }
 
-    /// Returns the path of the process's root dir under `proc`.
     pub(super) fn root(&self, proc: &Path) -> PathBuf {
         proc.join(self.pid.to_string()).join("root")
     }
@@ -67,7 +67,6 @@ impl ProcessIdentity {
     }
 }
 
-/// Reads the `stat` file of the process or thread at `dir`.
 fn stat_of(dir: &Path) -> Option<Stat> {
     Stat::from_file(dir.join("stat")).ok()
 }

@@ -1,8 +1,10 @@
-//! Watches one startup: polls its sources at a limited rate, and reports what is new.
+//! Watches one Kafka startup for `krescue watch` and the dashboard, and reports what is new at each poll.
 //!
-//! A watch reads the beginning of a piped log before it reports anything. It stays on the best log of its process, and
-//! notices a log of another broker. If the log lacks something because of its level or a rotation, the watch adds what
-//! the process shows.
+//! The sources are the server log, the recovery threads in `/proc`, and the broker's metrics. The *meter* turns them
+//! into bytes recovered and time left. A log's *origin* says whether it certainly belongs to the local broker.
+//!
+//! The watch switches to a better log file when the process opens one. If the log lacks a step because of its level or
+//! a rotation, the watch infers the step from *signs*: the recovery threads and the open ports.
 
 use std::io;
 use std::path::Path;
@@ -104,7 +106,6 @@ struct Reported {
 }
 
 impl StartupWatch {
-    /// Creates a watch that has not polled yet.
     pub(crate) fn new(sources: StartupSources) -> Self {
         let StartupSources { process, told_by, logs, origin, metrics } = sources;
         tracing::debug!(
@@ -147,12 +148,10 @@ impl StartupWatch {
         self.reported = Reported { changes: std::mem::take(&mut self.reported.changes), ..Reported::default() };
     }
 
-    /// Returns whether the broker's process is known.
     pub(crate) fn has_process(&self) -> bool {
         self.process.is_some()
     }
 
-    /// Returns whether the process is known and still running.
     pub(crate) fn is_running(&self) -> bool {
         self.process.is_some_and(|process| process.is_running(Path::new(PROC)))
     }
@@ -196,6 +195,7 @@ impl StartupWatch {
         self.present(&self.startups)
     }
 
+    /// Returns the newest of `startups`, unless it belongs to an earlier process than the watched one.
     fn present<'a>(&self, startups: &'a LoggedStartups) -> Option<&'a LoggedStartup> {
         let startup = startups.last()?;
         // A process that has not logged yet is not one of the startups in the rotated files.
@@ -334,6 +334,7 @@ impl StartupWatch {
         kernel_kill_of(Path::new("/"), process.pid, process.began_s())
     }
 
+    /// Builds the report of one poll. Finished partitions, problems and the history are included only once.
     fn report(
         &mut self,
         startups: &LoggedStartups,
@@ -468,7 +469,7 @@ impl StartupWatch {
 
     /// Returns what the log shows about a broker that was up.
     pub(crate) fn symptoms(&mut self) -> Option<&Symptoms> {
-        // Such lines show neither a step of a startup nor a failure, so a startup would be a guess.
+        // A log with no step of a startup and no failure is more likely an excerpt from a running broker.
         let is_routine = self.boot().is_some_and(|startup| {
             startup.phase == StartupPhase::Starting
                 && startup.incarnation.is_none()
@@ -481,7 +482,6 @@ impl StartupWatch {
         }
     }
 
-    /// Switches to a better log.
     fn search_log(&mut self) {
         let has_ended = self.boot().is_some_and(|startup| startup.end.is_some());
         let search = self.search.as_mut().filter(|search| search.is_due() && !has_ended);

@@ -270,7 +270,8 @@ impl UnitState {
         broken
     }
 
-    /// The failed state alone proves little: a JVM exits with 143 at each regular stop, and starts again.
+    /// Returns whether this unit's start has failed, by its journal and its state. The failed state alone proves
+    /// little, because a JVM exits with 143 at each regular stop.
     fn start_fault(&self) -> Option<DependencyFault> {
         match (self.history().map(|history| history.has_start_failed), self.is_failed()) {
             (Some(true), true) => Some(DependencyFault::Failed),
@@ -327,7 +328,6 @@ pub(crate) struct UnitTimeout {
 }
 
 impl UnitTimeout {
-    /// Returns how long systemd waited.
     pub(crate) fn waited_ms(self) -> u64 {
         self.at.0.abs_diff(self.began.0)
     }

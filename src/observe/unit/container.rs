@@ -1,4 +1,7 @@
 //! Finds the systemd unit that runs a container of Docker or Podman, and what its commands remove.
+//!
+//! A *call* is one `docker`, `podman` or Compose command of the unit. A call such as `docker rm -v` can delete the
+//! broker's log dirs, so krescue must know about it before a restart.
 
 use std::path::{Path, PathBuf};
 
@@ -99,12 +102,12 @@ impl ContainerUnit {
         self.prunes_containers() || self.calls.iter().any(removes)
     }
 
-    /// Checks whether they remove every stopped container of the host.
+    /// Checks whether the unit's commands remove every stopped container of the host.
     pub(crate) fn prunes_containers(&self) -> bool {
         self.calls.iter().any(|call| call.verb() == Some("prune") && call.has_any(&["system", "container"]))
     }
 
-    /// Checks whether they delete the container's `volume`, once no container has it.
+    /// Checks whether the unit's commands delete the container's `volume`, once no container has it.
     pub(crate) fn removes_volume(&self, volume: &str, is_anonymous: bool) -> bool {
         let has_option = |call: &Call| call.has_any(&["-v", "-fv", "-vf", "--volumes"]);
         self.calls.iter().any(|call| match call.verb() {
@@ -159,6 +162,7 @@ impl Call {
             .map(|pair| &**pair.1)
     }
 
+    /// Checks whether this call may affect `container`, by its Compose project, its name or its image.
     fn concerns(&self, container: &ContainerName, is_unit_active: bool) -> bool {
         if self.is_compose {
             // After the verb, `-f` means something else.

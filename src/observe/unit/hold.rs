@@ -1,4 +1,5 @@
-//! The commands that keep a systemd unit from starting, and that start it again.
+//! Builds the commands that *hold* a systemd unit, which keeps the broker from starting during a repair, and those that
+//! *release* it. A hold masks the unit, or adds a drop-in with a failing assertion if a mask would have no effect.
 
 use std::fs;
 use std::path::Path;
@@ -31,7 +32,6 @@ pub(crate) struct UnitCommands {
 }
 
 impl UnitCommands {
-    /// Chooses the commands by the files of `unit`.
     pub(crate) fn of(unit: &str) -> Self {
         let name = shell::quote(unit);
         let is_maskable = UNMASKABLE_DIRS

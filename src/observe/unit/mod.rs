@@ -55,7 +55,7 @@ pub(crate) fn unit_starts(root: &Path) -> Vec<UnitStart> {
     names.filter_map(|name| unit(root, &dirs, name)).collect()
 }
 
-/// Returns the unit of this name, if its command starts a broker or cannot be read.
+/// Returns the unit of this name, if it mentions Kafka and its command starts a broker or cannot be read.
 fn unit(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<UnitStart> {
     let files = files::UnitFiles::read_in(dirs, &name);
     // The environment files of other services hold their secrets, and are not read.

@@ -33,7 +33,6 @@ pub(in crate::observe) struct Service {
 }
 
 impl Service {
-    /// Reads a unit with its drop-ins.
     pub(in crate::observe) fn read(root: &Path, unit: &str) -> Self {
         Self::of(root, UnitFiles::read(root, unit))
     }

@@ -50,6 +50,8 @@ fn parts<'a>(time: &'a str, level: LogLevel, front: &'a str, rest: &'a str) -> L
     LogLine { time, level, message, logger }
 }
 
+/// Splits a line with its fields in an unusual order. It tries `LEVEL TIME message`, `LEVEL message TIME`,
+/// `TIME message [LEVEL]` and `TIME LEVEL message`, in this order.
 fn any_order(line: &str) -> Option<(LineTime, LogLine<'_>)> {
     let (level, word) = find_level(line).or_else(|| last_level(line))?;
     let front = line.get(..word.start)?;
@@ -249,6 +251,7 @@ fn skip_fields<'a>(text: &'a str, known: &'a str) -> (&'a str, &'a str) {
     (message, if logger.is_empty() { guess } else { logger })
 }
 
+/// Classifies `field`, given the text `after` it and the `logger` found so far (empty if there is none).
 fn field_kind<'a>(field: &'a str, after: &str, logger: &str) -> FieldKind<'a> {
     if field.is_empty() || is_context(field) || (is_capitalized(field) && !logger.is_empty()) {
         return FieldKind::Message;

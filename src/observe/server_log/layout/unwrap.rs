@@ -1,4 +1,4 @@
-//! Takes the wrappers off a line, and joins what they have split.
+//! Removes what container runtimes and log collectors wrap around a log line, and rejoins lines that they have split.
 //!
 //! A JSON object is an event of a JSON layout, or a line that a collector has wrapped. The layouts are ECS, logstash,
 //! GELF, and log4j2's `JsonLayout`. The wrappers are Docker's json-file, the journal, Fluent Bit, and any other object
@@ -97,6 +97,7 @@ impl Outer {
 }
 
 impl Unwrapper {
+    /// Parses one line, and calls itself again for the text inside each wrapper. Kafka's own layout is tried first.
     pub(super) fn line(&mut self, line: &str, outer: Outer, sink: Sink<'_>) {
         // A host that has lost power leaves zeros before the next line.
         let line = without_colors(line.trim_start_matches([BYTE_ORDER_MARK, '\0']));
