@@ -1,4 +1,5 @@
-//! Plans the evacuation of a log dir from names and sizes. The job reads the failing disk, and does so only once.
+//! Plans an *evacuation*, which copies the partitions of a log dir on a failing disk (the *source*) to other log dirs
+//! (the *targets*). The plan uses only names and sizes. The job reads the failing disk, and does so only once.
 //!
 //! The plan also covers the top-level files of the log dirs that the evacuation writes to.
 
@@ -71,7 +72,7 @@ struct EvacuationSurvey<'a> {
     dirs: Vec<OtherDir>,
     /// The indexes in `dirs` of the log dirs that have a directory with this name.
     holders: HashMap<String, Vec<usize>>,
-    /// The same for the future replicas of a partition.
+    /// The index in `dirs` of the log dir that has a future replica of this partition.
     futures: HashMap<TopicPartition, usize>,
     /// The target of each partition dir that is copied already.
     copied: HashMap<String, usize>,
@@ -237,7 +238,9 @@ impl<'a> EvacuationSurvey<'a> {
         self.holders.contains_key(&name) || self.storage.stat(&self.source.path.join(name)).is_ok()
     }
 
-    /// Fills in the targets that may take `log`. Fails with the verdict of a partition that is not copied.
+    /// Fills in the targets that may take `log`. It fails with a verdict if the partition is already copied, or if
+    /// another log dir has different records under its name. An empty directory of that name is renamed out of the way.
+    /// The metadata log goes to the target that takes over the source's directory id.
     fn choose_targets(&mut self, log: &mut UncopiedDir, parsed: &DirName) -> Result<(), Box<Verdict>> {
         let refused = |cause: String| Err(Box::new(Verdict::Refused { cause }));
         let name = &log.plan.dir_name;

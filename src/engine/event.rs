@@ -1,4 +1,7 @@
 //! The events and progress counters of a running job.
+//!
+//! The engine emits them while it plans or applies, and the command line and the dashboard show them. "Log" in these
+//! names means a partition.
 
 use std::path::PathBuf;
 

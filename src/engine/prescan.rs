@@ -1,4 +1,5 @@
-//! One pass of `prescan`: read the new bytes, sync their volumes, and only then save the scans.
+//! Runs one *pass* of `prescan`, the service that checks new batches while the broker runs, so that a recovery after a
+//! crash can skip them. A pass reads the new bytes, syncs their volumes, and only then saves the scans.
 //!
 //! In any other order, a saved scan could cover bytes that a power cut loses.
 //!

@@ -1,5 +1,7 @@
 //! Plans moving a partition to another log dir: inspects both, lets [`plan_relocation`] decide, and carries the
 //! partition's checkpoint entries over.
+//!
+//! The broker is stopped during such a move. `apply::relocation` copies the files when the plan is applied.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -318,6 +320,8 @@ fn free_space(to: &Path) -> FreeCapacity {
     }
 }
 
+/// Returns the plan of one log dir: the partitions that leave it, and its checkpoints after all arrivals and
+/// departures. Its other partitions are listed as unchanged.
 fn dir_plan(dir: &DirFacts, moves: &[Moved<'_>]) -> LogDirPlan {
     let own = moves.iter().filter(|moved| moved.from.path == dir.path);
     let own: BTreeMap<&str, &PartitionPlan> =

@@ -1,9 +1,11 @@
-//! Plans an undo: the applied steps in reverse, using their backups.
+//! Plans an undo: the steps of an applied plan in reverse, using their backups. The plan's *journal* lists those
+//! backups, and the *marker* is Kafka's clean shutdown marker.
 //!
 //! Every intermediate state is one that the apply passed through, so Kafka can start from each and reaches the applied
 //! plan's result. The order is: remove the marker that the apply wrote, restore the checkpoints, restore the original
 //! marker, then reverse the steps. A truncation changed the marker and the recovery points before its steps, so its
-//! undo restores them last. The broker epoch in a marker never returns while a replica is short.
+//! undo restores them last. While a replica is still shortened, the marker is restored empty, because its broker epoch
+//! would claim that no record was lost.
 //!
 //! [`undo_order`] finds the plans whose undo is blocked only by later plans. Undoing a later plan brings back the files
 //! that it found. That helps only if those are the files that the earlier plan left. If the broker ran between the two
@@ -138,6 +140,8 @@ impl UndoPlanner<'_> {
         listed.map(|dir| self.log_dir(dir)).collect()
     }
 
+    /// Plans the undo in one log dir: its partitions, checkpoints and marker. It is refused if a file is in neither the
+    /// state from before the plan nor one that the apply wrote.
     fn log_dir(&self, dir: &LogDirPlan) -> Result<LogDirPlan, EngineError> {
         if self.plan.is_outside_only() {
             let partitions = dir.partitions.iter().map(|log| self.log(dir, log)).collect::<Result<_, _>>()?;
@@ -259,6 +263,7 @@ impl UndoPlanner<'_> {
         Ok(Some(self.step(name, action)))
     }
 
+    /// Plans the undo of one partition: finds out from its files which steps were applied, and reverses those.
     fn log(&self, dir: &LogDirPlan, log: &PartitionPlan) -> Result<PartitionPlan, EngineError> {
         let path = dir.path.join(&log.dir_name);
         let notes = self.journal.log(&dir.path, &log.dir_name);
@@ -391,7 +396,8 @@ fn stamp_of<'a>(stamps: &'a [FileStamp], name: &str) -> Option<&'a FileStamp> {
 /// For the hash of each blocked plan, the hash of the plan to undo first. That one can be undone now.
 pub(crate) type UndoOrder = BTreeMap<String, String>;
 
-/// Returns the order for `backups`, which are all those of `state_dir`.
+/// Finds, for each backup that cannot be undone yet, the later plan to undo first. `backups` must be all those of
+/// `state_dir`.
 pub(crate) fn undo_order(state_dir: &Path, backups: &[PlanBackup]) -> UndoOrder {
     let mut order = UndoOrder::new();
     let (ready, blocked): (Vec<_>, Vec<_>) = backups.iter().partition(|backup| backup.why_not.is_none());
@@ -446,7 +452,7 @@ struct FolderChange {
     after: Option<u64>,
 }
 
-/// A plan that is in effect.
+/// A plan that was applied, fully or partly, and has not been undone.
 struct PlanInEffect {
     hash: String,
     at: Timestamp,

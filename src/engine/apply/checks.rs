@@ -68,7 +68,9 @@ impl LockedPlan {
     }
 }
 
-/// Runs all checks and locks the log dirs. The error is a message that tells the operator what to do.
+/// Runs all checks and locks the log dirs. The error is a message that tells the operator what to do. Files are
+/// compared with the plan only under the locks, so that no broker can change them afterward. An evacuation (the copy of
+/// a failing log dir) has its own checks, which do not write to the source.
 pub(in crate::engine) fn check_and_lock(
     storage: &dyn Storage,
     state_dir: &Path,
@@ -81,7 +83,8 @@ pub(in crate::engine) fn check_and_lock(
     let (mut all, quarantine) = check_places(state_dir, plan, &spec.also_locked)?;
     // The broker keeps its locks during a plan that touches none of its files.
     all.retain(|_| !plan.is_outside_only());
-    // Only the gate knows who has named the dirs.
+    // A job does not know whether the operator or the broker's configuration named the dirs. `ops::offline::gate`
+    // knows, and has checked them before the job started.
     check_log_dirs(storage, plan, NamedBy::Operator)?;
     check_not_in_use(&all)?;
     let places = JobPlaces { state_dir, quarantine: quarantine.as_deref(), is_started: true };
@@ -184,7 +187,7 @@ fn check_log_dirs(storage: &dyn Storage, plan: &RecoveryPlan, named_by: NamedBy)
 
 /// Checks whether a job locks `dir`. `changed` are the real paths of the dirs that it changes.
 pub(super) fn needs_lock(storage: &dyn Storage, dir: &Path, changed: &[PathBuf]) -> bool {
-    // The attempt reports a dir that is missing or cannot be read.
+    // A dir that is missing or unreadable counts too, so that the attempt to lock it reports the error.
     changed.contains(&real_path(dir))
         || !dir.is_dir()
         || is_log_dir(storage, dir, NamedBy::Configuration).unwrap_or(true)
@@ -371,7 +374,7 @@ pub(super) fn applied_steps(
     let path = dir.path.join(&plan.dir_name);
     let unchanged = check_partition(storage, &path, &plan.stamps);
     if interrupted.is_some() && plan.is_compaction() {
-        // The job finds its progress in the records.
+        // A resumed compaction reads the keys again to see what is left to do, so no step counts as applied.
         let resumed = super::compaction::check_resumed(storage, &path, plan);
         return resumed.map(|()| AppliedSteps::default()).map_err(|error| with_replan_hint(&error.message()));
     }
@@ -673,7 +676,7 @@ pub(in crate::engine) fn check_set_owner(path: &Path, to: &FileOwner) -> Result<
 
 fn refusal(path: &Path, error: &io::Error) -> String {
     let hint = match error.raw_os_error() {
-        // The refusal of a link has its own next step.
+        // An error without an OS code is krescue's refusal to follow a link. Its text already says what to do.
         None => return format!("{} cannot be changed: {error}", path.display()),
         Some(nix::libc::EPERM) => "check its attributes with lsattr",
         Some(nix::libc::EROFS) => "remount the volume read-write",

@@ -1,6 +1,8 @@
-//! Applies a cleanup piece by piece: back up, delete, and measure the space that each volume has really gained.
+//! Applies a cleanup (a plan that frees disk space) piece by piece: back up, delete, and measure the space that each
+//! volume has really gained. It stops if deleting frees nothing, as when a file system snapshot keeps the blocks.
 //!
-//! A piece is the next stage of some partitions, least loss first. The first piece is small, so that space is free
+//! A *stage* is the steps of a partition between two syncs. A *pool* is a group of volumes that share their free space.
+//! A *piece* is the next stage of some partitions, least loss first. The first piece is small, so that space is free
 //! soon, and so that little is lost if no space comes back. Each later piece is twice as large.
 
 use std::collections::BTreeMap;
@@ -28,10 +30,11 @@ const MAX_INLINE: u64 = 4096;
 const MIN_MEASURED: u64 = 256 << 10;
 /// The time that a file system gets to release the blocks of deleted files.
 const RELEASE_TIME: Duration = Duration::from_secs(1);
-/// The same for a file system that releases them only with a later transaction, or on a server.
+/// The release time for a file system that frees the blocks only with a later transaction, or on a server.
 const LATE_RELEASE_TIME: Duration = Duration::from_secs(10);
 const RELEASE_POLLS: u32 = 30;
-/// Records are kept once this many pieces in a row, with this many bytes, have shown no gain beside another writer.
+/// A cleanup stops deleting records once this many pieces in a row, with this many bytes, have shown no gain while
+/// another program was writing.
 const MAX_DOUBTS: u32 = 3;
 const MAX_DOUBTED_BYTES: u64 = 16 << 20;
 
@@ -156,7 +159,8 @@ impl PartitionApply<'_> {
         self.stages = stages;
     }
 
-    /// The plan has only the total that a partition frees. Where that is less than its files, the last stages get it.
+    /// Returns the size of each stage. The plan has only the total that a partition frees. If that is less than the
+    /// size of its files, it is credited to the last stages.
     fn stage_sizes(&self) -> Vec<StageSize> {
         let Some(mut left) = deletion(self.plan).map(|deletion| deletion.freed) else {
             return Vec::new();
@@ -229,7 +233,8 @@ impl SpaceMeter {
     }
 
     /// Fails if the free space stood still despite the deletions. If it fell, another program is writing, and one
-    /// reading proves nothing. Several fail too, if going on `loses_records`.
+    /// reading proves nothing. If the remaining deletions lose records (`loses_records`), several such readings in a
+    /// row fail too.
     pub(super) fn confirm(&mut self, shared: &ApplyShared<'_>, loses_records: bool) -> Result<(), ApplyFailure> {
         if self.due < self.resolution() {
             return Ok(());

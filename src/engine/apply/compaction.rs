@@ -3,9 +3,10 @@
 //! The segments are replaced from the oldest to the newest, so that a kill leaves a log which Kafka's cleaner could
 //! have left. The keys are read again under the lock, so a resumed job needs no record of its progress.
 //!
-//! A [`SegmentSwap`] replaces one segment by its survivors, on a volume that may have no free byte. An empty offset
-//! index fits any segment, and an old time index fits the survivors. So the offset index is emptied first, the `.log`
-//! changes next, and the new indexes come last. The `.log` changes in one of these ways:
+//! A [`SegmentSwap`] replaces one segment by its *survivors*, the records that compaction keeps, on a volume that may
+//! have no free byte. An empty offset index fits any segment, and an old time index fits the survivors. So the offset
+//! index is emptied first, the `.log` changes next, and the new indexes come last. The `.log` changes in one of these
+//! ways:
 //!
 //! - Without survivors, it is truncated. Its time index is emptied before, because it would name missing offsets.
 //! - If the survivors fit beside it, they are written to a `.cleaned` file, which Kafka deletes at startup, and
@@ -161,6 +162,8 @@ impl<'a> PartitionCompaction<'a> {
         Ok(())
     }
 
+    /// Reads the partition's keys, then replaces each planned segment, oldest first. It fails before any replacement if
+    /// a segment that the plan does not name would lose records.
     fn compact(&mut self, job: &ApplyJob<'a>, mut meter: Option<&mut SpaceMeter>) -> Result<(), ApplyFailure> {
         let Some(end) = self.plan.compaction_end() else {
             return Ok(());
@@ -365,7 +368,8 @@ impl SegmentSwap<'_> {
         self.storage.sync_file(&log)
     }
 
-    /// The segment stays empty if even its own space does not take the survivors.
+    /// Holds the survivors in memory, truncates the segment to free its space, and writes them back. The segment stays
+    /// empty if they still do not fit.
     fn replace_through_memory(
         &self,
         len: u64,
@@ -409,6 +413,8 @@ impl SegmentSwap<'_> {
         Ok(Some(survivors))
     }
 
+    /// Stages the survivors in the state dir, and copies them over the segment. The guard keeps Kafka from starting on
+    /// the half-overwritten file.
     fn replace_through_state_dir(
         &self,
         len: u64,

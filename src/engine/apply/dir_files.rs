@@ -294,7 +294,8 @@ fn remove_temp_checkpoints(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(
     Ok(())
 }
 
-/// Writes a checkpoint of `plan`. A truncation and a move change single entries, so the file keeps Kafka's time.
+/// Writes a checkpoint of `plan`. A truncation and a move change single entries, so the file keeps almost the
+/// modification time that Kafka gave it.
 fn edit_checkpoint(shared: &ApplyShared<'_>, plan: &LogDirPlan, name: &str, bytes: &[u8]) -> Result<(), DiskError> {
     let path = plan.path.join(name);
     let is_edit = plan.lowered.is_some() || plan.arrival.is_some() || plan.departure.is_some();
@@ -327,7 +328,8 @@ fn replace(
     if let Some(mtime_ns) = mtime_ns {
         let now = storage.stat(&temp)?.mtime_ns;
         storage.set_mtime(&temp, mtime_ns)?;
-        // On a file system with coarse times, the edit would not show.
+        // A file system with coarse timestamps rounds the small change away, which would hide the edit. Use the current
+        // time there.
         if storage.stat(&temp)?.mtime_ns != mtime_ns {
             storage.set_mtime(&temp, now)?;
         }

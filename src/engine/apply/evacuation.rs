@@ -1,11 +1,12 @@
-//! Applies an evacuation. The disk may die at any moment, so the order is that of value and of cost:
+//! Applies an evacuation, which copies the partitions of a failing log dir to other log dirs. The disk may die at any
+//! moment, so the most valuable and the easiest data is read first:
 //!
 //! 1. What can be read at once of the metadata log, of the sole replicas, and of the other partitions.
 //! 2. The ranges that were skipped after an error, page by page.
 //!
-//! The checks before it neither write to the source nor need more of it than its top level. A partition is copied under
-//! a temporary name, and gets its own name in the target as soon as it is complete. The bytes that cannot be read are
-//! listed in a map. [`crate::plan::evacuation`] describes the files.
+//! The checks before an evacuation neither write to the source nor need more of it than its top level. A partition is
+//! copied under a temporary name, and gets its own name in the target as soon as it is complete. The bytes that cannot
+//! be read are listed in a map. [`crate::plan::evacuation`] describes the files.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
@@ -40,7 +41,7 @@ use crate::terms::{CommandLine, Order, limits};
 
 /// The copies are made durable after this many bytes. That is the most that a kill wastes, apart from one file.
 const BATCH_BYTES: u64 = 512 << 20;
-/// The same, for many small partitions.
+/// The copies are also made durable after this many partitions, if they are small.
 const BATCH_PARTITIONS: usize = 512;
 /// A controller reads this file from the dir of its metadata log.
 const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
@@ -98,6 +99,7 @@ pub(super) fn evacuate(shared: &ApplyShared<'_>, audit: &Audit<'_>, plan: Evacua
     job.outcome()
 }
 
+/// Returns a partition's priority, lowest first: the metadata log, sole replicas, other partitions, strays.
 fn rank(log: &PartitionPlan) -> u8 {
     match (DirName::parse(&log.dir_name), &log.verdict) {
         (name, _) if name.is_cluster_metadata() => 0,

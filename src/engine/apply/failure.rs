@@ -1,4 +1,5 @@
-//! The reasons why an apply ends before its last step.
+//! The reasons why an apply (the execution of a plan's file operations) ends before its last step. `apply::run` turns
+//! them into the outcome of the job.
 
 use crate::disk::{DiskAction, DiskError};
 use crate::engine::EngineError;

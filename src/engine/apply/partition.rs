@@ -2,9 +2,9 @@
 //!
 //! [`PartitionApply::prepare`] backs up the data that will be deleted, records the backups in the journal, and writes
 //! new files under temporary names, which Kafka ignores. Once that is durable, [`PartitionApply::execute`] runs the
-//! steps in plan order, stage by stage. Each step is one system call, so a kill leaves a prefix of the steps. The steps
-//! of one stage may become durable in any order. The caller syncs between stages, so that a power failure is no worse
-//! than a kill.
+//! steps in plan order, stage by stage. A stage is the steps between two syncs. Each step is one system call, so a kill
+//! leaves a prefix of the steps. The steps of one stage may become durable in any order. The caller syncs between
+//! stages, so that a power failure is no worse than a kill.
 //!
 //! A corrupt batch is read from the disk once more before its segment is truncated there. Otherwise one bad read caused
 //! by a disk, a cable or memory would permanently delete valid batches.
@@ -324,6 +324,7 @@ impl<'a> PartitionApply<'a> {
         })?)
     }
 
+    /// Applies one step. Its backup and its temporary file must already exist.
     fn step(&mut self, shared: &ApplyShared<'_>, step: &Step) -> Result<(), ApplyFailure> {
         let storage = shared.storage;
         let path = self.dir.join(&step.file);

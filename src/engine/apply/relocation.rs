@@ -165,7 +165,9 @@ fn is_copy(storage: &dyn Storage, path: &Path, of: &FileStat) -> Result<bool, Di
     }
 }
 
-/// Returns how many steps of a move are applied, judged by directory names first and then by file names.
+/// Returns how many steps of a move are applied. A move copies the files, gives the copy its final name, renames the
+/// source, and deletes the source's files. The directory names show which of these phases was reached, and the files
+/// show how far it got.
 pub(in crate::engine) fn moved_steps_done(
     storage: &dyn Storage,
     dir: &Path,

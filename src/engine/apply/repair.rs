@@ -1,5 +1,7 @@
 //! Checks, applies and detects repairs of a log dir's top-level entries: owners, and directories to create, remove or
 //! rename.
+//!
+//! A plan lists these repairs as `DirRepair` values in the `mends` field of each log dir.
 
 use std::io;
 use std::path::{Path, PathBuf};

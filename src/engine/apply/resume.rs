@@ -4,6 +4,8 @@
 //! A kill leaves a prefix of the steps. A power failure leaves a prefix plus any subset of one stage (the steps between
 //! two syncs). A [`StepMatcher`] simulates the steps from the planned file stamps onward, and takes the first state
 //! that matches the disk. If none matches, the error names a file that differs.
+//!
+//! A *stamp* is the name, inode, length and modification time of a file when the plan was made.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -56,7 +58,6 @@ impl AppliedSteps {
         self.prefix_len + self.beyond.len()
     }
 
-    /// Returns the pending steps.
     pub(in crate::engine) fn pending<'a>(&self, steps: &'a [Step]) -> impl Iterator<Item = &'a Step> {
         let numbered = steps.iter().enumerate();
         let left = numbered.filter(|(number, _)| !self.has(*number));

@@ -1,4 +1,5 @@
-//! Runs the phases of an apply. Each phase covers all log dirs before the next one starts:
+//! Applies a plan, which is a list of file operations (*steps*) for each partition. Each phase covers all log dirs
+//! before the next one starts:
 //!
 //! 1. Run the checks and take the locks.
 //! 2. Back up the data that will be deleted, write the temporary files, and sync.
@@ -206,6 +207,8 @@ impl<'a> ApplyJob<'a> {
         &self.shared.stored.plan
     }
 
+    /// Runs phases 2 to 4 of the module comment. After a failure it removes the temporary files, and audits the steps
+    /// that were applied.
     fn run_phases(&self, ready: &LockedPlan) -> Result<(), ApplyFailure> {
         let context = self.shared.context;
         let slots = self.slots(ready);
@@ -455,7 +458,6 @@ impl<'a> ApplyJob<'a> {
     }
 }
 
-/// Returns the paths of the plan's log dirs.
 fn paths(plan: &RecoveryPlan) -> impl Iterator<Item = &Path> {
     plan.log_dirs.iter().map(|dir| dir.path.as_path())
 }

@@ -1,4 +1,7 @@
 //! Writes the repaired copy of a segment, and checks it before it replaces the damaged one.
+//!
+//! This is the writing half of a salvage, which repairs or drops damaged batches. The plan describes the new segment as
+//! a `Rewrite`: ranges kept from the old file, zeros, and new bytes. `apply::partition` calls `copy_part`.
 
 use std::path::Path;
 
@@ -58,6 +61,8 @@ pub(super) fn copy_part(
     }
 }
 
+/// Assembles the first `len` bytes of the repaired segment in `temp`. Before that it confirms that the damage is still
+/// the same, and afterward it verifies every checksum.
 fn write_repaired(
     shared: &ApplyShared<'_>,
     plan: &PartitionPlan,

@@ -2,6 +2,9 @@
 //!
 //! That includes what the job writes to the state dir: its journal, its audit entries and its events. These are
 //! estimated from above. Each constant for them is the size of a JSON record without its paths, names and texts.
+//!
+//! A *stamp* is a file's name, inode, length and modification time. The *quarantine* is the directory for backups. In
+//! this file, *records* are the job's JSON lines and not Kafka's records.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
@@ -248,6 +251,7 @@ fn needs_of(
     Ok(needs)
 }
 
+/// Compares the needs of one volume with its free bytes and inodes. The error suggests which directory to move.
 fn check(needs: &VolumeNeeds) -> Result<(), ApplyObstacle> {
     if needs.files.is_empty() && needs.names == 0 {
         return Ok(());

@@ -1,4 +1,7 @@
 //! Compares a directory with the file stamps that a plan recorded.
+//!
+//! A *stamp* is a file's name, inode, length and modification time. If one differs, something has changed the directory
+//! since planning, and the plan must not be applied.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -105,7 +108,6 @@ fn compare(dir: &Path, stamp: &FileStamp, inode: u64, len: u64, mtime_ns: i64) -
     Ok(())
 }
 
-/// Returns the error for a changed file.
 pub(in crate::engine) fn changed(dir: &Path, name: &str, how: &str) -> StampError {
     StampError::Stale { path: dir.join(name), change: how.to_owned() }
 }

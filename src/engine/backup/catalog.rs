@@ -1,6 +1,8 @@
-//! Lists and purges what the quarantine holds: the backups of each plan, and the saves.
+//! Lists and deletes (*purges*) the contents of the quarantine, the directory for krescue's backups: the backups of
+//! each plan, and the saves.
 //!
-//! A [`Save`] keeps deleted segments in the quarantine. The file `saves/ID` in the state dir names its folder.
+//! A [`Save`] is one run of `quarantine save`, which keeps copies of segments that Kafka is deleting. The file
+//! `saves/ID` in the state dir names its folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::Metadata;

@@ -296,7 +296,6 @@ impl JournalContents {
         self.begin.quarantine.is_none().then(|| none.to_owned())
     }
 
-    /// Returns the records of one partition.
     pub(in crate::engine) fn log(&self, dir: &Path, partition: &str) -> Option<&JournalPartition> {
         self.logs.get(&(dir.to_owned(), partition.to_owned()))
     }

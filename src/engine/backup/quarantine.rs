@@ -1,7 +1,8 @@
 //! Backs up and restores the data that an apply deletes: `QUARANTINE/PLAN/LOG-DIR/PARTITION-DIR/FILE~STATE[~FROM-TO]`.
 //!
 //! A backup's name has the original's inode and modification time, so that a rerun finds the backups of a killed run.
-//! Regenerable zeros are not stored; the journal records their length.
+//! *Regenerable* bytes are those that Kafka can rebuild, such as an index. If they are all zeros, they are not stored,
+//! and the journal records their length.
 //!
 //! A file that has bad sectors is kept itself, because no copy of it can be complete. It gets a second name at the top
 //! of its log dir, where Kafka ignores it. A disk may read it again later. Until then the name also keeps the file
@@ -38,7 +39,6 @@ pub(in crate::engine) struct RemovedRange<'a> {
 }
 
 impl RemovedRange<'_> {
-    /// Checks whether the range covers the whole file.
     fn is_whole(&self) -> bool {
         self.from == 0 && self.until >= self.stamp.len
     }
@@ -79,7 +79,8 @@ pub(in crate::engine) struct QuarantineDir<'a> {
 }
 
 impl QuarantineDir<'_> {
-    /// Backs up a range. The backup is durable only after the quarantine's volume is synced.
+    /// Backs up a range as a hard link, a copy, or only a length if it is all zeros. A copy is hashed on both sides, to
+    /// catch a faulty disk. The backup is durable only after the quarantine's volume is synced.
     pub(in crate::engine) fn back_up(&self, cut: RemovedRange<'_>) -> Result<RangeBackup, DiskError> {
         if !cut.in_place && cut.path.is_symlink() {
             return self.back_up_link(cut);
@@ -212,6 +213,7 @@ impl QuarantineDir<'_> {
             && (self.storage.open(path)).is_ok_and(|file| file.fill(&mut vec![0; 1 << 20], position).is_err())
     }
 
+    /// Gives a file with bad sectors a second name at the top of `log_dir`, and returns that as its backup.
     fn keep(&self, cut: RemovedRange<'_>, log_dir: &Path) -> Result<RangeBackup, DiskError> {
         let stamp = cut.stamp;
         let path: PathBuf = log_dir.join(format!("{ORIGINAL_PREFIX}{}-{}", stamp.inode, stamp.name));
@@ -319,7 +321,6 @@ fn backup_path(root: &Path, cut: RemovedRange<'_>) -> PathBuf {
     path
 }
 
-/// Returns a path with something appended to its name.
 pub(in crate::engine) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);

@@ -1,4 +1,6 @@
-//! Discounts from a cleanup the space that links, shared extents and open files keep in use.
+//! Corrects the space that a cleanup promises to free. A file is *held* if deleting it frees nothing, because a link, a
+//! snapshot or a process (its *holder*) keeps the blocks in use. Those bytes are subtracted, and the operator is
+//! warned.
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
@@ -92,7 +94,8 @@ impl HeldSpace {
             .map_or(0, |dir| log.segments.iter().take(count).map(|segment| dir.of_segment(segment.base_offset).0).sum())
     }
 
-    /// Lowers the allocated size of each file in a log dir to what its deletion frees.
+    /// Lowers the allocated size of each file in a log dir to what its deletion frees. Asking for extents is slow, so
+    /// each partition is first sampled, and checked in full only if a sampled file is held.
     pub(in crate::engine) fn discount_files(&mut self, goal: &CleanupGoal, log_dir: &Path, logs: &mut [CleanupLog]) {
         let visible = HolderSearch::visible_extents(log_dir);
         let opened = MAX_OPENED.div_ceil(logs.len().max(1));
@@ -132,7 +135,8 @@ impl HeldSpace {
         }
     }
 
-    /// Lowers what each segment frees. A request for space gives up no valid record whose space stays in use.
+    /// Lowers what each segment frees. If the goal is to free space, it also keeps the cleanup from deleting a mostly
+    /// held segment that is still within retention, because that would lose records for no gain.
     pub(in crate::engine) fn discount_segments(&self, goal: &CleanupGoal, mut log: FreeableLog) -> FreeableLog {
         let Some(dir) = self.dirs.get(&log.log_dir.join(&log.dir_name)) else {
             return log;

@@ -1,5 +1,6 @@
-//! Plans a cleanup: finds stale files, lets [`crate::plan::cleanup`] choose what to delete, and turns that choice into
-//! steps.
+//! Plans a cleanup, which frees disk space by deleting stale files and the oldest segments. *Stale files* (`leftovers`)
+//! are those that Kafka no longer needs, such as `.deleted` segments. This module finds them, lets
+//! [`crate::plan::cleanup`] choose what to delete, and turns that choice into steps.
 //!
 //! Freeing space needs no space on the volume. Files are deleted first, and the leader epoch checkpoint is written
 //! afterwards. The log start offset checkpoint is written last; without it, a log starts at its first segment.
@@ -143,7 +144,8 @@ impl CleanupFiles {
         for path in &spec.log_dirs {
             dirs.push(CleanupDir::read(storage, path)?);
         }
-        // The gate refuses an offline log dir in which any file is open.
+        // While the broker runs, a cleanup is refused later if any file of its offline log dirs is open. So open files
+        // need not be searched for here.
         let mut held = if spec.beside_broker { HeldSpace::default() } else { HeldSpace::new(&spec.log_dirs) };
         for dir in dirs.iter_mut().filter(|dir| spec.on.contains(&dir.facts.path)) {
             held.discount_files(&spec.goal, &dir.facts.path, &mut dir.logs);
@@ -195,7 +197,7 @@ impl CleanupFiles {
             .filter(|log| log.allocated >= self.held.bytes_in(&log.log_dir.join(log.partition.to_string())))
     }
 
-    /// Makes the plan that deletes what `selection` marks. It leaves out the moves.
+    /// Makes the plan for the deletions that are chosen in `selection`. The caller adds any moves with `add_moves`.
     pub(crate) fn draft(
         &self,
         storage: &dyn Storage,

@@ -215,8 +215,8 @@ impl CleanupLog {
     }
 }
 
-/// Deletes the oldest segments. All files of one segment are deleted before the next, so an interruption leaves no
-/// gap.
+/// Adds the steps that delete the `count` oldest segments, and the findings about their effects. All files of one
+/// segment are deleted before the next, so an interruption leaves no gap.
 fn delete_segments(
     plan: &mut PartitionPlan,
     spec: &CleanupSpec,
@@ -460,7 +460,6 @@ fn create_step(file: String) -> Step {
     roll_step(file, StepAction::Write { content: StepContent::new(Vec::new()), replaces: None })
 }
 
-/// Returns a step of a [`Roll`].
 fn roll_step(file: String, action: StepAction) -> Step {
     let reason = "an empty segment keeps the log end offset".to_owned();
     Step { file, action, quarantine: Quarantine::Regenerable, after_sync: true, reason }

@@ -1,5 +1,8 @@
 //! Adds to a cleanup's plan the remedies that take more than stale files and old segments: a compaction, a whole
 //! replica, files that are not Kafka's, krescue's own backups, and moves.
+//!
+//! A *remedy* is one way to free space. A `Selection` lists the possible remedies, and those that were chosen are
+//! *marked*.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -72,7 +75,8 @@ pub(in crate::engine) fn add_remedies(
     Ok(())
 }
 
-/// Without a quarantine, deleted files are not even read for hashing.
+/// Returns `wanted` if the cleanup keeps a backup. Otherwise returns `Regenerable`, so that deleted files are not even
+/// read for hashing.
 fn backup_rule(spec: &CleanupSpec, wanted: Quarantine) -> Quarantine {
     match spec.quarantine {
         Some(_) => wanted,
@@ -149,6 +153,7 @@ fn removable_bytes(log: &CleanupLog) -> Option<u64> {
     Some(files.map(|file| file.stat.allocated).sum())
 }
 
+/// Plans the deletion of a whole replica, which Kafka then fetches again from broker `leader`.
 fn drop_replica(spec: &CleanupSpec, plan: &mut PartitionPlan, log: &CleanupLog, leader: i32) {
     let Some((steps, freed)) = replica_steps(log).zip(removable_bytes(log)) else {
         return;

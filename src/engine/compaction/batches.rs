@@ -1,4 +1,7 @@
 //! Reads the batches of a partition's segments, and refuses any that is not intact.
+//!
+//! krescue's compaction of a stopped broker's partition reads through it. It rewrites segments, so it must stop at
+//! damage instead of skipping it.
 
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};

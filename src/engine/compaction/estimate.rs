@@ -1,5 +1,6 @@
-//! Measures a compacted partition without writing anything: what its compaction frees, and how its bytes divide by what
-//! their keys show.
+//! Measures a compacted partition without writing anything: how much a compaction would free, and how many of its bytes
+//! are live, overwritten, tombstones or aborted. Both start from a *survey*, which reads the keys and marks the
+//! removable records.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -34,6 +35,9 @@ struct Measured {
 }
 
 impl Measured {
+    /// Checks whether this cached result serves a new request. The files and the bounds must be the same, and the
+    /// result recent. If its read ended early, it must have reached the new goal or have given up under an equally
+    /// generous limit.
     fn answers(&self, stamps: &[FileStamp], bounds: ReadBounds, goal: ReadGoal) -> bool {
         // Records only get older, so an earlier result keeps more than it would have to.
         const MAX_AGE_MS: i64 = 600_000;

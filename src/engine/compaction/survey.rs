@@ -1,4 +1,6 @@
-//! Decides for each record of a partition whether it is removed.
+//! Decides for each record of a partition whether a compaction removes it. The result is a *survey*, which numbers the
+//! data records in log order and has one bit for each. Only records before the *horizon* count: the first offset that
+//! is in an open transaction or beyond the `ReadBounds`.
 //!
 //! One pass reads the segments from the oldest on. The keys of a transaction wait until its marker has been read, and
 //! the keys that did not fit into the table take further passes. A second thread looks up the keys, while the first one

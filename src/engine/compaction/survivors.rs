@@ -1,4 +1,5 @@
-//! Produces what is left of a segment once its removed records are gone.
+//! Produces the *survivors* of a segment: the batches that are left once compaction has removed the overwritten and
+//! aborted records, with their new indexes. A `CompactionSurvey` says which records those are.
 
 use std::ops::ControlFlow;
 use std::path::Path;

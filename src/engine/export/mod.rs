@@ -1,4 +1,7 @@
 //! Streams the records of a partition from its files, past any damage.
+//!
+//! This is the engine of `krescue export`. A *piece* is one file to read: a segment, a `.swap` file, or a backup of a
+//! segment's bytes. Whatever cannot be exported is reported to the `ExportSink` as `Skipped`.
 
 mod lines;
 mod reader;

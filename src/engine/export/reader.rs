@@ -1,4 +1,7 @@
 //! Reads a partition's pieces in order, and turns everything that is not a valid batch into a [`Skipped`].
+//!
+//! A *piece* is one file to export: a segment, a `.swap` file, or a backup of a segment's bytes. *Misfits* are intact
+//! batches inside a damaged range, whose offsets do not fit the log. A *marker* ends a transaction.
 
 use std::io;
 use std::ops::ControlFlow;
@@ -222,6 +225,8 @@ impl<'a> ExportReader<'a> {
         Ok(())
     }
 
+    /// Passes the batches and the damaged ranges of one piece to `visit`. If pieces can overlap, it skips the batches
+    /// that an earlier piece has supplied.
     fn read(&mut self, piece: &ExportPiece, next_base: Option<Offset>, visit: &mut Visit<'_>) -> Result<(), Stop> {
         let seek = self.seek.take();
         let already_read = if self.overlapping > 0 { self.next_offset } else { None };
@@ -325,7 +330,8 @@ impl<'a> ExportReader<'a> {
         self.log.previous_epoch = Some(header.partition_leader_epoch);
     }
 
-    /// Describes a damaged range. Returns `None` for the zeros at the end of a preallocated segment.
+    /// Describes a damaged range. It may hide a marker unless it is a torn tail, covers no offset, or is exactly one
+    /// data batch. Returns `None` for the zeros at the end of a preallocated segment.
     fn damaged(
         &mut self,
         piece: &ExportPiece,

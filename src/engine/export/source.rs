@@ -1,4 +1,5 @@
-//! Finds the segments to export: those of a partition dir, or the backups in its folder of the quarantine.
+//! Finds the segments to export: those of a partition dir, or the backups in its folder of the quarantine, where
+//! krescue keeps what a plan has removed. Each such file is a *piece*.
 //!
 //! A listed file stays readable after a running broker has renamed it. The indexes let a reader enter a partition at an
 //! offset or a time, without reading what comes before.

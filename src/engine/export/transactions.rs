@@ -3,7 +3,8 @@
 //! The `.txnindex` files are not used: a crash leaves them incomplete, and the quarantine may lack them. A marker decides
 //! a batch only if no damage that could hide another marker is between the two.
 //!
-//! A saved segment can end inside a transaction. The markers from the rest of its log are then in a file of their own.
+//! A segment that `quarantine save` has kept can end inside a transaction. The markers from the rest of its log are
+//! then in a file of their own.
 
 use std::collections::VecDeque;
 use std::io;
@@ -201,8 +202,8 @@ pub(in crate::engine) fn markers_path(dir: &Path, base: Offset) -> PathBuf {
 }
 
 impl ExportSource {
-    /// Returns the base offset of each saved segment that is followed by another kind, with the later markers that end
-    /// its open transactions.
+    /// Returns the base offset of each saved segment that is followed by one that is not saved, with the later markers
+    /// that end its open transactions.
     pub(in crate::engine) fn later_markers(
         &self,
         storage: &dyn Storage,

@@ -21,7 +21,8 @@ pub(in crate::engine) struct JobContext {
     pub(in crate::engine) freed: OnceLock<u64>,
     /// Whether a cleanup stopped because no space came back.
     pub(in crate::engine) stalled: AtomicBool,
-    /// Whether the plan only tries a step. One check makes many such plans, so their scans are not logged.
+    /// Whether the plan only shows if a suggested repair would work. One check makes many such plans, so their scans
+    /// are not logged.
     pub(in crate::engine) is_trial: bool,
 }
 
@@ -115,7 +116,6 @@ impl JobContext {
         }
     }
 
-    /// Returns the counters of the `index`-th log dir.
     pub(in crate::engine) fn dir(&self, index: usize) -> Option<&DirCounters> {
         self.dirs.get(index)
     }

@@ -1,4 +1,5 @@
-//! A job's folder, `STATE/jobs/ID`.
+//! Reads and writes a job's folder, `STATE/jobs/ID`. A *job* is the separate process that applies a plan. Its *parent*,
+//! the krescue that started it, and any other observer communicate with it only through these files.
 //!
 //! | File | Writer | Content |
 //! |---|---|---|
@@ -91,7 +92,6 @@ impl JobDir {
         Err(EngineError::damaged(jobs, &"no free job id"))
     }
 
-    /// Opens the folder of an existing job.
     pub(in crate::engine) fn open(state_dir: &Path, id: &JobId) -> Result<Self, EngineError> {
         let jobs = jobs_dir(state_dir);
         let dir = jobs.join(&id.0);
@@ -101,12 +101,10 @@ impl JobDir {
         Ok(Self { dir, _lock: None })
     }
 
-    /// Returns the state dir that contains the folder.
     pub(in crate::engine) fn state_dir(&self) -> Option<&Path> {
         self.dir.parent()?.parent()
     }
 
-    /// Returns the path of one of its files.
     pub(in crate::engine) fn file(&self, name: &str) -> PathBuf {
         self.dir.join(name)
     }

@@ -1,5 +1,5 @@
-//! Starts, watches and stops jobs. A job runs in its own process, so it outlives the terminal, and communicates through
-//! its folder.
+//! Starts, watches and stops jobs. A job applies a plan. It runs in its own process, so it outlives the terminal, and
+//! communicates through its folder.
 
 use std::fs::File;
 use std::io::{Read as _, Seek as _, SeekFrom};

@@ -1,4 +1,5 @@
-//! The main function of a job's process.
+//! The main function of a *job*, the separate process that applies a stored plan. It writes its progress, events and
+//! outcome to its folder, where other krescue processes read them.
 
 use std::fs::File;
 use std::io::Write as _;

@@ -1,4 +1,4 @@
-//! A job's id and parameters.
+//! The id and the parameters of a *job*, the separate process that applies a stored plan.
 
 use std::fmt;
 use std::path::PathBuf;

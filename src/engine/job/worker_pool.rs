@@ -1,8 +1,8 @@
 //! Distributes partitions and segment scans over worker threads.
 //!
 //! [`Volumes`] decides the number of threads, and how many of them may read from each volume. Each queue has a fixed
-//! number of permits, so that a spinning disk has only one long read. One worker drives a partition from start to end,
-//! and queues the segments that it will need next for idle workers to scan.
+//! number of permits, so that a spinning disk has only one long read. One worker, the *driver*, processes a partition
+//! from start to end, and queues the segments that it will need next for idle workers to scan.
 
 use std::collections::VecDeque;
 use std::num::NonZeroUsize;
@@ -186,7 +186,6 @@ impl<L, S> PoolState<L, S> {
 }
 
 impl<L, S> Permit<'_, L, S> {
-    /// Returns the volume's index.
     pub(in crate::engine) fn volume(&self) -> usize {
         self.volume
     }

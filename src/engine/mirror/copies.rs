@@ -67,6 +67,9 @@ fn dir_of(log: &MirrorLogFacts, host: &str) -> Option<PathBuf> {
     (log.host == host && !log.dir.is_empty()).then(|| PathBuf::from(&log.dir))
 }
 
+/// Reads the newest segments of a mirrored partition in `copy`, and collects its producers and codecs. Where the target
+/// has more offsets between two offset syncs than the source (an *excess*), it checks whether markers or repeated
+/// records explain that. It also compares the records with those in `source`, if requested.
 fn read_copy(
     storage: &dyn Storage,
     request: &CopyInspectionRequest,

@@ -1,5 +1,6 @@
-//! Reads a cluster's facts from the log dirs of one of its hosts, including the consumer group commits in the local
-//! `__consumer_offsets` partitions.
+//! Reads what the MirrorMaker 2 checks need to know about a cluster, its *facts*, from the log dirs of one of its
+//! hosts: each partition's offsets, the metadata, MirrorMaker's internal topics, and the consumer group commits in the
+//! local `__consumer_offsets` partitions.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -249,7 +250,8 @@ impl LogDirReader<'_> {
         let first_dirty = self.first_dirty.get(partition).unwrap_or(Offset::ZERO);
         let mut content = InternalTopicContent::new(topic, self.request.thinning);
         let start = log.log_start_offset;
-        // Of the commits only the newest of each key counts, unlike of the offset syncs.
+        // Only the newest commit of each key counts, so bytes that are known to be overwritten are skipped. Older
+        // offset syncs do count.
         let skipped_heads = match topic {
             InternalTopic::Groups => overwritten_heads(path, &self.storage.list(path)?),
             _ => BTreeMap::new(),
@@ -347,7 +349,7 @@ pub(crate) enum CommitReach {
     All,
     /// Of a large topic, only the end of each partition is read. It has the groups that were consuming.
     Recent,
-    /// The same, but so little is read that every check can afford it.
+    /// Like `Recent`, but so little is read that every check can afford it.
     Newest,
 }
 

@@ -1,4 +1,6 @@
-//! Finds the indexes and snapshots that have bad sectors, and shows a salvage where an evacuation could not read.
+//! Handles bad sectors during planning. It reports the indexes and snapshots that have one, and plans the salvage (the
+//! repair of damaged batches) of a partition that was copied from a failing disk. Such a copy has zeros, called gaps,
+//! where the disk could not be read.
 
 use super::log_damage::ScannedDamage;
 use super::log_driver::LogDriver;

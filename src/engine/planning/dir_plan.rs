@@ -3,6 +3,9 @@
 //! After a truncation, Kafka lowers the recovery point at once, the high watermark with the next checkpoint, and the
 //! cleaner offset if the active segment is deleted. krescue lowers the recovery points before the first step, so that a
 //! startup after any prefix of the steps scans the truncated segment.
+//!
+//! The *hand-over* is what krescue writes after the steps, so that Kafka does not repeat the recovery: `Verify` writes
+//! the recovery points, and `Clean` also writes the marker.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -39,6 +42,8 @@ pub(in crate::engine) fn dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitio
     plan
 }
 
+/// Builds the log dir plan of a recovery. It weakens the requested hand-over if a partition is left for Kafka to
+/// recover, and adjusts the partition plans to the hand-over that results.
 fn recovery_dir_plan(spec: &PlanSpec, facts: DirFacts, mut partitions: Vec<PartitionPlan>) -> LogDirPlan {
     let has_steps = partitions.iter().any(|plan| plan.verdict.is_applied() && !plan.steps.is_empty());
     let has_marker = facts.listing.has_marker();
@@ -115,7 +120,8 @@ fn reopen_leave_decisions(partitions: &mut [PartitionPlan]) {
     }
 }
 
-/// Spares Kafka the finished partitions of a log dir that gets no marker.
+/// Plans a roll of each fully recovered partition in a log dir that gets no marker. Without a marker Kafka scans the
+/// active segment, and after the roll that segment is empty.
 fn roll_finished(partitions: &mut [PartitionPlan], stop: StopState) {
     for plan in partitions {
         // Under a marker the last segment was not scanned, so Kafka must still see one that may be damaged.

@@ -1,4 +1,7 @@
 //! Finds the partition directories of all log dirs, and decides right away on those that need no scan.
+//!
+//! Each directory becomes either a *target*, which `plan_job` then scans, or a *settled* partition, which stays
+//! unchanged: for example a duplicate, the metadata log, or one that was not selected.
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
@@ -132,7 +135,8 @@ fn settle(
     sub_dir: &SubDir,
     places: &Locations,
 ) -> Option<(Verdict, Option<Finding>)> {
-    // A running broker may be ending a move. The startup rules tell that from a duplicate.
+    // While a running broker finishes a move between log dirs, the partition can appear in both. So duplicates are
+    // reported here only if the broker is stopped.
     if spec.beside == LogDirUse::Nobody
         && let Some(others) = places.get(&(target.dir_index, target.dir_name.clone()))
     {

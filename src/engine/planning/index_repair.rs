@@ -134,6 +134,8 @@ fn files_of(wrong: &BTreeSet<WrongIndex>, target: &LogTarget) -> BTreeSet<String
         .collect()
 }
 
+/// Plans the repair of the named `files` of one partition. An offset or time index is rewritten from a scan of its
+/// segment. A transaction index or a snapshot is only deleted, so that the next recovery rebuilds it.
 fn plan_rebuild(
     reader: &SegmentReader<'_>,
     target: &LogTarget,
@@ -154,7 +156,7 @@ fn plan_rebuild(
             continue;
         }
         let scanned = scan(reader, target, *base, *len, &mut buffer);
-        // An index with a bad sector must go even if the segment is damaged too, because a salvage reads it.
+        // An index with a bad sector must be deleted even if the segment is damaged too, because a salvage reads it.
         let is_bad = |kind| {
             let name = segment_file_name(*base, kind);
             files.contains(&name)
@@ -215,7 +217,8 @@ fn plan_rebuild(
     Ok(plan)
 }
 
-/// Returns the steps that make the next recovery rebuild files. A transaction index takes the state of the producers.
+/// Returns the steps that make the next recovery rebuild files. A transaction index cannot be rebuilt here, because
+/// that needs the producer state of the earlier segments.
 fn removal_steps(
     target: &LogTarget,
     base: Offset,

@@ -5,6 +5,9 @@
 //! `krescue salvage` as the next step wherever that can repair the damage.
 //!
 //! This only adds and completes findings. It never changes a plan's steps.
+//!
+//! A *place* is a damaged byte range in a segment. A *salvage* repairs or drops such ranges and keeps the rest. An
+//! *assessment* is the reading pass of a salvage, run only to find the ranges.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,11 +57,11 @@ pub(in crate::engine) struct ScannedDamage {
     suspect: Option<Offset>,
     /// Whether a scan saw something that only an assessment of the whole log can judge.
     pub(in crate::engine) has_signs: bool,
-    /// Whether that is a header which consumers or followers reject.
+    /// Whether a scan saw a batch header that consumers or followers reject.
     has_odd_headers: bool,
     /// Whether the assessment found damage, but a running broker changed segments meanwhile.
     pub(in crate::engine) is_outdated: bool,
-    /// The readings of each ambiguous place, by its segment and position.
+    /// The text that lists the possible interpretations of each ambiguous place, by its segment and position.
     readings: BTreeMap<(Offset, u64), String>,
     /// The [`Finding::file`] of each finding that reports a bad sector.
     bad_sectors: Vec<Option<String>>,
@@ -210,7 +213,9 @@ impl ScannedDamage {
         Ok(())
     }
 
-    /// Adds a range. Where a scan has found its start, the scan's place takes its length and offsets.
+    /// Records a damaged range that the assessment found. If a scan has already recorded a place that covers its start,
+    /// that place is extended instead. Places that start inside the range are removed, so that the damage is reported
+    /// once.
     fn add_range(&mut self, plan: &mut PartitionPlan, found: &AssessedRange) {
         let range = &found.range;
         let file = log_name(found.segment);
@@ -609,6 +614,7 @@ fn located(code: FindingCode, place: &DamagedPlace, file: &str) -> Finding {
     Finding::new(code, Severity::Loss, "").file(file).at(place.position).offset(place.damage.first_offset)
 }
 
+/// Makes `krescue salvage` the suggested next step of each finding that a salvage can repair.
 fn offer_salvage(target: &LogTarget, plan: &mut PartitionPlan, bad_sectors: &[Option<String>]) {
     if !matches!(target.parsed, DirName::Normal(_)) || plan.findings.iter().any(Finding::refuses_salvage) {
         return;

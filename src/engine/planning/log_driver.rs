@@ -213,7 +213,8 @@ impl LogDriver<'_> {
         Ok(scan)
     }
 
-    /// Checks whether a segment ends in acknowledged records that neither a correction nor a running replica restores.
+    /// Checks whether a segment ends in acknowledged records that are lost for good: no other replica is known to have
+    /// them, no valid batch follows, and the checksum cannot correct the damaged bytes.
     fn is_tail_beyond_repair(
         &self,
         source: ReadSource<'_>,
@@ -260,6 +261,8 @@ impl LogDriver<'_> {
         });
     }
 
+    /// Runs the state machine to its end: performs each read that it asks for, and supplies the result. Every segment
+    /// scan is also added to `damage`.
     fn recover(
         &self,
         source: ReadSource<'_>,
@@ -268,7 +271,8 @@ impl LogDriver<'_> {
     ) -> Result<PartitionPlan, ReadFailure> {
         let target = self.target;
         let mut ahead = ScansAhead::new(self, ScanDepth::Rebuild);
-        // The total has only the scans, which the listing shows in advance.
+        // The progress total includes only the segment scans, whose size is known from the listing. Other reads go to a
+        // dummy counter.
         let unplanned = ReadSource { counter: &AtomicU64::new(0), ..source };
         let mut recovery = Recovery::new(target.dir_name.clone(), target.entries.clone(), target.inputs.clone())
             .tiered(target.is_tiered)

@@ -4,8 +4,8 @@
 //! then adds the findings and steps that do not come from the state machine.
 //!
 //! Two things must raise no alarm: what a healthy broker leaves in a partition dir at any moment, and the changes that
-//! a running broker makes while the partition is read. The listings that detect such changes bypass the snapshot, which
-//! would show none.
+//! a running broker makes while the partition is read. The listings that detect such changes read the disk directly,
+//! because the scan's own `Storage` may answer from a cache and show no change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -56,7 +56,9 @@ pub(in crate::engine) struct LogPlanner<'a> {
 }
 
 impl LogPlanner<'_> {
-    /// Returns the plan. `failure` is the error of the partition's listing.
+    /// Returns the partition's plan. `failure` is the error of the partition's listing. The partition is read again if
+    /// a plan that skipped batches or used a saved scan finds a serious problem, or if a running broker changed its
+    /// segments meanwhile.
     pub(in crate::engine) fn plan(
         &self,
         target: &mut LogTarget,
@@ -235,7 +237,8 @@ fn plan_guarded(target: &LogTarget) -> Option<PartitionPlan> {
     })
 }
 
-/// Checks that a plan loses nothing and needs no decision. Otherwise its figures need every batch.
+/// Checks that a plan loses nothing and needs no decision. Any other plan must be made again without skipping batches,
+/// so that its loss is counted exactly.
 fn is_harmless(plan: &PartitionPlan) -> bool {
     matches!(plan.verdict, Verdict::Nothing | Verdict::Recover)
         && plan.findings.iter().all(|finding| finding.severity < Severity::Loss)
@@ -585,6 +588,7 @@ fn settle_warnings(target: &LogTarget, plan: &mut PartitionPlan) {
     }
 }
 
+/// Checks whether a healthy broker can cause this warning, because it was interrupted between two file operations.
 fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
     let file = finding.file.as_deref().unwrap_or_default();
     let base = leading_offset(file);

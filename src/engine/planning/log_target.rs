@@ -1,4 +1,9 @@
-//! The inputs for planning one partition directory.
+//! Defines `LogTarget`: one partition directory to plan, with its file listing, its topic's settings and its checkpoint
+//! entries. `discover` creates the targets, and the planner and the salvage read them.
+//!
+//! A *shortcut* is the permission to skip most batches of an unflushed segment, because only the broker's process has
+//! crashed and the page cache survived. A *donor* is another copy of the partition, from which a salvage takes intact
+//! batches.
 
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
@@ -29,7 +34,6 @@ pub(in crate::engine) fn is_temp_file(entry: &ListedEntry) -> bool {
     entry.stat.kind == DiskEntryKind::File && entry.is_utf8 && entry.name.ends_with(TEMP_SUFFIX)
 }
 
-/// Returns the step that removes a temporary file.
 pub(in crate::engine) fn remove_temp_step(temp: &FileStamp) -> Step {
     Step {
         file: temp.name.clone(),
@@ -86,7 +90,6 @@ pub(in crate::engine) struct LogTarget {
 }
 
 impl LogTarget {
-    /// Returns the partition dir's path.
     pub(in crate::engine) fn path(&self) -> PathBuf {
         self.log_dir.join(&self.dir_name)
     }
@@ -238,6 +241,8 @@ impl LogTarget {
         }
     }
 
+    /// Returns the base offset and length of each segment that Kafka scans at startup: after an unclean shutdown those
+    /// from the recovery point on, and always those without an offset index.
     pub(in crate::engine) fn scanned_at_startup(&self) -> impl Iterator<Item = &(Offset, u64)> {
         let segments = if matches!(self.parsed, DirName::Delete(_)) { &[] } else { self.segments.as_slice() };
         let point = self.inputs.recovery_point_or_zero();

@@ -32,8 +32,8 @@ pub(in crate::engine) fn requests(target: &LogTarget, plan: &PartitionPlan) -> V
         .collect()
 }
 
-/// Adds a verification scan's summary and findings to the plan. Returns whether the other files give a reason to
-/// assess the log.
+/// Adds a verification scan's summary and findings to the plan. Returns whether the time index or the transaction index
+/// contradicts the batches. The caller then reads the log again to look for damage that no checksum shows.
 pub(in crate::engine) fn take_scan(
     reader: &SegmentReader<'_>,
     target: &LogTarget,

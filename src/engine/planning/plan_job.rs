@@ -1,7 +1,8 @@
 //! Scans log dirs in parallel and builds their recovery or truncation plan.
 //!
 //! [`start_plan`] does that on a background thread and forwards the events. The preflight rules decide whether
-//! permissions or space make a startup fail. Their facts are read only on a suspicion.
+//! permissions or space make a startup fail. The facts for those rules are read only if a listing shows a missing
+//! permission or a volume is nearly full.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -55,7 +56,7 @@ pub(crate) enum PlanUse {
     Apply,
     /// The plan is only reported. Of the file contents beyond the memory budget, it has only the hashes.
     Report,
-    /// The plan only tries a step. It is like a report, and its scan is not logged.
+    /// The plan only shows whether a suggested repair would work. It is like a report, and its scan is not logged.
     Trial,
 }
 
@@ -206,7 +207,6 @@ pub(in crate::engine) fn panic_text(panic: &(dyn std::any::Any + Send)) -> Strin
         .unwrap_or_else(|| "no message".to_owned())
 }
 
-/// Builds the plan for `spec`.
 fn build_plan(
     storage: &dyn Storage,
     spec: &PlanSpec,
@@ -251,6 +251,7 @@ struct ScanJob<'a> {
 }
 
 impl ScanJob<'_> {
+    /// Lists the partitions, plans them on the worker threads, and combines their plans by log dir.
     fn run(&self) -> Result<DraftPlan, EngineError> {
         let started = Instant::now();
         log_planning_start(self.spec);

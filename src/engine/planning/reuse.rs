@@ -2,6 +2,9 @@
 //!
 //! A partition counts as unchanged by the test that an apply uses: the same files with the same inodes, lengths and
 //! modification times, in a log dir with the same checkpoints and marker.
+//!
+//! A *stamp* records those values for one file. The *gate* (`ops::offline::gate`) is the last check of a plan's
+//! preconditions before a job starts.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -72,7 +75,8 @@ impl<'a> Reusable<'a> {
         is_usable.then_some(plan)
     }
 
-    /// Returns a copy of that plan.
+    /// Returns a copy of the plan that `find` returns. A planned roll is removed, because the new plan decides on it
+    /// again.
     pub(in crate::engine) fn take(&self, target: &LogTarget) -> Option<PartitionPlan> {
         let mut plan = self.find(target)?.clone();
         plan.unroll();

@@ -1,7 +1,8 @@
-//! Remembers what was read from the segments of damaged partitions, so that all their repair options share one reading.
+//! Caches in memory what was read from the segments of damaged partitions. krescue makes one plan for each possible
+//! repair of such a partition, and the cache lets these plans share a single read of the disk.
 //!
-//! A partition's entries count while its files have the same names, inodes, lengths and modification times. What does
-//! not fit the memory budget is read again.
+//! A partition's entries are valid while its files have the same names, inodes, lengths and modification times. What
+//! does not fit the memory budget is read again.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;

@@ -1,6 +1,9 @@
 //! Reads a log dir's top-level files: the clean shutdown marker, the checkpoints, and names that prevent startup.
 //!
 //! This also detects checkpointed high watermarks that belong to a deleted topic of the same name.
+//!
+//! Planners start from these `DirFacts`. An *accepted loss* is one that the operator has acknowledged, which krescue
+//! records in a file of the log dir. A *stamp* is a file's inode, length and modification time.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -114,7 +117,7 @@ impl DirFacts {
             facts.accepted = read_accepted_losses(storage, path);
         }
         facts.read_checkpoints(storage);
-        // A malformed checkpoint lacks every partition.
+        // A malformed checkpoint loads as empty, which would make every partition look deleted and created again.
         if facts.findings.is_empty() {
             facts.superseded = superseded_watermarks(storage, &facts.listing, &facts.recovery_points, recreated);
         }

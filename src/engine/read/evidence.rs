@@ -1,6 +1,9 @@
 //! Reads the files that show which batches a log had: its indexes, its snapshots, and what is left of lost segments.
 //!
 //! A file that is missing or cannot be read is no evidence.
+//!
+//! A salvage and the checks for missing offsets use them to tell records that were lost from records that compaction
+//! removed. The *witnesses* of a segment are its time index, its transaction index and the snapshot after it.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -141,7 +144,8 @@ pub(in crate::engine) fn is_gap_named(
     }
 }
 
-/// Checks the start of a segment. A wrong base offset leaves a gap too, but also an overlap.
+/// Checks whether the first batches of a segment show compaction. A corrupt base offset leaves a gap too, but also an
+/// overlap, so a sign counts only if the next batch or segment follows in order.
 fn has_compacted_batch(file: &mut SegmentFile, (base, len): (Offset, u64), next_base: Option<Offset>) -> bool {
     let mut position = 0;
     let mut end = None;

@@ -9,7 +9,6 @@ use std::path::Path;
 use crate::disk::{DiskError, FileStat, ListedEntry, Ownership, Storage};
 use crate::plan::{FileOwner, FileStamp, hex};
 
-/// Returns the stamp of the file `name`.
 pub(in crate::engine) fn stamp(name: impl Into<String>, stat: &FileStat) -> FileStamp {
     FileStamp { name: name.into(), inode: stat.inode, len: stat.len, mtime_ns: stat.mtime_ns }
 }

@@ -1,4 +1,7 @@
 //! Reads files that have unreadable ranges, and the copies that an evacuation made of them.
+//!
+//! An *evacuation* copies a log dir from a failing disk. Where it could not read, the copy has zeros, called a *gap*,
+//! and a *map* file beside the copy lists those ranges.
 
 use std::io;
 use std::ops::Range;

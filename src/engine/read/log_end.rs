@@ -88,7 +88,8 @@ impl SegmentTail<'_> {
         self.visit(storage, options, buffer, &mut |_, _| ())
     }
 
-    /// Does the same, and passes each valid batch of magic 2 with its bytes to `visit`.
+    /// Reads up to the first batch that is not valid, and passes each valid batch of magic 2 with its bytes to `visit`.
+    /// If no valid batch is at the last index entry, it starts from an earlier one.
     pub(super) fn visit(
         self,
         storage: &dyn Storage,

@@ -1,4 +1,8 @@
 //! Reads segment files and feeds them to the parsers in [`crate::log`].
+//!
+//! Planning does all its scans through `SegmentReader`, which can avoid reading in two ways. A *stored scan* is the
+//! scanner's state from an earlier run. A *shortcut* skips most batches of a segment if only the broker's process
+//! crashed.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -186,6 +190,8 @@ impl SegmentReader<'_> {
         self.run_scanner(source, &request.log, scanner, None, buffer)
     }
 
+    /// Feeds the rest of a segment to `scanner`, and saves its progress through `writer`, also after a cancellation. If
+    /// a read from the start finds a sign of damage, the stored scans that it puts in doubt are deleted.
     fn run_scanner(
         &self,
         source: ReadSource<'_>,

@@ -1,4 +1,6 @@
 //! Reads a node's KRaft metadata from its disk: the log, the `quorum-state` file and the bootstrap metadata.
+//!
+//! To *fold* or *replay* the log is to apply its snapshot and records in order, which gives the metadata *image*.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -1,4 +1,6 @@
-//! Recognizes the stray dirs that the cluster gave up on purpose, where its current metadata does not show that.
+//! Recognizes the `-stray` dirs that the cluster gave up on purpose. A stray can also be the last copy of a partition
+//! that damaged metadata has forgotten. The current metadata cannot tell the two apart, so this compares the history in
+//! the metadata log with the times of the files.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -14,8 +16,9 @@ use crate::terms::{TopicPartition, Uuid, limits};
 /// Returns the names of the strays that were reassigned away from `broker` after their last write, or whose topic's
 /// deletion has expired from the log.
 ///
-/// Such a topic was created before the oldest record, unlike one that was lost with the log's end. And the metadata
-/// knows another partition that was here in the topic's lifetime, unlike metadata that began again from nothing.
+/// A topic that the metadata does not know counts as deleted only under two conditions. It was created before the
+/// oldest record of the metadata log, which rules out that it was lost with the log's end. And the metadata knows
+/// another partition that was created here before the stray's last write, which rules out a reformatted cluster.
 pub(crate) fn obsolete_strays(
     storage: &dyn Storage,
     records: &ReadableRecords,

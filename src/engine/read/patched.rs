@@ -1,7 +1,7 @@
 //! A view of the disk in which some files consist of parts of the old file and of new bytes.
 //!
-//! Planning reads a salvaged partition through it as it will be. An apply reads a damaged segment through it, with zeros
-//! in place of its bad sectors.
+//! A salvage, which repairs damaged batches, uses it twice. Planning reads the partition through it as it will be after
+//! the repair. The job reads a damaged segment through it, with zeros in place of its bad sectors.
 
 use std::collections::HashMap;
 use std::io;

@@ -114,7 +114,8 @@ impl CrashProof {
         large.map(|&(base, len)| (base, judge(base, len))).collect()
     }
 
-    /// Checks that the broker has run on the current mount. It writes this checkpoint only after loading its partitions.
+    /// Checks that the broker has run on the current mount. Kafka writes the high watermark checkpoint only after
+    /// loading its partitions.
     fn last_run(&self, log_dir: &Path) -> Result<BrokerRun, FullReadReason> {
         let mount = self.mount_of(log_dir).ok_or(FullReadReason::Unsupported)?;
         if self.witness.has_disk_errors(log_dir) {
@@ -151,6 +152,9 @@ impl CrashProof {
         Some(mount)
     }
 
+    /// Decides from the files' names and times whether a segment may be skipped, or returns why it must be read in
+    /// full. It also adds the bytes after the newest snapshot to those that the current mount must be proved to have
+    /// written.
     fn judge(
         &self,
         storage: &dyn Storage,

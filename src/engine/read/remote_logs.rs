@@ -1,4 +1,7 @@
 //! Reads what the local partitions of `__remote_log_metadata` record about tiered storage.
+//!
+//! Kafka records in that topic which segments it has uploaded and deleted. krescue needs this to know which local
+//! segments have a remote copy.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

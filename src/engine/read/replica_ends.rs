@@ -130,7 +130,6 @@ fn epochs(storage: &dyn Storage, dir: &Path) -> Option<LeaderEpochs> {
     Some(LeaderEpochs::new(leader_epoch_checkpoint::parse(&bytes).ok()?))
 }
 
-/// Reads the topic id of a partition dir.
 pub(crate) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
     let bytes = read_whole(storage, &dir.join(PARTITION_METADATA), limits::SMALL_FILE.bytes()).ok()?;
     Some(PartitionMetadataFile::parse(&bytes).ok()?.topic_id)
@@ -162,7 +161,8 @@ fn read_log(
     }))
 }
 
-/// Completes the ends of the node's replicas. It reads no more than Kafka does at its next startup.
+/// Fills in the log end offset, the highest leader epoch and the highest producer id of each replica in `node`. It
+/// reads no more than Kafka does at its next startup.
 pub(crate) fn read_replica_ends(
     storage: &dyn Storage,
     stored: Option<&ScanStore>,

@@ -102,6 +102,8 @@ impl SegmentFile {
         &self.unreadable
     }
 
+    /// Fills the buffer so that it holds `wanted`. After an I/O error it reads page by page, records each page that
+    /// fails, and shows it as zeros. A strict file fails at the first error instead.
     #[cold]
     fn load(&mut self, wanted: Range<u64>) -> io::Result<()> {
         let (start, end) = if self.remembered(wanted.start).is_some() {

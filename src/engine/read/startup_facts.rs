@@ -1,4 +1,5 @@
-//! Reads the inputs of the preflight rules from the log dirs: names, sizes, owners and small files.
+//! Reads the inputs of the preflight rules, which predict whether Kafka will start, from the log dirs: names, sizes,
+//! owners and small files.
 //!
 //! Batch headers are read only if a leader epoch checkpoint is unusable or a segment spans too many offsets for its
 //! size.
@@ -44,7 +45,8 @@ const CHECKPOINTS: [&str; 4] =
 pub(crate) struct StartupReader<'a> {
     pub(crate) storage: &'a dyn Storage,
     pub(crate) reading: Reading,
-    /// Checks a topic's policy. The cleaner's checkpoint lacks a partition until its first pass has ended.
+    /// Checks whether a topic's `cleanup.policy` includes compaction. The cleaner's checkpoint cannot show that,
+    /// because it lacks a partition until its first pass has ended.
     pub(crate) is_compacted: &'a (dyn Fn(&str) -> bool + Sync),
 }
 
@@ -84,6 +86,8 @@ fn empty(path: &Path, has_logs: bool, state: DirListing) -> LogDirFacts {
     }
 }
 
+/// Reads one log dir and its partitions. `has_logs` is false for a separate metadata dir. Gaps between segments are
+/// looked for only if no process holds the dir's lock.
 fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFacts {
     let storage = reader.storage;
     let stat = match storage.stat(path) {
@@ -226,7 +230,8 @@ fn read_partition(
             facts.entries = listed.iter().map(entry_facts).collect();
             facts.gaps = match gaps {
                 GapScope::None => GapSearch::default(),
-                // Every compacted segment is a suspect.
+                // Every compacted segment looks as if it had a gap. So if no batch may be read, only the file names
+                // count.
                 GapScope::NotByCleaner(_) if !reads_batches => listed_gaps(&listed),
                 GapScope::Any if !reads_batches && !indexes_end_early(storage, &path, &listed) => listed_gaps(&listed),
                 GapScope::Any => offset_gaps(storage, &path, &listed, &|| true),

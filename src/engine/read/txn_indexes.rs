@@ -1,8 +1,9 @@
 //! Finds wrong transaction indexes of the segments that startup does not recover.
 //!
-//! A segment without an index is normal, and only its markers tell that from a deleted one. A check cannot read all
-//! segments. It walks the batch headers of as many as its budget allows, first where the other files point to an abort,
-//! and remembers the results. `prescan` walks the rest while the broker is running.
+//! A segment without aborted transactions has no `.txnindex`, so only its ABORT markers show whether a missing file was
+//! deleted. A check cannot read all segments. It walks the batch headers of as many as its budget allows, first where
+//! the other files point to an abort, and remembers the results as *notes* in the state dir. The `prescan` service
+//! walks the rest while the broker is running.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -196,6 +197,7 @@ fn save_memory(
     }
 }
 
+/// Turns the outcome for each suspect into problems, and counts the segments that were not compared to their end.
 fn conclude(suspects: &[Suspect<'_>], outcomes: Vec<IndexComparison>) -> TxnIndexCheck {
     let mut check = TxnIndexCheck::default();
     let mut is_one_deleted = false;
@@ -305,7 +307,8 @@ fn rebuilt_segments(dir: &LogDirPlan) -> BTreeSet<(&str, Offset)> {
     rebuilt
 }
 
-/// Returns the partitions with their log dirs. A salvage decides about the transactions of a damaged one.
+/// Returns the partitions that Kafka will serve, with their log dirs. Damaged ones are left out, because their salvage
+/// checks the transactions.
 fn served_logs(plan: &RecoveryPlan) -> impl Iterator<Item = (&Path, &PartitionPlan)> {
     let logs = plan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir.path.as_path(), log)));
     logs.filter(|(_, log)| {
@@ -398,7 +401,8 @@ fn has_transactional_producer(storage: &dyn Storage, log_dir: &Path, log: &Parti
     Some(producers.iter().any(|producer| producer.coordinator_epoch >= 0))
 }
 
-/// Kafka creates the file with its first entry, and appends in the order of the markers.
+/// Checks whether a `.txnindex` cannot be Kafka's. Kafka creates the file with its first entry, and appends in the
+/// order of the markers.
 fn is_malformed(bytes: &[u8], offsets: &Range<Offset>) -> bool {
     bytes.is_empty()
         || !bytes.len().is_multiple_of(txn_index::ENTRY_LEN)
@@ -467,7 +471,8 @@ impl Suspect<'_> {
             && RealStorage.stat(&self.path(FileKind::Log)).is_ok_and(|stat| stat.inode == self.segment.inode)
     }
 
-    /// The cleaner drops the entries before the log start offset, which the leader epochs show first.
+    /// Returns the offset before which the cleaner may have dropped index entries: the log start offset. The leader
+    /// epoch checkpoint can show a new one first.
     fn log_start(&self, storage: &dyn Storage) -> Offset {
         let first_epoch = read_epochs(storage, &self.dir()).first().map(|entry| entry.start_offset);
         first_epoch.max(self.log.log_start_offset).unwrap_or_default()

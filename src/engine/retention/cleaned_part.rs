@@ -1,4 +1,7 @@
 //! Samples a compacted log: what the cleaner has kept, whether its keys repeat, and where tombstones are.
+//!
+//! The samples let krescue estimate what compaction frees without reading the whole log. The *cleaned* part is before
+//! the first dirty offset in the cleaner's checkpoint, and the *dirty* part is after it.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};

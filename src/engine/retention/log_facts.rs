@@ -1,7 +1,7 @@
 //! Reads the facts that retention depends on from one partition directory.
 //!
-//! With a [`Frontier`], the timestamps are read only as far as retention can delete. Kafka stops at the first segment
-//! that it keeps, and on a cold disk every further time index costs a seek.
+//! A [`Frontier`] holds a log's retention limits. With one, the timestamps are read only as far as retention can
+//! delete. Kafka stops at the first segment that it keeps, and on a cold disk every further time index costs a seek.
 
 use std::path::Path;
 use std::sync::atomic::AtomicU64;
@@ -113,7 +113,7 @@ pub(in crate::engine) fn log_facts(
     let (mut segments, end) = if let Some(frontier) = frontier {
         reader.segments_up_to(frontier, &groups, context.recovered_from)
     } else {
-        // Only a new read would repeat the findings.
+        // An earlier read with findings is not reused, because only a new read would report them again.
         let closed = earlier.filter(|log| log.findings.is_empty()).and_then(|log| log.segments.split_last());
         let read = reader.segments(&groups, context.recovered_from, closed.map_or(&[], |(_, segments)| segments));
         let gaps = reader.gaps(listed, &groups, context.gaps);
@@ -255,7 +255,6 @@ impl TimestampMethod {
 }
 
 impl<'a> LogFactsReader<'a> {
-    /// Returns a reader of the files of `dir`.
     pub(super) fn new(files: &'a PartitionFiles<'a>, dir: &'a Path) -> Self {
         Self { files, dir, buffer: WindowBuffer::default(), findings: Vec::new() }
     }
@@ -359,7 +358,7 @@ impl<'a> LogFactsReader<'a> {
         self.tail_within(group, method, max_bytes).ok()?
     }
 
-    /// Does the same if that reads at most `max_bytes`. Returns `Ok(None)` after a read error.
+    /// Works like `tail`, but fails if it would read more than `max_bytes`. Returns `Ok(None)` after a read error.
     pub(super) fn tail_within(
         &mut self,
         group: &FilesOfSegment,
@@ -502,7 +501,8 @@ impl<'a> LogFactsReader<'a> {
         (segments, end)
     }
 
-    /// A segment without an index would be read whole, which one recent batch makes unnecessary.
+    /// Checks whether a segment's largest timestamp is worth reading. A segment without an index would be read whole,
+    /// so its first batch is tried first: if that has not expired, neither has the segment.
     fn may_have_expired(&mut self, frontier: Frontier<'_>, group: &FilesOfSegment, method: TimestampMethod) -> bool {
         frontier.expired_before.is_some()
             && (method != TimestampMethod::Headers

@@ -1,4 +1,8 @@
 //! Detects segments that are missing from a log, without a full scan.
+//!
+//! A *gap* is a range of offsets between the end of one segment and the base offset of the next. Only the end of a
+//! *suspect* segment is read: one that spans too many offsets for its size, or that is followed by the index or
+//! snapshot of a missing segment.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -16,10 +16,12 @@ use crate::plan::loss::SplitTransaction;
 use crate::plan::retention::{LogFacts, OpenTransaction};
 use crate::terms::{Offset, Timestamp, limits};
 
-/// What the files of a partition show about the transactions that a deletion splits.
+/// What the files of a partition show about the transactions that a deletion splits: those that are still open and
+/// begin in the deleted segments.
 pub(crate) struct SplitReading {
     pub(crate) oldest: Option<SplitTransaction>,
-    /// If not, the transaction is split all the same, but it may have ended in a batch that was not read.
+    /// Whether all later batches were read. If not, the transaction is split all the same, but it may have ended in a
+    /// batch that was not read.
     pub(crate) is_complete: bool,
 }
 

@@ -74,7 +74,7 @@ impl LogDirSampler {
         self.samples += 1;
         let pass = SamplePass { files: &files, log_dir: &self.path, device, now: request.now, number: self.samples };
 
-        // Both are sorted by name.
+        // The known partitions and the new listing are both sorted by name, so one pass merges them.
         let mut known = std::mem::take(&mut self.partitions).into_iter().peekable();
         for entry in entries {
             while known.next_if(|tracked| tracked.entry.name < entry.name).is_some() {}
@@ -191,7 +191,7 @@ impl TrackedPartition {
         };
         let mut is_settled = listed.is_ok() && pass.now.0.abs_diff(modified(&entry.stat).0) >= TIME_STEP_MS;
         let listed = listed.unwrap_or_default();
-        // These grow beside the active segment.
+        // The cleaner's output and a metadata snapshot in progress grow too, which neither `stat` call would show.
         let is_growing = |file: &ListedEntry| {
             matches!(
                 PartitionFile::parse(&file.name),
@@ -270,6 +270,9 @@ impl TrackedPartition {
     }
 }
 
+/// Returns the facts of each segment, and the end of the active one. A segment that is unchanged since `before` is not
+/// opened. The first sample opens only an active segment that may be preallocated, and dates the others by their
+/// modification times.
 fn read_segments(
     reader: &mut LogFactsReader<'_>,
     groups: &[FilesOfSegment],

@@ -114,7 +114,8 @@ impl LogFactsReader<'_> {
         }
     }
 
-    /// Returns `None` also if the records have expired as well, because the wrong timestamp then does no harm.
+    /// Reads a segment's batches, and returns the mismatch if a record is newer than Kafka assumes. Returns `None` also
+    /// if the records have expired as well, because the wrong timestamp then does no harm.
     fn wrong_age(
         &mut self,
         frontier: Frontier<'_>,
@@ -124,7 +125,8 @@ impl LogFactsReader<'_> {
         if segment.largest_timestamp == UNREAD {
             segment = self.segment(group, TimestampMethod::TimeIndex, None);
         }
-        // The last headers clear a healthy segment. Only an alarm needs the checksums, and so the whole batches.
+        // The last batch headers are enough to show that a segment is healthy. Whole batches are read only to confirm a
+        // mismatch by their checksums.
         if segment.bytes > SMALL_SEGMENT {
             let tail = self.tail(group, TimestampMethod::Tail);
             if tail

@@ -1,6 +1,8 @@
-//! Copies a damaged range from the first donor that provably has it.
+//! Finds intact batches for a salvage, which repairs the damaged byte ranges of a partition. Each range is copied from
+//! the first donor that provably has it.
 //!
-//! A donor is another copy of the log. A [`DirDonor`] reads one from a partition dir.
+//! A *donor* is another copy of the log: a running replica, or a partition dir, which a `DirDonor` reads. It must have
+//! the same topic id, and its batches must fit the valid ones around the range.
 
 use std::path::{Path, PathBuf};
 
@@ -23,7 +25,7 @@ const MAX_READ: u64 = 4 << 20;
 /// The batches that replace a range.
 pub(super) struct Copied {
     pub(super) donor: String,
-    /// Each has whole batches.
+    /// The copied bytes, in chunks of whole batches.
     pub(super) contents: Vec<StepContent>,
     pub(super) is_proven: bool,
     /// The length of the torn tail that follows them.
@@ -112,6 +114,8 @@ impl<'a> Donors<'a> {
         Ok(None)
     }
 
+    /// Opens the dir given with `--from`, or else the running replicas. A donor without this replica's topic id is left
+    /// out, and its reason is added to `errors`.
     fn connect(&self, errors: &mut Vec<(String, DonorError)>) -> Vec<Box<dyn Donor + 'a>> {
         let storage = self.reader.storage;
         let mut donors: Vec<Box<dyn Donor + 'a>> = Vec::new();
@@ -145,6 +149,8 @@ impl<'a> Donors<'a> {
         donors
     }
 
+    /// Reads a range from one donor. The read starts at the valid batch before the range, so that `DonorCheck` can
+    /// compare the neighbors too. Only the batches inside the range are kept.
     fn copy_from(
         &self,
         donor: &mut dyn Donor,

@@ -1,5 +1,6 @@
-//! Reads a partition once, and repairs each damaged range on the way: from a donor, from its checksum, or by dropping
-//! it.
+//! The reading pass of a salvage. It walks a partition's batches once, and chooses a repair for each damaged byte
+//! range: copy it from a *donor* (another copy of the log), correct it by its checksum, or drop it. The offsets of a
+//! dropped range form a *gap*. No file is changed here.
 //!
 //! [`PassStart`] finds the segment from which the log must be read, and the state of the log before it.
 
@@ -203,7 +204,8 @@ impl<'a> Inspection<'a> {
         (self.skipped > 0 && first < *start).then_some(first)
     }
 
-    /// A snapshot that cannot be read is no evidence.
+    /// Passes the producer snapshot at `offset` to the transaction tracker, unless it cannot be read. `is_here` says
+    /// that it is at the start of the next segment.
     fn read_snapshot(&mut self, offset: Offset, is_here: bool) {
         if let Some(entries) = self.target.snapshot(self.reader.storage, offset) {
             self.transactions.on_snapshot(offset, &entries, is_here);
@@ -342,7 +344,9 @@ impl<'a> Inspection<'a> {
         self.end = header.next_offset();
     }
 
-    /// Chooses the repair of a range, and adds it to the segment.
+    /// Chooses the repair of a range, and adds it to the segment. A donor's copy is preferred. Without one, the range
+    /// is handled batch by batch: each is corrected if possible, and dropped otherwise. A torn tail stays for the
+    /// recovery to trim.
     fn on_damage(
         &mut self,
         segment: &mut CurrentSegment<'_>,

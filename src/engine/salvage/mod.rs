@@ -1,4 +1,6 @@
-//! Plans the salvage of one partition, alone or followed by its recovery.
+//! Plans the salvage of one partition. A *salvage* restores damaged batches, or drops them, and keeps the valid records
+//! after them, which Kafka would truncate. It runs alone (`krescue salvage`, called *standalone*), or before the
+//! partition's recovery if the operator has chosen that repair.
 //!
 //! [`assess`] gives `verify`, `scan` and `preflight` the result of the same pass, so that they cannot disagree with it.
 
@@ -102,7 +104,7 @@ pub(super) fn plan_salvage(
     let mut plan = match (scanned, refusals.first()) {
         (Some(plan), _) if !spec.is_standalone => plan,
         (_, Some(first)) => with_segments(&target, Verdict::Refused { cause: first.cause.clone() }),
-        // The loss account counts from this end.
+        // The report of lost records counts the missing offsets from this log end offset.
         (_, None) => PartitionPlan { log_end_offset: early_end, ..with_segments(&target, Verdict::Nothing) },
     };
     let others = spec.others_of(&target.inputs.topic_partition);
@@ -175,6 +177,8 @@ fn with_segments(target: &LogTarget, verdict: Verdict) -> PartitionPlan {
     }
 }
 
+/// Returns the plan that repairs the partition; `None` if there is nothing to repair. Reading starts near the offset
+/// `suspect`, or at the start of the log without one. `left` receives the findings that no repair resolves.
 fn salvage(
     driver: &LogDriver<'_>,
     spec: &SalvageSpec,
@@ -369,7 +373,7 @@ pub(super) fn assess(
         found.aborts.restore(&markers);
         wrong = corrected_txn_indexes(target, &found, &indexes, |_| false);
     }
-    // The entries of a segment with lost offsets are the business of its salvage.
+    // The salvage of a segment with lost offsets rewrites its `.txnindex` anyway, so that index is not reported.
     let gaps = &found.transactions.gaps;
     let wrong = wrong.into_iter().map(|(base, _)| base);
     let wrong = wrong.filter(|base| gaps.binary_search_by_key(base, |gap| gap.segment).is_err());

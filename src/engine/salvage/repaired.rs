@@ -1,4 +1,6 @@
-//! Turns the repairs of a partition into new files, and checks that Kafka's recovery accepts them.
+//! Turns the repairs that a salvage has chosen for a partition's damaged ranges (see `inspect`) into the contents of
+//! new files, and checks that Kafka's recovery accepts them. Nothing is written here. A *marker* is a transaction's
+//! COMMIT or ABORT record, and a *gap* is the offsets of a dropped range.
 //!
 //! The new files include each transaction index that does not fit the partition's markers.
 
@@ -49,7 +51,7 @@ impl Repaired {
 #[derive(Clone)]
 pub(in crate::engine) struct SalvageResult {
     repaired: Result<Option<Repaired>, SalvageFailure>,
-    /// What no repair changes.
+    /// The findings that no repair resolves.
     left: Vec<Finding>,
 }
 
@@ -79,7 +81,8 @@ pub(super) struct SalvagePlanner<'a> {
 }
 
 impl<'a> SalvagePlanner<'a> {
-    /// Returns the repaired partition; `None` if it has no damage. `left` gets what no repair changes.
+    /// Returns the repaired partition; `None` if it has no damage. `left` receives the findings that no repair
+    /// resolves.
     ///
     /// The pass starts at the snapshot before the offset `suspect`. Without one, it reads the whole log.
     pub(super) fn plan(
@@ -302,6 +305,7 @@ impl<'a> SalvagePlanner<'a> {
     }
 }
 
+/// Describes a repaired segment as a list of parts: the bytes that stay, alternating with their replacements.
 fn rewrite(dir: &Path, segment: &DamagedSegment, found: &Inspection<'_>, markers: &Markers) -> Rewrite {
     let fill = |gap: &DroppedOffsets| {
         let markers: Vec<_> = markers.range(gap.first..=gap.last).map(|(_, marker)| *marker).collect();
@@ -372,8 +376,8 @@ pub(super) fn read_txn_indexes(storage: &dyn Storage, target: &LogTarget, found:
     all.map(read).collect()
 }
 
-/// Returns the right entries of each index that has others, unless Kafka's startup rebuilds it and `is_rewritten` is
-/// false for its segment.
+/// Returns the correct entries of each `.txnindex` that does not match the ABORT markers. An index that Kafka rebuilds
+/// at startup is left out, unless `is_rewritten` is true for its segment.
 pub(super) fn corrected_txn_indexes(
     target: &LogTarget,
     found: &Inspection<'_>,

@@ -1,4 +1,5 @@
-//! The inputs of a salvage: the operator's choices, and the sources of other copies.
+//! The inputs of a salvage, which repairs or drops damaged batches and keeps the rest of a partition: the operator's
+//! choices, and the sources of other copies.
 //!
 //! [`SalvageInputs`] identifies a pass over a log, so that its result can be taken from the cache.
 

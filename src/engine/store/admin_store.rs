@@ -11,6 +11,10 @@
 //! | `resets/CLUSTER.json` | for ever; it holds when each commit was last reset |
 //! | `throttles/KEY.json` | from just before a balance sets a throttle until that is removed, whatever happens to the balance |
 //! | `throttles/KEY.lock` | locked while a balance of that broker runs |
+//!
+//! A *change* sets values on the cluster, such as a topic's retention. It is *active* until its old values are
+//! restored. A *combined plan* has several changes as its parts. A *loss account* lists the records that a plan
+//! deletes. A *balance* moves replicas between the log dirs of one broker.
 
 use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
@@ -388,7 +392,7 @@ pub(super) fn remove(path: &Path) -> Result<(), EngineError> {
     Ok(remove_if_there(path)?)
 }
 
-/// A cluster id is any text that a broker sends, so it cannot be a file name itself.
+/// Returns a file name for a cluster. Its id is any text that a broker sends, so it is hashed.
 fn cluster_key(cluster: Option<&str>) -> String {
     sha256(cluster.unwrap_or_default().as_bytes())
 }

@@ -9,6 +9,8 @@
 //! ```
 //!
 //! A content is checked against its hash when it is read.
+//!
+//! To *spill* a content is to move its bytes from memory into the pack of a temporary folder, the *staging* folder.
 
 use std::collections::{HashMap, HashSet};
 use std::fs::File;
@@ -173,7 +175,6 @@ struct PackState {
 }
 
 impl ContentPack {
-    /// Creates an empty pack.
     pub(in crate::engine) fn create(path: &Path) -> Result<Self, DiskError> {
         let mut file = files::create_new(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
         file.write_all(PACK_MAGIC).map_err(DiskError::of(DiskAction::Write, path))?;

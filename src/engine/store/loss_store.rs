@@ -1,4 +1,5 @@
-//! Stores the losses that a server log has shown, so that they outlast its rotated files.
+//! Stores the data losses that krescue has found in Kafka's server log, so that it can still report them after the log
+//! files are rotated away.
 //!
 //! Each broker has one file, `STATE/losses/logged-KEY.json`. The key is a checksum of its log dirs.
 

@@ -1,5 +1,5 @@
-//! The data in the state dir: plans and their file contents, old values of cluster changes, known damage, stored
-//! scans, and verify results.
+//! The data in the state dir (`STATE`), the directory that krescue keeps between runs: plans and their file contents,
+//! old values of cluster changes, known damage, stored scans, and verify results.
 
 pub(crate) mod admin_store;
 pub(in crate::engine) mod backup_dirs;

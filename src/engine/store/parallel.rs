@@ -1,4 +1,5 @@
-//! A parallel map over chunks of a plan's partitions. An apply waits for four such passes before its first step.
+//! A parallel map over chunks of a plan's partitions. `plan_file` uses it to serialize, parse and hash a plan, which
+//! would otherwise delay the first step of a large plan.
 
 use std::panic::resume_unwind;
 

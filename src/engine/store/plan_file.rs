@@ -233,7 +233,6 @@ fn log_row(log: &PartitionPlan) -> impl Serialize {
     )
 }
 
-/// Returns steps as rows.
 fn step_rows(steps: &[Step]) -> Vec<StepRow<&str, &StepAction>> {
     let rows = steps.iter().map(|step| {
         let file = step.file.as_str();
@@ -243,7 +242,6 @@ fn step_rows(steps: &[Step]) -> Vec<StepRow<&str, &StepAction>> {
     rows.collect()
 }
 
-/// Returns stamps as rows.
 fn stamp_rows(stamps: &[FileStamp]) -> Vec<StampRow<&str>> {
     let stamps = stamps.iter();
     let rows = stamps.map(|stamp| (stamp.name.as_str(), stamp.inode, stamp.len, stamp.mtime_ns));

@@ -15,6 +15,10 @@
 //!
 //! The outline is a cache. Each `status` looks for open decisions, and need not parse thousands of routine partitions
 //! for that.
+//!
+//! A *loss account* lists the records that a plan deletes. A *stamp* is a file's inode, length and modification time,
+//! and a *change time* is its `ctime`. A *decision* is the operator's choice of a repair where Kafka would delete valid
+//! records.
 
 use std::collections::HashSet;
 use std::fs::File;
@@ -185,7 +189,7 @@ impl PlanStore {
     /// Reopens an already stored plan and refreshes its findings and its modification time. Findings are not part of
     /// the hash and can change, for example when a volume fills up.
     fn open_again(&self, hash: &str, mut made: RecoveryPlan) -> Result<StoredPlan, EngineError> {
-        // The stored plan has the same, and two copies of a large one would double the peak memory.
+        // The stored plan has the same steps and stamps, and two copies of a large one would double the peak memory.
         for log in made.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
             (log.steps, log.stamps) = Default::default();
             log.segments.retain(|segment| segment.scanned);
@@ -200,7 +204,8 @@ impl PlanStore {
                     continue;
                 }
                 log.findings = made.findings;
-                // The same steps can come from a full read and from a shortcut.
+                // A scan that skipped batches can give the same steps as a full read, so keep the newer record of what
+                // was read.
                 for scanned in made.segments {
                     let mut segments = log.segments.iter_mut().rev();
                     if let Some(known) = segments.find(|known| known.base_offset == scanned.base_offset) {

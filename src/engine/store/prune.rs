@@ -13,11 +13,11 @@ use crate::engine::backup::journal::{JournalContents, journal_path};
 use crate::engine::{JobOutcome, JobState, JobSummary, jobs_dir, list_jobs};
 use crate::terms::Order;
 
-/// This many plans stay, and as many jobs.
+/// The most plans that are kept, and the most jobs.
 const MAX_FOLDERS: usize = 100;
-/// Fewer stay once the newer ones take this much.
+/// Older plans or jobs are deleted once the newer ones take this many bytes.
 const MAX_BYTES: u64 = 256 << 20;
-/// This many stay whatever their size, so that an operator can compare large plans.
+/// The newest plans and jobs that are kept whatever their size, so that an operator can compare large plans.
 const MIN_FOLDERS: usize = 8;
 /// Plans for a running cluster are small, and a script may make one for each topic before it applies any.
 const MAX_ADMIN_PLANS: usize = 2000;

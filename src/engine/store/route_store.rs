@@ -1,4 +1,6 @@
-//! Stores what a route leaves for later: the limits that wait for a broker, and the mark of an unfinished run.
+//! Stores what a route must remember between runs. A *route* is the list of steps that brings a broker back to normal,
+//! such as a cleanup, a recovery and the start. It leaves a record while it is unfinished, and *limits*: retention and
+//! segment settings for topics that can be sent only once a broker runs.
 //!
 //! | File | Lifetime |
 //! |---|---|

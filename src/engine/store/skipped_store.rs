@@ -1,4 +1,5 @@
-//! The segments that a recovery has skipped and nothing has checked since, in `STATE/skipped/` with one file for each.
+//! Remembers the segments whose batches a recovery has skipped, so that they can be verified later. A recovery skips
+//! batches if only the broker's process crashed. Each such segment has a file in `STATE/skipped/`.
 //!
 //! A job adds the records, and any later scan that reads a segment in full removes its record. One file for each
 //! segment lets several processes do that without a lock.

@@ -1,6 +1,8 @@
 //! Remembers what is known about the aborted transactions of flushed segments, with one file for each log dir.
+//! `read::txn_indexes` compares each `.txnindex` with the ABORT markers of its segment, and these notes spare it from
+//! reading the segment again.
 //!
-//! Whatever fails here costs another read, and is no error.
+//! A failure to read or write the notes is not an error. It only means that the segment is read again.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;

@@ -1,4 +1,6 @@
-//! The folder of the stored scans, and the space that it may take. Anything else on its volume comes first.
+//! Manages `STATE/scans-UID`, the folder of the stored scans. Each *record* in it says how far one segment was checked,
+//! so that a later run need not read those batches again. The records are only a cache, so their size is limited and
+//! they are deleted when the volume fills up.
 
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt as _;
@@ -10,14 +12,13 @@ use crate::disk::{FileVersion, PAGE_BYTES, PrivateDir, VolumeSpace, changes_forb
 
 /// The most that the stored scans of one user take.
 const MAX_BYTES: u64 = 1 << 30;
-/// They take at most a tenth of the free space beyond these bytes, and half of the inodes beyond these.
+/// The records take at most a tenth of the free space beyond these bytes, and half of the inodes beyond these.
 const RESERVED_BYTES: u64 = 128 << 20;
 const RESERVED_INODES: u64 = 10_000;
 /// An older record is deleted when a new one is written.
 const MAX_AGE: Duration = Duration::from_hours(7 * 24);
 pub(super) const SUFFIX: &str = ".scan";
 
-/// Returns the name of a segment's record.
 pub(super) fn record_name(version: FileVersion) -> String {
     format!("{}-{}{SUFFIX}", version.device, version.inode)
 }
@@ -52,7 +53,8 @@ impl ScanFolder {
     pub(super) fn create(state_dir: &Path) -> Option<Self> {
         if changes_forbidden().is_none() && limit(state_dir, 0) > 0 {
             let path = Self::path(state_dir);
-            // `fsGroup` sets these bits. It also changes the ctime of each segment, so no record in the folder holds.
+            // Kubernetes' `fsGroup` sets the setgid and group write bits. It also changes the ctime of each segment,
+            // which makes every record in the folder invalid.
             if path.symlink_metadata().is_ok_and(|metadata| metadata.is_dir() && metadata.mode() & 0o2020 == 0o2020) {
                 files::remove_dir_all(&path).ok()?;
             }

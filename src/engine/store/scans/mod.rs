@@ -1,11 +1,13 @@
 //! Stores how far each segment was scanned, so that no later run reads its valid batches again.
 //!
-//! A record counts for one version of the file, on one mount, with one release of krescue and one pair of index
-//! settings. Whatever fails here costs a scan and is no error. Nothing is synced, because no record counts after a
-//! reboot. [`Trims`] keeps a record valid when a job truncates only bytes that come after the scanned batches.
+//! A *record* is the file with the scanner's state for one segment. It is valid for one version of the file, on one
+//! mount, with one release of krescue and one pair of index settings. A failure here is not an error, because the
+//! segment is then just scanned again. Nothing is synced, because no record counts after a reboot. [`Trims`] keeps a
+//! record valid when a job truncates only bytes that come after the scanned batches.
 //!
-//! A saved scan is a record that `prescan` wrote after a sync. It outlasts appends and reboots while its proof holds.
-//! The [`ScanLedger`] notes for each scanned segment what became of its saved scan.
+//! A saved scan is a record that `prescan`, the service that scans beside a running broker, wrote after a sync. It
+//! outlasts appends and reboots while its proof holds. The [`ScanLedger`] notes for each scanned segment what became of
+//! its saved scan.
 //!
 //! Nothing is stored where krescue cannot prove that a file is unchanged: on NFS and FUSE, and before Linux 6.8 on
 //! Btrfs, ZFS and overlayfs. The manual and the messages call both kinds of record a saved scan.
@@ -150,7 +152,8 @@ impl ScanStore {
         }
     }
 
-    /// Moves a new scanner past the batches that are stored, and returns the writer for its further progress.
+    /// Moves a new scanner past the batches that were scanned before, and returns the writer for its further progress.
+    /// It prefers this user's record for the exact version of the file, and falls back to the saved scan of `prescan`.
     pub(in crate::engine) fn resume(
         &self,
         dir: &Path,
@@ -216,7 +219,8 @@ impl ScanStore {
         self.saved_of(segment).proved(segment, version, request, &self.mount(segment, version)?, truncations)
     }
 
-    /// A host without `prescan` needs no explanation, and neither does a full scan.
+    /// Notes for the report why a segment's saved scan was not used. It notes nothing if `prescan` has never run, or if
+    /// the plan is not that of a startup.
     pub(crate) fn note_unused(&self, segment: &Path, version: FileVersion, reason: UnusedReason) {
         if self.reading == Reading::AsBoot && !self.saved_of(segment).is_empty() {
             self.ledger.note_unused(version, self.ignores_saved.unwrap_or(reason));
@@ -303,7 +307,8 @@ impl ScanStore {
         lock(&self.mounts).entry(version.device).or_insert_with(identify).clone()
     }
 
-    /// Returns the conditions of a record up to its index settings.
+    /// Returns the start of a record's `conditions`: krescue's release, the mount and the base offset. The index
+    /// settings follow it.
     fn origin(&self, segment: &Path, version: FileVersion, base_offset: Offset) -> Result<String, UnusedReason> {
         let mount = self.mount(segment, version)?;
         Ok(format!("{} {mount} {base_offset} ", env!("CARGO_PKG_VERSION")))
@@ -504,6 +509,8 @@ impl Trims {
     }
 }
 
+/// Appends a checkpoint that makes a segment's record valid for the version after a truncation, if the truncation has
+/// kept all scanned batches.
 fn carry_over(folder: &ScanFolder, before: FileVersion, after: FileVersion) -> Option<()> {
     let file = folder.dir.edit(&record_name(after)).ok()?;
     file.try_lock().ok()?;

@@ -1,4 +1,5 @@
-//! Decides whether a segment still begins with the batches that `prescan` read and synced.
+//! Decides whether a segment still begins with the batches that `prescan` read and synced. `prescan` scans segments
+//! while the broker runs, so that a later recovery can skip those batches. That is safe only with this proof.
 //!
 //! Kafka appends to a segment, truncates it or replaces it. A replacement has another identity. Batches that follow a
 //! truncation have another leader epoch, unless they are the same batches again. Those may not be on disk yet, and nothing
@@ -150,6 +151,8 @@ impl<'a> OpenSegment<'a> {
         })
     }
 
+    /// Checks that the segment still begins with the scanned batches. Its length and times must show only appends, no
+    /// truncation may have happened, and the last scanned batch must be unchanged.
     pub(super) fn begins_with(&self, prefix: &ScannedPrefix) -> io::Result<bool> {
         let then = prefix.version;
         let now = self.opened.version;
@@ -179,7 +182,7 @@ impl<'a> OpenSegment<'a> {
             return true;
         }
         let was_written = self.opened.version.mtime_ns != prefix.version.mtime_ns;
-        // The log does not tell whether a truncation came before the scan.
+        // The server log does not tell whether a truncation came before the scan.
         if was_written && place.logged_truncations.iter().any(|offset| scanned.contains(offset)) {
             return true;
         }

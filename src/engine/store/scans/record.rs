@@ -10,6 +10,10 @@
 //! evidence    u32 CRC-32C of the mount's identity, the last batch's header, i64 offset and i64 mtime of each snapshot,
 //!             i64 high watermark; or nothing if the checkpoint holds only for its version of the file
 //! ```
+//!
+//! A *stored scan* is the scanner's state after the valid batches of a segment, from which a later run continues. Its
+//! *conditions* are what must still be the same for that, such as the index settings. A *checkpoint* here is a saved
+//! position of the scan, and not one of Kafka's checkpoint files.
 
 use std::ffi::OsStr;
 use std::fs::File;

@@ -1,4 +1,6 @@
-//! Finds and reads the scans that `prescan` has saved, also those of the broker's user.
+//! Finds and reads the scans that `prescan` has saved, also those of the broker's user. `prescan` checks new batches
+//! while the broker runs, and saves a *record* for each segment, so that a recovery can skip them. A *pass* is one of
+//! its rounds over the log dirs.
 //!
 //! Another user's record counts only for a segment of that user, who could as well write the partition's files.
 //!
@@ -139,7 +141,9 @@ impl SavedFolders {
         self.saved.iter().any(|folder| has_lost_cache(folder, log_dir) == Some(true))
     }
 
-    /// Returns the longest saved scan that is proved for this version of a segment.
+    /// Returns the longest saved scan that is proved for this version of a segment. A record must come from this user
+    /// or the segment's owner, no full read may have contradicted it, and the segment must still begin with its
+    /// batches.
     pub(super) fn proved(
         &self,
         segment: &Path,

@@ -1,4 +1,6 @@
-//! The saved scans as `prescan` extends them: it reads partitions, syncs their volume, and then commits.
+//! Writes the saved scans for `prescan`, which checks new batches while the broker runs, so that a recovery after a
+//! crash can skip them. Each *pass* reads the partitions, syncs their volume, and only then *commits*: it appends the
+//! scanner's progress to each segment's *record* file.
 //!
 //! Each unflushed segment is a [`FollowedSegment`] with a record of its own. A pass scans the batches that the running
 //! broker has appended to it.
@@ -55,7 +57,7 @@ pub(crate) struct SavedScans {
     group: Option<u32>,
     /// The segments by the names of their records.
     segments: HashMap<String, FollowedSegment>,
-    /// The records that this pass has come by.
+    /// The names of the records whose segments this pass has seen.
     visited: HashSet<String>,
     /// The checksum of the identity of each log dir's mount in this pass.
     mounts: HashMap<PathBuf, Option<u32>>,
@@ -237,8 +239,8 @@ impl SavedScans {
         self.count_pending();
     }
 
-    /// Deletes the records of the segments that the pass has not come by: they are flushed or gone. That is not proved
-    /// below the dirs that it has left `unread`.
+    /// Deletes the records of the segments that the pass has not seen, because they are flushed or deleted. Records
+    /// below the `unread` dirs stay, because the pass could not look there.
     pub(crate) fn end_pass(&mut self, unread: &[PathBuf]) {
         // This succeeds only if the locked folder was deleted or replaced.
         if let Ok(folder) = locked_folder(&self.state_dir, self.group) {
@@ -367,7 +369,9 @@ impl FollowedSegment {
         Some(())
     }
 
-    /// Proves what was read before, and reads on if the record may grow by `space`. Returns the bytes of the new batches.
+    /// Checks that the segment still begins with the batches that were read before, and starts over if it does not.
+    /// Then scans the new batches, if the record's growth fits into `space` bytes. Returns the bytes of the new
+    /// batches.
     fn read(
         &mut self,
         folder: &ScanFolder,
