@@ -198,7 +198,6 @@ impl ImageFold {
         (self.voters.as_deref(), self.kraft_version)
     }
 
-    /// Returns the image so far.
     pub(crate) fn image(&self) -> &MetadataImage {
         &self.image
     }
@@ -208,6 +207,7 @@ impl ImageFold {
         self.image
     }
 
+    /// Applies the records of one batch. A log batch may overlap the snapshot, whose records are not applied twice.
     fn records(&mut self, header: &BatchHeader, payload: &[u8], is_snapshot: bool) {
         let Ok(plain) = plain_records(header, payload, limits::METADATA_BATCH.len()) else {
             return self.undecodable(header);

@@ -264,6 +264,7 @@ impl<'a> Lookup<'a> {
         self.find(key).parse(parse)
     }
 
+    /// Looks `key` up in order of precedence. What the running broker has reported wins over all files.
     fn find(&self, key: ConfigKey) -> Found<'a> {
         self.reported(key)
             .or_else(|| self.topic_override(key))

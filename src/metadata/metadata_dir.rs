@@ -1,4 +1,4 @@
-//! Reads the files of `__cluster_metadata-0` in replay order and folds them into an image.
+//! Reads the files of `__cluster_metadata-0` in replay order and *folds* (replays) them into a metadata image.
 //!
 //! [`FollowedDir`] follows a growing directory, and reads only the new batches.
 
@@ -77,6 +77,7 @@ struct FoldedFiles {
     end: Option<(String, u64)>,
 }
 
+/// Replays the newest complete snapshot, and then the segments after it, up to the first corrupt batch.
 fn fold_files<E>(
     names: &[String],
     high_watermark: Option<Offset>,

@@ -1,4 +1,4 @@
-//! Finds the secrets in the records of the metadata log.
+//! Decides which records of the metadata log may be shown. Configs, SCRAM credentials and tokens can hold secrets.
 
 use super::ConfigKey;
 use crate::format::harmless::shown_setting;

@@ -46,7 +46,6 @@ impl CommittedRecords {
         self.log_end_offset = self.log_end_offset.max(Some(offset));
     }
 
-    /// Returns the offset after the last batch.
     pub(crate) fn log_end_offset(&self) -> Option<Offset> {
         self.log_end_offset
     }
@@ -230,6 +229,7 @@ impl TransactionFilter {
         }
     }
 
+    /// Checks whether a broker has reported, or a transaction index lists, an aborted transaction that has this record.
     fn is_aborted(&self, producer: ProducerId, offset: Offset) -> bool {
         let aborting = self.aborting.get(&producer).and_then(BTreeSet::first);
         if aborting.is_some_and(|first| *first <= offset) {

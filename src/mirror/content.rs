@@ -1,5 +1,5 @@
-//! Folds the records of MirrorMaker 2's and Connect's internal topics and of `__consumer_offsets`. The last record of a
-//! key wins.
+//! *Folds* the records of MirrorMaker 2's and Connect's internal topics and of `__consumer_offsets`: it reads them in
+//! order and keeps the last value of each key, as compaction would.
 //!
 //! Memory use is bounded by the number of keys, not the number of records.
 
@@ -388,6 +388,7 @@ fn status_fact(connector: String, task: Option<i32>, status: ConnectStatus, time
     }
 }
 
+/// Applies a record of `__consumer_offsets`. A group that tombstones have left without any data is removed.
 fn push_group(groups: &mut BTreeMap<String, GroupFacts>, record: &InternalRecord<'_>) -> Result<(), FormatError> {
     let key = GroupRecordKey::decode(record.key)?;
     match key {

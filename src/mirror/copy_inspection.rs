@@ -1,4 +1,5 @@
-//! Lists what to read about a flow's copying once the flows are known, and holds the evidence that comes back.
+//! Lists what to read about a flow's copying once the flows are known, and holds the evidence that comes back. A *flow*
+//! copies one cluster to another, and a *remote partition* is a copy on the target.
 //!
 //! The source shows the first uncopied records. The batches of a remote partition show who wrote them, and whether the
 //! source has the same records.

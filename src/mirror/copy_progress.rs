@@ -1,4 +1,5 @@
-//! Finds the mirrors that copy a cluster's topics, and how far each has copied them.
+//! Finds the mirrors that copy a cluster's topics, and how far each has copied them, so that a plan can warn before it
+//! deletes records that are not copied yet. A *mirror* is the target cluster of a MirrorMaker 2 flow.
 //!
 //! The progress comes from the offset syncs stored on that cluster. With `offset-syncs.topic.location=target`
 //! (KIP-716), the source has no record of how far it is copied. The only trace of such a [`HiddenMirror`] is the worker

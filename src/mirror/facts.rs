@@ -1,4 +1,5 @@
-//! The known facts about the clusters of a flow, with their origin and age. Any part may be absent.
+//! What krescue has read about the clusters of MirrorMaker 2, with its source and age. The rest of `mirror` computes
+//! from these facts. They can be saved as JSON on several hosts and merged, and any part may be absent.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,6 @@
-//! Computes where each group resumes on the target after the source is lost, and how much it replays.
+//! Computes where each group resumes on MirrorMaker 2's target cluster after the source is lost, and how much it
+//! replays. A *sync* pairs a record's offsets on both clusters, and a *checkpoint* is a commit that was translated with
+//! one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -167,6 +169,9 @@ struct ClusterGroups<'a> {
     target: Option<BTreeMap<&'a str, &'a GroupFacts>>,
 }
 
+/// Chooses where `group` resumes in one partition. The candidates are its checkpoint and the translations of its source
+/// commit, and the highest wins because it replays the least. The group's own commit on the target is kept if the group
+/// is active there, or if nothing shows that the commit would skip records.
 fn position(
     facts: &MirrorFacts,
     flow: &Flow,
@@ -265,7 +270,7 @@ fn position(
     })
 }
 
-/// Translates a commit with all retained syncs.
+/// Translates a commit with all retained syncs: to the nearest earlier sync's offset, plus one if the commit is later.
 fn by_all_syncs(syncs: Option<&PartitionSyncs>, commit: Option<Offset>) -> Option<Offset> {
     let commit = commit?;
     let pair = syncs?.best_pair(commit)?;

@@ -1,4 +1,4 @@
-//! A flow's topic and group filters (`DefaultTopicFilter`, `DefaultGroupFilter`).
+//! The filters that select which topics and groups MirrorMaker 2 copies (`DefaultTopicFilter`, `DefaultGroupFilter`).
 //!
 //! The items of a list are joined by `|` and compiled as one Java pattern, which must match the whole name. An empty
 //! list matches nothing. The exclusion overrides the inclusion.

@@ -1,4 +1,5 @@
-//! The flows of a configuration: their state, their filters and their topic names.
+//! The flows of a MirrorMaker 2 configuration: their state, their filters and their topic names. A *flow* copies one
+//! source cluster to one target, and is written `SOURCE->TARGET`.
 
 use std::collections::BTreeMap;
 use std::fmt;

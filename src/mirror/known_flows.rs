@@ -1,4 +1,5 @@
-//! Derives the flows from the facts, each with the best available configuration.
+//! Finds MirrorMaker 2's flows (`SOURCE->TARGET`) and its release in what krescue has read. A flow's configuration
+//! comes from the properties file, else from Connect's config topic, else from the release's defaults.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! The status of a flow: its topics, the lag of each partition, and its latest activity.
+//! The status of a MirrorMaker 2 *flow*, which copies one cluster to another: its topics, the lag of each partition,
+//! and its latest activity. An offset *sync* pairs a record's offsets on the source and on the target.
 //!
 //! A partition's headroom is how long the mirror can be down before retention deletes records that it has not copied.
 
@@ -327,6 +328,8 @@ fn copied(
     Some(Offset(counted.min(end)).max(certain))
 }
 
+/// Counts the source offsets after `copied`; `from` has the source's log start and end. Without `copied`, all of them
+/// count if the syncs were read (`is_tracked`), and otherwise the lag of a partition with records is unknown.
 fn behind(from: Option<(Offset, Offset)>, copied: Option<Offset>, is_tracked: bool) -> Option<u64> {
     let (start, end) = from?;
     let last = match copied {

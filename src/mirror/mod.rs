@@ -1,4 +1,6 @@
-//! A model of MirrorMaker 2: its flows, their lag, offset translation, failover and lint rules.
+//! A model of MirrorMaker 2: its flows, their lag, offset translation, failover and lint rules. A *flow* copies one
+//! source cluster to one target. An *offset sync* pairs a record's offsets on the source (upstream) and on the target
+//! (downstream), and a *checkpoint* is a group's commit, translated to the target.
 //!
 //! This module does no I/O. [`MirrorFacts`] come from a properties file, from log dirs or from a running cluster, and the
 //! facts of several hosts can be merged. Any fact may be absent. A result that needs it is then reported as unknown.

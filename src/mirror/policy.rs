@@ -1,4 +1,5 @@
-//! The names of remote topics under Kafka's two `ReplicationPolicy` classes.
+//! The names of *remote topics*, MirrorMaker 2's copies on a target, under Kafka's two `ReplicationPolicy` classes. By
+//! default, topic `orders` of cluster `a` becomes `a.orders`.
 
 use serde::{Deserialize, Serialize};
 

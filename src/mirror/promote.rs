@@ -1,4 +1,5 @@
-//! The checklist for promoting a flow's target to the active cluster, and for failing back to the source.
+//! The checklist for a MirrorMaker 2 failover: promoting the target of a flow (`SOURCE->TARGET`) to the active cluster,
+//! and failing back to the source. Each step is only text for the operator.
 //!
 //! It also finds what the two clusters do not share: the principals that can write only on the source, and the topics
 //! that only the target has.
@@ -225,6 +226,7 @@ fn write_access_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
     }
 }
 
+/// Says when the commits of idle groups expire on the target, counted from their last commit or change of state.
 fn expiry_step(facts: &MirrorFacts, flow: &Flow, positions: &[FailoverPosition], now: Timestamp) -> PromoteStep {
     let target = facts.clusters.get(&flow.name.target);
     let groups = target.and_then(MirrorClusterFacts::groups);
@@ -312,7 +314,6 @@ fn start_producers_step(flow: &Flow) -> PromoteStep {
     }
 }
 
-/// Lists the first names and counts the rest.
 fn list(names: &BTreeSet<&str>) -> String {
     const SHOWN: usize = 12;
     short_list(names, SHOWN)
@@ -409,7 +410,6 @@ fn writers<'a>(rules: &'a [AclFact], topic: &str) -> BTreeSet<&'a str> {
     allowed
 }
 
-/// Returns the step that names the target's own topics.
 fn target_only_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
     let own = own_topics(facts, flow);
     let source = &flow.name.source;

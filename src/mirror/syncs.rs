@@ -1,4 +1,5 @@
-//! Folds a flow's offset syncs into the retained syncs and the anomalies of each partition.
+//! Reads MirrorMaker 2's offset syncs, each of which pairs a record's offsets on the source (upstream) and on the
+//! target (downstream). For each partition, it keeps some syncs, and the anomalies between consecutive ones.
 //!
 //! [`SyncStore`] is a port of MirrorMaker 2's `OffsetSyncStore`: the syncs that it retains for a partition, and how it
 //! translates a commit. The store has 64 slots. Slot 0 is the newest sync and slot 63 the oldest usable one. In

@@ -116,7 +116,8 @@ fn passes(taken: &FilterResult, key: &str, name: &str, flow: &Flow) -> Result<bo
     })
 }
 
-/// Translates one commit of `(group, topic, partition)`.
+/// Translates one commit of `(group, topic, partition)` with the retained offset syncs, and then decides, as
+/// MirrorMaker 2 does, whether the result replaces the group's existing checkpoint.
 pub fn translate(
     facts: &MirrorFacts,
     flow: &Flow,

@@ -1,4 +1,5 @@
-//! The text of a loss account. Every statement about lost records comes from here.
+//! The text of a *loss account*: the list of records that are lost or will be. Each entry has a partition and a cause,
+//! such as a plan or Kafka's next startup. Every statement about lost records comes from here.
 //!
 //! An account has a long form, a brief form for a dialog that has the long form behind a key, and the short statements
 //! that a verdict or a result is made of. The text names the consumer groups that notice a loss, says when Kafka begins
@@ -142,6 +143,7 @@ pub(crate) fn label(cause: LossCause) -> &'static str {
     }
 }
 
+/// Danger means real data loss, which a half-written last batch is not. Retention alone is routine.
 fn tone(entries: &[&LossEntry]) -> Tone {
     let is_routine = |entry: &&LossEntry| entry.cause == LossCause::StartupRetention;
     let is_loss = |entry: &&LossEntry| entry.is_data_loss() && entry.state != RecordState::Incomplete;
@@ -157,7 +159,7 @@ pub(crate) fn lines(account: &LossAccount) -> Vec<PlanLine> {
     lines_with(account, "After the start")
 }
 
-/// `when` says from when the running cluster shows the loss.
+/// Builds the long form. `when` opens the advice to check the running cluster, as in "After the start".
 fn lines_with(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     let mut lines = record_lines(account);
     lines.extend(groups_line(account));
@@ -340,6 +342,8 @@ fn weighed(account: &LossAccount) -> impl Iterator<Item = &LossEntry> + Clone {
     entries.filter(|entry| entry.state != RecordState::Expired && entry.cause != LossCause::OtherBrokers)
 }
 
+/// Says whether other replicas keep the lost records: one line for real losses, and one for what Kafka refetches.
+/// `is_said` leaves out an entry that one of the more specific sentences covers.
 fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
     let spread: Vec<_> = account.of_cause(LossCause::OtherBrokers).collect();
     let spreading: BTreeSet<&str> = spread.iter().map(|entry| entry.partition.as_str()).collect();
@@ -453,6 +457,7 @@ fn groups_line(account: &LossAccount) -> Option<PlanLine> {
     Some(line("Groups", tone, text))
 }
 
+/// Names the groups that have not read the lost records, and those that have committed beyond the new log end.
 fn groups_text(entries: &[&LossEntry]) -> Option<String> {
     let groups = |effect, is_certain: bool| {
         let of_entries = entries.iter().flat_map(|entry| {
@@ -486,7 +491,7 @@ fn lower_limit_result_text(account: &LossAccount) -> &'static str {
     if account.only_compacts_sooner() { COMPACTS_SOONER } else { "Kafka deletes records once they pass the new limit." }
 }
 
-/// Of several topics, the lines name the one that Kafka deletes from first.
+/// Says when Kafka begins to delete by a lowered limit. Of several topics, it names the one that is affected first.
 fn lower_limit_lines(account: &LossAccount) -> Vec<PlanLine> {
     let limits = &account.lower_limits;
     let Some(first) = limits.iter().min_by_key(|limit| limit.start) else {
@@ -520,7 +525,7 @@ fn lower_limit_start_text(limit: &LowerLimit) -> String {
     }
 }
 
-/// Leaves out the groups that the account names for the records that are past the limit already.
+/// Names the groups whose lag a lowered limit puts at risk, except those that an entry of the account names.
 fn lagging_groups_line(account: &LossAccount) -> Option<PlanLine> {
     let mut lags: BTreeMap<&str, u64> = BTreeMap::new();
     for behind in account.lower_limits.iter().flat_map(|limit| &limit.groups_behind) {

@@ -1,4 +1,4 @@
-//! Describes the entries of the audit log.
+//! Describes the entries of the audit log, in which krescue records who changed what, and with which plan.
 
 use std::fmt::Write as _;
 

@@ -1,4 +1,4 @@
-//! The text about evening out log dirs.
+//! The text about a balance: the moves of partitions that even out the usage of one broker's log dirs.
 
 use super::text::{bytes, duration, plural, rate};
 use crate::plan::ReplicaMoves;

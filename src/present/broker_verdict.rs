@@ -1,4 +1,5 @@
-//! Words the verdict on a broker: whether it can be started or, if its log dirs are in use, how healthy it is.
+//! Words the verdict on a broker: whether it can be started or, if its log dirs are in use, how healthy it is. `check`
+//! decides the verdict and its cause. The *loss account* lists the records that are lost or that a start would delete.
 
 use jiff::tz::TimeZone;
 
@@ -55,7 +56,7 @@ pub(crate) fn start_statements(assessment: &StartAssessment, loss: &LossAccount)
         StartupImpact::of(problem) == StartupImpact::DataLoss && problem.at_boot != StartupEffect::MarksStray
     });
     if is_forbidden {
-        // A verdict that forbids the start has no use for what is normal after one.
+        // Keep only the first statement of a real loss. Routine effects, such as retention, would distract from it.
         statements.truncate(usize::from(is_about_records || loss.entries.iter().any(LossEntry::is_data_loss)));
         statements.extend(account::lost_before(loss).filter(|statement| !statements.contains(statement)));
     }
@@ -221,7 +222,8 @@ pub(crate) fn health_headline(health: &Health) -> String {
     format!("{label}: {reason}")
 }
 
-/// Returns the reason for a verdict.
+/// Returns the reason for a running broker's verdict: losses at startup, the main cause, its effect on writes, its
+/// details, and then a second cause.
 pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> {
     let losses = (health.startup_losses > 0).then(|| losses_text(health.startup_losses));
     // The sentence about the writes names the partitions that refuse them.
@@ -267,7 +269,7 @@ pub(crate) fn unreachable_text(health: &Health) -> Option<String> {
     Some(sentence(&format!("the cluster could not be reached: {}", health.unreachable.as_ref()?)))
 }
 
-/// Returns what a cause is.
+/// Returns the sentence that states a cause. `cause_details` has the sentences that follow it.
 pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
     let fixed = match cause {
         HealthCause::ForbiddenStartup { .. } => "This startup is not safe.",

@@ -1,4 +1,4 @@
-//! The parts of printed shell commands: option values, hashes and quoting.
+//! The parts of the krescue commands that are printed for the operator to paste: option values and plan hashes.
 
 use crate::plan::cleanup::RowName;
 use crate::plan::evacuation::evacuation_command;
@@ -21,7 +21,7 @@ pub(crate) fn short_hash(hash: &str) -> &str {
     hash.get(..8).unwrap_or(hash)
 }
 
-/// Returns the command that accepts the hash of `plan`.
+/// Returns the command that makes plans like `plan`. Only that command accepts the plan's hash to apply it.
 pub(crate) fn command_of(plan: &RecoveryPlan) -> CommandLine {
     if let Some(undone) = &plan.undoes {
         return CommandLine::undo().plan(short_hash(undone)).build();

@@ -1,4 +1,5 @@
-//! The totals of a plan, and the text that confirms it.
+//! The totals of a plan, and the *phrase* that the operator types to confirm it. The phrase depends on the plan's
+//! class: A (no data loss) takes `y`, B (what Kafka would delete too) names what changes, and C (data loss) the loss.
 
 use crate::plan::{AdminAction, AdminChange, Class, PlanKind, RecoveryPlan, StepAction, Verdict};
 
@@ -185,6 +186,8 @@ pub(crate) struct Confirmation {
 }
 
 impl Confirmation {
+    /// Chooses the phrase for a plan on a stopped broker's files, such as `orders-1 205 records`. The last `match`
+    /// picks a shorter phrase for some plans, and the long one then stays valid too.
     pub(super) fn of(plan: &RecoveryPlan, loss: &LossAccount, host: &str) -> Self {
         let deleted = loss.of_cause(LossCause::Plan);
         let deleted = deleted.filter(|entry| entry.state != RecordState::Expired);
@@ -235,6 +238,7 @@ impl Confirmation {
         }
     }
 
+    /// Shows the phrase `shown` in place of the current one, which is still accepted.
     fn shortened(mut self, shown: Phrase, meaning: Option<String>) -> Self {
         self.released.push(std::mem::replace(&mut self.shown, shown));
         Self { meaning, ..self }
@@ -260,6 +264,7 @@ impl Confirmation {
         }
     }
 
+    /// Shows `text`, or `released` without one. `released` is the phrase of earlier releases, and is always accepted.
     pub(crate) fn new(text: Option<String>, released: Phrase) -> Self {
         Self { shown: text.map_or_else(|| released.clone(), Phrase::Exactly), meaning: None, released: vec![released] }
     }

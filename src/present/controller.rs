@@ -1,4 +1,4 @@
-//! Words the quorum and the metadata log of a dedicated controller.
+//! Words the quorum and the metadata log of a dedicated controller, a KRaft node without the broker role.
 
 use serde::Serialize;
 
@@ -116,7 +116,6 @@ pub(crate) fn task_text(task: &QuorumTask, options: &GlobalOptions) -> String {
     }
 }
 
-/// Returns one row of the table of the quorum.
 pub(crate) fn member_cells(member: &QuorumMember, this_node: Option<i32>) -> [String; 6] {
     let is_leader = member.role == MemberRole::Leader;
     let role = match member.role {

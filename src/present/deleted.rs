@@ -1,4 +1,6 @@
-//! Describes the deleted records that can still be saved.
+//! Describes deleted records that can still be saved: removed segments that the broker keeps open, deleted topics, and
+//! topics with a lowered retention. To *save* is to put them into the quarantine, krescue's folder of backups. Each
+//! case becomes a `Diagnosis`: a problem with its next step, for the command line and the dashboard.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;

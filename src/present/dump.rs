@@ -1,4 +1,4 @@
-//! The rows of a dump, which have the same fields as text and as JSON.
+//! The rows that `krescue dump` prints for the contents of a Kafka file. A row has the same fields as text and as JSON.
 
 use std::fmt::{self, Write as _};
 
@@ -164,7 +164,6 @@ impl DumpRow {
         values.collect::<Vec<_>>().join(" ")
     }
 
-    /// Appends the fields of another row.
     pub(crate) fn append(&mut self, other: Self) {
         self.fields.extend(other.fields);
     }

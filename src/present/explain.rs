@@ -159,7 +159,6 @@ fn normalize(code: &str) -> String {
     words.join("_").to_lowercase()
 }
 
-/// Returns the entries of a file.
 fn parse(file: &'static str) -> Vec<CatalogEntry> {
     let blocks = file.strip_prefix("== ").unwrap_or(file).split("\n== ");
     blocks.filter_map(parse_entry).collect()

@@ -1,4 +1,4 @@
-//! View models for what is known about a host before any batch is read.
+//! What the front ends show about a host before any batch is read: its broker, log dirs, partitions and backups.
 
 use std::path::PathBuf;
 
@@ -75,6 +75,7 @@ pub struct BrokerFacts {
 }
 
 impl BrokerFacts {
+    /// Deserializes the facts from a recording, and derives `is_version_guessed`, which is not stored.
     pub(crate) fn read_recorded<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<Self>, D::Error> {
         let mut facts = Box::<Self>::deserialize(deserializer)?;
         facts.is_version_guessed = is_stored_guess(&facts.version_source);

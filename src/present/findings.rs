@@ -1,4 +1,5 @@
-//! Arranges findings for people: a summary, then the worst first, with repeats grouped and harmless notes hidden.
+//! Arranges findings for people: a summary, then the worst first, with repeats grouped and harmless notes hidden. A
+//! *finding* is one anomaly, a `Problem` adds its log dir and partition, and its *impact* decides its section.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -249,8 +250,8 @@ pub(crate) fn unread_text(presence: &BrokerRunState, skipped_batches: bool) -> O
     (!parts.is_empty()).then(|| parts.join(" "))
 }
 
-/// Checks whether Kafka would delete the problem's segment. The code also marks a segment that is already missing, which
-/// is a loss of no bytes.
+/// Checks whether Kafka would delete the problem's segment. `SegmentDropped` also reports a segment that is already
+/// missing, which shows as a loss of 0 bytes and does not count here.
 fn is_dropped(problem: &Problem) -> bool {
     let finding = &problem.finding;
     let is_missing = finding.severity == Severity::Loss && finding.lost_bytes == 0;

@@ -1,4 +1,5 @@
-//! The positions of consumer groups against the logs, and the text about them.
+//! Compares the commits of consumer groups with the logs, for `krescue groups`. A *cut* is the offset to which a log
+//! was truncated. A group whose commit is *beyond the cut* skips the new records that are written at those offsets.
 
 use std::collections::BTreeSet;
 

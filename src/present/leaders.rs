@@ -1,4 +1,5 @@
-//! The text about elections, reassignments and resets of consumer groups, for both front ends.
+//! The text about elections, reassignments and resets of consumer groups, for both front ends. A plan for one of these
+//! is an `AdminTask`. The last functions word the findings about a stopped broker that should not become leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -108,7 +109,7 @@ pub(super) fn nothing_text(plan: &AdminTask) -> &'static str {
     }
 }
 
-/// Returns the label of a risk that its class does not describe.
+/// Returns the label of a risk, where the usual one of class A (no data loss) or B (same as Kafka) would mislead.
 pub(super) fn risk_label(plan: &AdminTask) -> Option<&'static str> {
     match plan.class {
         // The partition may have lost records with its last leader.
@@ -165,6 +166,7 @@ pub(super) fn change_lines(plan: &AdminTask) -> Vec<PlanLine> {
     }
 }
 
+/// Names the new leader, says how far each other replica truncates, and lists the replicas that were not compared.
 fn election_text(election: &Election) -> String {
     let log = |replica: &RankedReplica| {
         let epoch = replica.leader_epoch.map(|epoch| format!(", epoch {epoch}"));

@@ -72,7 +72,7 @@ pub(crate) fn features(levels: &BTreeMap<String, i16>) -> String {
     if parts.is_empty() { "no features".to_owned() } else { parts.join(", ") }
 }
 
-/// Returns the answer: what startup would do with the metadata log. `is_quiet` is set if nothing was found.
+/// Returns the first line of `metadata check`: what startup would do. `is_quiet` means that there are no findings.
 pub(crate) fn check_headline(node: &LocalNode, advice: RecommendedRepair, is_quiet: bool) -> &'static str {
     let is_broker = node.list("process.roles").any(|role| role == "broker");
     let is_empty = node.records.image.topics().next().is_none();
@@ -184,7 +184,6 @@ fn step_without_backup(node: &LocalNode, advice: RecommendedRepair) -> Option<(&
     })
 }
 
-/// Lists node ids.
 pub(crate) fn ids_text(ids: &[i32]) -> String {
     let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
     if ids.is_empty() { "none".to_owned() } else { ids.join(", ") }

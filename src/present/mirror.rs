@@ -1,4 +1,5 @@
-//! The state of MirrorMaker 2, computed once for each read, and the text about it.
+//! The state of MirrorMaker 2, computed once for each read, and the text about it. A *flow* copies one source cluster
+//! to one target. A *position* is the offset at which a group resumes on the target after a failover.
 //!
 //! The state has the records that a failover loses, for each flow and for each consumer group. The findings are lint
 //! results, and problems with the data that was read. The requests for a failover are here because both front ends

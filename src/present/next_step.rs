@@ -1,4 +1,5 @@
-//! Words the next step, also that of a diagnosis. A front end adds only a command or a key.
+//! Words the *next step*: the one thing that krescue tells the operator to do now. `route` chooses it, or it belongs to
+//! a *diagnosis*, which is a problem of a running broker. A front end adds only a command or a key.
 //!
 //! A step is about this broker's files, configuration and process, about a volume, or about other brokers and clients.
 
@@ -57,7 +58,7 @@ impl NextStep {
             |broker: &i32, time| CommandLine::replicas().broker(*broker).wait_in_sync(time).with(options);
         let names = |all: &[String]| names_text(&all.iter().map(String::as_str).collect::<Vec<_>>());
         Some(match &self.kind {
-            // The list of problems or of unfinished work has the step.
+            // These need no text: there is nothing to do, or the list of problems or unfinished work already says what.
             StepKind::Nothing | StepKind::Healthy { .. } | StepKind::SettleSetting | StepKind::SeeDamage => {
                 return None;
             }

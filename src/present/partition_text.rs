@@ -4,7 +4,7 @@ use crate::plan::{OnLoss, PartitionPlan, Verdict};
 use crate::present::text;
 use crate::terms::Timestamp;
 
-/// Returns the age of the knowledge about the replicas.
+/// Says how old the information about a partition's replicas is: `just now` or `3 min ago`.
 pub(crate) fn age_text(as_of: Timestamp, now: Timestamp) -> String {
     match now.0.saturating_sub(as_of.0) {
         ..1000 => "just now".to_owned(),

@@ -1,4 +1,4 @@
-//! A labelled line of a plan, as both front ends show it.
+//! A labelled line in the description of a plan, such as `Deletes  No record.`, for the command line and the dashboard.
 
 /// The severity of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,4 +1,6 @@
-//! What the recovery after a crash would read and how long it would take, and the reads that `prescan` spares it.
+//! The text about the cost of a recovery after a crash: what it would read, and how long that would take. `krescue
+//! prescan` checks a running broker's new batches in repeated *passes*, and keeps the result as a *saved scan*, so that
+//! a recovery can skip them. A recovery also reads less if only the process has crashed, and not the host.
 //!
 //! Scripts rely on the field names of the report of a pass.
 

@@ -1,4 +1,4 @@
-//! Describes findings and the steps of a recovery plan.
+//! Describes findings, which are anomalies in Kafka's files, and the steps of a plan, each of which changes one file.
 
 use crate::format::file_name::LOCK;
 use crate::log::{Finding, FindingCode, Severity};
@@ -171,7 +171,6 @@ fn is_index(file: &str) -> bool {
     file.strip_suffix(".log").is_none() && parts.any(|part| matches!(part, "index" | "timeindex"))
 }
 
-/// Describes a change of owner and mode.
 pub(crate) fn owner(what: &str, to: &crate::plan::FileOwner) -> String {
     let uid = to.uid;
     let gid = to.gid;
@@ -205,7 +204,7 @@ pub(crate) fn kept(step: &Step) -> &'static str {
     }
 }
 
-/// Returns what a `--hand-over` value means for the next startup.
+/// Explains a `--hand-over` value, which sets how much of a recovered log dir Kafka reads again at startup.
 pub(crate) fn hand_over(hand_over: HandOver) -> &'static str {
     match hand_over {
         HandOver::None => "the checkpoints stay as they are, so Kafka repeats the whole recovery",

@@ -365,7 +365,7 @@ pub(crate) fn ids(list: &[i32]) -> String {
     if ids.is_empty() { "none".to_owned() } else { ids.join(",") }
 }
 
-/// Returns why no cause is known for a replica outside the ISR, or `None` if it has a cause or is catching up.
+/// Says what is still needed to explain a replica outside the ISR. Returns `None` if it has a cause or is catching up.
 pub(crate) fn missing_fact(row: &ReplicaRow) -> Option<&'static str> {
     // An unclean election is a possible consequence, not a cause.
     let has_cause = row.causes.iter().any(|cause| *cause != LagCause::UncleanElection);
@@ -493,7 +493,6 @@ pub(crate) fn cause(cause: &LagCause) -> String {
     }
 }
 
-/// Returns the remedy for a cause.
 pub(crate) fn remedy(cause: &LagCause) -> &'static str {
     match cause {
         LagCause::BrokerGone => "Run krescue status on the broker's host.",

@@ -1,4 +1,5 @@
-//! Words the causes that keep replicas out of sync or make a partition refuse writes.
+//! Words the causes that keep replicas out of sync or make a partition refuse writes. Each becomes a `Diagnosis`: a
+//! reason, and the step that the operator takes. `on_screen` adds the shorter step that the dashboard shows.
 
 use crate::check::health::controller::QuorumFacts;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
@@ -38,7 +39,7 @@ pub(crate) fn quorum_lost(facts: &QuorumFacts) -> Diagnosis {
     Diagnosis::new(Diagnosis::QUORUM_LOST, Harm::Outage, reason, step).on_screen(None, what)
 }
 
-/// `replicas` is the command that samples the cluster.
+/// Describes replicas here that fetch nothing. `replicas` is the command that samples the cluster.
 pub(crate) fn follower_stalled(stalled: &[OutOfSyncReplica], replicas: &str) -> Option<Diagnosis> {
     let names = short_list(stalled.iter().map(|replica| &replica.partition).collect::<Vec<_>>(), 3);
     let Some(error) = &stalled.first()?.failure else {
@@ -74,7 +75,8 @@ pub(crate) fn flapping(follower: i32, stalls: &Recurrence) -> Diagnosis {
         .on_screen(None, format!("check broker {follower} for GC pauses, a busy disk or a bad network."))
 }
 
-/// `seconds` is the time since the follower left. It is `None` for a log alone, where Kafka 4.4 shows no return.
+/// Describes a follower that left the ISR `seconds` ago. That is `None` if the only evidence is the server log, in
+/// which Kafka 4.4 does not show a follower's return.
 pub(crate) fn follower_behind(follower: i32, seconds: Option<u64>) -> Diagnosis {
     let reason = match seconds.map(duration) {
         Some(ago) => format!("Broker {follower} left the ISR {ago} ago and has not returned."),
@@ -131,7 +133,7 @@ pub(crate) fn appends_fail(partitions: &[&TopicPartition], preflight: &CommandLi
         .on_screen(None, "stop the broker, then follow the steps that appear here.")
 }
 
-/// `lower` is the command that lowers `min.insync.replicas` of the first partition's topic.
+/// Describes an ISR that is too small. `lower` is the command that lowers `min.insync.replicas` of the first topic.
 pub(crate) fn writes_refused(
     partitions: &[&TopicPartition],
     min_isr: usize,
@@ -163,7 +165,7 @@ pub(crate) fn writes_refused(
     Diagnosis::new(Diagnosis::WRITES_REFUSED, Harm::Outage, reason, step).on_screen(None, what)
 }
 
-/// `seconds` is the time that the follower needs if the producers write nothing more.
+/// Describes a throttle of `limit` bytes a second. The follower needs `seconds` even if producers write nothing more.
 pub(crate) fn throttled(follower: i32, limit: u64, seconds: u64, remove: &str) -> Diagnosis {
     let reason = format!(
         "A replication throttle of {} holds broker {follower} back. It needs at least {} to catch up.",

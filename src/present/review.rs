@@ -1,4 +1,6 @@
 //! The review of a plan: what an operator agrees to by applying it. Both front ends show this, for every kind of plan.
+//! An *offline* plan changes a stopped broker's files, and an *admin* plan the running cluster. The *loss account*
+//! lists the lost records. The class is the risk, from A (no data loss) to C (valid records are deleted).
 //!
 //! The command line prints [`PlanReview::rows`]. A dialog has less space, so it opens with [`PlanReview::brief`] and
 //! keeps [`PlanReview::details`] behind a key.

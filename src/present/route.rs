@@ -1,4 +1,6 @@
-//! Words the outline of a route: its totals, its confirmation and its JSON.
+//! Words the outline of a route: its totals, its confirmation and its JSON. A *route* is the list of steps back to a
+//! broker that serves, and its *outline* adds the effect and the cost of each step, so that the operator can confirm
+//! all at once. A *limit* is a retention setting that a step sets. Class C means that valid records are deleted.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -154,6 +156,7 @@ fn stored_loss(outline: &Outline) -> LossAccount {
     loss
 }
 
+/// Sums up what the route loses: the records by topic, largest loss first, then those already lost, then new limits.
 fn loss_line(outline: &Outline) -> Option<PlanLine> {
     let mut loss = stored_loss(outline);
     let gone: Vec<LossEntry> = loss.entries.extract_if(.., |entry| entry.cause == LossCause::AlreadyLost).collect();
@@ -316,7 +319,7 @@ pub(crate) fn hint_text(hint: &Hint, options: &GlobalOptions) -> (String, Option
     }
 }
 
-/// Returns what confirms the whole route. It names the largest loss.
+/// Returns what the operator types to confirm the whole route: `y`, or a phrase that names its loss, limits or steps.
 pub(crate) fn phrase(outline: &Outline) -> Phrase {
     if !outline.costs().any(|cost| cost.needs_phrase) {
         return Phrase::Yes;

@@ -1,4 +1,4 @@
-//! The commands that start and stop the broker, and the confirmation that each needs.
+//! The commands that start and stop the broker's service, and the phrase that the operator types to confirm each.
 
 use std::fmt;
 

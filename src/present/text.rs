@@ -1,4 +1,4 @@
-//! Numbers as a person reads them: exact where they are small, three digits where they are not, `?` where unknown.
+//! Formats numbers, times and sentences for people. Sizes have about three digits, and `?` stands for an unknown value.
 
 use jiff::tz::TimeZone;
 
@@ -34,7 +34,7 @@ pub(crate) fn offset(offset: crate::terms::Offset) -> String {
     format!("{sign}{}", count(offset.0.unsigned_abs()))
 }
 
-/// Returns `one` or `many` behind the count: `1 log`, `12 logs`.
+/// Returns the count followed by `one` or `many`: `1 log`, `12 logs`.
 pub(crate) fn plural(number: u64, one: &str, many: &str) -> String {
     plural_text(number, one, many)
 }
@@ -49,7 +49,7 @@ pub(crate) fn rate(bytes_per_second: u64) -> String {
     format!("{}/s", bytes(bytes_per_second))
 }
 
-/// Returns `part` of `whole` in percent, rounded down so that 100 means all; `None` of nothing.
+/// Returns `part` of `whole` in percent, rounded down so that 100 means all. Returns `None` if `whole` is 0.
 pub(crate) fn percent(part: u64, whole: u64) -> Option<u64> {
     percent_of(part, whole)
 }
@@ -96,8 +96,8 @@ pub(crate) fn clock(at: Timestamp, zone: &TimeZone) -> String {
 /// A year of the Gregorian calendar in ms, on average.
 const YEAR_MS: i64 = 31_556_952_000;
 
-/// Returns date and time in `zone` to the second; `-` for Kafka's "none", the year alone where no calendar reaches: of
-/// microseconds taken for milliseconds that is what shows the mistake.
+/// Returns the date and time in `zone`, or `-` for Kafka's "no timestamp". A time beyond the calendar gives only its
+/// year, which reveals a producer that wrote microseconds in place of milliseconds.
 pub(crate) fn date_time(at: Timestamp, zone: &TimeZone) -> String {
     if at.0 < 0 {
         return "-".to_owned();
@@ -152,8 +152,8 @@ pub(crate) fn finding_sentence(text: &str) -> String {
     if text.ends_with('.') { text.to_owned() } else { sentence(text) }
 }
 
-/// Gives `text` a capital letter. A plain name cannot be told from a word, so no text starts with one: write `topic NAME`.
-/// `tests/it/architecture/names.rs` enforces that.
+/// Capitalizes the first word, unless it looks like a path, a setting or a program. A topic such as `orders` looks like
+/// a word, so no text may start with one: write `topic NAME`. `tests/it/architecture/names.rs` enforces that.
 pub(crate) fn capitalized(text: &str) -> String {
     let word = text.split([' ', ':', ',']).next().unwrap_or_default();
     let is_name = matches!(word, "krescue" | "systemd" | "systemctl");

@@ -1,4 +1,5 @@
-//! The volumes of this host and of the other brokers: what fills them, and how long they last.
+//! The text about the volumes of this host and of the other brokers: what fills them, and how long they last. A
+//! `Pressure` has one volume's usage, growth and forecast. A volume is *served* while the broker writes to it.
 
 use serde::{Deserialize, Serialize};
 
@@ -64,7 +65,6 @@ pub(crate) fn state_label(volume: &BrokerVolume) -> &'static str {
     }
 }
 
-/// Returns a size, or `unknown`.
 pub(crate) fn known(bytes: Option<u64>) -> String {
     bytes.map_or_else(|| UNKNOWN.to_owned(), text::bytes)
 }
@@ -252,12 +252,12 @@ fn level_text(name: &str, pressure: &Pressure) -> String {
     format!("{name} is {}% full.", pressure.space.used_percent())
 }
 
-/// Appends [`cause_text`] to a sentence.
 fn with_cause(sentence: &str, pressure: &Pressure) -> String {
     format!("{sentence} {}", cause_text(pressure)).trim_end().to_owned()
 }
 
-/// Returns what takes most of the space and what grows, in sentences. It is empty if neither is known.
+/// Says what grows fastest, and what takes most of the space if nothing grows or it is over twice as large as that. The
+/// result is empty if neither is known.
 pub(crate) fn cause_text(pressure: &Pressure) -> String {
     let fastest = pressure.fastest();
     let used = pressure.space.used();

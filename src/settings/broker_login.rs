@@ -1,4 +1,5 @@
-//! The login with which a broker connects to its peers, and the operator's choice to use it.
+//! Derives from a broker's configuration the TLS and SASL login with which it connects to its peers, so that krescue
+//! can use the same login if the operator chooses that.
 //!
 //! The choice holds for the whole process, because the dashboard's key changes it for every worker at once.
 
@@ -151,6 +152,7 @@ pub(crate) struct SecuredListener {
 }
 
 impl SecuredListener {
+    /// Returns the node's listeners with TLS or SASL, including a controller listener that it only connects to.
     pub(crate) fn all(broker: &BrokerConfig) -> Vec<Self> {
         let entries = broker.setting("listeners").unwrap_or_default().split(',');
         let own: Vec<_> =
@@ -252,7 +254,7 @@ impl LoginSources<'_> {
                 entries.push(Property { key: key.to_owned(), value, line: found.line });
             }
         }
-        // Such a listener never asks for the certificate, so the client is anonymous and needs no key.
+        // With `ssl.client.auth=none`, the listener never asks for a certificate, so the client needs no key.
         if listener.protocol == "SSL" && ignores_certificates(&config, listener) {
             entries.retain(|property| !property.key.starts_with("ssl.key"));
         }

@@ -72,7 +72,7 @@ pub(crate) fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<Checked
             });
         }
     }
-    // An empty list without a source is from a lenient read, and the check of the configuration reports it.
+    // `BrokerConfig::read_leniently_in` gives an empty list the source `Default`. `broker_check` reports that case.
     if log_dirs.value.is_empty() && log_dirs.source != SettingSource::Default {
         return Err(SettingsError::NoLogDir { origin: log_dirs.source.clone() });
     }

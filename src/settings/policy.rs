@@ -1,4 +1,6 @@
-//! The host's policy: `/etc/krescue/policy.toml` and `/etc/krescue/policy.d/*.toml`. All files apply, and none can lift a rule.
+//! The host's *policy*: the rules with which an administrator restricts krescue, in `/etc/krescue/policy.toml` and
+//! `/etc/krescue/policy.d/*.toml`. All files apply, and none can lift a rule. A class is the risk of a plan: A loses no
+//! data, B only what Kafka would delete too, and C valid records.
 //!
 //! ```toml
 //! read_only = true                      # nothing may be changed

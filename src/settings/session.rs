@@ -205,7 +205,6 @@ impl Settings {
     }
 }
 
-/// Wraps the value of a command-line option with its source.
 fn flag<T: Clone>(name: &'static str, value: Option<&T>) -> Option<Sourced<T>> {
     value.map(|value| Sourced::new(value.clone(), SettingSource::Flag { name }))
 }
@@ -227,7 +226,8 @@ fn if_set(variable: Option<Sourced<String>>, set: bool) -> Sourced<bool> {
     }
 }
 
-/// Returns a switch that holds for the whole process. [`Settings::read`] reports its errors.
+/// Reads the boolean setting `key` from the system file and the environment. An error counts as off, because
+/// `Settings::read` reports it.
 pub(super) fn is_on(key: &str) -> bool {
     let read = || {
         let mut layers = Layers::defaults()?;
@@ -378,7 +378,6 @@ fn parse_value<T>(
     }
 }
 
-/// Parses `true` or `false`.
 fn parse_bool(text: &str) -> Result<bool, String> {
     text.to_ascii_lowercase().parse().map_err(|_| "expected true or false".to_owned())
 }

@@ -1,4 +1,4 @@
-//! Chooses and checks the state dir, which holds plans, jobs and the quarantine.
+//! Chooses and checks the state dir, which holds krescue's plans, its jobs, and the quarantine with its backups.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;

@@ -160,7 +160,8 @@ impl TopicConfigFile {
         for (number, whole) in (1..).zip(text.split_inclusive('\n')) {
             let line = whole.split('#').next().unwrap_or_default().trim();
             if FAILURES.iter().any(|failure| line.contains(failure)) {
-                // The tool prints a topic's heading before it asks for the settings.
+                // `kafka-configs.sh` prints a heading first, so after a failure the topic would seem to have no
+                // overrides.
                 return Err((number, FAILED.to_owned()));
             }
             let is_unended = !whole.ends_with('\n') && line.contains("PartitionCount:");
@@ -265,7 +266,7 @@ fn is_tool_line(line: &str) -> bool {
     line.contains("onfigs for ") || line.contains(" sensitive=") || line.contains("Topic:") || line.contains("Configs:")
 }
 
-/// Checks whether a line is certainly neither a setting nor a part of one.
+/// Checks whether a line among a tool's output is noise, such as a JVM warning, and no setting or wrapped part of one.
 fn is_other_output(line: &str) -> bool {
     let is_setting = |word: &str| {
         let key = word.split(['=', ':']).next().unwrap_or_default();

@@ -277,6 +277,7 @@ pub(crate) fn inspect<E>(
     Ok((inspection, folded))
 }
 
+/// Inspects the log as Kafka would load it from the newest snapshot in `files`. Only an intact log gives a `FoldedDir`.
 fn inspect_files<E>(
     files: &MetadataLogFiles,
     read: &mut impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
@@ -389,7 +390,7 @@ impl Loader {
         self.collect(file, position, Some(batch.header().max_timestamp));
     }
 
-    /// A snapshot does not tell `at` what time a record was written.
+    /// Stores the replay's events with their location. `at` is the batch's time, which is `None` for a snapshot.
     fn collect(&mut self, file: &str, position: u64, at: Option<Timestamp>) {
         let replayed = &mut self.replayed;
         for (offset, event) in self.fold.take_events() {

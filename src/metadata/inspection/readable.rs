@@ -1,4 +1,5 @@
-//! Replays every record of a metadata log that can still be read, and notes where records are lost.
+//! Replays every record of a metadata log that can still be read, and notes where records are lost. The repairs of the
+//! metadata log start from the result.
 //!
 //! Unlike Kafka, this falls back to an older snapshot, and continues after the invalid bytes of a snapshot or segment.
 
@@ -180,6 +181,8 @@ impl ReadableRecords {
         self.with_truncated.as_deref().unwrap_or(self)
     }
 
+    /// Replays the newest whole snapshot, and then the valid batches after it, including those of the `deleted`
+    /// segments. What is left of a newer, damaged snapshot is applied at its end offset, to make up for lost records.
     fn replay<E>(
         files: &MetadataLogFiles,
         deleted: &[MetadataSegmentFile],
@@ -308,6 +311,7 @@ impl Replay {
         self.records.end = self.records.end.max(end);
     }
 
+    /// Notes that records are lost from `next_offset` on, which makes all earlier topic settings doubtful.
     fn lose(&mut self) {
         // The end of the transaction may be among the lost records.
         self.commit();
@@ -421,7 +425,8 @@ fn decode(value: &[u8]) -> Result<MetadataRecord, String> {
     MetadataRecord::decode(value).map_err(malformed)
 }
 
-/// Returns whether the effect of a record outlives a restart of all nodes.
+/// Returns whether the effect of a record outlives a restart of all nodes. Nodes register again after a restart, and a
+/// partition with one replica can only get the same leader again.
 fn is_lasting(record: &MetadataRecord, image: &MetadataImage) -> bool {
     match record {
         MetadataRecord::RegisterBroker(_)

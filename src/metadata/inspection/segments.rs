@@ -143,6 +143,7 @@ impl<'a> Scan<'a> {
         self.next_offset = base;
     }
 
+    /// Checks a valid batch. It is replayed if Kafka keeps it, and counted as lost if it follows the truncation.
     fn batch(&mut self, segment: &'a MetadataSegmentFile, position: u64, batch: &Batch<'_>, is_segment_covered: bool) {
         let header = batch.header();
         self.end_bad_bytes(header.base_offset);
@@ -172,6 +173,7 @@ impl<'a> Scan<'a> {
         }
     }
 
+    /// Records invalid bytes. Kafka truncates the log at the first ones, or only the segment if that has no index.
     fn bad_bytes(&mut self, segment: &'a MetadataSegmentFile, position: u64, bad: BadBytes, later_segments: usize) {
         self.resolve_jump(None);
         self.is_after_bad_bytes = true;

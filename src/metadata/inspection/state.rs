@@ -77,7 +77,7 @@ impl SnapshotState {
         set(&mut self.transitions, key, is_set.then_some(transition));
     }
 
-    /// A change sets fields to fixed values, so it replaces an equal one before it.
+    /// Stores a change of a broker's registration. An equal earlier change is dropped, because this one repeats it.
     fn change_broker(&mut self, id: i32, value: Vec<u8>) {
         if let Some(values) = self.brokers.get_mut(&id) {
             values.retain(|stored| *stored != value);

@@ -1,4 +1,4 @@
-//! Splits a file into valid batches and the invalid bytes between them.
+//! Splits a segment or a snapshot of the metadata log into valid batches and the invalid bytes between them.
 
 use crate::format::batch::{FrameEnd, LOG_OVERHEAD, frame};
 use crate::format::record_batch::{Batch, BatchError, BatchHeader, HEADER_LEN, MAGIC, UncheckedBatch, crc_matches};

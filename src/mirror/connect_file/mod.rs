@@ -217,6 +217,8 @@ impl Found {
         Ok(())
     }
 
+    /// Writes the connectors as the keys of `mm2.properties`: `source.cluster.X` becomes `ALIAS.X`, and any other key
+    /// gets the prefix `SOURCE->TARGET.`.
     fn into_file(self) -> Result<ConnectFile, ConnectFileError> {
         let all = || self.connectors.values().flatten();
         let Some((_, line, _)) = all().find(|(connector, ..)| *connector == MirrorConnector::Source) else {
@@ -299,7 +301,6 @@ impl Found {
     }
 }
 
-/// Returns the flow that a connector belongs to.
 fn flow_of(config: &Config) -> FlowName {
     let alias =
         |role: &'static str| config.get(&format!("{role}.cluster.alias")).map_or(role, |(value, _)| value.trim());

@@ -1,5 +1,5 @@
-//! Rules for a flow's effective configuration, whatever its origin, and for the settings on which its connectors must
-//! agree.
+//! Lint rules for a MirrorMaker 2 flow's effective configuration, whether it was read from a file or from Connect's
+//! config topic, and for the settings on which the flow's connectors must agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,6 +58,7 @@ fn place(rules: &Rules<'_>, flow: &Flow, key: &str) -> Option<String> {
     Some(format!("{}:{line}", file.file))
 }
 
+/// Reports filter patterns that do not compile, are split at a comma, or name only the prefix of a topic.
 fn patterns(rules: &mut Rules<'_>, flow: &Flow) {
     for (key, pattern) in [
         ("topics", &flow.topics.include),
@@ -273,7 +274,7 @@ fn drift(rules: &mut Rules<'_>, flow: &Flow) {
     }
 }
 
-/// Checks the rules that involve two flows.
+/// Checks flows against each other: mixed naming policies, and opposite flows that loop or share a syncs topic.
 fn pairs(rules: &mut Rules<'_>) {
     let flows: BTreeMap<&FlowName, &Flow> = rules.active().map(|flow| (&flow.name, flow)).collect();
     let all: Vec<&Flow> = flows.values().copied().collect();

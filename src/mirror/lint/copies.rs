@@ -1,5 +1,5 @@
-//! Rules for the copying itself: lost records, recreated topics, other writers, failed tasks, and records that are
-//! large enough to make a task fail.
+//! Lint rules for MirrorMaker 2's copying itself: lost records, recreated topics, other writers, failed tasks, and
+//! records that are large enough to make a task fail. A *sync* pairs a record's offsets on the source and the target.
 
 use super::Rules;
 use crate::format::quantity::counted;
@@ -60,6 +60,7 @@ fn at(lag: &PartitionLag) -> String {
     format!("{}-{}", lag.topic, lag.partition)
 }
 
+/// Compares the last copied offset with the ends of both logs, to find recreated topics and records that expired.
 fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
     let copied = lag.position.max(lag.last_sync.map(|pair| pair.upstream));
     let Some(copied) = copied else { return };
@@ -93,6 +94,7 @@ fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
     }
 }
 
+/// Reports the anomalies between consecutive offset syncs, such as an offset that went back or jumped ahead.
 fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &PartitionSyncs) {
     for event in &syncs.events {
         let before = event.before;

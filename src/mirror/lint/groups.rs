@@ -1,4 +1,5 @@
-//! Rules for groups: those that are filtered out, have no checkpoint, or have a wrong offset on the target.
+//! Lint rules for MirrorMaker 2 and consumer groups: those that a flow filters out, that have no checkpoint (a commit
+//! translated to the target), or that have a wrong offset on the target.
 
 use std::collections::BTreeMap;
 
@@ -56,7 +57,7 @@ fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
     let deployment = Deployment::of(flow);
     // Groups that read the same topics share one finding.
     let mut reads_nothing: BTreeMap<Vec<&str>, Vec<&str>> = BTreeMap::new();
-    // So do groups that the same pattern excludes.
+    // Groups that the same pattern excludes share one finding too.
     let mut left_out: BTreeMap<(String, &str), Vec<&str>> = BTreeMap::new();
     for (name, group) in groups {
         if group.commits.is_empty() || !is_consumer_group(group) {
@@ -178,6 +179,7 @@ fn others(count: usize) -> String {
 /// The affected partitions with their messages, by rule, group and topic.
 type ProblemsByTopic<'a> = BTreeMap<(&'static str, &'a str, &'a str), Vec<(i32, String)>>;
 
+/// Reports groups that are active on the target or have committed too far there, and workers that lack internal REST.
 fn on_target(rules: &mut Rules<'_>, flow: &Flow) {
     let positions = failover_positions(rules.facts, flow);
     let mut busy: BTreeMap<&str, usize> = BTreeMap::new();

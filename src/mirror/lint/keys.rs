@@ -1,4 +1,4 @@
-//! Rules for the keys of `mm2.properties`: flows that never start, ignored keys and invalid values.
+//! Lint rules for the keys of `mm2.properties`: flows that never start, ignored keys and invalid values.
 
 use super::Rules;
 use crate::mirror::deployment::CONNECTORS_KEY;
@@ -148,7 +148,7 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
     }
 }
 
-/// Checks the scope and the spelling of one key.
+/// Checks the spelling of one key, and whether it works in its scope: a flow (`A->B.`), a cluster (`A.`) or the top.
 fn key(rules: &mut Rules<'_>, file: &MirrorProperties, aliases: &[String], property: &MirrorProperty) {
     let place = || Some(format!("{}:{}", file.file, property.line));
     let name = property.key.as_str();
@@ -235,6 +235,7 @@ fn spelling(rules: &mut Rules<'_>, property: &MirrorProperty, key: &str, place: 
     }
 }
 
+/// Reports a `.blacklist` key that Kafka 4.0 and later ignore, or an `.exclude` key that releases before 2.7 ignore.
 fn old_key(rules: &mut Rules<'_>, property: &MirrorProperty, key: &str, place: Option<String>) {
     let Some(flow) = rules.flows.iter().max_by_key(|flow| (rules.version_source(flow).is_known(), flow.version)) else {
         return;

@@ -57,6 +57,8 @@ fn heartbeats(rules: &mut Rules<'_>, flow: &Flow) {
     }
 }
 
+/// Reports a source topic whose name MirrorMaker 2 misreads. For example, `b.orders` looks like a copy from cluster
+/// `b`, so it is never copied to `b`.
 fn check_topic(rules: &mut Rules<'_>, flow: &Flow, topic: &str) {
     let at = || Some(topic.to_owned());
     let policy = &flow.policy;

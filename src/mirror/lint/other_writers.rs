@@ -1,4 +1,6 @@
-//! Rules that detect other writers to a remote topic: producer ids, records without an original, and excess records.
+//! Lint rules that detect a producer other than MirrorMaker 2 on a *remote topic*, the copy on the target. The evidence
+//! is producer ids, records without an original, and an *excess*: more records between two offset syncs on the target
+//! than on the source.
 
 use std::collections::BTreeSet;
 

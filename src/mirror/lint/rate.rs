@@ -1,4 +1,4 @@
-//! The trend of a lagging flow, from how fast its partitions grow on the source and on the target.
+//! The trend of a lagging MirrorMaker 2 flow, from how fast its partitions grow on the source and on the target.
 
 use std::collections::BTreeMap;
 
@@ -115,7 +115,8 @@ impl FlowRate {
     }
 }
 
-/// Transaction markers and compacted records take up offsets on the source, but are not copied.
+/// Converts `copied` records to source offsets, by the ratio in the recent offset syncs. Transaction markers and
+/// compacted records take up offsets on the source, but are not copied.
 fn in_source_offsets(facts: &MirrorFacts, flow: &Flow, lag: &PartitionLag, copied: u64) -> Option<u64> {
     let history = &partition_syncs(facts, flow, &lag.topic, lag.partition)??.history;
     let first = history.get(history.len().saturating_sub(RECENT_SYNCS))?;

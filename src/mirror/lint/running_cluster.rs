@@ -1,4 +1,4 @@
-//! Rules that need a running cluster: write access to remote topics, automatic topic creation and new groups.
+//! MirrorMaker 2 lint rules that need a running cluster: write access to the copies, topic auto-creation, new groups.
 
 use std::collections::BTreeSet;
 

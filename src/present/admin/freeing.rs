@@ -1,4 +1,4 @@
-//! The progress of a change that frees space on running brokers.
+//! The progress of a change that frees space on running brokers, such as a lower `retention.ms`.
 //!
 //! The text says what each broker has freed, and when the brokers' next retention check frees the rest.
 
@@ -55,7 +55,6 @@ pub(crate) fn broker_remark(result: &BrokerResult) -> Option<String> {
     Some(reason.to_owned())
 }
 
-/// Describes the result of one broker.
 pub(crate) fn broker_line(result: &BrokerResult) -> String {
     let records = result.records.filter(|count| *count > 0);
     let records = records.map(|count| format!(", {} deleted", plural(count, "record", "records")));
@@ -69,7 +68,6 @@ pub(crate) fn broker_line(result: &BrokerResult) -> String {
     )
 }
 
-/// Summarizes the results of all brokers.
 pub(crate) fn freed_summary(freeing: &Freeing, brokers: &[BrokerResult], now: Timestamp) -> String {
     let so_far = &freeing.so_far;
     let freed = brokers.iter();

@@ -1,4 +1,5 @@
-//! The text about changes to the running cluster, for the command line and the dashboard.
+//! The text about changes to the running cluster, for the command line and the dashboard. The class of a change is its
+//! risk: A loses no data, C deletes valid records, and B is in between, as for a quota on all clients.
 //!
 //! It describes a plan, its risks and its result, a topic's retention config, and the levels of producer quotas.
 
@@ -32,7 +33,6 @@ const MAX_RISKS: usize = 8;
 /// The command line lists this many offset changes and counts the rest.
 const MAX_OFFSET_CHANGES: usize = 24;
 
-/// Lists the reasons why some consumer groups could not be checked.
 fn unchecked_groups(plan: &AdminChange) -> Vec<String> {
     let reasons = plan.groups_unasked.iter();
     reasons.map(|why| format!("Not checked: {why}")).collect()
@@ -43,6 +43,7 @@ fn mirror_risks(mirrors: &AdminMirrors) -> Vec<String> {
     [mirrors_below(mirrors), unchecked_mirrors(mirrors)].concat()
 }
 
+/// Describes each MirrorMaker 2 target that may not have copied the records yet which the plan deletes.
 fn mirrors_below(mirrors: &AdminMirrors) -> Vec<String> {
     let mirrors = mirrors.below.iter().map(|below| {
         let mirror = &below.mirror;
@@ -80,7 +81,6 @@ fn offset_changes(plan: &AdminChange) -> Vec<String> {
     changes.collect()
 }
 
-/// Lists the moves of a balance.
 pub(crate) fn moves(plan: &AdminChange) -> Vec<String> {
     let AdminAction::Balance(planned) = &plan.act else {
         return Vec::new();
@@ -322,7 +322,7 @@ pub(crate) fn changed_values(plan: &AdminChange) -> Vec<String> {
     }
 }
 
-/// Describes the change. That of a config leaves out the topic, which the title names.
+/// Describes the change as `KEY: OLD → NEW` for a topic config, without the topic, because the title names that.
 pub(crate) fn change_text(plan: &AdminChange) -> String {
     let AdminAction::TopicConfigs { changes, .. } = &plan.act else {
         return plan.description();

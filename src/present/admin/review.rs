@@ -1,4 +1,6 @@
-//! The parts of the review of a plan that changes the running cluster.
+//! Builds the review of a plan that changes the running cluster: what the operator reads before confirming it.
+//! `present::review` calls this module. A plan has one or more *parts*, each the change of one topic or partition, or
+//! it is a *task*, such as an election. Its class is its risk, from A (no data loss) to C (valid records are deleted).
 //!
 //! A plan for several topics shows the time and space that each topic's limits keep. A plan that deletes records from
 //! several partitions has a row for each topic. A quota on several levels reads like one on a single level, whose notes
@@ -181,7 +183,7 @@ fn note_lines(plan: &AdminTask) -> Vec<PlanLine> {
     plan.notes.iter().map(|note| line("Note", Tone::Warn, note)).collect()
 }
 
-/// One change comes before the loss, so that the loss is visible on a small screen.
+/// Lists a task's changes and its loss. Only one change comes first, so that the loss is visible on a small screen.
 fn task_effect(plan: &AdminTask, loss: &LossAccount) -> Vec<PlanLine> {
     let mut changes = leaders::change_lines(plan).into_iter().take(MAX_CHANGES);
     let first = changes.next().into_iter();
@@ -335,7 +337,7 @@ fn keeps_line(plan: &AdminPlan) -> Option<PlanLine> {
     Some(line("Keeps", Tone::Plain, times_text(retained) + &space))
 }
 
-/// Returns a heading, and a row for each topic.
+/// Returns a table of what each topic keeps and loses under its new limits. A `*` marks a rough estimate.
 fn topic_table(plan: &AdminPlan) -> Vec<PlanLine> {
     let unknown = || "unknown".to_owned();
     let rows = plan.parts().iter().map(|part| {
@@ -418,6 +420,7 @@ fn combined_warnings(plan: &AdminPlan) -> Vec<PlanLine> {
     notes.into_iter().chain(skipped_line(plan)).map(|note| line("", Tone::Warn, note.text)).collect()
 }
 
+/// Shortens the review of several topics for a dialog. The settings get a line only if the table does not show them.
 fn combined_brief_effect(plan: &AdminPlan) -> Vec<PlanLine> {
     let mut effect = topic_table(plan);
     if plan.parts().len() > MAX_TOPICS {
@@ -472,7 +475,6 @@ fn deletion_confirmation(plan: &AdminPlan) -> Confirmation {
     Confirmation::new(None, phrase)
 }
 
-/// Returns a line for each topic.
 fn deletion_changes(plan: &AdminPlan) -> Vec<PlanLine> {
     let lines = by_topic(plan).enumerate().map(|(index, (topic, parts))| {
         let losing = parts.iter().filter(|part| !part.changes_nothing()).count() as u64;

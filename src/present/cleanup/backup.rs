@@ -1,4 +1,5 @@
-//! The backup field of the forms for free space and for retention.
+//! The backup field of the dashboard's forms for free space and for retention. It says whether krescue keeps a copy of
+//! what it deletes, which an undo needs.
 
 use crate::plan::cleanup::{BackupChoice, BackupObstacle, BackupSize, CleanupBackup};
 use crate::present::offline::review::backup_time;

@@ -1,4 +1,6 @@
-//! The text of each remedy, and the list of them as both front ends show it, least loss first.
+//! The text of each remedy, and the list of them as both front ends show it, least loss first. A *remedy* is one way to
+//! free space, and is a row of that list. It is *marked* if it is selected for the plan. A deletion consists of
+//! *pieces*, such as a partition's segments from the oldest on, and only its first pieces may be marked.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -208,7 +210,9 @@ impl<'a> CleanupList<'a> {
         self.indexed_rows().into_iter().map(|(_, remedy)| remedy).collect()
     }
 
-    /// Returns the lookup of the name that selects the marked part of a row, or all of it if it is not marked.
+    /// Returns a function that gives a row's name for `--select`: for its marked part, or for all of it if it is
+    /// unmarked. A name counts segments from the partition's oldest, so it includes those of the partition's less risky
+    /// rows.
     pub(crate) fn names(&self) -> impl Fn(&Remedy) -> String + 'a {
         let mut by_name: HashMap<&str, Vec<&DirDeletion>> = HashMap::new();
         for deletion in
@@ -322,7 +326,7 @@ pub(crate) fn digest(rows: &[&Remedy], count: usize) -> Vec<usize> {
     chosen
 }
 
-/// Counts rows by their group: `2 moves, 5 with data loss`.
+/// Counts rows by their group: `2 moves, 5 with data loss`. The numbers below are those of `Remedy::order`.
 pub(crate) fn counts_text(rows: &[&Remedy]) -> String {
     let groups = rows.chunk_by(|a, b| a.group() == b.group());
     let counts = groups.map(|group| {
@@ -579,7 +583,6 @@ pub(crate) fn remedy_when(remedy: &Remedy) -> String {
     }
 }
 
-/// Returns the brokers that gain space.
 pub(crate) fn remedy_brokers(remedy: &Remedy) -> String {
     match remedy.brokers.as_slice() {
         [] if remedy.topic().is_some() || remedy.fit().is_some() => "all replicas".to_owned(),

@@ -1,4 +1,5 @@
-//! The text of the free-space form and of the `cleanup` command.
+//! The text of the dashboard's free-space form and of the `cleanup` command. An *offer* lists what can be deleted from
+//! one volume, and a *marked* deletion is one that is selected for the plan.
 //!
 //! It also says how long the freed space lasts, and what slows its use.
 
@@ -206,7 +207,8 @@ pub(crate) fn producers(topic: Option<&str>) -> String {
     format!("the producers{}", topic.unwrap_or_default())
 }
 
-/// Says how much time the topics keep that share the cost of the marked `deletions`.
+/// Says how much history each topic keeps after the marked `deletions`, if ordinary growth has filled the volume. That
+/// is the age of the topic's newest deleted segment.
 pub(crate) fn shared_cost_text<'a>(
     list: &Candidates<'_>,
     deletions: impl Iterator<Item = &'a DirDeletion>,

@@ -1,4 +1,5 @@
-//! What can be deleted to free space, safest first.
+//! Builds the *offer* of a volume: the list of what can be deleted to free space, safest first, for the operator to
+//! choose from. A deletion is *marked* as far as it is selected. A *leftover* is a stale file, such as `*.deleted`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

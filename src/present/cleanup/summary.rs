@@ -1,4 +1,5 @@
-//! The summary of a cleanup plan: its answer in one line, its deletions grouped by kind, and its compactions.
+//! The summary of a cleanup plan, which frees disk space: its answer in one line, its deletions grouped by kind, and
+//! its compactions. A class is a risk: A loses no data, B only what Kafka would delete too, and C valid records.
 
 use std::collections::BTreeSet;
 

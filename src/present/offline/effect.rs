@@ -1,7 +1,9 @@
-//! Describes what an offline plan changes, apart from its loss account.
+//! Describes what an offline plan, one for the files of a stopped broker, changes. `account` words the lost records.
 //!
 //! One sentence sums up the plan before and after it is applied, and a few labelled lines give its effects. Salvages,
 //! repairs of the metadata log and evacuations each have their own words.
+//! A *salvage* repairs or drops only the damaged batches of a partition. An *evacuation* copies a log dir off a failing
+//! disk. `Mend` repairs small files and owners, and `Ask` marks a partition whose repair the operator must choose.
 
 use std::collections::HashSet;
 use std::path::Path;
@@ -388,7 +390,7 @@ pub(crate) fn remaining_problem(log: &PartitionPlan) -> Option<PlanLine> {
     (!all.is_empty()).then(|| line("Remains", tone, all.join(" ")))
 }
 
-/// Explains what the plan's `--hand-over` mode means for the next startup, if it has such a mode.
+/// Explains how much Kafka scans at the next startup, which the plan's `--hand-over` mode decides.
 pub(super) fn next_startup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     if plan.undoes.is_some() || !plan.act.always_needs_kafka_version() {
         return Vec::new();

@@ -1,4 +1,5 @@
-//! Describes an offline plan and the result of applying it.
+//! Describes an offline plan, one for the files of a stopped broker, and the result of applying it. Its *hand-over* is
+//! how it leaves a log dir to Kafka: `Verify` updates the recovery points, and `Clean` also marks a clean shutdown.
 
 pub(crate) mod effect;
 pub(crate) mod partition;

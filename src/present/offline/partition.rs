@@ -1,4 +1,5 @@
-//! Describes what a plan does to one partition.
+//! Describes what a plan for a stopped broker does to one partition. The partition's `Verdict` is the kind of change.
+//! `Ask` means that Kafka would delete valid records, so that the operator must choose a repair.
 
 use super::effect::salvage_repairs_text;
 use super::repair_options::cut_of;

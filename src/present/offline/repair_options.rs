@@ -1,4 +1,5 @@
-//! The repair options of each damaged partition, compared by their trial plans, as both front ends show them.
+//! The repair options of each damaged partition, as both front ends show them. krescue compares them by *trial plans*:
+//! it plans the recovery once with each option, without applying it, and counts what each plan would lose.
 //!
 //! A partition needs a decision if Kafka would delete acknowledged or valid records from it.
 
@@ -96,7 +97,7 @@ fn is_cut_in_last_segment(log: &PartitionPlan) -> bool {
     cuts.clone().any(|cut| cut.damage.is_some()) && cuts.all(|cut| cut.offset >= last)
 }
 
-/// Checks whether a decision might repair a partition of a scan.
+/// Checks whether one of the options might repair a partition of the scan.
 fn is_damaged(log: &PartitionPlan) -> bool {
     matches!(log.verdict, Verdict::Ask(_) | Verdict::Refused { .. } | Verdict::Salvage(_))
         || log.findings.iter().any(|finding| finding.damage.is_some())
@@ -209,6 +210,7 @@ impl Trials<'_> {
         Some(options)
     }
 
+    /// Evaluates `option` from its trial `plan`. The option is available only if the planner has followed it for `log`.
     fn repair(&self, option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> RepairOption {
         let loss = LossAccount::of_log(log, self.holders);
         let is_refetched = loss.of_cause(LossCause::Plan).any(|entry| entry.other_copies == OtherCopies::Proved);

@@ -1,4 +1,6 @@
-//! What the operator asks to have planned for the log dirs of a broker.
+//! What the operator asks to have planned for the log dirs of a broker. A *decision* is the repair that the operator
+//! chose for one damaged partition. The *hand-over* is how a recovery leaves a log dir to Kafka: `Verify` updates the
+//! recovery points, and `Clean` also writes the clean shutdown *marker*.
 //!
 //! The command line and the dashboard build the same [`Request`].
 
@@ -156,7 +158,8 @@ impl RecoverRequest {
         self.hand_over.unwrap_or_else(|| self.default_hand_over())
     }
 
-    /// Sets the hand-over, or the default one where a marker does not fit.
+    /// Sets the hand-over. `Clean` is stored as "not given", so that it gives way to `Verify` where a marker does not
+    /// fit.
     pub(crate) fn preferring(mut self, hand_over: HandOver) -> Self {
         let is_default = hand_over == HandOver::Clean || hand_over == self.default_hand_over();
         self.hand_over = if is_default { None } else { Some(hand_over) };

@@ -1,4 +1,6 @@
-//! The review of an offline plan: its title, risk, loss, effect and backup.
+//! The review of a plan for a stopped broker's files: the title, risk, loss, effect and backup that the operator
+//! confirms. `present::review` calls this module. The *loss account* lists the records that are lost. The class is the
+//! risk: A loses no data, B only what Kafka would delete too, and C valid records.
 //!
 //! The brief form says what the plan does, what that loses, and whether it can be undone. The details have the whole
 //! review, every entry of the loss account, each partition, and every file operation.
@@ -68,7 +70,6 @@ fn remaining(plan: &RecoveryPlan) -> Vec<PlanLine> {
     caveats(plan).into_iter().chain(remains(plan)).collect()
 }
 
-/// Returns what a plan does, as a title.
 pub(crate) fn title(plan: &RecoveryPlan) -> String {
     if let Some(undone) = &plan.undoes {
         return format!("Undo plan {}", short_hash(undone));
@@ -110,6 +111,8 @@ pub(crate) fn title(plan: &RecoveryPlan) -> String {
     }
 }
 
+/// Chooses the label and the explanation of a plan's risk. The first arm that fits wins, so special kinds of plan come
+/// before the general text of each class.
 pub(in crate::present) fn risk(plan: &RecoveryPlan, loss: &LossAccount) -> Risk {
     let class = plan.class();
     let any = |matches: fn(&PartitionPlan) -> bool| plan.partitions().any(matches);
@@ -178,7 +181,7 @@ const DROPS_REPLICA: RiskText = (
     "This broker gives up its copy, so the records depend on the other in-sync replicas.",
 );
 
-/// Returns the risk of the worst thing that a cleanup does.
+/// Returns the risk of the worst thing that a cleanup does. The numbers rank the risks, and the highest wins.
 fn cleanup_risk(plan: &RecoveryPlan, claim: &LossClaim) -> RiskText {
     let [like_kafka, loss] = [Class::B, Class::C].map(|class| class_label(Some(class)));
     let good = |explanation| (account::claim_label(claim), Tone::Good, explanation);
@@ -384,7 +387,7 @@ fn brief_lines(plan: &RecoveryPlan, mut own: LossAccount, room: &[BackupFit]) ->
         }
         _ => {}
     }
-    // The line of a cleanup has counted the expired segments.
+    // The "Removes" line already counts the expired segments.
     own.entries.retain(|entry| entry.state != RecordState::Expired);
     // One line comes before the loss, so that the loss is visible on a small screen.
     let rest = effect.split_off(effect.len().min(1));
@@ -428,7 +431,7 @@ fn brief_removals(plan: &RecoveryPlan) -> Option<PlanLine> {
     for log in changed_partitions(plan).into_iter().map(|changed| changed.1).filter(is_kafkas) {
         if let Verdict::Delete(deletion) = &log.verdict {
             match deletion.cost {
-                // It has a line of its own.
+                // A compaction has its own line in the review.
                 _ if log.is_compaction() => {}
                 DeletionCost::Leftover(_) => stale += 1,
                 DeletionCost::Uploaded => uploaded += deletion.deleted_segments,
@@ -476,7 +479,7 @@ pub(crate) fn brief_backup(plan: &RecoveryPlan, room: &[BackupFit]) -> Option<Pl
     Some(line(full.label, full.tone, "Kept, for an undo."))
 }
 
-/// A recovery always has this line, because a key changes it.
+/// Shortens the line about the next startup. A recovery always shows it, because a key in the dialog changes it.
 fn brief_startup(plan: &RecoveryPlan, full: &PlanLine) -> Option<PlanLine> {
     let text = match (plan.hand_over, reread_bytes(plan)) {
         _ if full.tone != Tone::Plain => full.text.clone(),

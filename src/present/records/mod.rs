@@ -1,4 +1,5 @@
-//! A window of a partition's records or batches, and the text about them.
+//! A *window* is a run of a partition's records or batches, as the dashboard's record viewer shows it. This module has
+//! its rows and their text.
 //!
 //! A key, a value or a header is shown as JSON, text or hex. No result has a character that a terminal would act on.
 
@@ -265,6 +266,7 @@ impl Payload {
         self.len.is_some_and(|len| len > self.head.len())
     }
 
+    /// Returns the bytes as text, unless they look binary. A character that the size limit has split is dropped.
     fn as_text(&self) -> Option<&str> {
         let text = match str::from_utf8(&self.head) {
             Ok(text) => text,

@@ -1,4 +1,5 @@
-//! Why retention or compaction does not do what its settings suggest, and the steps that change it.
+//! Why retention or compaction does not do what its settings suggest, and the steps that change it. A *verdict* is
+//! krescue's prediction for one segment, such as delete or keep, and `judged` has those of one partition.
 //!
 //! For a compacted partition, this says why it is large and what shrinks it.
 
@@ -229,9 +230,10 @@ fn active_segment(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> (
     (cause, Some(smaller_lag(log, "A new record then rolls a segment that")))
 }
 
-/// Returns `steps` that make the cleaner run, after the setting that its copy needs. Without room, it returns a warning.
+/// Guards `steps` that make the log cleaner run, whose copy of the segments needs space. If the copy fits only with
+/// `file.delete.delay.ms=0`, that setting goes first. If it does not fit even then, a warning replaces the steps.
 fn with_space_for_copy(log: &RetainedLog, mut steps: Vec<AdviceStep>) -> Vec<AdviceStep> {
-    // A topic that fills its volume has its settings in an advice of its own.
+    // `fills_volume` already gives the settings for such a topic.
     if log.limits.evidence.cleaner_change.is_some() && log.limits.evidence.missing_without_delay == 0 {
         steps.retain(|step| !matches!(step.change, AdviceChange::Setting { .. }));
     }
@@ -482,7 +484,7 @@ impl CompactedLog<'_> {
     }
 }
 
-/// Returns the settings that the route sets too, if the topic is going to fill its volume.
+/// Returns the advice for a compacted topic that is going to fill its volume: the settings that prevent that.
 fn fills_volume(log: &RetainedLog) -> Option<RetentionAdvice> {
     let evidence = log.limits.evidence;
     if evidence.missing_without_delay != 0 {

@@ -1,4 +1,5 @@
-//! The categories of the segment map, and sums by category.
+//! The *fate* of a segment is what will happen to it, such as "delete now" or "compact". The dashboard's segment map
+//! draws each segment by its fate, and adds up the segments of each fate.
 
 use std::ops::AddAssign;
 

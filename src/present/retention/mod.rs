@@ -1,4 +1,5 @@
-//! The text about retention, for the Segments pane and the commands `segments` and `retention`.
+//! The text about retention, for the Segments pane and the commands `segments` and `retention`. A *verdict* is
+//! krescue's prediction for one segment, such as DELETE or BLOCKED, and `judged` has those of one partition.
 //!
 //! The verdict on a segment has a short cause, and a full reason in sentences. The summary says what Kafka's next
 //! retention check deletes.
@@ -228,7 +229,6 @@ pub(crate) fn day(at: Timestamp) -> String {
     }
 }
 
-/// Returns an offset, or "unknown".
 pub(crate) fn optional_offset(offset: Option<Offset>) -> String {
     offset.map_or_else(|| UNKNOWN.to_owned(), text::offset)
 }

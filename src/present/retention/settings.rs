@@ -1,4 +1,5 @@
-//! The text about a partition's settings and about the sources of its facts.
+//! The text about a partition's retention settings, and about where its settings and offsets were read. A *level* is a
+//! place that can set a value: the topic, a dynamic broker config, `server.properties` or Kafka's default.
 
 use std::fmt::Write as _;
 

@@ -46,7 +46,8 @@ pub(crate) enum CauseNow {
 }
 
 impl LastStop {
-    /// Describes `run`, which was read from `source`. `node` is what its node is called.
+    /// Describes how `run`, the last run in the server log `source`, ended. `node` is "broker" or "controller". The
+    /// result has a warning and a next step only if `now` shows that the cause may remain.
     pub(crate) fn of(node: &str, run: &LastRun, source: String, now: &CauseNow, zone: &TimeZone) -> Self {
         let at = date_time(run.at, zone);
         let (outcome, event) = event(node, run, &at);
@@ -88,7 +89,7 @@ impl LastStop {
                 ..FailureSeries::default()
             },
             is_error,
-            // A line that is newer than its file has the time of another zone.
+            // A log line that seems newer than its file was written in another time zone, so its time is not used.
             served_until: Some(run.at).filter(|at| {
                 !is_error && !run.log_dirs.is_empty() && run.failed_startups == 0 && at.0 <= run.written_at.0 + 1000
             }),
@@ -139,7 +140,7 @@ impl LastStop {
         };
         self.source = Some(source);
         self.text = format!("{}{change}", problem.finding.text);
-        // The banner quotes a problem of another rule itself.
+        // The dashboard's banner already quotes a problem of any other kind.
         self.brief = (!remains || problem.kind == ProblemKind::LastStop).then(|| self.text.clone());
         self.exception = None;
         self.next = remains.then(|| problem.finding.next.clone());
@@ -224,7 +225,7 @@ fn next(run: &LastRun, source: &str) -> String {
         return "Find what ends the broker: a timeout of its unit or pod, or the kernel's OOM killer (dmesg shows it). An offline recovery shortens the startup."
             .to_owned();
     };
-    // The usual remedy for these kinds is a repair that the preflight rules have not found.
+    // The usual remedy for these is a repair of files, but the preflight rules have found nothing to repair.
     let is_checked = matches!(ErrorCauseKind::of(cause), ErrorCauseKind::Files | ErrorCauseKind::Access);
     match remedy(cause) {
         Some(remedy) if !is_checked => sentence(remedy),

@@ -1,4 +1,4 @@
-//! The result of watching a startup.
+//! The result of `krescue watch`: how a broker's startup ended, what happened afterwards, and what to do next.
 
 use super::progress::ended_by;
 use crate::check::health::diagnosis::Diagnosis;

@@ -245,7 +245,6 @@ fn known_deletions(pass: &FirstPass) -> Option<String> {
     ))
 }
 
-/// Returns the name of a phase.
 pub(crate) fn phase(phase: StartupPhase) -> &'static str {
     match phase {
         StartupPhase::Starting => "starting",
@@ -286,8 +285,8 @@ pub(crate) fn spread(left: TimeEstimate) -> String {
     format!("{likely} ({min} to {max})")
 }
 
-/// Returns each source with the numbers it provides, its problem and its file rotations. Ages are left out, so that
-/// callers can detect a change.
+/// Returns each source of progress, such as the server log, with the numbers it provides, its problem and its file
+/// rotations. Ages are left out, so that callers can detect a change.
 pub(crate) fn source_state(report: &StartupReport) -> Vec<(&'static str, &'static str, Option<&str>, u64)> {
     let sources = report.sources.iter();
     sources.map(|of| (of.source.name(), provided(report, of.source), of.trouble.as_deref(), of.turned)).collect()

@@ -1,4 +1,5 @@
-//! Describes how to start a cluster whose brokers are all stopped: the newest replicas, the quorum and the startup order.
+//! Describes how to start a cluster whose brokers are all stopped, for `status --merge`: the newest replicas, the
+//! quorum and the startup order. To *refill* a replica is to replace its dir with a copy of the newest replica's.
 
 use crate::format::quantity::short_list;
 use crate::plan::cold_start::{Refill, StartMethod};
@@ -98,7 +99,7 @@ pub(crate) fn quorum_lines(quorum: &QuorumOutlook) -> Vec<String> {
     lines
 }
 
-/// Returns the step that gives the quorum its partitions back.
+/// Returns the instructions for a quorum whose metadata log lacks partitions that the brokers have on disk.
 pub(crate) fn repair_text(gap: &MetadataGap) -> String {
     let rebuild = CommandLine::metadata_rebuild().facts(Placeholder::Files);
     let export = format!("Run {} > FILE on every node", CommandLine::metadata_export());
@@ -132,7 +133,7 @@ pub(crate) fn repair_text(gap: &MetadataGap) -> String {
     )
 }
 
-/// What comes before the copies of a cold start.
+/// Returns the instruction that precedes the list of refill commands.
 pub(crate) fn refill_first() -> String {
     format!(
         "No start order protects all records, so refill the short replicas before you start any \

@@ -1,4 +1,4 @@
-//! One host's row in the table of `status --merge`.
+//! One host's row in the table of `status --merge`, which combines the `status --json` lines of many hosts.
 
 use serde::Deserialize;
 
@@ -100,7 +100,7 @@ impl FleetHost {
     /// fails. Among equals, the host that scans more is worse.
     pub(crate) fn urgency(&self) -> [u64; 10] {
         let counts = &self.preflight;
-        // An open decision does not matter while the broker is running.
+        // A damaged partition that awaits the choice of a repair does not matter while the broker is running.
         let is_running = self.broker.as_deref() == Some("running");
         [
             if is_running { 0 } else { self.undecided_asks.unwrap_or(0) },

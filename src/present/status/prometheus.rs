@@ -39,7 +39,7 @@ pub(crate) fn metrics(status: &BrokerStatus, subject: &MetricsSubject<'_>) -> St
         BrokerRunState::Unknown { .. } => None,
     };
     gauges.add("broker_running", "Whether a broker is running on the log dirs.", running);
-    // The label of the verdict has one name for HEALTHY and UNKNOWN.
+    // The `verdict` metric uses one label value for both HEALTHY and UNKNOWN, so this gauge tells them apart.
     let is_healthy = (running == Some(true)).then_some(status.label == Label::Healthy);
     gauges.add("broker_healthy", "Whether the verdict on the running broker is HEALTHY.", is_healthy);
     gauges.add_labeled(

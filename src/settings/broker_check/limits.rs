@@ -1,5 +1,5 @@
-//! Checks the limits that are not in the definition of a key: those between keys, and those that a component checks when it
-//! starts.
+//! Checks the limits of `server.properties` that are not in the definition of a key: those between two keys, and those
+//! that a component of Kafka checks when it starts. An `Option<()>` result only lets `?` skip an unknown value.
 
 use super::CheckedConfig;
 use super::roles::NodeRole;

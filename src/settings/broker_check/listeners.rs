@@ -1,4 +1,5 @@
-//! Checks the listeners against each other, their security protocols and the node's roles.
+//! Checks the listeners in `server.properties` against each other, their security protocols and the node's roles, as a
+//! starting broker does. A check returns `None` to stop at a value that is unknown or already rejected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -157,7 +158,7 @@ impl Network {
         }
     }
 
-    /// Returns `None` if it is not clear which listeners are the controller's.
+    /// Checks `controller.listener.names` against the node's roles. Returns `None` if it rejects the value.
     fn check_controller_listeners(&self, config: &mut CheckedConfig) -> Option<()> {
         let names = &self.controller_names;
         let bound = names.iter().filter(|name| self.is_bound(name)).count();
@@ -202,6 +203,7 @@ impl Network {
         }
     }
 
+    /// Checks that the inter-broker listener is named once, is advertised, and has its SASL mechanism enabled.
     fn check_inter_broker(&self, config: &mut CheckedConfig) -> Option<()> {
         let is_named = config.is_set(INTER_BROKER_NAME);
         if is_named && config.is_set(INTER_BROKER_PROTOCOL) {

@@ -1,4 +1,4 @@
-//! Checks that the classes which the configuration names exist.
+//! Checks that the Java classes which `server.properties` names, such as an authorizer, are in Kafka or in its jars.
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;

@@ -1,4 +1,5 @@
-//! Checks the node's mode, roles and id, and the voters of its quorum.
+//! Checks the node's mode (KRaft or ZooKeeper), roles, id, voters and log dirs in `server.properties`, as a starting
+//! broker does. An `Option<()>` result only lets `?` skip a value that is unknown or already rejected.
 
 use super::value::parse_voter;
 use super::{CheckedConfig, ConfigIssueKind};

@@ -56,6 +56,7 @@ fn wrong_type(kind: Type, value: &str) -> Option<String> {
     }
 }
 
+/// Returns what Kafka expects if `value` breaks a rule that `format::config_table` lists for its key, such as `range`.
 fn broken_rule(key: &Key, value: &str) -> Option<String> {
     let entries = match key.kind {
         Type::List => split_list(value),
