@@ -1,6 +1,8 @@
-//! Recognizes the folder of a demo. Its files name addresses on `127.0.0.1`, which on a broker host may be production, so
-//! every process that works on such a folder stays off the network: the demo, its jobs, and commands in another terminal.
-//! A process with the demo's state dir also changes no file outside the folder.
+//! Recognizes the folder of a demo, which holds a sample broker's files and the recorded answers of its cluster.
+//!
+//! A *marker* file identifies the folder. Its files name addresses on `127.0.0.1`, which on a broker host may be
+//! production. So every process that works on such a folder stays off the network: the demo, its jobs, and commands in
+//! another terminal. A process with the demo's state dir also changes no file outside the folder.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -19,7 +21,6 @@ const REASON: &str = "a demo never opens a network connection";
 /// The file in the demo's folder that lists the changes to its recorded cluster.
 const CHANGES: &str = "changes.txt";
 
-/// Disables the network for this process because it shows a demo.
 pub(crate) fn disable_network() {
     network::disable(REASON);
 }
@@ -89,7 +90,6 @@ fn enter<'a>(broker_paths: impl IntoIterator<Item = &'a PathBuf>) -> Result<Opti
     Ok(Some((folder, marker)))
 }
 
-/// Returns the folder of the demo that contains `path`.
 fn folder_of(path: &Path) -> Option<PathBuf> {
     let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     first_contact(&path, |path| {

@@ -1,4 +1,7 @@
-//! Finds the directories to export: in the broker's log dirs, below a given folder, or in the quarantine.
+//! Finds the partition dirs from which `krescue export` reads records: in the broker's log dirs, below a given folder,
+//! or in the *quarantine*, where applied plans keep their backups.
+//!
+//! A `BrokerCandidate` is a broker that krescue has found on this host, with its configuration.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

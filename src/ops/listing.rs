@@ -1,4 +1,6 @@
-//! Converts an inspection to the view models of [`crate::present::facts`].
+//! Describes a broker and its log dirs for display, as the view models of [`crate::present::facts`].
+//!
+//! The input is a *listing*: a recovery plan that has read names, sizes and checkpoints, but no batch.
 
 use crate::engine::{EngineError, JobState, JobSummary};
 use crate::host::identity::read_meta;

@@ -1,4 +1,4 @@
-//! The levels at which `tracing` events are kept.
+//! The levels at which krescue's own `tracing` events go to its log file and to the dashboard's Log pane.
 
 use tracing_subscriber::filter::{LevelFilter, Targets};
 

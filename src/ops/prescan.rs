@@ -1,4 +1,8 @@
-//! `prescan`: follows one broker through its restarts, and makes a pass over its log dirs in each interval.
+//! `prescan`: scans a running broker's segments ahead of time, so that a recovery after a crash has less to read.
+//!
+//! It runs as a service that follows one broker through its restarts. In each interval it makes a *pass*, which scans
+//! the new bytes and saves the results in the state dir. Between passes it checks the transaction indexes, and the
+//! batches that an earlier recovery has skipped.
 
 use std::collections::BTreeSet;
 use std::io;

@@ -1,4 +1,7 @@
 //! Plans and applies the abort of a hanging transaction. A transaction that may still be committed is never aborted.
+//!
+//! A transaction *hangs* if it stays open in a partition although its coordinator will not end it. That holds back the
+//! last stable offset, and so every `read_committed` consumer.
 
 use super::apply::ApplyResult;
 use super::facts::unknown_partition;

@@ -1,5 +1,8 @@
-//! Applies a plan to the running cluster: checks it, saves the old values, makes the change, reads it back and audits
-//! it.
+//! Applies a plan to the running cluster: checks it, saves the old values, makes the change, reads it back, audits it.
+//!
+//! The check is the *gate* of `super::gate`. A plan is one change, a *task* such as an election, or several *parts*,
+//! such as one config change for each topic. The old values of the parts are saved with a `Combination`, which records
+//! that they belong to one plan. The *account* of a plan lists the records that it deletes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -237,7 +240,7 @@ impl Apply<'_> {
         Ok(AppliedPlan { result, loss, change: None, reports: Vec::new() })
     }
 
-    /// Changes one part after the other. After a failure, exactly those that may have changed have saved values.
+    /// Applies the plan's parts in order. After a failure, exactly the parts that may have changed have saved values.
     async fn change_parts(&self) -> Result<AppliedPlan, OpError> {
         let Gate { client, plan, .. } = self.gate;
         let topics = plan.parts().iter().filter_map(AdminChange::topic).map(str::to_owned).collect();
@@ -259,7 +262,7 @@ impl Apply<'_> {
         Ok(AppliedPlan { result, loss: plan.loss.clone(), change: None, reports: Vec::new() })
     }
 
-    /// Returns the result of a quota. The topics are read back together.
+    /// Saves the old values of one part and sends it. Only a quota returns a line: topics are read back together.
     async fn change_part(&self, part: &AdminChange, combination: &Combination) -> Result<Option<String>, OpError> {
         let client = self.gate.client;
         let store = &self.store;

@@ -1,12 +1,11 @@
-//! Applies a balance: sets Kafka's throttle, makes the moves, and removes the throttle again.
+//! Applies a *balance*, the moves that even out the log dirs of a running broker. It sets Kafka's throttle, makes the
+//! moves, and removes the throttle again.
 //!
 //! The moves run a few at a time, because Kafka pauses retention and compaction for each moving partition.
 //!
-//! Kafka keeps the throttle across restarts, and it would slow every later move. Three things remove it:
-//!
-//! 1. The balance, when it ends or fails.
-//! 2. A guard process, which waits on a pipe from the balance and so notices even SIGKILL.
-//! 3. `balance --remove-throttle`, if the host went down. `status` asks for it while the saved throttle exists.
+//! Kafka keeps the throttle across restarts, and it would slow every later move. So the balance removes it when it ends
+//! or fails. A *guard* process waits on a pipe from the balance, and so removes it even after SIGKILL. If the host went
+//! down, `status` asks for `balance --remove-throttle` while the saved throttle exists.
 
 use std::collections::VecDeque;
 use std::os::unix::process::CommandExt as _;
@@ -60,7 +59,7 @@ impl Balancing {
             return Ok(Self { lock, throttle: None });
         };
         let before = match (own_throttle(client, broker).await?, lock.saved()?) {
-            // That is the throttle of a balance that was killed, not the operator's.
+            // The broker still has the throttle of a killed balance. The operator's value is the one saved before that.
             (Some(value), Some(saved)) if value == saved.bytes_per_s.to_string() => saved.before,
             (value, _) => value,
         };
@@ -70,7 +69,6 @@ impl Balancing {
         Ok(Self { lock, throttle: Some((saved, guard)) })
     }
 
-    /// Makes the moves under the throttle.
     pub(super) async fn run(
         self,
         client: &Client,
@@ -86,7 +84,7 @@ impl Balancing {
             Err(error) => Err(error),
         };
         let removed = remove_throttle(client, &lock, &saved).await;
-        // The guard needs the lock, and starts when its handle is dropped.
+        // The guard needs the lock, and begins its removal when its handle is dropped, which closes the pipe.
         drop(lock);
         if removed.is_ok() {
             let _ = guard.kill().and_then(|()| guard.wait());

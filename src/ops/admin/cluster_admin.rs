@@ -5,6 +5,9 @@
 //! ```
 //!
 //! A change that krescue proposes as a next step has passed the gate, and keeps to Kafka's rules.
+//!
+//! The *gate* checks a plan's preconditions. A *trial* makes a plan and asks the gate without storing anything, so that
+//! krescue suggests only commands that would work.
 
 use serde_json::{Map, json};
 
@@ -117,14 +120,12 @@ impl<'a> ClusterAdmin<'a> {
 }
 
 impl LiveClient {
-    /// Returns the admin that changes this cluster.
     pub(crate) fn admin<'a>(&'a self, context: &'a Context) -> ClusterAdmin<'a> {
         ClusterAdmin { context, client: &self.client, host: self.host.as_ref() }
     }
 }
 
 impl BlockingClient {
-    /// Returns the admin that changes this cluster.
     pub(crate) fn admin<'a>(&'a self, context: &'a Context) -> ClusterAdmin<'a> {
         ClusterAdmin { context, client: &self.client, host: self.host.as_ref() }
     }

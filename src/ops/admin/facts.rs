@@ -1,4 +1,4 @@
-//! The queries that plans for the running cluster share: configs, replica sizes and the progress of a move.
+//! The queries that plans for the running cluster share: configs, quotas, replica sizes and the progress of a move.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -18,7 +18,6 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A move counts as abandoned after this many consecutive polls that show neither the copy nor the moved replica.
 pub(super) const MAX_MISSING_POLLS: u32 = 5;
 
-/// Returns the settings of a topic by key.
 pub(crate) async fn topic_values(client: &Client, topic: &str) -> Result<BTreeMap<String, ConfigEntry>, ClientError> {
     let resource = ConfigResource::Topic(topic.to_owned());
     let mut found = client.configs(Recipient::Any, std::slice::from_ref(&resource), &[]).await?;
@@ -86,7 +85,6 @@ pub(crate) fn key_change(values: &BTreeMap<String, ConfigEntry>, key: &str, valu
     }
 }
 
-/// Returns the producer quotas of all levels.
 pub(crate) async fn producer_quotas(client: &Client) -> Result<ProducerQuotas, ClientError> {
     client.producer_quotas().await.map(ProducerQuotas::new)
 }
@@ -139,7 +137,6 @@ pub(crate) async fn replica_sizes(client: &Client, topic: &str) -> Vec<ReplicaSi
     found
 }
 
-/// Returns an error for a partition that the cluster does not know.
 pub(crate) fn unknown_partition(partition: &TopicPartition) -> OpError {
     OpError::failed(format!("the cluster has no partition {partition}"))
         .code(ErrorCode::PartitionNotFound)

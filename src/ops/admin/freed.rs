@@ -1,4 +1,7 @@
 //! Measures the space that a change has freed on the running brokers, and explains why the other segments remain.
+//!
+//! A lower retention frees nothing at once: Kafka deletes at its next retention check, and removes the files after
+//! `file.delete.delay.ms`. So `FreedWatch` compares the replica sizes with those from just before the change.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,9 +1,10 @@
-//! Checks every precondition of a change to the running cluster: the host's policy, the cluster's identity, the values
-//! that the plan was made for, Kafka's own rules, and the free space for the log cleaner.
+//! The *gate* checks every precondition of a change to the running cluster: the host's policy, the cluster's identity,
+//! the values that the plan was made for, Kafka's own rules, and the free space for the log cleaner.
 //!
 //! Both front ends ask the gate before they ask for a confirmation, and the apply asks it again.
 //!
-//! krescue checks Kafka's rules itself, because brokers accept some settings that do nothing or break the topic.
+//! `broken_rules` finds what Kafka would refuse or ignore, such as a move to a cordoned log dir, or a retention limit
+//! on a topic that only compacts. The gate refuses that, except in topic settings, where it is a note in the plan.
 //!
 //! The gate refuses to restore `file.delete.delay.ms` while the log cleaner has enough space only without that delay.
 //! Kafka reads the delay for each segment that it replaces, so the change also affects a run that has begun.
@@ -59,7 +60,7 @@ impl Gate<'_> {
         self.check_still_consumed().await?;
         for part in self.plan.part_of_each_topic() {
             check_cleaner_space(self.context, self.client, part).await?;
-            // Kafka accepts any settings, and so does the gate.
+            // Kafka accepts useless topic settings, so the operator may apply them too. The plan has a note instead.
             if !matches!(part.act, AdminAction::TopicConfigs { .. })
                 && let Some(rule) = broken_rules(self.client, part).await.into_iter().next()
             {
@@ -140,7 +141,6 @@ impl Gate<'_> {
         Ok(())
     }
 
-    /// Returns the refusal of a plan that was made before `what` changed.
     fn stale(&self, what: &str) -> OpError {
         OpError::refused(format!("{what} was changed since the plan was made"))
             .code(ErrorCode::PlanStale)
@@ -332,7 +332,6 @@ fn small_segments(settings: &ChangedSettings<'_>, largest_fetch: Option<u64>) ->
     })
 }
 
-/// Returns the largest `replica.fetch.max.bytes` that a broker reports.
 pub(crate) async fn largest_fetch(client: &Client) -> Option<u64> {
     let mut largest = None;
     for broker in client.brokers() {

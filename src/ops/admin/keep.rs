@@ -1,4 +1,7 @@
-//! Makes temporary changes permanent, by deleting their saved values. The cluster is only asked whether they still hold.
+//! Makes a temporary change of a topic's config or of a quota permanent.
+//!
+//! krescue saves the old values of such a change in the state dir, and reminds the operator to restore them. To *keep*
+//! the change is to delete those saved values. The cluster is only asked whether the new values still hold.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -17,7 +20,7 @@ use crate::present::admin::{readable_description, restoring, value_text};
 use crate::present::text::rate;
 use crate::terms::{CommandLine, shell};
 
-/// The plan covers the older changes too, because restoring one of them would undo the newest.
+/// Plans to keep all saved changes of the topics or the quota, because restoring an older one would undo the newest.
 pub(crate) async fn plan(admin: ClusterAdmin<'_>, request: &AdminRequest) -> Result<AdminPlan, OpError> {
     let metadata = &admin.client.metadata(None).await?;
     let mut changes = AdminStore::new(&admin.context.state_dir()?.value).active_changes();

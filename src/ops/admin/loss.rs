@@ -1,7 +1,8 @@
-//! Draws up the loss account of a change to the running cluster.
+//! Draws up the *loss account* of a change to the running cluster: the records that it deletes from each partition.
 //!
-//! What a change of a topic's config deletes is estimated from the leaders' offsets and sizes. The account also names
-//! the replicas on which the plan frees nothing, and the open transactions that a deletion would split.
+//! The planners in `super::plan` call this, and the operator sees the result before confirming. What a change of a
+//! topic's config deletes is estimated from the leaders' offsets and sizes. The account also names the replicas on
+//! which the plan frees nothing, and the open transactions that a deletion would split.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -190,6 +191,8 @@ impl ChangedSettings<'_> {
         parse(self.before(key)).zip(parse(self.after(key))).is_none_or(|(old, new)| new < old)
     }
 
+    /// Returns the retention limits by which the change can delete records. A key whose effect cannot be predicted sets
+    /// `is_partial`, so that a count of zero is not taken for "no loss".
     fn limits(&self) -> Limits {
         let mut limits = Limits::default();
         let (before, after) = self.policies();

@@ -1,4 +1,7 @@
-//! Keeps the limits that wait for a broker, and forgets each once it is in effect.
+//! Keeps the *pending limits* in the state dir: retention settings that were chosen while the broker was down.
+//!
+//! They cannot be sent until a broker answers. The *route*, krescue's list of steps back to a serving broker, sends
+//! them then. Each is forgotten once it is in effect, or once a newer change replaces it.
 
 use std::path::Path;
 

@@ -1,4 +1,7 @@
-//! Finds the consumer groups and the MirrorMaker 2 flows that have not read the records that a plan deletes.
+//! Finds the consumer groups and the MirrorMaker 2 flows (*mirrors*) that have not read what a plan deletes.
+//!
+//! The operator sees them before confirming the plan. A *cut* is a partition's new log start offset. Whatever could not
+//! be asked, for example because ACLs hide it, is returned as a phrase, so that it does not count as "all have read".
 
 use std::collections::{BTreeMap, BTreeSet};
 

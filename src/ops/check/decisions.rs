@@ -1,4 +1,8 @@
 //! Finds in the stored plans which partitions still need a decision, and which losses were decided.
+//!
+//! A *decision* is the operator's choice of repair for a partition that Kafka's startup would truncate
+//! (`Verdict::Ask`). A quick check makes only a *listing* of file names and sizes, so it takes the damage from earlier
+//! plans, which have read the batches. A plan's result holds as long as the partition's `.log` files are unchanged.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 

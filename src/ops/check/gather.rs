@@ -1,7 +1,9 @@
-//! Reads the facts that a verdict rests on, and notes which of the sources that SAFE TO START needs were read.
+//! Reads the facts from which `crate::check::judge` makes the verdict on a broker.
 //!
-//! For a broker that is down between failed startups, the facts include whether another startup is coming, and what
-//! kills them.
+//! The facts come from the preflight rules, which need no batches, and from a scan of the batches or a mere listing of
+//! the files. The module also notes which sources were read, because SAFE TO START needs all of them.
+//!
+//! Between failed startups, the facts include whether another startup is coming, and what kills them.
 
 use std::collections::{BTreeSet, HashSet};
 use std::process::{Command, Stdio};
@@ -63,8 +65,8 @@ pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
     if !host.presence.is_down() {
         return facts;
     }
-    // The images' scripts format only log dirs that are all new. After a restart, the script has already failed to, and
-    // only an invalid setting explains that.
+    // A Kafka container image formats its log dirs before the first start, if all are empty. After a restart, its
+    // script has already failed to format them, and only an invalid setting explains that.
     let is_new = startup.dirs.iter().all(|dir| dir.entries.iter().all(|entry| entry.name == "lost+found"));
     let launch = &host.launch;
     let is_first_run =
@@ -286,7 +288,7 @@ fn is_next_due(failed: &[StartupAttempt], quiet_ms: i64) -> Option<bool> {
     let earlier = pause(first, second)?;
     let later = pause(second, last)?;
     let has_signal = |attempt: &StartupAttempt| matches!(attempt.end, StartupEnd::Stopped { .. });
-    // A signal out of turn is the operator's.
+    // The operator sent the last signal if the startup before got none, or ran more than a third longer.
     let was_stopped = has_signal(last) && (!has_signal(second) || last.lasted_ms? * 4 < second.lasted_ms? * 3);
     // Supervisors that back off double the pause.
     Some(!was_stopped && earlier.max(later) <= 3 * earlier.min(later) && quiet_ms < 2 * later)

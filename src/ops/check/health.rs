@@ -1,4 +1,6 @@
 //! Samples what this host and the cluster show about the health of a running broker.
+//!
+//! `ops::check` takes one `ProcessSample` for each check, and passes it as `HealthFacts` to the rules that judge it.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -60,6 +62,7 @@ pub(super) struct ProcessSample {
 }
 
 impl ProcessSample {
+    /// Takes the sample. It runs the diagnoses and asks the cluster only if the broker is serving.
     pub(super) fn take(host: &Host, probe: &StartupProbe, check: Option<StartupCheck>, pressure: &[Pressure]) -> Self {
         let cluster_id = host.identity.cluster_id.as_deref();
         let changes =

@@ -1,5 +1,8 @@
-//! The one check of a stopped, starting or running broker: its problems, verdict, loss account, next step and exit
-//! code.
+//! The one check of a stopped, starting or running broker, behind `preflight`, `status` and the dashboard.
+//!
+//! It yields the problems, the verdict, the *loss account* (the records that are or will be lost), the exit code, and
+//! the first step of the *route* back to a serving broker. That step is tested with *trial plans*, which are never
+//! stored. An *outline* previews all steps of the route.
 //!
 //! The exit code depends only on problems that the report shows. A broker that its supervisor keeps starting can be
 //! checked as if it had been stopped, to preview its route.
@@ -233,7 +236,8 @@ pub(crate) fn check_rules(host: &Host) -> HostReport {
     judge(&gather::first_facts(host), None)
 }
 
-/// Checks a broker.
+/// Checks a broker. It runs the preflight rules, scans or lists the partitions, samples a running process, and chooses
+/// the next step. `observer` gets the report as it grows, so a front end can show it early.
 ///
 /// # Errors
 ///
@@ -444,7 +448,6 @@ impl FailPolicy {
     }
 }
 
-/// Returns [`Exit::Findings`] if any problem is more than a harmless note.
 pub(crate) fn exit_of(problems: &[Problem]) -> Exit {
     if has_problems(problems.iter().map(|problem| &problem.finding)) { Exit::Findings } else { Exit::Ok }
 }

@@ -1,6 +1,7 @@
-//! Checks whether a startup that is under way must be stopped. It reads at most one batch header of a segment.
+//! Checks whether a Kafka startup that is under way must be stopped. It reads at most one batch header of a segment.
 //!
-//! A startup leaves no time to read batches again, so the partitions that forbade the start are remembered.
+//! A *hazard* is a reason to stop the startup. A startup leaves no time to read batches again, so each scan of the
+//! stopped broker stores its *bans*: the partitions whose damage forbade the start. A ban ends when its files change.
 
 use std::collections::BTreeMap;
 use std::io::Read as _;
@@ -69,6 +70,7 @@ pub(super) fn check_startup(host: &Host, by_rules: &[Problem], bans: Option<&Ban
     }
 }
 
+/// Turns a fatal problem into a hazard, with the stage of the startup until which stopping the broker helps.
 fn hazard(host: &Host, problem: &Problem) -> Hazard {
     let harm = sentence(
         &cause_statements(&StartAssessment::of(std::iter::once(problem), &CheckSources::default())).join(". "),
@@ -292,7 +294,6 @@ fn last_job(host: &Host) -> Option<String> {
     Some(host.last_job(host.context())?.id.to_string())
 }
 
-/// Returns the file of this broker in the state dir.
 fn bans_file(host: &Host) -> Option<PathBuf> {
     let state_dir = &host.context().settings.state_dir.as_ref()?.value;
     let dirs = &host.log_dirs;

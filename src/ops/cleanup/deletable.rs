@@ -1,10 +1,11 @@
-//! Selects the segments that a cleanup may delete, and decides which of them count as data loss.
+//! Selects the segments that a cleanup, which frees disk space, may delete, and decides which count as data loss.
 //!
 //! A segment is harmless only if Kafka would delete it under settings that are known and by a clock that can be
 //! trusted. The selection also checks how far MirrorMaker 2 has copied each partition.
 //!
-//! Kafka 4 can empty its metadata log on a full volume, and the repair of that log needs free space. A topic that this
-//! host's metadata does not know is then offered if the controllers or a backup know it, or if the operator names it.
+//! Kafka 4 can empty its metadata log on a full volume, and the repair of that log needs free space. The segments of a
+//! topic that this host's metadata does not know can then be deleted if the controllers or a backup know the topic, or
+//! if the operator names it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -225,7 +226,8 @@ fn listed_with_active_segments<'a>(query: &SegmentQuery<'_>, logs: &'a [Retained
     listed
 }
 
-/// Such a follower would skip the records that its leader writes next, if its log started at its end.
+/// Checks whether `log` ends after its leader's. If such a follower lost its active segment, its log would start at its
+/// end, and it would skip the records that the leader writes next.
 pub(super) fn is_ahead_of_leader(host: &Host, log: &RetainedLog) -> bool {
     let leader = host.cluster().and_then(|cluster| cluster.leaders.get(&log.facts.topic_partition));
     leader.is_some_and(|leader| Some(leader.log_end) < log.facts.log_end_offset.filter(|end| *end != UNREAD_END))
@@ -319,8 +321,8 @@ impl<'a> Selection<'a> {
             self.left_out.insert(topic(log));
         }
         let mut found = found?;
-        // No size limits how much a wrong clock deletes here, so `presumed_past` stays 0: such segments are only deleted
-        // where the metadata says who else has them.
+        // `presumed_past` stays 0, because no requested size bounds what a wrong clock would delete here. Segments that
+        // may not have expired are then deleted only if the metadata shows their other replicas.
         self.distrust_clock(log, &mut found);
         Some(found)
     }

@@ -1,7 +1,11 @@
-//! Reads what a cleanup request can delete from the log dirs of a broker.
+//! Reads what a cleanup request can free in the log dirs of a broker, and selects from it. `planning` makes the plan.
 //!
-//! The timestamps of the segments that retention keeps are read only as far as the cleanup depends on them. Log ends
-//! are read only for the partitions that it chooses or lists, because each costs two reads on a cold disk.
+//! The *candidates* are everything that can be selected: stale files, the oldest segments of each partition, and
+//! *remedies* such as a move or a compaction. The operator sees them as the *rows* of a list. Selected ones are
+//! *marked*.
+//!
+//! The timestamps of the segments that retention keeps are read only as far as the cleanup depends on them. Log end
+//! offsets are read only for the partitions that it chooses or lists, because each costs two reads on a cold disk.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap, HashSet};
@@ -107,6 +111,8 @@ impl CleanupInspection {
         Self::read_ends_when(context, host, request, EndNeed::Now, KeyReading::ForRequest)
     }
 
+    /// Reads the deletable segments, the stale files and each volume's remedies, and then makes the selection. `ends`
+    /// says whether log end offsets are read now, and `keys` how far compacted partitions are read.
     fn read_ends_when(
         context: &Context,
         host: &Host,
@@ -268,6 +274,7 @@ impl CleanupInspection {
         };
     }
 
+    /// Selects candidates for the request's goal. It refuses if a row that the operator has named cannot be selected.
     fn select(&self, choices: &Choices) -> Result<Selection, OpError> {
         let list = self.list();
         let Some(target) = self.spec.goal.amount() else {
@@ -437,7 +444,8 @@ impl CleanupInspection {
         best.into_values().take(MAX_SUGGESTIONS).collect()
     }
 
-    /// Completes the chosen and the listed partitions. Returns `None` if a log end can change the selection or the list.
+    /// Reads the log end offsets that were put off, for the chosen and the listed partitions. Returns `None` if one can
+    /// change the selection or the list. The caller must then inspect again with all of them.
     fn read_listed_ends(&mut self, host: &Host) -> Option<()> {
         let chosen = &self.selection.plan;
         let lines = dir_deletions(&[], &self.files.logs, (chosen, &self.groups), |_| None);

@@ -1,5 +1,7 @@
-//! Collects what both front ends show about a cleanup: the ranked candidates, the warnings and the remedies
-//! that only the operator can take, such as growing the file system.
+//! Collects what the command line and the dashboard show about a cleanup, which frees space on a volume.
+//!
+//! That *offer* has the ranked *candidates*, which are the things that can be deleted or moved, the warnings, and the
+//! *remedies* that only the operator can apply, such as growing the file system. A parameter `made` is the draft plan.
 
 use std::path::Path;
 
@@ -85,7 +87,8 @@ impl CleanupInspection {
         remedies
     }
 
-    /// Returns the risk of one of the [`Self::single_commands`]. A move is a lower risk if another broker has a copy.
+    /// Returns the risk class of one of the [`Self::single_commands`]: B if another broker has a copy of its partition,
+    /// and otherwise C, which stands for data loss.
     pub(crate) fn command_class(&self, remedy: &Remedy) -> Class {
         let evidence = remedy.partition().and_then(|(_, partition)| (self.spec.replicas)(partition));
         let has_copy = evidence.is_some_and(|evidence| evidence.others_text().is_some());
@@ -210,6 +213,7 @@ pub(super) fn without_data_loss(context: &Context, host: &Host, dir: &Path) -> V
     rows.flat_map(file_system_advice).collect()
 }
 
+/// Returns the ways to gain space that `row` shows: root's reserve, a larger device or tmpfs, and open deleted files.
 fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
     let advice = |text: String, next: String| Finding::new(FindingCode::Volume, Severity::Routine, text).next(next);
     let facts = &row.facts;

@@ -1,4 +1,7 @@
 //! Lists the files on a volume that the operator may give up: those that are not Kafka's, and krescue's own backups.
+//!
+//! Each becomes a `Remedy`, which is one row in a cleanup's list of ways to free space. A file is *recognized* if it is
+//! the broker's own heap dump, core dump or rotated log. krescue proposes to delete only those by itself.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
@@ -191,7 +194,7 @@ fn discount_held(mount: &Path, files: &mut Vec<OtherFile>) -> Vec<String> {
     warnings
 }
 
-/// Deleting an open file frees nothing.
+/// Removes from the list the files that a process has open, because deleting them frees nothing.
 fn drop_open_files(files: &mut Vec<OtherFile>) {
     let path = |file: &OtherFile| file.dir.join(&file.name);
     while !files.is_empty() {

@@ -1,4 +1,7 @@
-//! Makes the plan of a cleanup, gathers the facts about its backup, and holds the rules about its clock.
+//! Turns what a `CleanupInspection` has selected for freeing space into a plan, and decides whether it keeps a backup.
+//!
+//! The backup goes to the *quarantine* dir, and frees nothing if that is on the same volume. The module also refuses to
+//! apply a cleanup with `--now`, because a wrong time would make valid records look expired.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -156,7 +159,6 @@ fn place_of(quarantine: &Path, log_dirs: &[PathBuf]) -> BackupVolume {
     }
 }
 
-/// Returns where the backup of a cleanup goes.
 pub(crate) fn backup_place(context: &Context, host: &Host) -> BackupVolume {
     let Ok(Some(dir)) = context.quarantine(&host.log_dirs) else {
         return BackupVolume::default();

@@ -1,5 +1,5 @@
-//! Finds the remedies that free a volume and lose no record: segments that the leader has deleted, moves, replicas that can
-//! be fetched again, and compaction.
+//! Finds the *remedies*, or ways to free a volume, that lose no record: segments that the leader has deleted, moves,
+//! replicas that can be fetched again, and compaction. `CleanupInspection` lists each as a *row* that can be selected.
 //!
 //! Only the keys show what a compaction frees, and a host can have terabytes of them. So the reading ends once enough
 //! is found, and gives up on partitions that yield little. A partition that the operator names is read whole.
@@ -67,6 +67,7 @@ pub(super) struct RemedyFinder<'a> {
 }
 
 impl RemedyFinder<'_> {
+    /// Returns the volume's remedies other than compaction: backups, other files, moves and replicas to drop.
     pub(super) fn find(
         &self,
         deleted_by_leader: BTreeSet<TopicPartition>,
@@ -178,6 +179,9 @@ impl RemedyFinder<'_> {
         proof.covers(end).then_some(remedy)
     }
 
+    /// Reads the keys of compacted partitions until `request.goal` is met, and returns a remedy for each that shrinks.
+    /// It gives up after `MAX_IN_VAIN` bytes without a gain, but still reads the partitions that the operator has
+    /// named.
     pub(super) fn compactions(&self, request: &CompactionRequest<'_>) -> FoundCompactions {
         let goal = request.goal;
         let holders = self.host.holders();
@@ -422,6 +426,8 @@ pub(super) struct CompactionGoal {
 }
 
 impl CompactionGoal {
+    /// Works out the goal from the requested amount, or else from what the volume lacks plus some headroom. It
+    /// subtracts what a lossless selection frees without any compaction.
     pub(super) fn new(reading: KeyReading, choices: &Choices, part: &VolumePart, files: &CleanupFiles) -> Self {
         let uploaded = BTreeSet::new();
         let groups = GroupCommits::skipped();

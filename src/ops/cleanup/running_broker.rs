@@ -1,5 +1,8 @@
-//! Reads what frees a volume while its broker keeps serving it, including what the log cleaner could free of the large
-//! compacted topics.
+//! Finds the *remedies*, or ways to free space, for a volume that a running broker keeps serving.
+//!
+//! krescue cannot touch Kafka's files there. So a remedy either asks the cluster for a change, such as a lower
+//! retention or a move, or deletes files that are not Kafka's. The operator sees each as a *row* of a list. The module
+//! also estimates what the log cleaner could free of the large compacted topics.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -78,7 +81,8 @@ pub(crate) fn remedies_for(context: &Context, host: &Host, request: &Request) ->
         return None;
     }
     let dir = on.as_ref().filter(|dir| is_served(host, dir))?;
-    // The plan reports an unknown topic. No row may come before that, because it would not spare the one that was meant.
+    // A mistyped topic name would not spare the topic that was meant. So list nothing, and let the plan report the
+    // name.
     let volumes = pressures(context, host);
     let is_known = |topic: &String| {
         volumes.iter().flat_map(|volume| volume.shares.iter()).any(|share| share.cause.topic() == Some(topic))
@@ -117,6 +121,8 @@ pub(crate) fn remedies(context: &Context, host: &Host, dir: &Path) -> Result<Rem
     read_remedies(context, host, dir, None, &Choices::default())
 }
 
+/// Reads the volume's partitions, other files and backups, and returns its remedies within `choices`. With a `target`
+/// in bytes, it also picks the best one.
 fn read_remedies(
     context: &Context,
     host: &Host,

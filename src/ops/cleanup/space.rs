@@ -1,7 +1,8 @@
 //! Finds the volumes that lack free space: for the start, for the producers' writes after it, or for the log cleaner.
 //!
 //! This includes the log dirs that a running broker has taken offline, and the volumes that would be full again soon
-//! after a cleanup.
+//! after a cleanup. A volume's `Pressure` says how full it is and how fast it fills. Its `VolumeBudget` sets the free
+//! space against what the startup and the writes need.
 //!
 //! The cleaner copies the records that stay in each partition that is due, and the old files remain for a while. So the
 //! copies of all those partitions need space at the same time, right after the start. The first write can roll an
@@ -278,6 +279,8 @@ pub(crate) fn cleaner_shortages(
     volumes.iter().filter_map(|volume| cleaner_shortage(host, facts, volume, max_read)).collect()
 }
 
+/// Returns the shortage of one volume, if the cleaner's first copies do not fit into what the startup leaves free.
+/// Sizes rule out most volumes, before up to `max_read` bytes of batches are read for their keys.
 fn cleaner_shortage(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64) -> Option<CleanerShortage> {
     let dirs = facts.dirs.iter().filter(|dir| volume.holds(&dir.path));
     let listed: Vec<&PartitionFacts> = dirs.flat_map(LogDirFacts::logs).collect();

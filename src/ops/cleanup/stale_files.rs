@@ -1,4 +1,7 @@
 //! Uses this host's cluster metadata to confirm that a `-stray`, `-future` or `-delete` dir is obsolete.
+//!
+//! A cleanup deletes such a dir only with a `StaleProof::Proved`, because it can hold the last copy of some records.
+//! The *current replica* is the partition's dir without a suffix.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -132,7 +135,8 @@ impl StaleDirCheck {
         self.deleted_topics.get_or_init(|| read().unwrap_or_default()).contains(&id)
     }
 
-    /// A finished move also leaves a `-delete` dir, which may hold records that the moved replica has lost since.
+    /// Checks whether a `-delete` dir is obsolete. A finished move also leaves one, which may hold records that the
+    /// moved replica has lost since. So the two are compared if the partition may still be assigned to this broker.
     fn deleted_proof(&self, log_dir: &Path, partition: &TopicPartition, topic_id: Option<Uuid>) -> StaleProof {
         let may_be_assigned = match (&self.image, self.broker) {
             (Some(image), Some(broker)) => {
@@ -166,6 +170,8 @@ impl StaleDirCheck {
         StaleProof::Proved
     }
 
+    /// Checks whether a `-future` dir is obsolete: the metadata assigns the replica to another log dir, and the current
+    /// replica has all its records.
     fn future_proof(
         &self,
         image: &MetadataImage,
@@ -209,7 +215,6 @@ fn impaired_partitions(host: &Host) -> BTreeSet<TopicPartition> {
     impaired
 }
 
-/// Reads a log dir's id.
 fn directory_id(dir: &Path) -> Option<Uuid> {
     let file = RealStorage.open(&dir.join(META_PROPERTIES)).ok()?;
     let len = file.file_len().ok()?.min(limits::SMALL_FILE.bytes());

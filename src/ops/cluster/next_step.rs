@@ -1,4 +1,7 @@
-//! Chooses the next step after a sample of replicas.
+//! Chooses the one step that `krescue replicas` suggests below its report on the running cluster.
+//!
+//! A problem of the replicas comes first. Without one, the step is about a *temporary change*: a retention setting or a
+//! quota that krescue has set, and whose old value it has saved for a restore.
 
 use super::sampler::ReplicaScope;
 use crate::client::{Client, FirstSince};
@@ -55,6 +58,7 @@ pub(crate) async fn after_sample(admin: ClusterAdmin<'_>, report: &ReplicaReport
     restored.unwrap_or(NextStep::NOTHING)
 }
 
+/// Returns the step for the most urgent problem of the replicas. The order of the checks is their priority.
 fn for_problems(report: &ReplicaReport) -> Option<NextStep> {
     let rows = report.rows_needing_attention();
     let step = |code, step: StepKind| Some(NextStep::from(step).with_code(code));
@@ -126,6 +130,9 @@ fn code_of(cause: &LagCause) -> Option<&'static str> {
 }
 
 /// Returns the step about the newest temporary change of this cluster, if there is one.
+///
+/// It proposes to keep a size limit that still holds back producers. It proposes the restore once the volumes have
+/// space, the producers are quiet and the segments are deleted. Otherwise it names the condition to wait for.
 async fn for_temporary_change(admin: ClusterAdmin<'_>, report: &ReplicaReport) -> Option<NextStep> {
     let context = admin.context;
     let client = admin.client;

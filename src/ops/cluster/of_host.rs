@@ -1,4 +1,6 @@
 //! Asks the cluster of this host's broker, whether or not that broker is running.
+//!
+//! `ops::next_step` uses this for the facts that the choice of a step needs, such as the other brokers' free space.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

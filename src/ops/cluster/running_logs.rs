@@ -87,12 +87,10 @@ impl ReportedLogs {
         }
     }
 
-    /// Returns the partitions whose log start offset was reported.
     pub(crate) fn partitions_with_log_start(&self) -> BTreeSet<TopicPartition> {
         self.log_starts.keys().cloned().collect()
     }
 
-    /// Returns the topics whose configs were reported.
     pub(crate) fn topics_with_configs(&self) -> BTreeSet<String> {
         self.settings.keys().cloned().collect()
     }

@@ -164,7 +164,8 @@ impl Coordinators {
         }
     }
 
-    /// A record's timestamp proves nothing here, because its producer chooses it.
+    /// Judges an open transaction by what the coordinators know, and gives the reason. It does not use the
+    /// transaction's age, because the producer chooses a record's timestamp.
     fn state(
         &self,
         partition: &TopicPartition,
@@ -201,7 +202,8 @@ fn listed_state(known: &CoordinatedProducer, epoch: ProducerEpoch) -> (Transacti
     (state, reason.to_owned())
 }
 
-/// A coordinator that restarts can complete a commit without its markers. This is no proof, because it does not keep the
+/// Checks whether `open` seems to be the transaction that the coordinator has committed last. A coordinator that
+/// restarts can complete a commit without its markers. A match is no proof, because the coordinator does not keep the
 /// partitions of a completed transaction. With transaction version 2, each commit raises the epoch by one.
 fn matches_last_commit(open: &ProducerTransaction, producer: &CoordinatedProducer) -> bool {
     producer.last_commit.is_some_and(|(epoch, start)| match epoch.0.checked_sub(open.producer_epoch.0) {

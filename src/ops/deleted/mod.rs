@@ -1,7 +1,8 @@
-//! Finds the records that are deleted but can still be saved or copied back.
+//! Finds the records that are deleted but can still be saved or copied back, so that a check can warn in time.
 //!
-//! They are in segments that were removed under the broker, in deleted topics, and in topics whose retention was just
-//! lowered. The missing records of a stopped broker may be in an earlier save in the quarantine.
+//! They are in segments that were removed while the broker has them open, in deleted topics, and in topics whose
+//! retention was just lowered. A *save* copies such segments to the *quarantine*, krescue's directory for backups. The
+//! missing records of a stopped broker may be in an earlier save.
 
 pub(crate) mod save;
 
@@ -53,7 +54,7 @@ pub(crate) fn removed_before_stop(context: &Context, host: &Host) -> Option<Prob
     (found.harm == Harm::Loss).then(|| Problem { kind: ProblemKind::Other("stop"), ..problem.severity(Severity::Loss) })
 }
 
-/// Finds the segments that the running broker serves although they have no name.
+/// Finds the segments that were removed from the disk, but that the running broker still serves from open files.
 fn removed_segments(context: &Context, host: &Host, image: Option<&MetadataImage>) -> Option<RemovedSegments> {
     let mut dirs = host.log_dirs.clone();
     dirs.extend(dropped_log_dirs(&host.candidate, &host.presence));

@@ -1,4 +1,7 @@
-//! `quarantine save`: opens every deleted segment that still exists, and then copies it.
+//! `quarantine save`: rescues deleted segments into the *quarantine*, krescue's directory for backups.
+//!
+//! These are the segments that Kafka has renamed for deletion, or that exist only as open files of the broker. They can
+//! vanish at any moment, so all are opened before the first is copied.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -98,7 +101,7 @@ pub(crate) fn save(
     let rate = &context.settings.live_read_rate;
     let is_limited = !presence.is_down() || matches!(rate.source, SettingSource::Flag { .. });
     let limiter = ReadRateLimiter::limited(is_limited.then_some(rate.value));
-    // These come first, because retention can delete their segments during a long copy.
+    // The transaction markers are saved first, because retention can delete their segments during a long copy.
     for error in save.keep_markers(&held, &limiter) {
         failures.push(format!("The outcome of some transactions is not saved: {}.", error.message()));
     }

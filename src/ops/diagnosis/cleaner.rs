@@ -1,4 +1,6 @@
 //! Diagnoses a log cleaner that is off, has died or has given up on a partition.
+//!
+//! These are rules of `super::diagnose` for a running broker. They use its threads, its settings and the cleaner's log.
 
 use std::collections::BTreeSet;
 use std::time::UNIX_EPOCH;
@@ -91,7 +93,8 @@ fn cause_text(cause: Option<&str>) -> String {
     cause.map_or_default(|cause| format!(" Cause: {}", with_period(cause)))
 }
 
-/// Counts the threads, because the line about a death is soon rotated away. The broker confirms how many it should have.
+/// Checks whether the broker has fewer cleaner threads than configured. The log line about a thread's death is soon
+/// rotated away, so the threads are counted. The broker is asked for its setting before a shortage is reported.
 fn lacks_thread(facts: &RunningFacts<'_>) -> Option<bool> {
     let pid = facts.pid?;
     let id = facts.host.node_id()?;
@@ -107,7 +110,8 @@ fn lacks_thread(facts: &RunningFacts<'_>) -> Option<bool> {
     has_fewer(&|key| settings.get(key)?.value.clone())
 }
 
-/// The cleaner forgets a partition that was deleted, moved away or created again.
+/// Checks whether the dir of `partition` has existed since the Unix time `ms`. An older failure no longer counts,
+/// because the cleaner forgets a partition that was deleted, moved away or created again.
 fn exists_since(facts: &RunningFacts<'_>, partition: &TopicPartition, ms: i64) -> bool {
     let created =
         |dir: std::fs::Metadata| i64::try_from(dir.created().ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs()).ok();

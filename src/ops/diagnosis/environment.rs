@@ -1,7 +1,8 @@
 //! Diagnoses what the broker's process runs in: its container, its limit of open files, and its `server.properties`.
 //!
-//! Some failures are known only to the container's engine. The limit is reported when the broker is at it or close to
-//! it, and the file when it differs from what the broker runs with.
+//! For a container, it reports restarts and kills that only the engine (Docker or Podman) knows of, and records that a
+//! recreated container has left in its old volume. It also reports a broker that is at or near its limit of open files,
+//! and a `server.properties` that was edited after the start. `host.launch` describes how the broker is started.
 
 use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
@@ -113,7 +114,10 @@ struct Predecessor {
 }
 
 impl Predecessor {
-    /// The ids alone are too little evidence, because every container of an image can have the same ones.
+    /// Returns `volume` as a predecessor if this broker ran in it, and it has records that no other replica restores.
+    ///
+    /// Every container of an image can have the same cluster id and node id. So the listeners must match too, and the
+    /// volume's last use must be before the current log dirs were formatted.
     fn of(host: &Host, image: &MetadataImage, formatted_at: Timestamp, volume: LeftVolume) -> Option<Self> {
         let dir = &volume.log_dir;
         refuse_links_below(&volume.dir);
@@ -197,7 +201,6 @@ fn addresses(endpoints: &[EndPoint]) -> Vec<(&str, &str, u16)> {
     .collect()
 }
 
-/// Reports a broker that is at its limit of open files, or close to it.
 pub(super) fn diagnose_open_files(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let pid = facts.pid?;
     let OpenFileUsage { open, soft_limit, hard_limit } = OpenFileUsage::of(pid)?;

@@ -1,5 +1,7 @@
 //! Finds followers that cannot reach their leader, keep leaving the ISR, or stay out of it, and a replication throttle
-//! that keeps them from catching up.
+//! that keeps them from catching up. `super::replication` calls these rules for a running broker.
+//!
+//! A follower is *flapping* if it keeps dropping out of the ISR without a restart, and each such exit is a *stall*.
 
 use std::collections::BTreeMap;
 
@@ -39,6 +41,7 @@ const FAILOVER_SECONDS: u64 = 20;
 /// Waiting is the better step if the throttle costs fewer seconds than this.
 const MIN_THROTTLE_SECONDS: u64 = 120;
 
+/// Returns a cause for each leader from which this broker's fetches have failed for longer than a failover takes.
 pub(super) fn cannot_connect(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
     let leads =
         |leader: i32| facts.image.is_none() || facts.own_partitions().any(|(_, _, state)| state.leader == Some(leader));
@@ -221,8 +224,10 @@ pub(crate) fn throttle_removal(context: &Context, report: &ReplicaReport, bootst
     Some(throttle_in_sample(context, report, bootstrap)?.diagnosis.step())
 }
 
-/// A throttled follower fetches in bursts, and producers write in bursts, so the rates of a short sample show little.
-/// The limit gives a lower bound of the time. The throttle of a running reassignment is intended.
+/// Returns the first throttle in `report` that delays a follower by at least `MIN_THROTTLE_SECONDS`.
+///
+/// Followers and producers both work in bursts, so the rates of a short sample show little. The lag divided by the
+/// limit gives a lower bound of the time instead. The throttle of a running reassignment is intended, and is left out.
 fn throttle_in_sample(context: &Context, report: &ReplicaReport, bootstrap: &str) -> Option<FollowerCause> {
     // The replicas that a follower fetches from one leader share the limit, on whichever side it is set.
     let mut groups: BTreeMap<_, Vec<&ReplicaRow>> = BTreeMap::new();

@@ -1,6 +1,8 @@
-//! Diagnoses a running broker from its recent log, its metadata log and the cluster.
+//! Diagnoses a running broker from its recent server log, its metadata log and the cluster, for the health check.
 //!
-//! A rule reports only a cause that still exists. An error in the log is reported with the steps of its signature.
+//! Each function in `RULES` looks for one kind of fault, and reports it only if it still exists. A `Diagnosis` has the
+//! reason, the harm and the operator's next step. A logged error gets its step from its *signature*, the entry in
+//! `assets/signatures.toml` that matches it.
 
 mod cleaner;
 mod environment;
@@ -143,7 +145,6 @@ fn read_log(host: &Host, file: Option<&Path>) -> (Symptoms, SourceState) {
     }
 }
 
-/// Returns a client of the cluster of a running broker.
 fn client(host: &Host) -> Option<BlockingClient> {
     BlockingClient::of_host(host).ok()
 }
@@ -162,7 +163,7 @@ pub(crate) fn diagnose(context: &Context, host: &Host) -> DiagnosisRun {
     let mut found = diagnose_deleted(context, host, facts.image.as_deref());
     let mut sources = CheckSources::default();
     match outage::frozen(&facts).or_else(|| outage::hung(&facts)) {
-        // Its logs are outdated, and it answers no request.
+        // No other rule runs, because a frozen or hung broker has outdated logs and answers no request.
         Some(frozen) => found.push(frozen),
         // Without a controller, a dead broker stays leader and in sync, which would mislead the rules about replicas.
         None if let Some(lost) = outage::diagnose_quorum(host) => {
@@ -194,7 +195,8 @@ pub(crate) fn diagnose_log(context: &Context, log: &Symptoms) -> Vec<Diagnosis> 
     found
 }
 
-/// Names the cause of missing replicas rather than its symptoms.
+/// Returns the refused writes and the reasons why replicas are out of sync. A symptom, such as a follower that is
+/// behind, is reported only if no cause was found, such as a failing connection or a throttle.
 fn replication(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
     let mut causes = followers::cannot_connect(facts);
     if causes.is_empty() {

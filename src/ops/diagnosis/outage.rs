@@ -41,7 +41,8 @@ const SCHEDULER_THREAD: &str = "kafka-scheduler";
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Only the process shows this: a frozen broker does not fetch the record that fences it.
+/// Reports a broker that a signal such as SIGSTOP has frozen. Only the process state shows that, because a frozen
+/// broker does not fetch the metadata record that fences it.
 pub(super) fn frozen(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let pid = facts.pid.filter(|pid| ProcessIdentity::is_frozen(Path::new("/proc"), *pid))?;
     // A startup may have been frozen to keep it from truncating, and has its own verdict.
@@ -95,7 +96,7 @@ pub(super) fn hung(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     Some(Diagnosis::new("broker_hung", Harm::Outage, reason, step).on_screen(None, words))
 }
 
-/// This is a note, because it is about the cluster and the verdict is about this broker.
+/// Reports the partitions without a leader. It is only a note, because the verdict is about this broker.
 pub(super) fn leaderless(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let image = facts.image.as_ref().filter(|image| facts.now.0.saturating_sub(image.timestamp.0) <= MAX_AGE_MS)?;
     let mut names = Vec::new();
@@ -128,7 +129,6 @@ fn silent_seconds(host: &Host) -> Option<u64> {
     (seconds >= MAX_SILENCE_SECONDS).then_some(seconds)
 }
 
-/// Reports a controller quorum that is lost.
 pub(crate) fn diagnose_quorum(host: &Host) -> Option<Diagnosis> {
     silent_seconds(host)?;
     let state = host.topics().node.as_ref().and_then(|node| node.quorum.as_ref()?.as_ref().ok());

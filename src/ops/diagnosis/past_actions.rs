@@ -1,4 +1,7 @@
-//! Notes what earlier actions have left: an unreviewed loss, a quota, or a setting that is gone.
+//! Notes what earlier actions of krescue have left behind, so that the health check can remind the operator.
+//!
+//! It reports the losses of an unattended recovery, a default producer quota that is still set, and a *temporary
+//! change* that is no longer in effect. That is a topic setting or a quota whose old value krescue has saved.
 
 use std::collections::BTreeSet;
 
@@ -64,7 +67,8 @@ pub(super) fn settings(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
     let state_dir = facts.context.settings.state_dir.iter();
     let mut changes: Vec<_> = state_dir.flat_map(|dir| AdminStore::new(&dir.value).temporary_changes()).collect();
     changes.retain(|change| !change.plan.is_for_another(facts.host.identity.cluster_id.as_deref()));
-    // A later change of the same topic or client holds the way back to an earlier one.
+    // A change that a later one of the same topic or client has overwritten still counts as active, because restoring
+    // the later one brings it back.
     let (active, replaced): (Vec<_>, Vec<_>) = changes.iter().partition(|change| {
         let mut related = changes.iter().filter(|other| other.plan.keep_request() == change.plan.keep_request());
         related.any(|other| image.timestamp.0 < other.since.saturating_add(ARRIVAL_MS) || holds(&other.plan, image))

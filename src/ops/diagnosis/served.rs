@@ -1,11 +1,10 @@
-//! Compares the inventory of a running broker's disks with what consumers get. HEALTHY needs this comparison.
+//! Checks that consumers can get the records on a running broker's disks. The verdict HEALTHY needs this check.
 //!
-//! | On the disk | Consumers do not get its records if |
-//! |---|---|
-//! | A `-stray` dir | The cluster has forgotten its topic. Kafka also makes strays after a deletion or a reassignment. |
-//! | A partition | A transaction hangs in it, a transaction index is wrong, or a group is committed beyond its end. |
+//! Consumers miss the records of a `-stray` dir if the cluster has forgotten its topic. Kafka also makes strays after a
+//! deletion or a reassignment, and those are harmless. Consumers miss records of a partition if a transaction hangs in
+//! it, a transaction index is wrong, or their group's commit is beyond a *cut*, where the log was truncated.
 //!
-//! A partition gets no new records from a transactional producer whose coordinator has lost that producer's last epochs.
+//! A partition gets no new records from a transactional producer whose coordinator has lost its last epochs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -114,7 +113,7 @@ pub(super) fn compare(facts: &RunningFacts<'_>) -> Served {
         wrong_txn_indexes(facts),
         describe_hanging(facts, &hanging),
         describe_beyond(facts, beyond),
-        // This one outlasts its cure, so it must not hide the step of another.
+        // A stale epoch is still found after the operator has fixed it, so it comes last and hides no other step.
         describe_stale(&epochs),
     ];
     let unchecked = "The transactions and the consumer groups were not checked";
@@ -154,7 +153,7 @@ fn ask<T>(
     let Some(id) = host.node_id() else {
         return Vec::new();
     };
-    // Such a broker accepts no connection, and its own diagnosis cannot wait for a timeout.
+    // A broker at its limit of open files accepts no connection, and reporting that must not wait for a timeout.
     if facts.pid.and_then(OpenFileUsage::of).is_some_and(|files| files.open >= Some(files.soft_limit)) {
         doubts.push(Doubt::Failed("the broker can open no more connections".to_owned()));
         return Vec::new();
@@ -219,7 +218,8 @@ fn wrong_txn_indexes(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     Some(Diagnosis::new("index_corrupt", Harm::Upkeep, reason, step))
 }
 
-/// The files do not show a transaction that began after the last roll, so broker `id` is asked about its replicas.
+/// Returns the hanging transactions in the partitions of broker `id`. It asks the broker, because the files do not show
+/// a transaction that began after the last roll.
 async fn hanging_transactions(
     facts: &RunningFacts<'_>,
     client: &Client,
@@ -330,8 +330,8 @@ async fn stale_epochs(
     Ok(stale)
 }
 
-/// Raising the epoch is no cure. If the coordinator's last state is within a transaction, the partitions refuse the marker,
-/// and the coordinator then refuses to start the producer.
+/// Reports the `stale` transactional ids, and advises a new id. Raising the epoch is no cure: if the coordinator's last
+/// state is within a transaction, the partitions refuse the marker, and the coordinator then refuses the producer.
 fn describe_stale(stale: &[String]) -> Option<Diagnosis> {
     let (id, others) = stale.split_first()?;
     let more = others_too(others.len(), "other id is affected", "other ids are affected");

@@ -1,4 +1,7 @@
-//! Finds partitions that refuse writes, by the log of a running broker or by the replicas of a stopped one.
+//! Finds partitions that refuse writes: below `min.insync.replicas`, or with an index that is ahead of its log.
+//!
+//! For a running broker, the evidence is its server log. For a stopped one, the module counts the partitions that
+//! refuse writes while it is down.
 
 use super::{FollowerCause, RunningFacts, last_write};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
@@ -37,13 +40,15 @@ pub(super) fn refused(facts: &RunningFacts<'_>, causes: &[FollowerCause]) -> Opt
     Some(found)
 }
 
+/// Checks whether a logged refusal still holds: this broker still leads `partition`, and its ISR is still too small.
+/// Without metadata, only recent log lines count.
 fn still_refuses(facts: &RunningFacts<'_>, partition: &TopicPartition, refused: &RefusedWrites) -> bool {
     let is_ongoing = refused.times.is_ongoing(facts.now, MAX_SILENCE_MS);
     let Some(image) = &facts.image else {
         return is_ongoing;
     };
     let min_isr = min_isr_of(image, &partition.topic, configured_min_isr(facts.host));
-    // Only the broker's static value can differ from what the broker runs with.
+    // Recent log lines overrule `min_isr` only if that comes from `server.properties`, which may have been edited.
     let is_ongoing = is_ongoing && image.topic_config(&partition.topic, "min.insync.replicas").is_none();
     let led = image.partition(partition).filter(|state| state.leader == facts.host.node_id());
     led.is_some_and(|state| {

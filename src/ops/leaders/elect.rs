@@ -1,9 +1,10 @@
-//! Plans and applies the election of the best replica.
+//! Plans and applies an unclean election of the best running replica, for partitions that have no leader.
 //!
-//! Kafka's unclean election takes the first running replica of the assignment. krescue therefore puts the best one
-//! first, elects, and restores the order. It saves the old order beforehand, and every later election restores it too.
+//! `rank` decides which replica is best, from the replicas' logs. Kafka's unclean election takes the first running
+//! replica of the assignment. krescue therefore puts the best one first, elects, and restores the order. It saves the
+//! old order beforehand, so the next election restores it if this one is interrupted.
 //!
-//! The loss account has the records that the election gives up, and the groups and transactions that notice.
+//! The plan's *loss account* lists the records that the election gives up, and the groups and transactions affected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -36,6 +37,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const MAX_ATTEMPTS: usize = 3;
 
 /// Plans the election for `named`, or for every partition without a leader.
+///
+/// A partition is skipped with a reason if Kafka would take another replica whatever the order, or if a reassignment
+/// keeps the order from being changed. Unless it is named, it is also skipped if this host's stopped replica is better.
 pub(crate) async fn plan(
     admin: ClusterAdmin<'_>,
     request: &AdminRequest,
@@ -400,7 +404,8 @@ struct Losses {
 }
 
 impl Losses {
-    /// `local` is the replica of this host's stopped broker, if its files show it.
+    /// Adds what one election loses: what the other replicas truncate, and an unknown tail if a replica was not
+    /// compared. `local` is the replica of this host's stopped broker, if its files show it.
     fn add(&mut self, election: &Election, replicas: &Replicas, local: Option<(i32, FollowerLog)>) {
         let name = election.partition.to_string();
         let entry = |range, cause, state| LossEntry {

@@ -1,5 +1,8 @@
 //! Compares each consumer group's commits with the logs, on the running cluster or on a stopped broker's disk.
 //!
+//! A *cut* is the offset at which a log was truncated. A group whose commit is beyond it would skip the new records
+//! that reuse those offsets, so `reset` moves that commit back.
+//!
 //! Once a log has grown again, nothing in the cluster proves that a commit is from before its truncation. So this
 //! host's audit log supplies where applied plans have truncated logs, and which commits were beyond those offsets.
 

@@ -1,4 +1,6 @@
 //! Asks running replicas for their offsets and leader epochs. This works without a leader.
+//!
+//! Elections compare the answers to find the best replica, and `groups` compares commits with them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,7 @@
-//! The next steps that concern leaders, reassignments, and the groups and transactions in logs that were cut.
+//! Chooses the command to suggest next for a partition without a leader, a stuck reassignment, or a truncated log.
+//!
+//! A *cut* is the offset at which a log was truncated. It can leave a transaction hanging, and a group's commit beyond
+//! the log's end. A change is suggested only if its trial plan passes all checks (`ClusterAdmin::propose`).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -105,7 +108,8 @@ async fn for_cut_transaction(admin: ClusterAdmin<'_>, metadata: &ClusterMetadata
     Some(subcommand_step(admin.context, &action, &request.arguments(), Some(HANGING)))
 }
 
-/// An election is offered as a plan only if it compares every replica. Otherwise, waiting may lose less.
+/// Returns the step for partitions without a leader. It proposes an election only if every replica was compared.
+/// Otherwise it advises waiting for the missing brokers, which may lose less.
 async fn for_leaderless(admin: ClusterAdmin<'_>, report: &ReplicaReport, is_whole: bool) -> Option<NextStep> {
     let mut partitions = Vec::new();
     let mut away = BTreeSet::new();

@@ -1,4 +1,7 @@
-//! Lists the running reassignments, and cancels them.
+//! Lists the running reassignments, and cancels them. `ClusterAdmin` calls `plan`, and `cancel` after the confirmation.
+//!
+//! A cancel deletes the new replicas, so it is refused unless an original replica is in sync. Its risk class is
+//! therefore A, which means no data loss.
 
 use super::elect::wait_until;
 use crate::client::{Client, ClientError, ClusterMetadata, topic_names};
@@ -10,7 +13,6 @@ use crate::plan::{AdminPlan, AdminRequest, AdminTask, AdminTaskAction, Class, Re
 use crate::present::partition_text::partition_count;
 use crate::terms::{CommandLine, TopicPartition};
 
-/// Returns the running reassignments of the partitions in `metadata`.
 pub(crate) async fn running(client: &Client, metadata: &ClusterMetadata) -> Result<Vec<Reassignment>, ClientError> {
     let is_down = |id: &i32| metadata.brokers.iter().all(|broker| broker.id != *id);
     let listed = client.reassignments().await?.into_iter();

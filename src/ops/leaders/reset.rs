@@ -1,4 +1,7 @@
-//! Plans and applies the reset of commits that are beyond a cut.
+//! Resets the consumer groups whose commit is beyond a *cut*, the offset at which a log was truncated.
+//!
+//! Such a group would skip the new records that reuse the lost offsets. The reset moves its commit back to the cut.
+//! `groups` finds those commits, and `ClusterAdmin` calls this module.
 
 use std::collections::BTreeSet;
 

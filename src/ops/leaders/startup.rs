@@ -1,6 +1,7 @@
 //! Finds out whether a stopped broker would become the leader of partitions in which another replica is better.
 //!
-//! The controller elects without comparing logs, and the other replicas then truncate to the leader.
+//! The controller elects without comparing logs, and the other replicas then truncate to the leader. So the check
+//! before a start calls `Leadership::assess`. ELR stands for Kafka's eligible leader replicas.
 //!
 //! The start is forbidden if this broker would lead although a running replica is better, or would lead a partition
 //! that it lacks while another replica is down. It gets a warning if it would lead after a crash while another replica
@@ -103,7 +104,8 @@ struct Broker<'a> {
 }
 
 impl Leadership {
-    /// `plan` predicts the broker's startup.
+    /// Finds the partitions that this broker may lead, compares each with its running replicas, and reports those that
+    /// cannot be compared. `plan` predicts the log ends after the broker's startup.
     pub(crate) fn assess(
         context: &Context,
         (host, facts): (&Host, &StartupFacts),
@@ -296,7 +298,8 @@ impl Broker<'_> {
         replicas.len() > 1 && replicas.contains(&self.id)
     }
 
-    /// After an unclean shutdown, the controller drops a broker from the ELR, but still waits for the last leader.
+    /// Predicts whether this broker leads a partition with this ISR and ELR. After an unclean shutdown, the controller
+    /// drops a broker from the ELR, but still waits for the last leader.
     fn role(&self, isr: &[i32], elr: &[i32], last_known: &[i32]) -> Role {
         let is_eligible = elr.contains(&self.id) && self.has_broker_epoch();
         match isr {

@@ -1,7 +1,7 @@
-//! Writes, rotates and reads backups of the cluster's metadata, and finds the one to restore after a loss.
+//! Writes, rotates and reads backups of the cluster's KRaft metadata, and finds the one to restore after a loss.
 //!
-//! Until then, a stopped node whose own metadata log has lost the topic settings takes them from the controllers
-//! or from a backup.
+//! A *rebuild* makes a new metadata log from the partition dirs, which have no topic settings or ACLs. A backup has
+//! those. Until its log is repaired, a stopped node also takes its topic settings from the controllers or a backup.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
@@ -116,7 +116,8 @@ fn expired(mut older: Vec<(LogEnd, PathBuf)>, newest: &Backup, keep: NonZeroUsiz
     for (_, path) in older.into_iter().rev() {
         match read_backup(&path) {
             Ok(backup) => {
-                // It has the settings, ACLs and credentials that the rebuild may have lost.
+                // The last backup before a rebuild stays: it has the settings, ACLs and credentials that the rebuild
+                // may have lost.
                 if !backup.precedes_rebuild(later.as_ref().unwrap_or(newest)) {
                     expired.push(path);
                 }

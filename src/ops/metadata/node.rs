@@ -1,4 +1,7 @@
-//! Opens this host's node for a repair, and exports its facts.
+//! Opens this host's Kafka node for a repair of its metadata log, and exports its facts.
+//!
+//! A node's *facts* describe its replicas and its copy of the metadata log. A repair on another host reads them with
+//! `--facts`. A *guard file* in the metadata log's dir shows that a repair has not finished, and names its plan.
 
 use crate::disk::RealStorage;
 use crate::engine::read_replica_ends;

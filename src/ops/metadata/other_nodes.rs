@@ -1,8 +1,7 @@
-//! Asks the other nodes whether they are stopped, whether the controller quorum has a leader, which voters follow it,
-//! and which partitions it knows.
+//! Asks the other nodes what a repair of this node's metadata log must know to be safe: whether they are stopped,
+//! whether the controller quorum has a leader, which voters follow it, and which partitions it knows.
 //!
-//! Only a refused connection shows that a node is stopped: a firewall or a network policy makes a healthy controller
-//! time out.
+//! Only a refused connection shows that a node is stopped: a firewall makes a healthy controller time out.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
@@ -65,7 +64,6 @@ pub(super) fn require_leader(context: &Context, host: &Host, node: &LocalNode) -
     Ok(leader.metadata)
 }
 
-/// Asks a broker for the quorum's high watermark.
 pub(super) fn high_watermark(context: &Context, host: &Host) -> Result<Offset, OpError> {
     runtime()?.block_on(async {
         let client = live_client(context, Ok(host.candidate.clone()))?.client;

@@ -1,6 +1,10 @@
-//! Makes the plans of `metadata repair`, `metadata rebuild` and `metadata quorum`.
+//! Makes the plans of `metadata repair`, `metadata rebuild` and `metadata quorum` for a stopped node.
 //!
-//! The operator brings their inputs: the facts of other nodes, a copy of the log, and topic settings.
+//! A repair fixes the log in place, empties it so that the node *refetches* it from the leader, replaces it with a
+//! copy, or *merges* its valid records with what the partition dirs show. A rebuild makes a new log from those dirs.
+//!
+//! The operator supplies the other inputs: a copy of the log, topic settings, and the *facts* of other nodes, which are
+//! the output of `metadata export` on each.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -144,7 +148,7 @@ impl<'a> MetadataRequest<'a> {
             }
         }
         let draft = self.merge(MetadataMethod::Rebuild).map_err(|error| match &self.backup {
-            // A next step shows only this refusal, and must not lead away from the backup.
+            // The advisor shows only this refusal as its next step, so the hint must name the backup again.
             Some(path) if error.code == ErrorCode::MetadataIncomplete => {
                 error.hint(format!("Then continue with: {}", restore_command(self.context, path)))
             }

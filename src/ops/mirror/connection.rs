@@ -1,4 +1,7 @@
-//! Connects to running clusters and reads their facts, within time limits.
+//! Connects to the running clusters of a MirrorMaker 2 setup, and reads their facts within time limits.
+//!
+//! The operator names each cluster with `--cluster ALIAS=HOST:PORT`. `super::sources` merges what is read here with the
+//! facts from log dirs and files under the same alias.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -47,7 +50,6 @@ impl TimeBudget {
         Ok(self.reading)
     }
 
-    /// Subtracts the time that one cluster took.
     fn spend(&mut self, took: Duration, answered: bool) {
         self.reading = self.reading.saturating_sub(took);
         if !answered {
@@ -148,7 +150,6 @@ pub(crate) fn read(
     }
 }
 
-/// Returns the refusal of an alias whose sources belong to different clusters.
 pub(crate) fn two_clusters(alias: &str, first: &str, second: &str) -> OpError {
     OpError::refused(format!(
         "the sources of alias {alias} belong to different clusters: {first} and {second}"
@@ -165,7 +166,6 @@ pub(crate) fn read_again(live: &BlockingClient, host: &DetailRequest, facts: &mu
     }
 }
 
-/// Returns the error for a run in which no cluster could be read.
 pub(crate) fn unreached(causes: &BTreeMap<String, String>) -> OpError {
     let mut error = OpError::failed("none of the clusters could be read").code(ErrorCode::ClusterUnreachable);
     let causes = causes.iter();

@@ -1,6 +1,7 @@
-//! Inspects a failover: the records that it loses, and where each consumer group resumes on the target.
+//! Inspects a MirrorMaker 2 failover: the records that it loses, and where each consumer group resumes on the target.
 //!
-//! The dashboard shows the result as a checklist. The files with the resume offsets have the format of
+//! A *flow* is the replication from one source cluster to one target, and a *position* is a group's resume offset in
+//! one partition. The dashboard shows the result as a checklist. The files with the resume offsets have the format of
 //! `kafka-consumer-groups.sh --reset-offsets --from-file`.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};

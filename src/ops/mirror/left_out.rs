@@ -1,4 +1,7 @@
-//! Findings about the topics, partitions and groups that a result leaves out.
+//! Makes the warnings about the topics, partitions and groups that the result of a `mirror` command leaves out.
+//!
+//! Without them, a partial result would look complete. A *flow* is MirrorMaker 2's replication from one source cluster
+//! to one target, and a *position* is the offset at which a group resumes on the target.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,7 @@
-//! Plans to commit the resume offsets on the running target cluster, or to restore the previous ones.
+//! Plans to commit the groups' resume offsets on the target cluster of a MirrorMaker 2 failover, or to restore the
+//! previous ones. `super::failover` computes the offsets, and `ops::admin` applies the plan.
+//!
+//! A *flow* is the replication from one source cluster to one target.
 
 use super::connection::connect;
 use super::failover::Failover;
@@ -82,7 +85,6 @@ pub(crate) fn plan_matches(
 }
 
 impl Failover<'_> {
-    /// Returns a connection to the running target.
     pub(crate) fn connect(&self) -> Result<BlockingClient, OpError> {
         let alias = &self.flow.name.target;
         let settings = self.known.settings.as_ref();
@@ -189,7 +191,8 @@ fn commit_of(group: Option<&GroupFacts>, partition: &TopicPartition) -> Option<S
     Some(SavedCommit { offset: commit.offset, leader_epoch: commit.leader_epoch, metadata: commit.metadata.clone() })
 }
 
-/// Accepts groups that are still at their old offset, because an interrupted apply did not reach them.
+/// Adjusts the restore `back` for groups that an interrupted apply did not reach. They are still at their old offset,
+/// which must not count as a change by someone else.
 fn accept_unchanged(target: Option<&MirrorClusterFacts>, mut back: Vec<GroupPosition>) -> Vec<GroupPosition> {
     let groups = target.and_then(MirrorClusterFacts::groups).unwrap_or_default();
     for change in &mut back {

@@ -1,6 +1,7 @@
-//! Reads [`Facts`] from the configuration file (`--mm2`), log dirs, running clusters and facts files (`--facts`).
+//! Reads the `MirrorFacts` of every `mirror` command from the MirrorMaker 2 configuration (`--mm2`), log dirs, running
+//! clusters and facts files (`--facts`). It merges them by cluster alias.
 //!
-//! A second reading of running clusters measures how fast the lagging flows copy.
+//! A *flow* is the replication from one cluster to another. A second reading measures how fast flows copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -126,7 +127,6 @@ impl MirrorInspection {
     }
 }
 
-/// Reads all of `sources`.
 pub(crate) fn read(context: &Context, sources: &MirrorSources) -> Result<MirrorInspection, OpError> {
     if sources.is_empty() {
         return Err(OpError::usage("no cluster or MirrorMaker 2 configuration was given")

@@ -1,4 +1,7 @@
-//! Translates committed offsets from the source of each flow to its target.
+//! Translates the groups' committed offsets from a MirrorMaker 2 source cluster to its target, for `mirror translate`.
+//!
+//! Each such pair of clusters is a *flow*. `crate::mirror` computes the offsets. This module selects the flows and the
+//! group, and explains why an offset has no translation.
 
 use super::left_out::{LeftOut, policy_finding};
 use super::sources::MirrorInspection;

@@ -1,9 +1,12 @@
-//! Works out what a step gives up. The outline shows that, and a run compares each real plan with it.
+//! Works out the `StepCost` of a step of a route: the records and files that it deletes, and whether it has a backup.
 //!
-//! A new limit deletes records from all partitions of its topic. Kafka deletes whole segments, and no broker reports
-//! where its segments begin. So the outline shows an upper bound: the end of the segment that the limit reaches on this
-//! host, or else the end of the log. The recount before the step is applied is not rounded up like that, or a single
-//! new record could make it a segment larger than what was shown.
+//! A route is the list of steps back to a broker that serves, and its outline is the preview that the operator
+//! confirms. The outline shows each cost, and each real plan is later compared with the confirmed cost.
+//!
+//! A limit is a new retention setting, which deletes records from all partitions of its topic. Kafka deletes whole
+//! segments, and no broker reports where its segments begin. So the outline shows an upper bound: the end of the
+//! segment that the limit reaches on this host, or else the end of the log. The recount before the step is applied is
+//! not rounded up, or a single new record could make it a segment larger than what was shown.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,10 +33,11 @@ use crate::present::review::PlanReview;
 use crate::route::outline::{CountedEnd, StepCost};
 use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 
-/// Returns the cost of an offline plan. It reads nothing beyond the plan.
+/// Returns the cost of a plan that changes a stopped broker's files. `Class::A` loses no record, `Class::B` loses what
+/// Kafka itself would delete, and `Class::C` is data loss.
 pub(crate) fn of_offline(host: &Host, plan: &RecoveryPlan) -> StepCost {
     let mut loss = LossAccount::of_plan(plan, LossOutlook::AfterPlan, &host.holders());
-    // The account of the start has the rest.
+    // Losses that this plan does not cause are counted in the cost of the step that starts the broker.
     if plan.act != PlanKind::Recover {
         loss.entries.retain(|entry| entry.cause == LossCause::Plan);
         loss.unchecked.clear();
@@ -93,7 +97,6 @@ pub(crate) fn of_admin(plan: &AdminPlan, request: &AdminRequest) -> StepCost {
     StepCost { loss: plan.loss.clone(), ..of_limits.unwrap_or(own) }
 }
 
-/// Returns the cost of a start that has this `account`.
 pub(super) fn of_start(account: &LossAccount) -> StepCost {
     StepCost { claim: LossEvidence::of_start(account).claim(), loss: account.clone(), ..StepCost::default() }
 }
@@ -127,7 +130,8 @@ struct LocalLog {
 }
 
 impl LocalLog {
-    /// Counts in the files. `leader` is this broker's own answer, unless the partition has no leader.
+    /// Counts the deleted records in this host's files. `leader` is what this broker reports as the partition's leader,
+    /// or `None` if no leader has answered.
     fn deletion(&self, leader: Option<&LeaderRange>, max_bytes: Option<u64>) -> Option<PartitionDeletion> {
         // The end must be as old as the sizes, or the records in between would not count as written since.
         let end = self.end.or(leader.map(|leader| leader.log.end))?;
@@ -153,7 +157,8 @@ struct LeaderRange {
 }
 
 impl LeaderRange {
-    /// Counts on another broker. The `segments` of this host's replica show how large the oldest records are.
+    /// Estimates the deleted records of a log that another broker leads. The `segments` of this host's replica show how
+    /// large the oldest records are.
     fn deletion(&self, segments: &[SegmentFacts], max_bytes: Option<u64>) -> PartitionDeletion {
         let ReportedLeaderLog { start, end, first_kept, .. } = self.log;
         let excess = self.log.excess(max_bytes);
@@ -218,6 +223,8 @@ pub(crate) fn recount_limits(
     cost
 }
 
+/// Returns the cost of `limits`, and what they delete from each partition. `new_start` picks the likely or the highest
+/// new log start offset. A topic that cannot be counted gets one entry of unknown size, `TOPIC-*`.
 fn count_limits(
     context: &Context,
     host: &Host,
@@ -283,6 +290,7 @@ fn deletions(
     partitions.into_iter().map(deletion).collect()
 }
 
+/// Reads this host's replicas of the topic, and simulates retention with and without `limit`.
 fn local_logs(context: &Context, host: &Host, limit: &PendingLimit) -> BTreeMap<TopicPartition, LocalLog> {
     let partitions: BTreeSet<_> =
         partitions_in(&host.log_dirs).into_iter().filter(|partition| partition.topic == limit.topic).collect();

@@ -1,7 +1,9 @@
-//! Makes the plans that free space on a volume, or keep it free.
+//! Makes the plans that free space on a volume, or keep it free, for the steps of a route back to a serving broker.
 //!
-//! A volume that Kafka does not serve gets a cleanup. For one that the broker serves, a plan deletes other files or
-//! changes the running cluster.
+//! A *remedy* is one way to free space, such as deleting old segments or moving a partition. On a volume that Kafka
+//! does not serve, a *cleanup* applies remedies directly to the files. On one that the broker serves, a plan deletes
+//! files that are not Kafka's or changes the running cluster. Each plan is first made as a *trial*, which writes
+//! nothing and must pass the *gate*, the check of all its preconditions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -105,7 +107,7 @@ impl Advisor<'_> {
             let unknown_topics = match inspection.parts.len() {
                 _ if inspection.unnamed.is_empty() => BTreeMap::new(),
                 1 => inspection.unnamed.clone(),
-                // The question about such a topic is about one volume.
+                // The inspection sums the topics with unknown settings over all volumes, so this volume is read alone.
                 _ => self.inspect(host, &part.goal.dir, Choices::default()).map_err(refusal)?.unnamed,
             };
             let unread_active_bytes = if host.skips_batches() { inspection.active_bytes(&part.log_dirs) } else { 0 };
@@ -114,7 +116,8 @@ impl Advisor<'_> {
         Ok(ReadCleanups { inspection, volumes, host: reopened })
     }
 
-    /// Returns a running broker with its topic settings, if the log dir `dir` can be changed beside it.
+    /// Reopens a running broker with its topic settings, or returns `None` if it is not running. The error is the step
+    /// that the operator must take before the log dir `dir` can be changed.
     fn beside_broker(&self, dir: &Path) -> Result<Option<Host>, Box<NextStep>> {
         if !self.host.presence.is_running() {
             return Ok(None);
@@ -154,6 +157,8 @@ impl Advisor<'_> {
     }
 
     /// Makes the one plan that frees these volumes, with a backup if that is possible.
+    ///
+    /// It tries the plan with a backup and then without. If neither works, the error has the most specific obstacle.
     pub(super) fn prepare_cleanup(&mut self, volumes: &[VolumeCleanup], budgets: &[VolumeBudget]) -> PreparedStep {
         let (first, others) = volumes.split_first().ok_or(NoPlan::Unavailable)?;
         let mut choices = first.choices.clone();
@@ -200,7 +205,7 @@ impl Advisor<'_> {
                     let (error, hints) = (with_period(&error.to_string()), error.hints.join(" "));
                     obstacle = CleanupObstacle::Refused(format!("{error} {hints}{}", purge.unwrap_or_default()));
                 }
-                // A larger volume would not remove this cause.
+                // The plan is refused because of the time that the operator gave, so a larger volume would not help.
                 Err(GateRefusal { error, .. }) if error.code == ErrorCode::Precondition && self.context.now_given => {
                     return Err(NoPlan::blocked(Proposal::outside(&error).shown));
                 }
@@ -238,7 +243,7 @@ impl Advisor<'_> {
             let list = self.cleanup_request(dir, needed, choices).command_line(&self.context);
             return StepKind::AskOwner { files, now, list }.into();
         }
-        // The promise is no larger than the file, and the command deletes no record for the rest.
+        // The command asks for no more than the files free, so it deletes no records to reach `needed`.
         let bytes = files.gain().min(needed);
         choices.rows = files.name().into_iter().collect();
         let cleanup = self.cleanup_request(dir, bytes, choices).command_line(&self.context);
@@ -314,7 +319,7 @@ impl Advisor<'_> {
         self.cleanup_request(dir, bytes, Choices::default()).command_line(&self.context)
     }
 
-    /// Returns the step after the list that the operator has asked for.
+    /// Returns the step to suggest below a list of remedies that the operator has asked to see.
     pub(crate) fn after_list(&mut self, list: &RemedyList) -> Proposal {
         let host = self.host;
         let budgets = || pressures(host.context(), host).iter().map(VolumeBudget::of).collect::<Vec<_>>();
@@ -397,7 +402,8 @@ impl Advisor<'_> {
         Ok(Proposal { shown: proposal.shown.with_code(NextStep::OTHER_FILES), ..proposal })
     }
 
-    /// Makes the plan of a quota, unless it may miss the flood, a plug-in may ignore it, or the gate refuses it.
+    /// Makes the plan of a default producer quota, unless a producer's own quota may override it, a broker's quota
+    /// plug-in may ignore it, or its trial is refused.
     pub(super) fn prepare_quota(&mut self, bytes_per_s: u64) -> PreparedStep {
         // Kafka has no quota for a topic, so it is the default of all clients.
         let request = AdminRequest::Quota { client_id: None, cap: QuotaLimit::Rate(bytes_per_s) };
@@ -458,6 +464,8 @@ impl Advisor<'_> {
         self.preview = self.is_outlining.then(|| TrialPreview::of_admin(plan, request, is_lasting));
     }
 
+    /// Asks the cluster for its producer quota, its brokers' free space, and the limits of the topics that fill
+    /// volumes.
     pub(super) fn ask_cluster(&self, budgets: &[VolumeBudget]) -> ClusterState {
         let own = self.host.node_id();
         let answer = self.ask(async |client| {

@@ -1,7 +1,11 @@
-//! Reads what a route needs and turns its first step into a plan, or finds the next step after a refusal.
+//! Finds the next step for the operator, and makes its plan. `ops::check` calls this once it has a verdict.
 //!
-//! A step in krescue is a request whose trial plan has passed the gate. [`Advisor`] makes those trials. Its methods for
-//! each kind of step are in `free_space`, `repairs`, `recovery` and `unattended`.
+//! A *route* is the list of steps back to a broker that serves. `crate::route` chooses it without I/O, so this module
+//! reads the facts that it asks for. It also finds the next step after a command was refused.
+//!
+//! `Advisor` proposes a krescue command only after a *trial*: it makes the command's plan without storing it, and runs
+//! it through the *gate*, which checks every precondition of applying it. The methods for each kind of step are in
+//! `free_space`, `repairs`, `recovery` and `unattended`. `outline` previews the later steps.
 
 pub(crate) mod cost;
 mod free_space;
@@ -55,7 +59,7 @@ use crate::terms::broker_login::LoginOffer;
 
 pub(crate) use self::repairs::drop_covered_advice;
 
-/// This is more than the facts that a route can ask for, and two failures of each kind of plan.
+/// The most choices of a route: enough to read every fact, and for each kind of plan to fail twice.
 const MAX_ROUNDS: usize = 64;
 
 /// A next step, and what a front end needs to open it.
@@ -123,7 +127,7 @@ impl RequestStep {
         Some(step)
     }
 
-    /// Returns the same step with a state dir that works, and the words that end its action.
+    /// Returns the same step with a fallback state dir, and a phrase about that dir for the step's description.
     fn with_spare_state_dir(&self) -> Option<(Self, String)> {
         let (context, kept) = with_spare_dir(&self.context)?;
         names::save(&context, &self.request.listed());
@@ -377,9 +381,10 @@ impl<'a> Advisor<'a> {
         Some(self.follow(&mut known, None, &|space, _| route::choose_free_space(space, goal.clone(), size)).1)
     }
 
-    /// Chooses a route until its next step has a plan, or needs none. Each round adds a fact that it did not have.
+    /// Chooses a route until its next step has a plan, or needs none. Each round reads a missing fact or records a
+    /// failed plan, so the next choice differs.
     ///
-    /// It also returns that step if it belongs to the route, as capacity advice does not.
+    /// It also returns the route's first step. That is `None` if the proposal is only advice about capacity.
     fn follow(
         &mut self,
         known: &mut RouteKnowledge,
@@ -441,6 +446,7 @@ impl<'a> Advisor<'a> {
         }
     }
 
+    /// Reads a `fact` that the route has asked for into `known`.
     fn read(&mut self, fact: Unread, found: Option<Situation<'_>>, known: &mut RouteKnowledge) {
         match fact {
             Unread::RepairNeeds(repairs) => {
@@ -558,6 +564,9 @@ impl<'a> Advisor<'a> {
     }
 
     /// Returns the step that frees the requested amount with less loss than `cleanup`, which takes what its flags allow.
+    ///
+    /// A request loses less if it uses further kinds of remedy, deletes files that are not Kafka's, or takes records
+    /// only from the topic that floods the volume. Returns `None` if none of that improves on `cleanup`.
     pub(crate) fn with_less_loss(&mut self, request: &CleanupRequest, cleanup: &CleanupInspection) -> Option<Proposal> {
         let (&CleanupGoal::Free(target), Some(dir)) = (&request.goal, cleanup.dirs().first()) else {
             return None;
@@ -594,7 +603,8 @@ impl<'a> Advisor<'a> {
         self.make_room(dir, target, Size::Exact)
     }
 
-    /// Returns another way to do what `step` was refused, or why there is none.
+    /// Retries a refused `step` with another state dir, while the broker runs, or without a backup. Returns the first
+    /// variant that passes the gate, or why none does.
     fn around(&mut self, step: &RequestStep, action: &str, refusal: &GateRefusal) -> PreparedStep {
         let code = Some(refusal.error.code.name().to_owned());
         if refusal.error.code == ErrorCode::StateDirUnusable
@@ -665,7 +675,7 @@ pub(crate) fn broker_of(host: &Host) -> BrokerControl {
     }
 }
 
-/// Makes the failure of `step` a fact.
+/// Records in `known` why `step` has no plan, so that the next route avoids it or first frees the space that it lacks.
 fn note_failure(known: &mut RouteKnowledge, step: &RouteStep, failure: NoPlan) {
     let Some(attempt) = step.attempt() else { return };
     let is_first_failure = !known.attempts.contains_key(&attempt);

@@ -1,4 +1,4 @@
-//! Says how long moves take, and how full they leave their destination.
+//! Words how long the moves of partitions between log dirs take, and how full they leave their destination.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,12 +12,12 @@ use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::volumes::rough_duration;
 use crate::route::copy_seconds;
 
-/// Returns both in a few words: `about 4 min, fills to 61%`.
+/// Returns the duration and the destination's usage in a few words: `about 4 min, fills to 61%`.
 pub(super) fn brief(moves: &[&Remedy], budgets: &[VolumeBudget]) -> String {
     brief_with(moves, fullest_destination(moves, budgets).map(|(_, percent)| percent))
 }
 
-/// Works like [`brief`] for moves that follow other steps. It takes the usage from the `ends` of their route.
+/// Works like [`brief`] for moves that follow other steps. `ends` has the usage of each volume after all steps.
 pub(super) fn brief_at_end(moves: &[&Remedy], budgets: &[VolumeBudget], ends: &[(PathBuf, Heading)]) -> String {
     let end_of = |dir: &Path| {
         let budget = budgets.iter().find(|budget| budget.holds(dir))?;
@@ -33,12 +33,12 @@ fn brief_with(moves: &[&Remedy], percent: Option<u64>) -> String {
     }
 }
 
-/// Returns both as the end of an action.
+/// Returns the duration and the destination's usage as text to append to a step's description.
 pub(super) fn remark(moves: &[&Remedy], budgets: &[VolumeBudget]) -> String {
     format!(". {}", duration_and_fill_text(&time(moves), fullest_destination(moves, budgets)))
 }
 
-/// Returns both as a sentence, if `plan` copies partitions to another volume.
+/// Returns the duration and the destination's usage as a sentence, if `plan` copies partitions to another volume.
 pub(crate) fn of_plan(plan: &RecoveryPlan) -> Option<String> {
     if plan.evacuation().is_some() {
         return None;

@@ -1,4 +1,8 @@
-//! Previews every step of a route, and words it for the outline.
+//! Builds the *outline*: the title, duration and cost of each step back to a serving broker.
+//!
+//! The operator confirms it. The list of steps is a *route*. The steps before the broker's start are previewed with a
+//! *trial*, a plan that is made but not stored. The steps after the start need a running broker, so they are described
+//! without a plan.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -101,7 +105,10 @@ pub(super) struct Outliner<'r, 'a> {
 }
 
 impl Outliner<'_, '_> {
-    /// Returns the route that begins with `first`, for which the driver has made `proposal` just now.
+    /// Returns the outline of the route that begins with `first`, for which the advisor has just made `proposal`.
+    ///
+    /// If a later step cannot be planned, that failure is recorded and the route is chosen again. If the new route has
+    /// another first step, the outline ends after `first`.
     pub(super) fn outline(mut self, first: &RouteStep, proposal: &mut Proposal, choose: &Chooser<'_>) -> Outline {
         let mut outline = Outline { spared: self.known.choices.spared.clone(), ..Outline::default() };
         let head = self.first_step(first, proposal);
@@ -140,6 +147,7 @@ impl Outliner<'_, '_> {
         self.finish(Outline { steps: steps.into_iter().collect(), ..Outline::default() }, &[])
     }
 
+    /// Completes `outline` with the step that lifts a quota, the startup's duration, and any objection of the policy.
     fn finish(&self, mut outline: Outline, planned: &[RouteStep]) -> Outline {
         let mut pressures = self.known.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
         let has_quota = outline.has(OutlineTask::Quota) || pressures.any(|pressure| pressure.quota_age.is_some());
@@ -175,6 +183,7 @@ impl Outliner<'_, '_> {
         }
     }
 
+    /// Previews the steps after `head`, with consecutive moves as one step. The error names a step that has no plan.
     fn later_steps<'s>(
         &mut self,
         head: Option<&OutlineStep>,
@@ -436,7 +445,8 @@ impl Outliner<'_, '_> {
     }
 }
 
-/// The account of the start is that of a start now. It loses nothing of a partition that an earlier step has decided on.
+/// Removes from the start step's loss the partitions that an earlier step repairs. That loss was counted for a start
+/// right now, without those repairs.
 fn settle_start_loss(outline: &mut Outline) {
     let decided: BTreeSet<String> =
         outline.costs().flat_map(|cost| &cost.decisions).map(|(partition, _)| partition.clone()).collect();

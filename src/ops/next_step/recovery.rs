@@ -1,8 +1,11 @@
-//! Chooses the recovery that loses the least, unless other brokers can prevent the loss.
+//! Chooses how to recover a stopped broker with the least loss, or advises waiting for brokers that have the records.
 //!
-//! A salvage that a recovery cannot use is a step of its own, and in some cases the operator can do better than every
-//! repair option. An undamaged broker gets a recovery if that spares Kafka a second pass over what the check has
-//! scanned.
+//! A damaged partition needs a *decision*, which is one of its repair options: for example, to truncate as Kafka would,
+//! to refetch from the leader, or to *salvage*. A salvage rewrites the log around the damage, and can take records from
+//! *donors*, which are other copies of the partition. It becomes a step of its own if it needs choices that a recovery
+//! cannot make, such as the outcome of a transaction.
+//!
+//! An undamaged broker gets a recovery if that spares Kafka a second pass over what the check has scanned.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -45,8 +48,8 @@ impl Advisor<'_> {
         }
     }
 
-    /// Compares the options of each damaged partition, and leaves them in [`Self::repairs`]. Returns the scan, and a step
-    /// whose context has the donors. `base` distrusts the clean shutdown marker afterwards, if that helps.
+    /// Compares the options of each damaged partition, and leaves them in [`Self::repairs`]. Returns the scan, and a
+    /// step whose context has the donors. It sets `base.distrusts_marker` if that makes more partitions usable.
     pub(super) fn compare_options(
         &mut self,
         base: &mut RecoverRequest,
@@ -182,6 +185,8 @@ impl Advisor<'_> {
     /// Returns the step that comes before giving up `entries`, if another broker may still have some of them.
     ///
     /// `command` gives the records up, for the case that those brokers never come back.
+    ///
+    /// A replica that has not answered must be started. One that has answered with a later log end must become leader.
     pub(super) fn wait_for_others<'e>(
         &self,
         entries: impl Iterator<Item = &'e LossEntry>,
@@ -309,7 +314,8 @@ impl Advisor<'_> {
     /// Proposes to recover an undamaged broker if that saves time. It is optional, so no step is spent on removing an
     /// obstacle to it.
     pub(super) fn faster_than_start(&mut self) -> Option<Proposal> {
-        // What is not stored, the recovery would have to read in Kafka's place.
+        // Only bytes whose scan is stored, or that can be skipped, save time. The recovery must read the rest, as Kafka
+        // would.
         let stored = self.host.stored_scan();
         let scan = self.scan.as_ref()?;
         let recovered = || scan.partitions().filter(|log| log.verdict.is_applied());

@@ -1,8 +1,12 @@
-//! Makes the plan of each repair of a stopped broker.
+//! Makes the plan of each repair of a stopped broker, as a step of the *route* back to a broker that serves.
 //!
-//! A failing disk is evacuated, or its single files are repaired. A replica that lacks records although Kafka can load
-//! it is refetched or salvaged. Lost records are also taken from the `-delete` or `-future` dir of a move, which Kafka
-//! would delete after the start. The repair of damaged partitions is chosen in `recovery`.
+//! `Advisor::candidate` builds the request of a repair. It is proposed only after a *trial*, which makes its plan
+//! without storing it and checks the plan's preconditions (the *gate*).
+//!
+//! A failing disk is *evacuated*, which copies its partitions to other log dirs, or its single files are repaired. A
+//! replica that lacks records although Kafka can load it is refetched, or *salvaged*: rewritten around the damage. Lost
+//! records are also taken from the `-delete` or `-future` dir of a move, which Kafka would delete after the start. The
+//! repair of damaged partitions is chosen in `recovery`.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -118,6 +122,7 @@ impl Advisor<'_> {
         self.tried.insert(repair, if does_nothing { None } else { Some(tried) });
     }
 
+    /// Returns the request that performs `repair`, or `None` if the check has found nothing for it to repair.
     fn candidate(&mut self, repair: RouteRepair, found: Situation<'_>) -> Option<RepairCandidate> {
         let report = found.report;
         match repair {
@@ -186,7 +191,8 @@ impl Advisor<'_> {
         NextStep::from(StepKind::VerifyTransactionIndexes(step.request.command_line(&step.context).apply())).about(code)
     }
 
-    /// The truncation deletes only empty segments, so it needs no proof of a copy.
+    /// Returns the truncation of a log that ends in a gap. It deletes only empty segments, so it needs no proof of a
+    /// copy.
     fn gap_at_end(&mut self, report: &HostReport) -> Option<RepairCandidate> {
         let problem = report.gap_at_end()?;
         let name = problem.partition.as_deref()?;

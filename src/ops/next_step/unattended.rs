@@ -1,8 +1,8 @@
-//! The steps of a recovery that no operator follows.
+//! Chooses the repairs that run just before Kafka starts, when no operator is present to decide.
 //!
 //! Kafka starts next, whatever krescue does. So nothing here waits for a person or for another broker, and a partition
-//! gets its best repair in place of Kafka's truncation. Each method takes the requests that were `tried`, and returns
-//! none of them again.
+//! gets its best repair in place of Kafka's truncation. A *salvage* is the repair that rewrites a log around its
+//! damage, and the *gate* checks a plan's preconditions. No method returns a request that was already `tried`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -42,7 +42,7 @@ impl Advisor<'_> {
         let state_dir = &self.context.settings.state_dir.as_ref()?.value;
         let stored = StoredPlan::interrupted(state_dir, &self.host.log_dirs)?;
         let has_begun = !stored.half_applied(state_dir)?.is_empty();
-        // Its first step tears a batch. A salvage would take that for damage, and keep the later segments after a gap.
+        // A truncation's first step tears a batch. A salvage would take that for damage, and keep the later segments.
         let is_truncation = has_begun && stored.plan.act == PlanKind::Truncate;
         let is_move = stored.plan.way_back(&[]) == WayBack::MoveBack;
         let problems = half_splits(&self.context, self.host).unwrap_or_default();

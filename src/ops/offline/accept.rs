@@ -1,4 +1,7 @@
 //! Accepts losses that have already happened, so that the verdict allows the start.
+//!
+//! An acceptance is an entry in a file in the log dir, which Kafka ignores. It names an emptied segment, a missing
+//! partition or a lost *tail* (the end of a log). Its `stamp`, a file's modification time, ties it to this loss.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -1,7 +1,9 @@
-//! Draws up the loss account of a stopped broker: for a start now, or for a start after a plan.
+//! Draws up the *loss account* of a stopped broker: the ranges of records that are lost or will be deleted, with the
+//! cause of each and whether another broker has a copy. It holds for a start now, or for a start after a plan.
 //!
-//! The running cluster supplies its part: where the replicas will truncate to their leaders, and what the consumer
-//! groups have committed. The account of a cleanup also names the open transactions that it would split.
+//! The check bases its verdict on the account, and the review of a plan shows it. The running cluster supplies where
+//! the replicas will truncate to their leaders, and what the consumer groups have committed. The account of a cleanup
+//! also names the open transactions that it would split.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -135,6 +137,8 @@ impl Books<'_> {
     }
 
     /// Returns the account, and the problems of the time indexes that it has read.
+    ///
+    /// Each source that was not read is listed in `unchecked`, so that an empty account is not taken for "no loss".
     fn account_with(
         &self,
         plan: Option<&RecoveryPlan>,
@@ -609,6 +613,7 @@ fn after_startup(local: ReplicaOnDisk, plan: Option<&PartitionPlan>) -> Option<F
     Some(log)
 }
 
+/// Returns the loss of a follower that truncates to its leader as in `forecast`, or `None` if it does not truncate.
 fn entry_of(
     partition: &TopicPartition,
     forecast: &TruncationForecast,

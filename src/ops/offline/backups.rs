@@ -1,7 +1,7 @@
-//! Finds the quarantine in which a plan backs up the bytes that it removes, its free space, and the backups in it.
+//! Finds the *quarantine*, the directory in which a plan backs up what it removes, and its space and backups.
 //!
-//! [`RecoveryPlan::way_back`] judges from the evidence gathered here whether a backup fits. The quarantine also holds
-//! the saves of deleted segments. An undo is planned from a backup.
+//! [`RecoveryPlan::way_back`] judges from the limits gathered here whether a backup fits. The quarantine also holds the
+//! copies that krescue has saved of deleted segments. An undo is planned from a backup.
 
 use std::path::{Path, PathBuf};
 
@@ -73,6 +73,7 @@ pub(crate) fn usable_bytes(context: &Context, dir: &Path, free: u64) -> u64 {
     container_limits(context, dir).iter().map(|room| room.bytes).fold(free, u64::min)
 }
 
+/// Compares the bytes that the backup of `plan` must copy with each limit of the pod or of the memory.
 fn under_container_limits(context: &Context, plan: &RecoveryPlan) -> Vec<BackupFit> {
     let Some(dir) = plan.backup_dir() else {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! Builds the command of a request, and the commands that krescue suggests next.
+//! Builds the command line of a `Request` for a stopped broker, and of what krescue suggests next: apply, resume, undo.
 //!
 //! Each can be pasted, and finds the same broker and state dir again.
 
@@ -34,7 +34,6 @@ impl Request {
         }
     }
 
-    /// Returns the arguments of [`Self::command_line`].
     pub(crate) fn arguments(&self, context: &Context) -> Vec<String> {
         self.command_line(context).arguments()
     }
@@ -100,11 +99,12 @@ impl Request {
 }
 
 impl RecoverRequest {
-    /// Returns the values of `--decide`.
+    /// Returns the values of `--decide`, such as `orders-0=salvage`. To keep the command short, it puts `rest=best` for
+    /// the decisions that krescue found best, and the name of a saved list for many set-aside partitions.
     fn decision_values(&self) -> Vec<String> {
         let mut listed: Vec<_> = self.decisions.iter().collect();
         let decided: BTreeSet<_> = self.decisions.iter().map(|(partition, _)| partition).collect();
-        // The dashboard's form can take a decision back.
+        // `rest=best` would be wrong if the operator has removed one of those decisions in the dashboard's form.
         if let Rest::Found(best) = &self.rest
             && best.keys().all(|partition| decided.contains(partition))
         {

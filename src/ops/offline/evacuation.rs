@@ -1,4 +1,7 @@
-//! Plans the evacuation of a log dir: first the copy, and then the salvage of the copies that lack bytes.
+//! Plans an *evacuation*, which copies the partitions of a failing log dir (the source) to other dirs (the targets).
+//!
+//! It takes up to two plans. The first copies what can be read. The second *salvages* the copies that lack bytes, which
+//! rewrites each around its damage.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -55,6 +58,8 @@ impl EvacuationRequest {
             && (given.is_empty() || given == made.targets().map(real).collect())
     }
 
+    /// Resolves the request's dirs. Without named targets, it takes every writable, uncordoned log dir on another
+    /// device.
     fn dirs(&self, host: &Host) -> Result<Dirs, OpError> {
         let configured = &host.candidate.broker.log_dirs.value;
         let spelled = |dir: &Path| {
@@ -208,6 +213,7 @@ impl Dirs {
         Ok(own.or_else(|| of_other().map(|meta| MetaProperties { directory_id: None, ..meta })))
     }
 
+    /// Refuses a `target` that overlaps another dir, or is neither a log dir of this broker nor an empty dir to format.
     fn check_target(&self, target: &PathBuf, identity: Option<&MetaProperties>, host: &Host) -> Result<(), OpError> {
         let wrong = |why: &str| invalid(format!("--to {}: {why}", shell::quote(target)));
         let real = |dir: &Path| match (dir.parent(), dir.file_name()) {

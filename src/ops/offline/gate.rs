@@ -1,11 +1,12 @@
-//! Checks every precondition of a job: the broker's state, the Kafka version, the host's policy, permissions and space.
+//! The *gate*: checks every precondition of a *job*, the process that applies a plan to a broker's files. These are the
+//! broker's state, the Kafka version, the host's policy, permissions and space.
 //!
 //! A job needs a [`Token`], and only [`pass`] makes one. The job itself takes the locks, and checks that no file
 //! changed since the plan was made.
 //!
 //! The gate refuses a plan whose result depends on a Kafka version that is unknown or untested.
-//! [`RecoveryPlan::needs_kafka_version`] decides which plans those are. Before a plan deletes a replica, the gate
-//! repeats the proof of its copy, because a stored plan can be older than the leader.
+//! [`RecoveryPlan::needs_kafka_version`] decides which plans those are. Before a plan deletes a replica, the gate asks
+//! again whether the leader has all its records, because the leader may have changed since the plan was stored.
 
 use std::path::PathBuf;
 
@@ -83,7 +84,7 @@ pub(crate) fn pass(
         }
         return Err(refusal);
     }
-    // A voter may have stopped since the plan was made.
+    // A plan for the metadata log depends on the quorum's voters, and one may have stopped since it was made.
     check_still_safe(context, host, plan)?;
     check_copies(host, plan)?;
     Ok(Token {
@@ -134,7 +135,8 @@ fn broker_user(host: &Host) -> Option<BrokerUser> {
     (user.uid != 0).then(|| BrokerUser { uid: user.uid, gid: user.gids.first().copied() })
 }
 
-/// A broker that keeps running holds the locks of its other log dirs, and a lock would write to an evacuated one.
+/// Returns the log dirs that the job must lock. These are only the plan's own if a running broker holds the other
+/// locks, or if a lock would write to an evacuated disk.
 fn locked_dirs(host: &Host, plan: &RecoveryPlan) -> Vec<PathBuf> {
     if plan.beside_broker || plan.salvages_copy() { log_dirs_of(plan) } else { host.guarded.clone() }
 }
@@ -149,7 +151,6 @@ pub(crate) fn check_may_change(context: &Context, command: &str, also: Option<St
     Err(audited(context, command, forbidden(context, &cause)))
 }
 
-/// Records the refusal of `what` in the audit log.
 fn audited(context: &Context, what: &str, error: OpError) -> OpError {
     // An operator who passes `--read-only` has not tried to get around anything.
     let (Ok(dir), false) = (context.state_dir(), is_read_only_by_flag(context)) else {
@@ -203,7 +204,7 @@ pub(crate) fn check_stopped(host: &Host) -> Result<(), OpError> {
     }
 }
 
-/// Refuses between two starts of a container.
+/// Refuses if the broker is down, but its container may start it again at any moment.
 fn check_stays_down(host: &Host) -> Result<(), OpError> {
     if host.assumes_stop {
         return Ok(());

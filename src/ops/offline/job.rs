@@ -1,4 +1,5 @@
-//! Starts the job that applies a stored plan, and gives the exit code: of the job, or of a plan that gets no job.
+//! Starts the *job*, a separate process that applies a stored plan, and gives the exit code of a job or of a plan that
+//! gets none. Starting a job takes a `Token`, the proof from `gate` that the plan's preconditions hold.
 
 use std::path::Path;
 
@@ -40,7 +41,6 @@ pub(crate) fn run_job(context: &Context, id: &JobId) -> Result<JobOutcome, OpErr
     Ok(engine::run_job(state_dir, id, &context.settings.policy)?)
 }
 
-/// Returns the exit code for the outcome of a job.
 pub(crate) fn exit_of(outcome: &JobOutcome) -> Exit {
     match outcome {
         JobOutcome::Done => Exit::Ok,

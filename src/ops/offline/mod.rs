@@ -7,6 +7,9 @@
 //!                │          │
 //!          loss account   refusal
 //! ```
+//!
+//! `prepare` makes and stores the plan with its loss account, the list of records that are lost. `gate` checks the
+//! preconditions, and `job` starts the process that applies the plan.
 
 pub(crate) mod accept;
 pub(crate) mod account;

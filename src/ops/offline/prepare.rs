@@ -1,6 +1,7 @@
-//! Turns a request into a stored plan with its loss account: inspect, plan, account, store.
+//! Turns a request for a stopped broker into a stored plan: a list of file operations for the operator to review.
 //!
-//! The repair options of a damaged partition are found by making a trial plan for every one.
+//! The plan is stored with its *loss account*, which lists the records that are lost after it. The repair options of a
+//! damaged partition are compared by making a *trial plan* for each, which is never stored or applied.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -302,6 +303,9 @@ impl OfflinePlanner<'_> {
         Ok(made)
     }
 
+    /// Plans a cleanup. Unless it is only reviewed or is lossless, it is refused if it frees less than was asked for.
+    /// The plan is a mere preview if the broker may be using the files, or if it depends on a time that the operator
+    /// gave.
     fn cleanup(&mut self, request: &CleanupRequest) -> Result<UnstoredPlan, OpError> {
         let choices = &request.choices;
         let context = self.context;

@@ -21,7 +21,6 @@ use crate::terms::{CommandLine, TopicPartition};
 /// The number of partitions that are named one by one if they cannot be moved.
 const MAX_NAMED: usize = 8;
 
-/// Refuses to move the KRaft metadata log.
 pub(crate) fn check_movable(partition: &TopicPartition) -> Result<(), OpError> {
     if DirName::parse(&partition.to_string()).is_cluster_metadata() {
         return Err(OpError::refused("the metadata log cannot be moved")
@@ -43,7 +42,6 @@ pub(crate) fn destination(host: &Host, named: &str) -> Result<PathBuf, OpError> 
         .hint(format!("Give --to one of these: {}", dirs.join(", "))))
 }
 
-/// Plans the move of `partition` to the log dir `to`.
 pub(crate) fn plan_move(
     context: &Context,
     host: &Host,
@@ -60,7 +58,6 @@ pub(crate) fn plan_move(
     Ok(made)
 }
 
-/// Describes the move of `partition` to the log dir `to` for the engine.
 pub(crate) fn relocation_spec(
     context: &Context,
     host: &Host,
@@ -80,7 +77,8 @@ pub(crate) fn relocation_spec(
     }
 }
 
-/// Returns the balance, and its plan if it has any move.
+/// Returns the moves that even out the log dirs, and their plan if there are any. A partition whose move the engine
+/// refuses is left out, and the moves are chosen again.
 pub(crate) fn plan_balance(
     context: &Context,
     host: &Host,
@@ -95,7 +93,7 @@ pub(crate) fn plan_balance(
         rows.any(|row| row.has_unreadable_parts() || !matches!(row.state, LogDirState::Online | LogDirState::Cordoned));
     let mut refused: BTreeMap<String, String> = BTreeMap::new();
     let mut common: Option<RelocationSpec> = None;
-    // Each round that is not the last one removes a candidate.
+    // Each round but the last removes a partition from `movable`, so the loop ends.
     let (balance, plan) = loop {
         let balance = Balance::plan(&loads, tolerance);
         let specs = balance.moves.iter();

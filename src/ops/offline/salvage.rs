@@ -1,4 +1,7 @@
-//! Tells the engine where other copies of a partition are, and turns a refused salvage into an error.
+//! Finds the donors of a salvage, and turns a refused salvage into an error.
+//!
+//! A *salvage* rewrites a damaged partition around the damage. A *donor* is another copy from which it can take the
+//! lost records: a running replica, or a directory named with `--from`.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -61,7 +64,7 @@ fn live_donors(
     Ok(brokers.into_iter().map(donor).collect())
 }
 
-/// A client refuses to talk to another cluster.
+/// Converts a client's error. A refusal means that the donor is in another cluster, so its records differ.
 fn donor_error(error: &OpError) -> DonorError {
     match error.exit {
         Exit::Refused => DonorError::Differs(error.to_string()),

@@ -1,4 +1,7 @@
-//! Turns the operator's choices into the engine's input, and checks that the resulting plan answers them.
+//! Turns the operator's choices into the engine's `PlanSpec`, and checks that the resulting plan follows them.
+//!
+//! A *decision* (`--decide`) is the repair chosen for one damaged partition. The *hand-over* is what a plan leaves for
+//! Kafka's next startup: updated recovery points, a clean shutdown marker, or neither.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +27,6 @@ pub(crate) struct PlanOptions {
     pub(crate) truncation: Option<TruncationSpec>,
 }
 
-/// Returns the engine's input for a recovery or a truncation.
 pub(crate) fn plan_spec(context: &Context, host: &Host, options: PlanOptions) -> Result<PlanSpec, OpError> {
     let mut spec = host.spec(context);
     spec.reading = Reading::AsBoot;
@@ -75,7 +77,6 @@ pub(crate) fn truncation_hand_over(
     }
 }
 
-/// Refuses to truncate the KRaft metadata log.
 pub(crate) fn check_truncatable(partition: &TopicPartition) -> Result<(), OpError> {
     if DirName::parse(&partition.to_string()).is_cluster_metadata() {
         return Err(OpError::refused("krescue never truncates the metadata log")

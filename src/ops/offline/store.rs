@@ -196,7 +196,6 @@ fn check_act(stored: &StoredPlan, act: PlanKind) -> Result<(), OpError> {
         .hint(format!("Give the hash to `{}` instead.", command_of(&stored.plan))))
 }
 
-/// Checks whether `plan` truncates `partition` to `target`.
 fn is_truncation(plan: &RecoveryPlan, partition: &TopicPartition, target: TruncationTarget) -> bool {
     plan.undoes.is_none()
         && named(plan, partition).any(|log| matches!(&log.verdict, Verdict::Truncate(cut) if cut.asked == target))
@@ -212,7 +211,6 @@ fn is_salvage(
     plan.act == PlanKind::Salvage && salvages.any(|salvage| salvage.follows(transactions))
 }
 
-/// Checks whether `plan` moves `partition` to the log dir `to`.
 fn is_move(plan: &RecoveryPlan, partition: &TopicPartition, to: &Path) -> bool {
     plan.act == PlanKind::Move
         && !plan.is_balance()
@@ -290,7 +288,6 @@ pub(crate) fn check_best(
     })
 }
 
-/// Checks `--hand-over`.
 fn check_hand_over(stored: &StoredPlan, given: Option<HandOver>) -> Result<(), OpError> {
     let planned = stored.plan.hand_over;
     match given.filter(|given| *given != planned) {
@@ -303,7 +300,6 @@ fn check_hand_over(stored: &StoredPlan, given: Option<HandOver>) -> Result<(), O
     }
 }
 
-/// Checks `--quarantine`.
 fn check_quarantine(context: &Context, stored: &StoredPlan) -> Result<(), OpError> {
     if flag(context.settings.quarantine.as_ref()).is_none()
         || stored.plan.has_move()
@@ -319,7 +315,6 @@ fn check_quarantine(context: &Context, stored: &StoredPlan) -> Result<(), OpErro
     Err(contradicts("--quarantine", stored, &how))
 }
 
-/// Checks `--partition`.
 fn check_partitions(stored: &StoredPlan, given: &[TopicPartition]) -> Result<(), OpError> {
     if given.is_empty() {
         return Ok(());

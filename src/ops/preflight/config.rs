@@ -1,5 +1,8 @@
 //! Checks the broker's configuration before a startup, including the keys and logins of its listeners, and the address
 //! at which the quorum looks for this node.
+//!
+//! `super::rules` adds these problems to those of the log dirs. `host.launch` describes how the broker is started, such
+//! as its container and its `--override` options. An *all-clear* is a verdict such as SAFE TO START.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -154,6 +157,8 @@ fn oldest_possible(host: &Host) -> KafkaVersion {
     found.map_or(KafkaVersion::OLDEST_KNOWN, |(_, release)| *release)
 }
 
+/// Turns an `issue` into a problem that names the line, variable or override with the setting. A doubt counts for less
+/// if the broker is running, because Kafka has accepted its configuration.
 fn problem_of(host: &Host, path: &Path, issue: ConfigIssue) -> Problem {
     let variable = host.launch.variable_of(&issue.key);
     let (text, line) = match issue.origin {

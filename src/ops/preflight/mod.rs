@@ -1,4 +1,6 @@
-//! The preflight rules that need more than the facts of a startup, and the check of a shutdown.
+//! Gathers the host's facts for the checks before a broker's start (`rules`, `config`) and before its stop (`stop`).
+//!
+//! The rules that need no I/O are in `crate::plan::preflight`.
 
 pub(crate) mod config;
 pub(crate) mod rules;

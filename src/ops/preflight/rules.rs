@@ -1,11 +1,12 @@
-//! Runs the preflight rules, and adds what they cannot know from the facts of a startup.
+//! Runs the *preflight rules* of `crate::plan::preflight`, which check a startup without reading batches.
 //!
-//! - If the log dirs have lost the cluster id, the host is searched for it.
-//! - ZooKeeper lets a broker start only if it answers, has this cluster, and does not have this broker's id.
-//! - The settings of a broker in a container do not use this host's paths, so its advice is completed.
-//! - The checkpoints of a failing disk get a fix.
-//! - A segment that an interrupted job left half split is reported, because Kafka may reach another result on it. Every
-//!   other recovery can be left to Kafka after any step.
+//! The rules see only `StartupFacts`, so this module adds what needs the rest of the host. If the log dirs have lost
+//! the cluster id, it searches the server logs and the container's variables for it. It checks that ZooKeeper answers,
+//! has this cluster, and has no session with this broker's id. For a broker in a container, it adds the container's
+//! paths to the advice. A checkpoint file with a bad sector gets a fix.
+//!
+//! It also reports a segment that an interrupted job has left half split, because Kafka may reach another result on it.
+//! Every other interrupted recovery can be left to Kafka.
 
 use std::collections::BTreeSet;
 use std::path::Path;

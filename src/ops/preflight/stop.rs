@@ -1,9 +1,10 @@
-//! Checks the consequences of stopping a broker, and of losing one of its log dirs.
+//! Checks the consequences of stopping a broker (`preflight --stop`), and of losing one of its log dirs (`--failed`).
 //!
-//! - The brokers that take over must be up. The ISR does not show that: a broker stays in it for some seconds after a
-//!   crash, and for good if only its listener is cut off.
-//! - The controller quorum must outlast the stop of this node.
-//! - An edit of `server.properties` that makes the next startup delete records gets a warning.
+//! It collects *objections*, each a problem with a verdict such as "not yet", and `judge_stop` decides from them.
+//!
+//! The brokers that take over must be up. The ISR does not show that: a broker stays in it for some seconds after a
+//! crash, and for good if only its listener is cut off. The controller quorum must outlast the stop of this node. An
+//! edit of `server.properties` that makes the next startup delete records gets a warning.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -168,7 +169,7 @@ fn failing_restart(host: &Host, next_startup: &[Problem]) -> Option<StopObjectio
     Some(StopObjection { verdict: StopVerdict::WithCare, problem: problem.severity(Severity::Warning) })
 }
 
-/// Only a controller can move the leaders of a broker that shuts down.
+/// Objects to a stop while the quorum is lost, because only a controller can move the broker's leaderships.
 fn lost_quorum(host: &Host) -> Option<StopObjection> {
     let is_serving = host.presence.is_running() && starting_process(host).is_err();
     if !is_serving {
@@ -300,6 +301,7 @@ fn voter_objection(verdict: StopVerdict, text: String, next: String) -> StopObje
     StopObjection { verdict, problem }
 }
 
+/// Finds out whether the quorum survives the stop of this node, by asking which of the other voters are up.
 fn stop_effect(host: &Host) -> StopEffect {
     if host.presence.is_down() || !has_role(&host.candidate.broker, "controller") {
         return StopEffect::Harmless;

@@ -93,7 +93,6 @@ pub(crate) fn is_recreated(plan: &AdminChange, id: Option<&String>) -> bool {
     plan.topic_id.as_ref().zip(id).is_some_and(|(then, now)| then != now)
 }
 
-/// Returns a plan that deletes nothing.
 pub(crate) fn lossless_plan(cluster_id: Option<String>, act: AdminAction, restores: Option<String>) -> AdminChange {
     AdminChange {
         schema: 1,

@@ -1,4 +1,7 @@
 //! Plans to delete records from the start of partitions. Each leader is asked about all of its partitions at once.
+//!
+//! A *cut* is the offset before which one partition loses its records. The operator gives it as an offset, a time, a
+//! number of bytes to free, or as what all consumer groups have read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -157,7 +160,8 @@ fn records_between(first: Offset, end: Offset) -> u64 {
     u64::try_from(end.0 - first.0).unwrap_or(0)
 }
 
-/// Finds the cuts of the `partitions` that `leader` leads.
+/// Resolves the `wanted` point of each partition that `leader` leads to an offset, which is at most the high watermark.
+/// A partition whose point is unknown loses nothing, and its `doubt` says why.
 async fn cuts_on(
     client: &Client,
     leader: i32,

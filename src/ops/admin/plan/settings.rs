@@ -1,6 +1,8 @@
 //! Plans to set, remove or restore the configs of one or more topics, or a producer quota.
 //!
-//! The changes of several topics form one plan. A quota is changed on the level that wins.
+//! A *restore* sets the old values that krescue saved when it made a change. The changes of several topics form one
+//! plan. Kafka has quotas on several *levels*, such as a client id or the default for all users, and applies only one.
+//! So a plan also lowers a level that would override the requested quota.
 
 use std::collections::BTreeMap;
 
@@ -227,7 +229,6 @@ fn saved_quota_changes(
     ours.map(with_levels).collect()
 }
 
-/// Plans the changes or the restores of several topics as one.
 pub(super) async fn plan_topics(
     context: &Context,
     client: &Client,
@@ -252,8 +253,9 @@ pub(super) async fn plan_topics(
     Ok(AdminPlan::new(AdminPlanKind::Topics { parts, skipped }, loss))
 }
 
-/// Returns the topics of a restore that have no saved change, or only one from before the plan that is being undone.
-/// That plan never reached them, or an interrupted restore has.
+/// Returns the topics that a restore of several topics must skip: those with no saved change, or only one that is older
+/// than the plan being undone. Either that plan failed before it changed them, or an interrupted restore has already
+/// set them back. Restoring them would undo an unrelated change.
 async fn not_to_restore(context: &Context, client: &Client, requests: &[AdminRequest]) -> Result<Vec<String>, OpError> {
     let topics = requests.iter().filter_map(|request| match request {
         AdminRequest::Restore { topic } => Some(topic.clone()),
@@ -280,7 +282,6 @@ async fn not_to_restore(context: &Context, client: &Client, requests: &[AdminReq
     Ok(topics)
 }
 
-/// Returns a message for each saved change that cannot be read.
 pub(crate) fn unreadable_changes(context: &Context) -> Vec<String> {
     let dir = context.settings.state_dir.as_ref();
     dir.map_or_else(Vec::new, |dir| AdminStore::new(&dir.value).unreadable())

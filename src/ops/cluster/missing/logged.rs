@@ -4,6 +4,9 @@
 //! |---|---|---|
 //! | Still ends at the truncation | Kafka refetches the records | The start is forbidden: a copy can still be restored |
 //! | Has grown since | Kafka has refetched them | A warning: the offsets have new records |
+//!
+//! The rows say what has become of the partition since. The losses are also stored in the state dir, because server
+//! logs rotate. The operator can *accept* a loss, after which it no longer forbids the start.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
@@ -106,6 +109,7 @@ pub(crate) fn store_losses(context: &Context, host: &Host) -> Result<(), OpError
     Ok(())
 }
 
+/// Adds a problem and a loss to `found` for each logged truncation, as in the table at the top of this file.
 pub(super) fn report(host: &Host, plan: &RecoveryPlan, found: &mut MissingRecords) {
     let stored = stored_losses(host.context(), host).unwrap_or_else(|error| {
         let text = format!("The losses of earlier startups were not all checked: {error}.");

@@ -59,6 +59,9 @@ pub(super) enum Age {
 pub(super) type OldDirs<'a> = BTreeMap<&'a Path, Age>;
 
 /// Reports and returns the log dirs that are older than the broker's last run.
+///
+/// A dir is old if its broker epoch is below that of a later run which used it, or else if the server log continues
+/// after Kafka's last write to it.
 pub(super) fn report_old_dirs<'a>(
     broker: &Holder<'a>,
     replicas: &[Replica<'_>],
@@ -123,6 +126,8 @@ fn has_led_since(broker: &Holder<'_>, held: &[&Replica<'_>], is_marked: bool) ->
     lags.min() >= Some(EPOCHS_TO_NEXT_STOP)
 }
 
+/// Returns `Age::Unwritten` if the broker served for longer after its last write to `dir` than the checkpoint interval
+/// or the rounding of file times explains.
 fn unwritten(broker: &Holder<'_>, dir: &LogDirFacts, stop: &LastStop) -> Option<Age> {
     let until = stop.served_until?;
     let marker = dir.entry(CLEAN_SHUTDOWN_MARKER);
@@ -264,6 +269,8 @@ fn commit_problem(replica: &Replica<'_>, end: Offset, group: &str, committed: Of
 
 /// Returns a warning if `dir` lacks records that the broker wrote as leader, and also has partitions that no leader
 /// refills.
+///
+/// The evidence is a current leader in whose log this broker's last leader epoch ends later than it does here.
 pub(super) fn own_writes_problem(
     broker: &Holder<'_>,
     dir: &LogDirFacts,

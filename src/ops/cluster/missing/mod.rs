@@ -1,4 +1,8 @@
 //! Finds the records that a broker lacks although Kafka loads its files without an error.
+//!
+//! The check before a start adds the result to its verdict. `removed_segments` finds segments that were deleted by
+//! hand, and `lost_ends` finds log dirs that lack their newest records. `logged` finds what earlier startups have
+//! truncated, and `replicas` finds missing partition dirs.
 
 pub(crate) mod logged;
 mod lost_ends;
@@ -158,6 +162,8 @@ impl MissingRecords {
         self.compared_gaps.insert((replica.log.dir_name.clone(), segment_file_name(segment, FileKind::Log)));
     }
 
+    /// Calls `report` with this broker and its assigned replicas. It finds nothing if the broker's state or id is
+    /// unknown.
     fn search(
         context: &Context,
         host: &Host,
@@ -220,7 +226,6 @@ impl<'a> Holder<'a> {
             .without(self.host.config_edits())
     }
 
-    /// Returns the checkpoint file `name` of each log dir.
     fn checkpoints(&self, name: &str) -> HashMap<&'a Path, OffsetCheckpoint> {
         let parsed = self.facts.dirs.iter().filter_map(|dir| {
             let bytes = dir.checkpoints.iter().find(|checkpoint| checkpoint.name == name)?.file.bytes()?;

@@ -41,7 +41,8 @@ struct Head<'a> {
 }
 
 impl<'a> Head<'a> {
-    /// The offsets below the `checkpointed` log start were deleted on purpose.
+    /// Returns the offsets that `replica` lacks before its first segment, or `None` if size retention, compaction or
+    /// tiered storage can explain that. The offsets below the `checkpointed` log start were deleted on purpose.
     fn of(
         broker: &Holder<'_>,
         replica: &'a Replica<'a>,
@@ -128,7 +129,6 @@ impl<'a> Head<'a> {
     }
 }
 
-/// Reports the replicas whose oldest segments were removed.
 pub(super) fn report_removed_head(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
     let config = broker.config();
     let starts = broker.checkpoints(LOG_START_CHECKPOINT);

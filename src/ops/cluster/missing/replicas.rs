@@ -80,7 +80,8 @@ impl MissingReplica {
     }
 }
 
-/// Returns the replicas that this broker should have and lacks.
+/// Returns the replicas that this broker should have and lacks, each with the evidence that its dir has existed
+/// (`Absence`) and its place in the ISR (`Standing`).
 pub(crate) fn missing_replicas(host: &Host, facts: &StartupFacts) -> Vec<MissingReplica> {
     // A node that has given up its broker role loads no partition, whatever is still assigned to its id.
     if is_dedicated_controller(&host.candidate.broker) {
