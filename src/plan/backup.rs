@@ -1,10 +1,13 @@
 //! Decides whether an offline plan keeps a backup, and so whether it can be undone.
+//!
+//! The backup is a copy, in the quarantine dir, of the bytes that the plan removes. The *way back* is how the operator
+//! can reverse the applied plan: usually by an undo from that backup.
 
 use std::path::Path;
 
 use super::RecoveryPlan;
 
-/// What limits the bytes in the place of a backup.
+/// A limit on how many bytes the quarantine can take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SpaceLimit {
     Volume,
@@ -49,7 +52,7 @@ pub(crate) struct BackupFit {
     pub(crate) room: BackupHeadroom,
 }
 
-/// What an applied plan leaves for the way back.
+/// Whether and how an applied plan can be reversed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum WayBack<'a> {
     /// The plan can be undone: every file that it changes is kept in this quarantine, which has room for them.

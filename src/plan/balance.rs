@@ -167,6 +167,8 @@ fn exceeds_share(report: &VolumeReport, dir: &Path) -> bool {
         })
 }
 
+/// Splits all partition bytes among the dirs, in proportion to their space. The shares are equal if the free space of
+/// any dir is unknown.
 fn shares(loads: &[DirLoad]) -> Vec<DirBalance> {
     // The free bytes and the whole space of a dir, as its part of the volume.
     let space = |load: &DirLoad| {
@@ -325,7 +327,8 @@ fn greedy(sides: &mut Sides, items: &[MovablePartition]) -> Vec<Move> {
     }
 }
 
-/// Returns the items of `sizes` that are nearest to the ideal move and to the largest tolerated one, and that fit.
+/// Returns the partitions worth trying for a move: those of `sizes` just below and above the ideal size and the largest
+/// tolerated size, if the target has room for them.
 fn candidates(from: &Side, to: &Side, sizes: &BTreeSet<(u64, usize)>) -> impl Iterator<Item = (u64, usize)> {
     let gap = |side: &Side| side.gap.saturating_sub(side.moved);
     let room = to.room.saturating_sub(to.moved);

@@ -1,6 +1,8 @@
-//! The space of one volume: what is free, what the way back needs, and how the volume grows.
+//! The space budget of one volume: what is free, what the broker's startup and repairs need, and how fast it fills.
 //!
-//! A budget answers two questions for every caller: how much is missing, and how much may a move add?
+//! Cleanups ask it how many bytes are missing, and moves ask how many they may add. A *flood* is one topic that fills
+//! the volume, and a *limit* is a lower retention setting that ends the growth. A volume is *served* while the broker
+//! runs on it. A *catch-up* is what the followers must fetch from their leaders after the startup.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -17,11 +19,12 @@ const MOVE_GOAL_SECONDS: u64 = 2 * GOAL_SECONDS;
 pub(crate) const MIN_ROOT_RESERVE: u64 = 32 << 20;
 /// Room for fewer seconds than this leaves no time to remove the cause.
 pub(crate) const SHORT_SECONDS: u64 = 900;
-/// An operator, or a run, takes a step within this many seconds.
+/// The seconds that the operator or the dashboard is expected to take to act on advice.
 const STEP_SECONDS: u64 = 30;
 /// A stopped broker is expected to run this many seconds after its cleanup was planned.
 const REPAIR_SECONDS: u64 = 300;
-/// Records are deleted only for this many of them. The check before the start shows whether the repair took longer.
+/// The repair time, in seconds, for whose new records a cleanup may delete valid ones. The check before the start shows
+/// whether the repair took longer.
 const SHORT_REPAIR_SECONDS: u64 = 120;
 /// A move leaves its destination at most one part in this many of the volume for new records.
 const RESERVE_DIVISOR: u64 = 4;
@@ -59,7 +62,7 @@ pub(crate) struct VolumeBudget {
     pub(crate) flood: Option<Flood>,
     /// The topics that fill the volume together, internal ones too.
     pub(crate) growers: Vec<String>,
-    /// It is known only for a volume that a cleanup frees.
+    /// The growth of all topics together, as opposed to a flood. It is known only for a volume that a cleanup frees.
     pub(crate) ordinary: Option<OrdinaryGrowth>,
     /// The projection behind these figures.
     pub(crate) pressure: Option<Pressure>,
@@ -226,7 +229,7 @@ impl VolumeBudget {
         self.curve.without_oldest(freed).lasts(room)
     }
 
-    /// Returns the same after `bytes` were freed for good, as by deleting a file that is not Kafka's.
+    /// Returns the budget after `bytes` were freed for good, as by deleting a file that is not Kafka's.
     pub(crate) fn without_files(&self, bytes: u64) -> Self {
         Self { free: self.free.saturating_add(bytes), ..self.clone() }
     }

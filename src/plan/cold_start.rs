@@ -304,6 +304,7 @@ fn unknown_partitions(
     unknown
 }
 
+/// Finds the newest of the `held` replicas of `partition`, and lists the brokers that are behind it.
 fn newest(
     hosts: &BTreeMap<i32, &DownHost>,
     partition: &TopicPartition,
@@ -468,7 +469,8 @@ pub(crate) struct StartSteps {
 }
 
 impl StartSteps {
-    /// `release` is the newest one that a host reports.
+    /// Chooses the start method, and the short replicas to replace because they could lead first. `release` is the
+    /// newest Kafka release that a host reports.
     pub(crate) fn of(hosts: &[DownHost], plan: &ColdStartPlan, release: Option<KafkaVersion>) -> Self {
         if let Some(gap) = &plan.metadata_gap {
             return Self { method: StartMethod::RepairMetadata, refills: Vec::new(), metadata: Some(gap.clone()) };

@@ -1,8 +1,9 @@
-//! The command that makes a plan.
+//! A krescue command line that is suggested to the operator as a next step.
 
 use super::AdminRequest;
 
-/// A command whose trial plan has passed the gate.
+/// A command that is known to work: krescue has made its plan as a trial, and that plan has passed the safety checks
+/// that precede an apply.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PlanCommand {
     /// What it does, as a command in lower case: `recover the broker`.

@@ -73,7 +73,8 @@ impl LeaderComparison {
         }
     }
 
-    /// Takes the leader's answer. A further question is always about an earlier epoch.
+    /// Takes the leader's answer. If the replica never had the epoch that the leader names, the next question is about
+    /// the replica's epoch before it. Otherwise the logs match until that epoch ends in either of them.
     pub(crate) fn answer(&mut self, answer: LeaderAnswer) {
         let Stage::Asking(asked, epochs) = &mut self.stage else {
             return;

@@ -153,7 +153,9 @@ impl TruncationSearch {
         (!self.done).then(|| self.epochs.latest()).flatten()
     }
 
-    /// Takes the leader's answer to [`TruncationSearch::question`].
+    /// Takes the leader's answer to `question`, and truncates the simulated log as the follower would. Without a usable
+    /// answer, or if the follower ends before the leader starts, only the offsets are compared, as after
+    /// `OFFSET_OUT_OF_RANGE`.
     pub(crate) fn answer(&mut self, answer: LeaderAnswer) {
         let Some(asked) = self.question() else { return };
         let before = self.end;

@@ -1,4 +1,5 @@
-//! Decides what a plan leaves for Kafka's next startup: an empty last segment, and the clean shutdown marker.
+//! Decides the *hand-over*, which is what a plan leaves for Kafka's next startup so that Kafka need not recover the
+//! logs again: an empty last segment, and the clean shutdown marker.
 //!
 //! The marker also decides whether the controller trusts a broker's replicas. A broker that registers with the epoch of
 //! its last run stays an eligible leader replica, which the controller elects without comparing logs. Kafka sends that
@@ -6,7 +7,8 @@
 //! it shortens a replica there, and an undo restores the epoch last. An empty marker still spares the log dir a
 //! recovery.
 //!
-//! That rule follows from a plan's verdicts, so it holds for stored plans too.
+//! Whether a replica is shortened is derived from the plan's verdicts and steps, so a stored plan needs no field for
+//! it.
 
 use std::collections::BTreeMap;
 
@@ -155,7 +157,7 @@ impl LogDirPlan {
 }
 
 impl LogDirFacts {
-    /// Works like [`LogDirPlan::was_closed_by_kafka`].
+    /// Checks whether the log dir has a clean shutdown marker that Kafka wrote, and not krescue.
     pub(crate) fn was_closed_by_kafka(&self, version: KafkaVersion) -> bool {
         self.is_clean() && !has_own_marker(version, |name| self.entry(name).map(|file| (file.len, file.mtime_ns)))
     }

@@ -1,4 +1,7 @@
 //! The host policy: restrictions set by the host's administrator that no option overrides.
+//!
+//! The policy comes from a file such as `/etc/krescue/policy.toml`. It can forbid a risk *class* of plans: A loses no
+//! data, B deletes what Kafka would delete too, and C deletes valid records.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,7 @@
 //! The stored form of an offline plan: its log dirs, their partitions, and the options and facts that it depends on.
+//!
+//! An *offline* plan changes a broker's files directly. `RecoveryPlan` holds every kind of it, not only recoveries. A
+//! *stamp* is a file's inode, length and time, by which an apply notices a change since planning.
 
 use std::path::PathBuf;
 
@@ -335,9 +338,10 @@ impl RecoveryPlan {
         self.undoes.is_none() && (self.act.always_needs_kafka_version() || self.partitions().any(deletes_segments))
     }
 
-    /// Returns the highest class of the steps that an apply runs; `None` if it runs none.
+    /// Returns the highest risk class of the steps that an apply runs, or `None` if it runs none. Class A loses no
+    /// data, B deletes what Kafka would delete too, and C deletes valid records.
     pub fn class(&self) -> Option<Class> {
-        // It deletes nothing, but the start that it allows gives the records up.
+        // A plan that accepts losses deletes nothing, but it allows the broker to start without those records.
         if self.accepts_losses() {
             return Some(Class::C);
         }

@@ -5,6 +5,8 @@
 //! old records as lost in two cases: Kafka wrote a metadata snapshot in those seconds, or the broker took more than 10
 //! seconds to create the new topic's directories. If the date in `meta.properties` shows that a recent copy changed
 //! the file times, krescue reports the records as lost.
+//!
+//! This matters because the old topic's high watermark would make the new, shorter log look as if it had lost records.
 
 use crate::terms::Timestamp;
 
@@ -37,7 +39,8 @@ pub(crate) enum CurrentDir {
 
 impl PartitionPast {
     /// Checks whether the partition's dir was deleted after the checkpoint was written. File times alone do not show
-    /// that, because a copy changes them. Both functions are called only on a suspicion.
+    /// that, because a copy changes them. `current` inspects the present dir, and `is_copy` tells whether the log dir
+    /// was copied. Both are called only if there is a sign of a deletion.
     pub(crate) fn is_of_deleted_dir(
         &self,
         current: impl FnOnce() -> Option<CurrentDir>,

@@ -254,6 +254,8 @@ struct Moves<'a> {
 }
 
 impl Moves<'_> {
+    /// Returns one rename on the same volume, and otherwise the steps that the module comment lists. The copy is
+    /// skipped if an interrupted move has completed it.
     fn steps(&self) -> Vec<Step> {
         let from = &self.inputs.from;
         let to = &self.inputs.to;

@@ -1,6 +1,7 @@
 //! Evidence about a partition's other replicas, and the safety checks and advice that depend on it.
 //!
-//! The text of a finding holds for a sole replica. The advice that needs another replica is added here.
+//! A finding (a problem that an inspection reports) is first worded as if the partition had no other replica. This
+//! module adds the advice that needs one, such as to refetch the partition from its leader.
 
 use serde::{Deserialize, Serialize};
 

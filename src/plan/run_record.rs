@@ -1,4 +1,7 @@
-//! The mark of a confirmed route that has not finished. A new dashboard notices it after a lost connection.
+//! The stored record that a run has not finished, by which a new dashboard notices the run after a lost connection.
+//!
+//! A *route* is the list of steps back to a broker that serves. A *run* applies a route that the operator has
+//! confirmed.
 
 use std::collections::BTreeSet;
 

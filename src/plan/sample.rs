@@ -1,4 +1,5 @@
-//! The sizes in a running broker's log dir at one moment. Every pane takes its sizes from here.
+//! A sample of the segment sizes and checkpointed offsets in a running broker's log dir at one moment. Every pane of
+//! the dashboard takes its sizes from one sample, so that the panes agree.
 
 use std::path::PathBuf;
 
@@ -9,7 +10,7 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct LogDirSample {
     pub(crate) path: PathBuf,
-    /// They are sorted by name.
+    /// The subdirectories, sorted by name.
     pub(crate) partitions: Vec<PartitionSample>,
     pub(crate) checkpoints: CheckpointTimes,
 }
@@ -55,7 +56,9 @@ impl PartitionSample {
         self.segments.iter().skip(first.unwrap_or(0))
     }
 
-    /// Gives `log` the segments of this sample. It keeps the timestamps and offsets that it has read and the sample has not.
+    /// Updates `log`, which an earlier and deeper read produced, from this sample. Timestamps read from batches stay
+    /// unless the segment has grown, and a high watermark that the broker reported stays until the checkpoint passes
+    /// it.
     pub(crate) fn apply_to(&self, log: &mut LogFacts) {
         let with_time = |new: &SegmentFacts| match SegmentFacts::find(&log.segments, new.base_offset) {
             Some(read) if new.time_source == TimeSource::FileTime && read.bytes >= new.bytes => {

@@ -1,4 +1,7 @@
-//! How much the scans of `prescan` and the proof of a process crash have spared a command, and why not more.
+//! Reports how many bytes a command did not have to read, and why it had to read the others.
+//!
+//! There are two ways to skip a read. `krescue prescan` checks segments ahead of time and saves the results. And if
+//! only the broker's process has crashed, the kernel has kept its writes, so most unflushed batches need no check.
 
 use std::collections::BTreeMap;
 

@@ -1,9 +1,10 @@
 //! The target and the result of a truncation.
 //!
-//! The result has the bytes of Kafka's `truncateTo` and a clean shutdown. The target must not be below the log start
-//! offset, and the ISR must be known. If the deleted batch holds the log start offset, an empty log starts there. After
-//! a crash, krescue refuses to truncate after damage in the same segment, because Kafka would truncate again at that
-//! damage. krescue removes a clean-shutdown marker while it works, so that Kafka would recover a half-truncated log.
+//! `krescue truncate` leaves the same bytes as Kafka's `truncateTo` followed by a clean shutdown. The target must not
+//! be below the log start offset, and the ISR must be known. If the deleted batch holds the log start offset, an empty
+//! log starts there. After a crash, krescue refuses to truncate after damage in the same segment, because Kafka would
+//! truncate again at that damage. krescue removes a clean-shutdown marker while it works, so that Kafka would recover a
+//! half-truncated log.
 //!
 //! The last stable offset counts only transactions that were open at the newest producer snapshot or began after it.
 

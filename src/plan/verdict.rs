@@ -1,4 +1,5 @@
-//! A plan's verdict on one log, and the risk classes.
+//! The *verdict* is what a plan does with one partition, such as recover it, refuse it, or wait for the operator's
+//! decision. The risk *class* of a plan says how much it deletes, and so how the operator must confirm it.
 
 use serde::{Deserialize, Serialize};
 
@@ -72,7 +73,7 @@ impl LossDecision {
     pub fn can_cut_here(&self) -> bool {
         match self.reason {
             LossReason::BatchesBehindCut | LossReason::LaterSegments | LossReason::SegmentEmptied => true,
-            // These come first among several reasons only if no damaged batch preceded them.
+            // `reason` is the first loss that the recovery met. If it is one of these, no damaged batch came before it.
             LossReason::LogStartBeyondEnd
             | LossReason::SwapIncomplete
             | LossReason::SegmentReplaced

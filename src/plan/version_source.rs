@@ -1,4 +1,5 @@
-//! Writes and reads the mark of a guessed Kafka version. A stored file holds the origin of its version only as text.
+//! Records in a text that the Kafka version was guessed. A stored file has no flag for that, only the *source* of its
+//! version, such as `class path of pid 812`. The source of a guess ends in ", not detected".
 
 /// The end of the source of an assumed version.
 const NOT_DETECTED: &str = "not detected";

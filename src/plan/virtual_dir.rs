@@ -1,4 +1,7 @@
 //! An in-memory model of a partition directory with the planned changes applied. The latest changes can be rolled back.
+//!
+//! The simulated recovery changes this model instead of the disk. The plan's steps are then the difference between the
+//! listing and the model.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, Deref, RangeBounds};
@@ -186,7 +189,7 @@ impl VirtualDir {
         }
     }
 
-    /// Returns whether `source` may be renamed to its first piece.
+    /// Returns whether the segment file `source`, which is being split into pieces, may be renamed to its first piece.
     ///
     /// It may not if it stays under its own name. It also may not if its offsets go backward so far that its last piece
     /// would fit the new name: Kafka would fail to start on the whole file under that name.

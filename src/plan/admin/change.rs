@@ -1,6 +1,8 @@
 //! One change to a running cluster: the action, the previous values, the data loss and the risk class.
 //!
-//! A change also tells whether the operator must restore it, or whether it may stay.
+//! The risk class is A if no data is lost, B if Kafka will delete sooner or others are affected, and C for data loss. A
+//! *temporary* change, such as an emergency retention, saves the old values. The operator later restores those, or
+//! *keeps* the change.
 
 use std::path::Path;
 
@@ -291,7 +293,8 @@ impl AdminChange {
         matches!(&self.act, AdminAction::TopicConfigs { changes, .. } if changes.iter().all(raises_limit))
     }
 
-    /// Checks whether the verdict reminds of this change, unless it was applied as a lasting one.
+    /// Checks whether krescue reminds the operator to restore or keep this change, unless it was applied as a lasting
+    /// one.
     pub(crate) fn is_temporary(&self) -> bool {
         self.can_be_restored() && self.keep_request().is_some() && !self.only_keeps_more()
     }

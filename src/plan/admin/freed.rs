@@ -227,6 +227,8 @@ impl DeletionTimes {
         results.into_values().collect()
     }
 
+    /// Records how much the broker's logs have shrunk, and splits that into freed and pending bytes. A deletion counts
+    /// as freed once `file.delete.delay.ms` has passed since it was first seen.
     fn measured(&mut self, sample: &FreeingProgress, of: &BrokerFreed) -> BrokerResult {
         let Some(deleted) = of.freed() else {
             return BrokerResult {

@@ -1,6 +1,9 @@
 //! Plans that change a running cluster through the Kafka admin protocol.
 //!
 //! An [`AdminRequest`] is answered by an [`AdminPlan`], which consists of [`AdminChange`]s or of one [`AdminTask`].
+//!
+//! A *change* is an action such as setting a topic config or a quota, deleting records or moving a replica. A *task*,
+//! such as an election, changes no setting and has no undo.
 
 mod change;
 pub(crate) mod freed;

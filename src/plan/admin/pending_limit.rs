@@ -1,4 +1,5 @@
-//! A change that waits for a broker, because Kafka takes a topic's settings only while it is running.
+//! A *pending limit* is a topic's new retention or segment settings, chosen while the broker is down. Kafka takes a
+//! topic's settings only while it is running, so krescue stores them and sends them later.
 
 use serde::{Deserialize, Serialize};
 
@@ -72,7 +73,8 @@ impl PendingLimit {
         }
     }
 
-    /// Checks whether there is nothing left to send, given the `current` value of each key.
+    /// Checks whether there is nothing left to send, given the `current` value of each key. A limit that krescue
+    /// proposed is also met by a lower or slightly higher one. The operator's own must match exactly.
     pub(crate) fn is_met(&self, current: impl Fn(&str) -> Option<i64>) -> bool {
         self.set.iter().all(|(key, _)| match (current(key), self.value(key)) {
             (Some(now), Some(wanted)) if self.is_proposed => {

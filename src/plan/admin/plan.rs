@@ -2,6 +2,9 @@
 //!
 //! krescue changes no file for such a plan; it sends requests to a broker. The plan is shown, hashed, confirmed and
 //! audited like an offline plan. Its hash is the SHA-256 of the JSON of its [`AdminPlanKind`], so that JSON is fixed.
+//!
+//! A plan has one or more *parts*, each a change to one topic, partition or quota. Or it has one *task*, such as an
+//! election, which has no undo. Its *loss account* lists the records that it deletes.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,7 @@
-//! Which producer quota applies to a client. Kafka takes the first level that has one, even if a later one is lower.
+//! Finds the producer quota that applies to a client, so that krescue can tell whether a new quota would take effect.
+//!
+//! A *level* is whom a quota is set for: a user, a client id or both, each by name or as the default. Kafka takes the
+//! most specific level that has a quota, even if a less specific one is lower.
 
 use std::collections::BTreeMap;
 

@@ -261,7 +261,8 @@ impl AdminRequest {
         }
     }
 
-    /// Checks whether a stored plan does what was requested.
+    /// Checks whether a stored plan does what was requested. In a plan of several parts, each request must have its
+    /// part or be listed as skipped, and the plan may have no other part.
     pub(crate) fn is_met_by(&self, plan: &AdminPlan) -> bool {
         if let Some(task) = plan.task() {
             return task.request == *self;

@@ -1,4 +1,6 @@
 //! Converts between the time that a topic's limits keep and the space that they take.
+//!
+//! The review of a retention change uses this to show how far back the topic will reach, and how large it will be.
 
 use serde::{Deserialize, Serialize};
 
@@ -47,7 +49,8 @@ pub(crate) struct TopicLimits {
 pub(crate) type BytesByAge = Vec<(u64, u64)>;
 
 impl TopicLimits {
-    /// `logs` is empty if the ages of the records are unknown.
+    /// Returns how far back the records reach under these limits, and which limit decides. `logs` is empty if the ages
+    /// of the records are unknown.
     pub(crate) fn time_kept(self, logs: &[BytesByAge]) -> TimeKept {
         let Some(limit) = self.bytes else {
             return self.ms.map_or(TimeKept::Unlimited, TimeKept::TimeLimit);

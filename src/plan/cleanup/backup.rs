@@ -1,4 +1,7 @@
 //! Decides whether a cleanup can keep a backup.
+//!
+//! A cleanup deletes files to free space, and its backup is a copy of them in the quarantine dir. A backup on the
+//! volume that is being freed would use up the gain, so only a quarantine on another volume has room.
 
 use std::path::{Path, PathBuf};
 

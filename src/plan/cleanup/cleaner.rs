@@ -1,6 +1,7 @@
 //! Estimates what Kafka's log cleaner would free of a partition, and the space that it needs for that.
 //!
-//! The estimate is for a run now, or for the runs that the cleaner makes soon after a stopped broker starts.
+//! The cleaner writes a compacted *copy* of the segments before it deletes them, which can fill the volume. The
+//! estimate is for a run now, or for the runs that the cleaner makes soon after a stopped broker starts.
 
 use std::path::PathBuf;
 
@@ -128,8 +129,8 @@ pub(super) struct CleanerRun {
 }
 
 impl CleanerRun {
-    /// Returns the run that a short `max.compaction.lag.ms` causes. It frees nothing unless a history or the keys show
-    /// that.
+    /// Estimates the run that a short `max.compaction.lag.ms` causes. Overwritten records count as freed only if
+    /// earlier runs or a sample of the keys show how many there are.
     pub(super) fn of(log: &RetainedLog, tombstones: Tombstones, now: Timestamp) -> Self {
         let Some(dirty) = (CompactionFacts { log: &log.facts, limits: &log.limits, now }).dirty_part() else {
             return Self::default();
@@ -190,8 +191,8 @@ fn overwritten_of(log: &RetainedLog, new_bytes: u64) -> Option<u64> {
     Some(whole((1.0 - kept.lasting) * float(new_bytes)).saturating_sub(kept.key_set_bytes))
 }
 
-/// Returns the bytes that the next run is expected to keep. An alarm needs these, and an all-clear the most it may
-/// keep.
+/// Returns the bytes that the next run is expected to keep. That suits a warning, whereas a statement that the copy
+/// fits needs the upper bound of `most_kept`.
 pub(crate) fn expected_kept(log: &RetainedLog, part: &DirtyPart) -> Option<u64> {
     Some(part.clean_bytes + part.dirty_bytes.saturating_sub(overwritten_of(log, part.dirty_bytes)?))
 }
@@ -300,7 +301,8 @@ pub(crate) struct FirstRuns<'a> {
 }
 
 impl<'a> FirstRuns<'a> {
-    /// Returns `None` if the cleaner leaves `log` alone.
+    /// Predicts whether the cleaner runs at the start, and whether the first write rolls the active segment and makes
+    /// it run again. Returns `None` if it does neither.
     pub(crate) fn of(log: &'a RetainedLog, now: Timestamp) -> Option<Self> {
         let limits = &log.limits;
         if !limits.cleaner_enabled || !limits.policy.compacts() {

@@ -1,11 +1,13 @@
-//! How a plan holds the work of a cleanup: the deletions in each directory, with their cost and totals.
+//! How a plan stores the work of a cleanup, which frees disk space: the deletions in each directory, with their totals
+//! and their *cost*, which is the kind of data that they lose.
 //!
 //! # Compactions
 //!
-//! A compaction is a deletion of the cost [`DeletionCost::PastRetention`] in a partition whose config is `compact`. No
-//! other cleanup sets that. Each segment has one `CopyPart` step from itself, and the segment in which the reading ends
-//! has that end as its next offset. The job reads the keys again, so the plan need not list the records. The step of a
-//! disposable segment starts at the end of the file.
+//! krescue can compact a stopped broker's partition itself. A plan stores that as a deletion with the cost
+//! `PastRetention` in a partition whose config is `compact`, a pair that no other cleanup produces. Each rewritten
+//! segment has one `CopyPart` step from itself. The `next_offset` of one segment says how far the keys were read. The
+//! job reads the keys again, so the plan need not list the records. If a segment keeps no record that is needed, its
+//! step starts at the end of the file.
 //!
 //! # Deletions outside the partitions
 //!

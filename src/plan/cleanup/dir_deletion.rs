@@ -1,4 +1,7 @@
-//! The remedy that deletes stale files or old segments of one partition dir. Unlike the others, it can be marked in part.
+//! One row in the list of ways to free space: deleting the stale files or the oldest segments of one partition dir.
+//!
+//! To *mark* is to select for deletion. Other rows are marked as a whole, but this one consists of *pieces*, of which
+//! the first few can be marked: for example, the oldest 3 of 10 segments.
 
 use std::path::PathBuf;
 

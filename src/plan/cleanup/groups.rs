@@ -1,4 +1,6 @@
 //! The committed offsets of consumer groups, as read from this broker's `__consumer_offsets`.
+//!
+//! A cleanup uses them to name the groups that have not yet read the segments that it would delete.
 
 use std::collections::{BTreeMap, BTreeSet};
 

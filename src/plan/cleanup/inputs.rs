@@ -1,8 +1,8 @@
 //! The inputs of a cleanup: the stale files, and the segments of each log that it may delete.
 //!
-//! The segments follow from the log's retention verdicts. They include those that the leader has deleted from its copy,
-//! and those that are in tiered storage. Deleting a segment that is in tiered storage loses nothing, and the log start
-//! offset stays.
+//! A cleanup frees disk space. It may delete the segments that Kafka's retention would delete, those that the leader
+//! has deleted from its copy, and, as data loss, the oldest valid ones. It may also delete segments that are in tiered
+//! storage, which loses nothing and keeps the log start offset.
 
 use std::path::PathBuf;
 
@@ -155,7 +155,8 @@ pub(crate) fn past_retention(facts: &LogFacts, judged: &LogRetention, certain: b
     log_of(facts, segments)
 }
 
-/// Returns `closed` with the active segment of `log` added, or `None` if that must stay.
+/// Returns `closed` with the active segment of `log` added, or `None` if that must stay. It can go only if it has
+/// records, all older segments go too, and the high watermark is not known to be below its end.
 pub(crate) fn with_active_segment(
     log: &RetainedLog,
     closed: Option<&FreeableLog>,
@@ -183,7 +184,8 @@ pub(crate) fn with_active_segment(
     Some(all)
 }
 
-/// Checks whether no valid record of a log is given up for space.
+/// Checks whether a cleanup must keep the valid records of a log: it is compacted, internal, tiered or not the current
+/// copy.
 pub(super) fn is_protected(facts: &LogFacts, limits: &RetentionLimits) -> bool {
     let topic = &facts.topic_partition.topic;
     facts.role != LogRole::Current
@@ -240,7 +242,8 @@ impl LeaderCopy {
         LeaderOnDisk { start: self.local_start, end: self.log_end, bytes: self.bytes }
     }
 
-    /// Returns `known` with the segments that the leader has deleted marked as given up, or `None` if that adds none.
+    /// Returns `known` with the segments that the leader has deleted marked as past retention, or `None` if that adds
+    /// none.
     pub(crate) fn deleted_segments(
         &self,
         (facts, limits): (&LogFacts, &RetentionLimits),

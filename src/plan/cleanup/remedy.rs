@@ -1,6 +1,8 @@
 //! A [`Remedy`] is anything that frees space on a volume, whether its broker is stopped or running.
 //!
-//! The command line selects a row of the list by a [`RowName`], such as `move:orders-1`.
+//! Examples are deleting old segments, moving a partition and lowering a topic's retention. Each remedy is a *row* in
+//! the list that `krescue cleanup` and the dashboard show, and a *marked* row is a selected one. The command line names
+//! a row by a `RowName`, such as `move:orders-1`. A volume is *served* while the broker runs on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -267,7 +269,7 @@ impl Remedy {
         }
     }
 
-    /// Returns its group in that list, where the compactions follow the expired segments.
+    /// Returns its sort key in the list of a volume that is not served. Compactions follow the expired segments.
     pub(crate) fn group(&self) -> (u8, bool) {
         (self.order(), self.is_compaction())
     }
@@ -379,7 +381,7 @@ impl Remedy {
         self.loses_records() && self.is_limit() && self.freed == 0
     }
 
-    /// Checks whether it also ends the growth.
+    /// Checks whether it sets a retention limit, which also stops the topic from growing.
     pub(crate) fn is_limit(&self) -> bool {
         matches!(self.action, RemedyAction::Fit(_) | RemedyAction::Retention(_) | RemedyAction::LocalRetention { .. })
     }
@@ -591,6 +593,7 @@ pub(crate) fn can_shorten(log: &RetainedLog, on: &[PathBuf]) -> bool {
         && !log.limits.may_be_tiered()
 }
 
+/// Halves `retention.ms` of one topic, rounded to hours or minutes, until that frees `target` more bytes than now.
 fn shorter_retention(logs: &[&RetainedLog], now: Timestamp, target: u64) -> Option<Remedy> {
     let freed = |overrides: WhatIf| -> u64 {
         let of_log = |log: &&RetainedLog| {

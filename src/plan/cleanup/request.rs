@@ -1,4 +1,7 @@
-//! A request to free space, as the command line, the dashboard and the route make it.
+//! A request to free disk space, from the command line, the dashboard, or the steps that krescue suggests.
+//!
+//! A *remedy* is one way to free space, such as deleting old segments or moving a partition. Each is a *row* in the
+//! cleanup's list. A request names rows (it *marks* them), a kind of data, or an amount for krescue to select.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -118,7 +121,7 @@ pub(crate) enum BackupChoice {
 }
 
 impl BackupChoice {
-    /// Proposes a backup only if the plan can have one, as the next step does.
+    /// Returns the default choice: a backup, unless it is known not to fit.
     pub(crate) fn proposed_for(room: BackupSize) -> Self {
         if room.fits() { Self::Kept } else { Self::None }
     }

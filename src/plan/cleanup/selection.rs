@@ -3,6 +3,10 @@
 //! The last resort is an active segment, whose deletion leaves its partition empty. If a selection frees less than it
 //! was asked for, a [`SelectionObstacle`] says why. A cleanup of several volumes splits its list by volume, and joins
 //! the selections.
+//!
+//! The *candidates* are all rows that could be selected: stale files, the oldest segments of each log, and the other
+//! *remedies*, such as moves and compactions. The *marks* are the rows that the operator has selected. The selection
+//! adds rows to those until the volume gains the requested bytes.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -164,10 +168,10 @@ impl<'a> Candidates<'a> {
         }
     }
 
-    /// Returns the place of those records in the order of deletion, if the `newest` of them is from this time.
+    /// Returns the sort key for deleting the records of `partition` below `end`, of which `newest` is the latest time.
     ///
-    /// What every group has read goes first. After ordinary growth, that holds among the large topics, which then lose
-    /// the same share of their time.
+    /// Records that every consumer group has read are deleted first. If the volume filled because all topics grew, the
+    /// large topics come before the others, and each loses the same percentage of its retention time.
     pub(crate) fn rank(&self, partition: &TopicPartition, end: Offset, newest: Timestamp) -> impl Ord + use<> {
         let cut = self.others.budget.ordinary.as_ref().and_then(|ordinary| ordinary.cut(&partition.topic, newest));
         let risk = self.risk(partition, end);
@@ -423,7 +427,7 @@ fn is_offered(stale: &StaleFiles) -> bool {
     stale.proof == StaleProof::Proved && stale.kind != UsageKind::StrayDirs
 }
 
-/// Returns the number of the oldest segments that Kafka has given up.
+/// Returns how many of the oldest segments can go without loss: past retention, deleted by the leader, or uploaded.
 fn given_up(log: &FreeableLog) -> usize {
     let segments = log.segments.iter();
     segments.take_while(|segment| segment.past_retention).count()
@@ -658,6 +662,7 @@ impl<'a> Selector<'a> {
         }
     }
 
+    /// Builds the result. It drops the parts of each partition that a move or a refetch has since taken whole.
     fn finish(mut self) -> Selection {
         let all = self.all;
         for remedy in &mut self.remedies {

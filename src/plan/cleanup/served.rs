@@ -1,4 +1,7 @@
 //! Finds, sizes and lists the remedies that free a volume while a running broker keeps serving it.
+//!
+//! A *remedy* is one way to free space, such as a move or a lower retention, and is one *row* of the list. A topic
+//! *floods* the volume if it alone fills it. The *route* is the list of steps that krescue suggests.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -170,7 +173,9 @@ impl TopicLogs<'_> {
 }
 
 impl ServedVolume<'_> {
-    /// Returns the rows for the `asked` bytes. Without an amount, it proposes one. It marks no row as the best.
+    /// Returns the rows that free the `asked` bytes, or a proposed amount, beyond what Kafka is already freeing. They
+    /// are in the order of loss: other files, moves, tiered storage, sooner rolls and compactions, lower retention, and
+    /// deleted records. The caller chooses the best row.
     pub(crate) fn remedies(&self, dir: &Path, asked: Option<u64>, choices: &Choices) -> RemedyList {
         let budget = VolumeBudget::of(self.pressure);
         let (leaving, staying) = self.replicas();
@@ -444,7 +449,7 @@ impl ServedVolume<'_> {
         self.limited(of, bytes, RemedyAction::LocalRetention { topic, bytes })
     }
 
-    /// Returns the row that makes the volume fit. It has no request while the chosen topics are not enough.
+    /// Returns the row that shortens the retention of the large topics until the volume no longer fills.
     fn fit(&self, choices: &Choices, asked: Option<u64>) -> Option<Remedy> {
         let projection = &self.pressure.projection;
         let fit = projection.fit(&choices.topics, asked)?;
@@ -582,7 +587,7 @@ impl ServedVolume<'_> {
         };
         let loads: Vec<DirLoad> = self.open_dirs.iter().filter_map(load).collect();
         let moves = Balance::plan(&loads, DEFAULT_TOLERANCE).moves;
-        // That command does not know how the volumes grow.
+        // `krescue balance` ignores how the volumes grow, so check that each destination keeps room for that.
         for volume in self.volumes {
             let arriving: u64 =
                 moves.iter().filter(|planned| volume.holds(&planned.to)).map(|planned| planned.bytes).sum();

@@ -7,6 +7,9 @@
 //!
 //! The stamp is the modification time, in ns, of a file that changes before the same loss can happen again. An
 //! acceptance therefore ends by itself, and a new loss needs a new one. An edit by krescue ends none: see [`edited_at`].
+//!
+//! A known loss of records makes krescue advise against starting the broker. `krescue accept-loss` lists the loss in
+//! this file, after which it is only a note.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

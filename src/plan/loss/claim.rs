@@ -1,4 +1,7 @@
 //! Decides whether a plan may be called "No data loss". Every front end takes those words from [`LossEvidence::claim`].
+//!
+//! The evidence is the plan's loss account (its list of lost records and of checks that could not be made) and its risk
+//! class: A loses no data, B deletes what Kafka would delete too, and C deletes valid records.
 
 use std::collections::BTreeSet;
 
@@ -40,6 +43,7 @@ pub(crate) struct LossEvidence {
 }
 
 impl LossEvidence {
+    /// Returns the most serious statement that applies. `NoLoss` needs every check to have been made.
     pub(crate) fn claim(self) -> LossClaim {
         if self.class == Class::C {
             return LossClaim::Risk(Class::C);
@@ -150,7 +154,7 @@ fn record_class(log: &PartitionPlan) -> Option<Class> {
     }
 }
 
-/// Returns the checks that an offline plan needs for its all-clear, and that could not be made.
+/// Returns the checks that an offline plan needs in order to claim "No data loss", and that could not be made.
 ///
 /// A recovery takes the place of Kafka's own, so it answers for the startup. Any other plan answers only for its own
 /// steps, and its planner counts a file that it cannot prove harmless as a loss or leaves it alone.

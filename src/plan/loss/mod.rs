@@ -1,4 +1,5 @@
-//! The loss account: the records that are gone or will go.
+//! The *loss account* lists the records that are already lost, or that a plan or Kafka's next startup will delete. Each
+//! entry is an offset range of one partition. The account also names the checks that could not be made.
 //!
 //! Verdicts, plans, confirmations, results and audit entries are all written from it. The JSON names are stable, and
 //! the account is stored beside its plan.
@@ -397,7 +398,8 @@ impl LossAccount {
             .order_by(|a, b| (a.cause, &a.partition, a.first_offset).cmp(&(b.cause, &b.partition, b.first_offset)));
     }
 
-    /// Names the affected groups in every entry. `end_of` returns the log end offset that a partition will have.
+    /// Names the consumer groups that each loss affects: those that had not read the records, and those whose commit
+    /// will be after the log's end. `end_of` returns the log end offset that a partition will have.
     pub(crate) fn name_groups(
         &mut self,
         commits: &GroupCommits,
@@ -435,7 +437,8 @@ impl LossAccount {
         }
     }
 
-    /// Adds `compared`, in place of what the files alone say about the same offsets.
+    /// Adds the entries that come from a comparison with the leaders. They replace what the files alone say about the
+    /// same offsets.
     pub(crate) fn merge_compared(&mut self, compared: Vec<LossEntry>) {
         let key = |entry: &LossEntry| (entry.cause, entry.state, entry.last_offset);
         self.entries.retain(|old| {

@@ -1,4 +1,5 @@
-//! Derives the loss account of a plan for the running cluster.
+//! Derives the loss account (the list of records that will be lost) of a change to the running cluster, such as a lower
+//! retention, a deletion of records or the abort of a transaction.
 
 use super::{
     AffectedGroup, Count, GroupEffect, LossAccount, LossCause, LossEntry, OtherCopies, RecordState, Unchecked,
@@ -70,6 +71,7 @@ impl LossAccount {
     }
 }
 
+/// Returns an entry for records that every replica deletes.
 fn everywhere(partition: &str, range: (Option<Offset>, Option<Offset>), state: RecordState) -> LossEntry {
     LossEntry {
         other_copies: OtherCopies::None,

@@ -1,7 +1,10 @@
 //! Derives the entries of a loss account from the partitions of an offline plan and their findings.
 //!
-//! That includes the loss of a whole replica, whether other brokers keep the lost records, and the signs of a power
-//! cut: bytes that Kafka wrote are not on disk.
+//! The loss account lists the offset ranges that are lost or will be. A *cut* is a finding at which Kafka's recovery
+//! removes bytes, a *tail* is a lost range at the end of a log, and the *holders* are the partition's other brokers. A
+//! log is *dense* if every offset has a record, so that offsets count records.
+//!
+//! The module also finds the signs of a power failure, after which bytes that Kafka wrote are not on disk.
 
 use super::{Count, LossAccount, LossCause, LossEntry, OtherCopies, RecordState, Unchecked, is_dense, span};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, PartitionFile};
@@ -98,6 +101,8 @@ impl<'a> LogLosses<'a> {
         Some(Self { log, outlook, holders })
     }
 
+    /// Returns what the partition's verdict loses, then the damage that stays in the log, and then what the other
+    /// replicas lose by following this one.
     fn entries(&self) -> Vec<LossEntry> {
         let mut entries = match &self.log.verdict {
             Verdict::Ask(ask) => match ask.decided {
@@ -497,7 +502,7 @@ impl Holders {
         }
     }
 
-    /// Returns the same for a tail of which no byte is left.
+    /// Like `copies_of_tail`, for a tail of which no byte is left to compare with the leader.
     pub(crate) fn copies_of_lost_tail(&self, first: Offset, end: Offset) -> OtherCopies {
         if self.proof.is_some_and(|proof| proof.refills(first, end)) {
             return OtherCopies::Proved;
@@ -567,8 +572,8 @@ fn has_sign_of_lost_writes(log: &PartitionPlan) -> bool {
 }
 
 impl LogDirPlan {
-    /// Checks whether this applied plan caused the sign in `now`: it cut the log there, or it removed the marker of the
-    /// clean shutdown that left the log so.
+    /// Checks whether this applied plan, and not a power failure, made the log look short in the later scan `now`. The
+    /// plan either cut the log there, or removed the marker of the clean shutdown that left the log so.
     pub(crate) fn explains_sign(&self, now: &PartitionPlan) -> bool {
         let last_base = now.segments.last().map(|segment| segment.base_offset);
         let end = now.log_end_offset.or(last_base);

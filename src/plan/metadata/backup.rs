@@ -1,4 +1,4 @@
-//! The file that `metadata backup` writes.
+//! The file that `krescue metadata backup` writes: a copy of the KRaft metadata, from which a lost log is rebuilt.
 //!
 //! ```text
 //! header    one line of JSON: kind, schema, cluster_id, created, host, node_id, source, files [name, bytes]

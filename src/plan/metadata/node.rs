@@ -1,4 +1,5 @@
-//! What a stopped node holds, as a repair sees it.
+//! What a stopped KRaft node holds (its metadata log, partition dirs and settings), as the input for repairing that
+//! log.
 //!
 //! [`LocalNode`] is this host's node. [`NodeFacts`] is the form that `metadata export` writes for the other hosts, and
 //! has no secrets.

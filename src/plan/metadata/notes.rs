@@ -1,4 +1,5 @@
-//! What a plan tells the operator: what is lost, what is guessed, and what must be done by hand.
+//! The messages of a plan that repairs the KRaft metadata log: what is lost, what is guessed, and what must be done by
+//! hand. The *facts* of a node are the file that `krescue metadata export` writes there.
 
 use std::collections::BTreeSet;
 

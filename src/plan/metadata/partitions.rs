@@ -1,7 +1,8 @@
 //! Matches the partition dirs with the metadata.
 //!
-//! For a rebuild, [`topics`] merges the dirs of all hosts with the readable records, and chooses each partition's
-//! leader. [`KnownPartitions`] compares this host's dirs with the metadata that the node will run on.
+//! A *rebuild* writes a new KRaft metadata log after records were lost. For that, `topics` merges the dirs of all hosts
+//! with the readable records, and chooses each partition's leader. `KnownPartitions` compares this host's dirs with the
+//! metadata that the node will run on. A *stray* is a dir that Kafka has renamed to `-stray`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -121,7 +122,8 @@ pub(super) enum Authority {
     Records,
 }
 
-/// Returns all topics by name.
+/// Merges the recorded topics with the partition dirs of all `nodes`. A stray counts only if the records assign it to
+/// its node, or a lost record may have. Refuses if the dirs give a topic two ids.
 pub(super) fn topics<'a>(
     records: &'a ReadableRecords,
     nodes: &[&'a NodeFacts],
@@ -276,7 +278,8 @@ impl KnownPartitions {
         self.restore_among(node, node.replicas.iter())
     }
 
-    /// Does the same for some of the node's dirs.
+    /// Like `restore_strays`, for some of the node's dirs. An empty dir that took a stray's name is renamed to
+    /// `-delete`.
     pub(super) fn restore_among<'a>(
         &self,
         node: &LocalNode,

@@ -1,4 +1,5 @@
-//! Chooses the settings of each topic after a loss, so that Kafka deletes and compacts nothing that it would have kept.
+//! Chooses the settings of each topic when a KRaft metadata log that has lost records is rebuilt, so that Kafka deletes
+//! and compacts nothing that it would have kept.
 //!
 //! A lost record may have set any override of an older topic, and any dynamic default of the brokers. Only an override
 //! that was written after the last loss is known. A topic's cleanup policy is never changed: its retention and its
@@ -139,7 +140,8 @@ impl<'a> TopicProtector<'a> {
         self.defaults.as_ref().is_none_or(|all| all.iter().any(test))
     }
 
-    /// Returns the overrides that the new snapshot gives a topic.
+    /// Returns the overrides that the new snapshot gives a topic: the recorded ones and the operator's, with retention
+    /// and compaction turned off wherever a lost record may have changed them.
     pub(super) fn configs(&mut self, name: &'a str, topic: &MergedTopic<'_>) -> Configs<'a> {
         let records = self.records;
         // The configs of a topic can outlive its own record. Those of an older topic with the same name do not apply.

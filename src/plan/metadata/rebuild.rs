@@ -1,4 +1,5 @@
-//! Writes the records of a snapshot that describes the partition dirs.
+//! Rebuilds lost KRaft metadata: writes the records of a new snapshot from the readable records and from the *facts* of
+//! each node, which list its partition dirs and come from `krescue metadata export`.
 //!
 //! Broker and controller registrations are left out. Every node registers again when it starts.
 //!
@@ -87,6 +88,8 @@ pub(super) struct Rebuild<'a> {
 }
 
 impl Rebuild<'_> {
+    /// Writes the feature levels, each topic with its partitions and protective settings, the ACLs and the next
+    /// producer id. Refuses if nodes or partitions are missing without consent, or if a topic may be tiered.
     pub(super) fn run(&self) -> Result<Rebuilt, MetadataRefusal> {
         let records = self.records;
         let inputs = self.inputs;
@@ -130,8 +133,7 @@ impl Rebuild<'_> {
                     emptied.push(format!("{name}-{number}"));
                 }
                 // A follower that reads this record before its leader registers does not fetch until the next election,
-                // and
-                // Kafka 3 holds none. With eligible leader replicas, Kafka holds one, but never for a leaderless
+                // and Kafka 3 holds none. With eligible leader replicas, Kafka holds one, but never for a leaderless
                 // partition.
                 if record.replicas.len() > 1 && level(ELR_VERSION) == 0 {
                     record.leader = -1;

@@ -95,7 +95,8 @@ pub(crate) enum RecommendedRepair {
     Rebuild,
 }
 
-/// Returns the repair that fits the damage and the node's role.
+/// Returns the repair that fits the damage and the node's role. A node with a quorum behind it refetches the log. The
+/// only voter prefers what loses nothing (removing files, a merge, another node's copy), and rebuilds as a last resort.
 pub(crate) fn advise(node: &LocalNode) -> RecommendedRepair {
     let diagnosis = &node.diagnosis;
     let known = KnownPartitions::local(node);
@@ -348,8 +349,9 @@ impl MetadataDraft {
         })
     }
 
-    /// A start that the guard file stops still creates an empty `leader-epoch-checkpoint` and deletes the `.deleted`
-    /// files. The steps do the same, so that such a start leaves a state from which the plan can be resumed or undone.
+    /// Returns the file operations in `__cluster_metadata-0`. A start that `GUARD_FILE` stops still creates an empty
+    /// `leader-epoch-checkpoint` and deletes the `.deleted` files. The steps do the same, so that such a start leaves a
+    /// state from which the plan can be resumed or undone.
     fn steps(&mut self, entries: &[EntryFacts], node: &LocalNode) -> Vec<Step> {
         let len = |name: &str| entries.iter().find(|entry| entry.name == name).map(|entry| entry.len);
         let mut reason = step_reason(self.method).to_owned();

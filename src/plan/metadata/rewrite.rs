@@ -1,4 +1,5 @@
-//! Plans the repairs that replace the content of the metadata log.
+//! Plans the repairs that replace the content of a damaged KRaft metadata log. The *facts* of another node describe its
+//! log and partition dirs, and come from `krescue metadata export`.
 //!
 //! [`plan_merge`] writes one new snapshot from the readable records and, where records are lost, from the partition
 //! dirs. [`plan_copy`] takes another node's copy of the log. [`plan_single_voter`] makes a quorum of this node alone,
@@ -105,7 +106,9 @@ impl<'a> MergeInputs<'a> {
     }
 }
 
-/// Plans a new snapshot for a voter. `method` is [`MetadataMethod::Merge`] or [`MetadataMethod::Rebuild`].
+/// Plans a new snapshot for a voter. `method` is `Merge` or `Rebuild`. A merge that has lost nothing only rewrites the
+/// records. Otherwise the lost ones are reconstructed from the partition dirs. That is refused if another node has an
+/// intact copy, and a rebuild is refused if nothing is lost.
 pub(crate) fn plan_merge<'a>(
     node: &'a LocalNode,
     inputs: &MergeInputs<'a>,

@@ -112,7 +112,9 @@ fn step(user: &StartupUser, refused: &Denied<'_>) -> Fix {
     })
 }
 
-/// Checks every directory and file against the broker's user.
+/// Reports each log dir and partition with a file that the broker's user cannot use, and the fix that changes its
+/// owner. The effect depends on the place: Kafka exits for the metadata log, Kafka 4 empties the segments that it
+/// recovers in an unwritable directory, and otherwise the log dir fails.
 pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
     let Some(user) = &facts.user else {
         return Vec::new();

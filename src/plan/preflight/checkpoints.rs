@@ -1,7 +1,7 @@
 //! Checks the checkpoint files, and rebuilds those that are malformed.
 //!
-//! An offset checkpoint of a log dir keeps its usable entries. Each partition has a `leader-epoch-checkpoint` of its
-//! own.
+//! An offset checkpoint of a log dir is rewritten from its `.tmp` copy or its valid lines. A partition's
+//! `leader-epoch-checkpoint` is rebuilt from the epochs in its batches. `krescue preflight --fix` applies both.
 
 use std::collections::{BTreeMap, BTreeSet};
 

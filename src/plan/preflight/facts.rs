@@ -1,5 +1,5 @@
-//! The inputs of the preflight rules. They are gathered from file names, sizes and small files, without scanning
-//! segments.
+//! The inputs of the preflight rules, which are the pure functions that predict how Kafka's next startup will go. The
+//! facts are gathered from file names, sizes and small files, without scanning segments.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

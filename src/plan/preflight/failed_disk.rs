@@ -1,9 +1,9 @@
 //! Advises on a log dir whose disk failed: which partitions it held, which have no other copy, and what to do before
 //! and after startup.
 //!
-//! An evacuation of the disk is not finished while partitions are not copied or salvaged, or the source is still in
-//! `log.dirs`. A change of `log.dirs` is given in the broker's own paths, which in a container differ from those of the
-//! host.
+//! An *evacuation* (`krescue evacuate`) copies the disk's partitions to other log dirs. It is reported as unfinished
+//! while partitions are not copied, a copy has unread bytes that await a salvage, or the disk is still in `log.dirs`. A
+//! change of `log.dirs` is given in the broker's own paths, which in a container differ from those of the host.
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -115,6 +115,8 @@ pub(crate) fn failed_verdict(facts: &StartupFacts, path: &Path, is_copied: impl 
     "NO DATA AT RISK: every partition on the disk has another in-sync replica.".to_owned()
 }
 
+/// Returns the partitions that the metadata places on the `failed` dir, or `None` if the metadata or the dir's id is
+/// unknown.
 fn on_dir(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<LostPartition>> {
     let image = facts.image.as_ref()?;
     let id = failed_id(facts, failed, node)?;
@@ -339,6 +341,7 @@ pub(crate) fn evacuated(facts: &StartupFacts) -> Vec<Evacuated<'_>> {
     sources.filter_map(|source| evacuation_progress(facts, source)).collect()
 }
 
+/// Returns which partitions of `source` have a matching copy, or `None` if none has. Marker files show the targets.
 fn evacuation_progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<Evacuated<'a>> {
     let marked = |of: &LogDirFacts, on: &LogDirFacts| on.entry(&marker_name(&of.path)).map(|marker| marker.mtime_ns);
     // A replaced disk can have become the target of a later evacuation.
@@ -372,7 +375,8 @@ fn evacuation_progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> 
     (!found.copied.is_empty()).then_some(found)
 }
 
-/// Gives the step for each evacuated log dir in the broker's own paths, which a rule does not know.
+/// Rewrites the advice for each evacuated log dir in the broker's own paths. `evacuation` cannot, because it does not
+/// know a container's mounts.
 pub(crate) fn advise_evacuated_in(facts: &StartupFacts, view: &BrokerView, problems: &mut [Problem]) {
     for problem in
         problems.iter_mut().filter(|problem| problem.kind == ProblemKind::Evacuation && problem.partition.is_none())
@@ -478,8 +482,7 @@ impl BrokerView {
     }
 
     /// Returns the instruction that makes the broker use `log_dirs`, and the metadata log in `metadata_dir` if that
-    /// moved.
-    /// `file` is the broker's path of its configuration.
+    /// moved. `file` is the broker's path of its configuration.
     pub(crate) fn config_change<'a>(
         &self,
         (file, line): (Option<&Path>, Option<usize>),

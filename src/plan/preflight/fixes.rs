@@ -1,4 +1,5 @@
-//! Builds the plan that applies the safe fixes of preflight problems.
+//! Builds the plan of `krescue preflight --fix`. A *problem* is something that would disrupt Kafka's startup, such as a
+//! malformed checkpoint. Some problems carry a safe *fix*, and this module collects those by log dir and partition.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

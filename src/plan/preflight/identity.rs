@@ -1,6 +1,7 @@
 //! Checks the ids in each log dir's `meta.properties`, alone and against each other, and restores a lost file.
 //!
-//! A restored file has only ids that the host still has. No id is made up.
+//! A restored file has only ids that the host still has: in the other log dirs, in the metadata log, or in a *trace*,
+//! which is a mention of the cluster id elsewhere, such as in the server log. No id is made up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -324,6 +325,8 @@ impl KnownIds<'_> {
         ))
     }
 
+    /// Returns the file for `dir`, if the other log dirs agree on their ids and the configuration does not contradict
+    /// them.
     fn by_other_dirs(&self, dir: &LogDirFacts) -> Option<MetaProperties> {
         let facts = self.facts;
         let others: Vec<_> = facts.dirs.iter().filter(|other| other.path != dir.path).filter_map(parsed).collect();
@@ -342,6 +345,7 @@ impl KnownIds<'_> {
         })
     }
 
+    /// Returns the file for `dir` with the cluster id of a trace, and that trace's source.
     fn by_traces(&self, dir: &LogDirFacts) -> Option<(MetaProperties, &str)> {
         let node_id = self.confirmed_node_id(dir)?;
         let trace = self.proved_trace(node_id)?;

@@ -213,6 +213,8 @@ pub(super) fn duplicate_partitions(facts: &StartupFacts) -> Vec<Problem> {
     several.filter_map(|(partition, copies)| duplicate_problem(facts, &partition, &copies)).collect()
 }
 
+/// Describes the copies and advises which to keep. There is a fix only if exactly one has data: an empty one is
+/// renamed.
 fn duplicate_problem(
     facts: &StartupFacts,
     partition: &TopicPartition,

@@ -1,4 +1,5 @@
-//! Checks the files in partition directories.
+//! The preflight rules for the files in partition directories. From names, sizes and small files they predict how
+//! Kafka's startup reacts to a bad `partition.metadata`, to missing segments or indexes, and to stale files.
 
 use super::facts::{LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline, unreadable};

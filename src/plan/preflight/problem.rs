@@ -1,4 +1,5 @@
-//! The result of a preflight rule: a finding, its kind, its effect on startup, and its fix.
+//! A *problem* is what a preflight rule reports before the broker is started, such as a malformed checkpoint. It holds
+//! a finding (the message and its severity), the rule's kind, the effect on Kafka's startup, and any safe fix.
 
 use std::path::{Path, PathBuf};
 

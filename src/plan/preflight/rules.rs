@@ -1,4 +1,5 @@
-//! Runs the preflight rules.
+//! Runs the preflight rules. Each is a pure function that takes facts about a broker's files and host, and returns the
+//! problems that Kafka's next startup would meet.
 //!
 //! A plan or a scan has no facts about the host, so it runs only the rules about permissions and space.
 
@@ -23,8 +24,8 @@ pub(crate) fn metadata_log_problems(facts: &StartupFacts, metadata: &MetadataLog
     problems
 }
 
-/// Returns the problems of all rules, worst first. Ties keep the order of the rules. `needs` are those of the
-/// followers.
+/// Returns the problems of all rules, worst first. Ties keep the order of the rules. `needs` has the space that each
+/// volume needs for the startup and the followers' catch-up.
 pub(crate) fn check_startup(
     facts: &StartupFacts,
     metadata: &MetadataLogFacts,
@@ -72,7 +73,8 @@ pub(crate) fn check_startup(
     problems
 }
 
-/// Returns a finding for each log dir and each of these rules that makes its startup fail.
+/// Checks only permissions, inodes and free blocks. Returns one finding for each log dir and check that fails the
+/// startup.
 pub(crate) fn startup_obstacles(
     dirs: Vec<LogDirFacts>,
     user: Option<StartupUser>,

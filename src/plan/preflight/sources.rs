@@ -1,7 +1,7 @@
-//! The sources that a verdict rests on, and which of them a check has read.
+//! Tracks which sources of facts, such as the server log or the other brokers, a check has read.
 //!
-//! Each all-clear lists the sources that it needs. A source counts as missing until a check records it, so a caller
-//! that forgets one gets no all-clear.
+//! An *all-clear* is a verdict such as SAFE TO START, and each lists the sources that it needs. A source counts as
+//! missing until a check records it, so a caller that forgets one gets no all-clear.
 
 use std::collections::BTreeMap;
 

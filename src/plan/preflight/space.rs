@@ -1,4 +1,7 @@
 //! Checks that each volume has the free inodes and blocks that startup needs.
+//!
+//! A *quiet* log is one whose recovery writes almost nothing (see `is_quiet`). Such logs are counted at a lower cost,
+//! so that thousands of idle partitions do not inflate the estimate.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -103,6 +103,7 @@ fn stop_problem(code: FindingCode, severity: Severity, text: String) -> Problem 
     Problem { kind: ProblemKind::Other("stop"), ..Problem::new(code, StartupEffect::Nothing, text).severity(severity) }
 }
 
+/// Compares the estimated shutdown time with the timeout after which the broker is killed, and checks the stop signal.
 fn grace(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     let seconds = stop_seconds(facts, stop);
     let logs: u64 = facts.dirs.iter().map(|dir| dir.logs().count() as u64).sum();
@@ -191,6 +192,7 @@ pub(crate) fn min_isr_of(image: &MetadataImage, topic: &str, of_broker: Option<i
     set.or(of_broker).unwrap_or(1)
 }
 
+/// Reports each topic that would go offline, or fall below `min.insync.replicas`, once this broker leaves the ISR.
 fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     let (Some(image), Some(node)) = (facts.image.as_ref(), facts.config.node_id) else {
         return Vec::new();

@@ -1,4 +1,6 @@
-//! Decides whether a broker may stop.
+//! Decides whether a broker may stop, from DO NOT STOP to SAFE TO STOP. The worst reason wins. The reasons are the
+//! problems that `stop.rs` finds, the caller's *objections* about the host or the cluster, and each *source* of facts,
+//! such as the other brokers, that could not be read.
 
 use super::problem::Problem;
 use super::sources::{CheckSource, CheckSources};
@@ -101,6 +103,7 @@ pub(crate) fn judge_stop(evidence: StopEvidence) -> StopReport {
     StopReport { verdict, reason, problems }
 }
 
+/// Sums up the problems of `stop.rs`. There, `Fatal` means an unclean shutdown, and `Loss` a topic that goes offline.
 fn reason_of_rules(problems: &[Problem]) -> Option<(StopVerdict, String)> {
     let findings = || problems.iter().map(|problem| &problem.finding);
     let count = |severity| findings().filter(|finding| finding.severity == severity).count();

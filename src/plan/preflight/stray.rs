@@ -37,7 +37,8 @@ pub(super) fn unknown_topic_id(image: &MetadataImage, log: &PartitionFacts) -> O
 }
 
 /// Returns the dirs that are stray according to `image`, except those for which `skip` is true. A log without a topic
-/// id is stray regardless of the metadata.
+/// id is stray regardless of the metadata. It is only a note if the topic was deleted, the replica was reassigned, or
+/// Kafka had not finished creating the dir.
 pub(super) fn stray_except(
     facts: &StartupFacts,
     image: Option<&MetadataImage>,

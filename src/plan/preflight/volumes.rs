@@ -1,4 +1,4 @@
-//! Locks, mounts and volumes of the log dirs.
+//! Checks before a startup that each log dir exists, is mounted and writable, and is not locked by another process.
 
 use std::path::Path;
 

@@ -1,8 +1,10 @@
-//! Applies the operator's [`OnLoss`] decision, and checks that Kafka's startup will not override it.
+//! Applies the operator's decision (`OnLoss`) for a log whose recovery by Kafka would delete valid records: accept
+//! that, truncate only the damaged segment, leave the damage, or refetch. It checks that Kafka's startup will not
+//! override the choice.
 //!
-//! A decision to refetch moves the whole replica to the quarantine. The directory and its topic id stay. Kafka finds an
-//! empty log there and refetches it from the leader. Segments are removed from the end, so that any prefix of the steps
-//! leaves a log without gaps. Files that are not Kafka's stay.
+//! A decision to refetch (*set aside*) moves the whole replica to the quarantine. The directory and its topic id stay.
+//! Kafka finds an empty log there and refetches it from the leader. Segments are removed from the end, so that any
+//! prefix of the steps leaves a log without gaps. Files that are not Kafka's stay.
 
 use std::cmp::Reverse;
 

@@ -1,4 +1,5 @@
-//! Builds the findings that a recovery reports.
+//! Builds the *findings* of the simulated log recovery. Each is a message about one anomaly in a partition's files,
+//! with what Kafka would do at startup, its severity, and the operator's next step.
 
 use crate::format::file_name::FileKind;
 use crate::format::quantity::{counted, size_text};
@@ -319,7 +320,8 @@ pub(super) fn end_below_high_watermark(end: Offset, high_watermark: Offset) -> F
     .loses(0, None)
 }
 
-/// Only the loss account warns of this, because it knows whether a leader has the marker.
+/// Returns the note that a transaction is open at the new end of the log. It is no warning, because the leader may have
+/// the marker. The loss account knows that, and warns if needed.
 pub(super) fn open_at_cut(first: Offset) -> Finding {
     let text = format!("The transaction from offset {first} is open at the new end of the log.");
     Finding::new(FindingCode::HangingTransaction, Severity::Routine, text).offset(first)

@@ -17,7 +17,8 @@ use crate::plan::{LossReason, OnLoss, StepContent};
 use crate::terms::{Offset, Position};
 
 impl Recovery {
-    /// Finds the log's end and rebuilds what depends on it.
+    /// Finds the log's end, trims the leader epochs to it, rebuilds the producer state, and applies a requested
+    /// truncation.
     pub(super) fn finish(&self, state: &mut RecoveryState) -> Result<(), Interrupt> {
         let checkpointed_start = self.inputs.log_start_or_zero();
         let log_end = if self.is_delete {
@@ -148,7 +149,8 @@ impl Recovery {
         Ok(())
     }
 
-    /// Follows the last segment's headers from its last index entry on, as a clean load does.
+    /// Returns the log end offset by following the last segment's headers from its last index entry on, as a clean load
+    /// does. If that fails, a full scan shows whether the index or the segment is at fault.
     fn walk_to_end(
         &self,
         state: &mut RecoveryState,
@@ -235,6 +237,9 @@ impl Recovery {
         Ok((is_intact && Some(scan.next_offset) == self.inputs.recovery_point).then_some(scan.next_offset))
     }
 
+    /// Reports a log that ends below its checkpointed high watermark, and so lacks acknowledged records. That is only a
+    /// note if the leader is proved to have them. With `protects_acknowledged`, cutting damaged bytes that a repair
+    /// might still restore needs the operator's decision.
     fn check_high_watermark(&self, state: &mut RecoveryState, log_end: Offset) {
         if let Some(high_watermark) = self.inputs.high_watermark
             && log_end < high_watermark

@@ -1,7 +1,7 @@
 //! The first phases of a recovery: read the small files and open each segment (`LogLoader.load`).
 //!
-//! Passes 1 to 3 handle temporary files, and compactions and splits that a crash interrupted. Pass 4 opens the
-//! segments.
+//! Like Kafka, it first removes temporary files and completes the compactions and splits that a crash interrupted (the
+//! `.swap` files). Then it opens the segments. All changes go to an in-memory model of the directory.
 
 use std::sync::Arc;
 
@@ -166,9 +166,8 @@ impl Recovery {
     }
 
     /// Trims the preallocated time index of an unflushed segment if the damage is left in place, because no scan
-    /// rebuilds
-    /// it then. Kafka would take the padding for the segment's newest timestamp, and retention would delete the
-    /// segment.
+    /// rebuilds it then. Kafka would take the padding for the segment's newest timestamp, and retention would delete
+    /// the segment.
     ///
     /// The offset index keeps its padding: its last entry may point past the damage, and Kafka would trust that entry.
     fn trim_unscanned_time_index(

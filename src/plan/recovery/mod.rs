@@ -111,7 +111,8 @@ impl Recovery {
         Self { proof, ..self }
     }
 
-    /// Limits the later scans in each request to those that the caller starts. They are built again for every segment.
+    /// Limits how many upcoming segments each scan request lists. The list is rebuilt for every segment, so it should
+    /// be no longer than what the caller reads in parallel.
     #[must_use]
     pub(crate) fn reading_ahead(self, scans: usize) -> Self {
         let scans_ahead = scans.min(self.scans_ahead);
@@ -254,7 +255,8 @@ impl Recovery {
         self.facts.add_split(request, split);
     }
 
-    /// Returns the plan, once [`Recovery::next`] returned [`Need::Done`].
+    /// Returns the plan, once `next` has returned `Need::Done`. The plan has no steps if the log was refused, if a
+    /// requested truncation has no effect, or if the operator's decision cannot be applied.
     pub fn finish_plan(mut self) -> PartitionPlan {
         let no_effect = self.inputs.truncation.is_some() && self.state.truncation.is_none();
         // Kafka can load the log, so only the truncation was rejected.

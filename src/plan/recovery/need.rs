@@ -1,4 +1,7 @@
 //! The read requests that the recovery state machine sends to its caller, and the answers that the caller has supplied.
+//!
+//! The simulated recovery does no I/O. A phase that lacks data returns an `Interrupt` with a `Need`, the caller reads
+//! the files and supplies the answer, and the phase runs again.
 
 use foldhash::HashMap;
 

@@ -1,4 +1,5 @@
-//! Kafka's `ProducerStateManager` over the virtual dir: which snapshots it reads, removes and writes.
+//! Simulates which producer snapshots Kafka's `ProducerStateManager` reads, removes and writes during a recovery. It
+//! works on the *virtual dir*, the in-memory model of the partition directory.
 
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -83,7 +84,9 @@ impl<'a> Producers<'a> {
         Ok(())
     }
 
-    /// Brings the state to `target` (`UnifiedLog.rebuildProducerState`).
+    /// Brings the state to `target` (`UnifiedLog.rebuildProducerState`): loads the newest usable snapshot and replays
+    /// the batches after it. Like Kafka, it writes snapshots at the last two base offsets and at `target`. After a
+    /// clean shutdown without any snapshot, it writes them empty and replays nothing.
     pub(super) fn rebuild(
         &mut self,
         state: &mut RecoveryState,
@@ -172,6 +175,7 @@ impl<'a> Producers<'a> {
         self.state.apply_group(&replayed.events).map_err(|cause| refused(format!("{file}: {cause}")))
     }
 
+    /// Removes the snapshots outside the log, and loads the newest one unless the state is at `log_end` already.
     fn truncate_and_reload(
         &mut self,
         state: &mut RecoveryState,

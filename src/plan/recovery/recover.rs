@@ -1,7 +1,8 @@
 //! Scans segments and truncates the log at the first damage (`LogLoader.recoverLog`, `recoverSegment`).
 //!
-//! A segment whose offsets span more than 2^31 is split (`LogLoader.retryOnOffsetOverflow`,
-//! `LocalLog.splitOverflowedSegment`).
+//! A segment whose offsets span more than 2^31 is split into new segments, called *pieces*
+//! (`LogLoader.retryOnOffsetOverflow`, `LocalLog.splitOverflowedSegment`). All this is simulated on an in-memory model
+//! of the directory.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,7 @@
 //! The mutable state of one log's simulated recovery, with rollback.
+//!
+//! A phase of the recovery that lacks data is rolled back to its `mark`, and runs again once the caller has read the
+//! data. The *virtual dir* is the in-memory model of the partition directory, with the changes so far.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -4,6 +4,9 @@
 //! it begins at the same recovery point and must reach the same result. A condition that triggers part of Kafka's
 //! recovery (damage, a missing index, a swap file) therefore stays in place until all of its consequences have been
 //! applied.
+//!
+//! A *piece* is one of the segments into which Kafka splits a segment whose offsets span more than 2^31. A *swap* is
+//! the `.swap` file of an interrupted compaction or split. A *cut* is the truncation of a `.log`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -411,6 +414,8 @@ impl<'a> StepOrder<'a> {
         }
     }
 
+    /// Returns the stage of a step on an offset or time index. An offset index whose absence makes Kafka scan the
+    /// segment is removed early and written late, so that an interrupted apply still causes that scan.
     fn stage_of_index(&self, step: &Step, base: Offset, kind: FileKind, renamed_to: &BTreeSet<&str>) -> Stage {
         let state = self.state;
         let is_new = step.action.is_new_file();
@@ -443,6 +448,8 @@ impl<'a> StepOrder<'a> {
         }
     }
 
+    /// Returns the stage of a step on a producer snapshot. It depends on whether the snapshot is after the first
+    /// segment that Kafka scans, because Kafka removes and rewrites those by itself.
     fn stage_of_snapshot(&self, step: &Step, offset: Offset) -> Stage {
         let is_newer = self.first_read.is_some_and(|first| offset > first);
         // If Kafka completed a swap among these snapshots, it would remove some and not recreate them.

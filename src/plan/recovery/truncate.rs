@@ -1,4 +1,5 @@
-//! Simulates Kafka's truncation of a recovered log in the virtual dir (`UnifiedLog.truncateTo`).
+//! Simulates Kafka's truncation of a recovered log (`UnifiedLog.truncateTo`) for `krescue truncate`. It changes only
+//! the *virtual dir*, the in-memory model of the partition directory.
 //!
 //! The result matches what Kafka leaves after it truncates and closes the log: trimmed indexes, a time index with its
 //! final entry, and a producer snapshot at the target offset.

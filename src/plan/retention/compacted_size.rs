@@ -1,4 +1,6 @@
 //! Finds why a compacted partition is large: where its bytes are, and what keeps the log cleaner from removing them.
+//!
+//! A healthy cleaner leaves some bytes too, such as the active segment. Those causes are called *routine*.
 
 use std::cmp::Reverse;
 

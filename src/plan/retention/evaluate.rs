@@ -1,4 +1,5 @@
-//! Computes the retention verdict and its reason for every segment of a log.
+//! Computes for every segment of a log its retention *verdict* and the reason: deleted, kept, compacted, or *held*,
+//! which means that a limit selects the segment but something, such as the high watermark, blocks that.
 //!
 //! It simulates Kafka's retention passes, to find how many of the oldest segments each rule deletes. It also predicts
 //! which segments the log cleaner compacts next (`LogCleanerManager.grabFilthiestCompactedLog`, `cleanableOffsets`).
@@ -145,6 +146,8 @@ impl Evaluator<'_> {
         }
     }
 
+    /// Returns a segment's verdict, its reason, and the older segment that blocks it. Call it in offset order: the
+    /// first segment that stays becomes the `blocker` of all later ones.
     fn decide(&mut self, index: usize, over_bytes: Option<i64>) -> (RetentionVerdict, RetentionReason, Option<Offset>) {
         use RetentionVerdict::{Delete, Held, Keep};
         if let Some(reason) = self.victims.reason(index) {

@@ -1,4 +1,6 @@
 //! The facts that retention depends on: the state of a log on disk, and the origin and age of the other facts.
+//!
+//! The engine reads them, and `plan_retention` predicts from them which segments Kafka deletes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

@@ -1,4 +1,5 @@
-//! Evaluates retention for all logs of a host, with totals by topic and optional what-if limits.
+//! Evaluates retention for all logs of a host, with totals by topic. *What-if* limits are hypothetical values of
+//! `retention.ms` and `retention.bytes` that replace the configured ones.
 //!
 //! For each topic, it also computes the disk space that the topic can use, and the `segment.bytes` with which retention
 //! and compaction can act before a volume is full. `retention.bytes` applies per partition, and a log stays somewhat

@@ -207,7 +207,8 @@ impl KeySample {
         })
     }
 
-    /// Returns what the cleaner will keep. Its `history` stands unless the keys contradict it.
+    /// Returns what the cleaner will keep: the estimate from its `history`, unless the sampled keys repeat more often
+    /// than that suggests.
     pub(crate) fn correct(self, history: Option<KeptShare>) -> Option<KeptShare> {
         let uncleaned = float(self.uncleaned_bytes);
         let is_unproved = self.uncleaned_bytes > self.cleaned_bytes.saturating_mul(UNPROVED_FACTOR);

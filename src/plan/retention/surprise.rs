@@ -1,4 +1,5 @@
-//! Finds the cause when retention follows its rules but does not do what its settings suggest.
+//! Finds the cause when retention follows its rules but does not do what its settings suggest. For example, records
+//! with old timestamps are deleted as soon as they arrive, and one future timestamp keeps all later segments.
 
 use super::facts::{LogFacts, TimeSource};
 use super::host::RetainedLog;

@@ -1,4 +1,4 @@
-//! Decides how much of a local replica is in tiered storage.
+//! Decides how much of a local replica is in tiered storage, and so can be deleted locally without loss.
 //!
 //! Equal offsets do not prove equal records: after an unclean election, a replica and the remote copy can differ. Records
 //! are the same only if their offsets and their leader epochs are.

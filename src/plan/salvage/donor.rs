@@ -1,4 +1,5 @@
-//! Checks that the batches of another copy are the ones that a damaged range held.
+//! Checks that the batches of a *donor* are the ones that a damaged range held, before a salvage copies them in. A
+//! donor is another replica or a backup of the partition. The *neighbors* are the valid batches around the range.
 //!
 //! Replicas hold identical batches, except where they diverged or were compacted differently. Each broker also
 //! stamps its own delete horizon on a batch with a tombstone, which changes the batch's bytes but not its records.
@@ -176,7 +177,8 @@ impl<'a> DonorCheck<'a> {
             && self.known_end().is_some_and(|end| end <= self.next_offset)
     }
 
-    /// Checks the donor's next batch. `local` is the damaged segment.
+    /// Checks the donor's next batch, and returns whether it is before, inside or after the damaged range. A batch at a
+    /// neighbor's offsets must have that neighbor's records. `local` is the damaged segment.
     pub(crate) fn on_batch(&mut self, local: &mut impl SegmentSource, batch: Batch<'_>) -> Result<DonorBatch, String> {
         let header = batch.header();
         let offsets = || offsets_text([header.base_offset, header.last_offset()]);

@@ -1,4 +1,5 @@
-//! Builds the batches that take the place of a dropped range.
+//! Builds the batches that take the place of a *dropped range* or *gap*: damaged bytes of a segment that a salvage can
+//! neither copy from another replica nor correct, and so removes.
 //!
 //! An empty batch at the last lost offset keeps the log end offset, so that no offset is given out twice. It covers only
 //! that offset, because a follower whose log ends inside a longer batch cannot append it. It is not padded, because

@@ -1,4 +1,5 @@
-//! Describes each repair, and what consumers, producers and other replicas will notice.
+//! Writes the messages of a salvage, which repairs each damaged range of a partition by copying, correcting or dropping
+//! it. They describe each repair, and what consumers, producers and other replicas will notice.
 
 use std::fmt::Write as _;
 

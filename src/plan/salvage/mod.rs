@@ -1,7 +1,8 @@
 //! Decides how each damaged range of a partition is repaired, so that only the damaged bytes are lost, or nothing.
 //!
-//! A range is copied from another replica, or corrected from its checksum, or dropped. The engine reads the files and
-//! the donors. This module holds the rules, and the result that a plan stores.
+//! This is the *salvage*. A range of damaged bytes is copied from a *donor* (another replica or a backup), or corrected
+//! from its checksum, or dropped. The engine reads the files and the donors. This module holds the rules, and the
+//! result that a plan stores.
 
 mod donor;
 mod fill;

@@ -1,4 +1,8 @@
 //! The cases in which salvage refuses rather than guesses.
+//!
+//! A salvage repairs the damaged byte ranges of a partition: it copies them from a *donor* (another replica or a
+//! backup), corrects them, or drops them. Batches are *ambiguous* if they are intact, but no file shows whether they
+//! belong at that place in the log.
 
 use super::findings::{brokers_text, runs_text};
 use crate::format::compression::Compression;
@@ -44,7 +48,8 @@ impl SalvageRefusal {
         Self { cause: cause.into(), next: next.into(), next_if_sole: None, transaction: None, ambiguous: None }
     }
 
-    /// Returns a refusal that another copy of the batches removes. `or` follows that advice.
+    /// Returns a refusal whose advice is to copy the batches from a donor. `or` is an alternative that follows that
+    /// advice.
     fn without_donor(cause: String, or: &str) -> Self {
         let next = |donor| format!("{donor} {or}").trim_end().to_owned();
         Self::new(cause, next(USE_DONOR)).if_sole(next(USE_BACKUP))

@@ -1,4 +1,4 @@
-//! Orders the file operations of a salvage.
+//! Orders the file operations of a salvage, which rewrites segments in order to repair their damaged ranges.
 //!
 //! Kafka trusts an offset index that exists, and scans a segment whose index is missing. An index is therefore emptied
 //! first, which fits both the old and the new segment. After any prefix of the steps, each segment is either as it was
@@ -20,7 +20,8 @@ pub(crate) struct SideFile {
     pub(crate) content: StepContent,
 }
 
-/// Returns the steps in three stages. `len_of` returns the length of a file that exists.
+/// Returns the steps in three synced stages: empty the offset indexes and write the transaction indexes, rewrite the
+/// segments, and write the other files. `len_of` returns the length of a file that exists.
 pub(crate) fn steps(rewrites: &[Rewrite], files: &[SideFile], len_of: impl Fn(&str) -> Option<u64>) -> Vec<Step> {
     let step = |file: &str, action, quarantine, reason: &str| Step {
         file: file.to_owned(),

@@ -1,7 +1,8 @@
 //! Decides which transaction markers the dropped ranges held, and which entries each `.txnindex` needs.
 //!
-//! It follows the producers of a log, and notes their state on both sides of each dropped range. A broker tells
-//! consumers of an abort only from the `.txnindex`.
+//! A *gap* or *dropped range* is damaged bytes that a salvage removes. The module follows the producers of a log, and
+//! notes their state on both sides of the gaps, which it calls a *crossing*. A broker tells consumers of an abort only
+//! from the `.txnindex`.
 //!
 //! Without its marker, a transaction takes the outcome of the producer's next one, or hangs. The evidence is:
 //!
@@ -256,6 +257,7 @@ impl TransactionTracker {
         lost.collect()
     }
 
+    /// Returns the transactions whose marker may have been in a gap, and is not listed in a `.txnindex`.
     fn missing(
         &self,
         evidence: &TransactionEvidence<'_>,
@@ -290,7 +292,9 @@ impl TransactionTracker {
         missing
     }
 
-    /// Judges a transaction whose records survive up to `last`. `entry` is the producer's first abort after that.
+    /// Judges a transaction whose records survive up to `last`, by the table in the module comment. `entry` is the
+    /// producer's first abort after that. `complete` says for each segment below which offset its `.txnindex` lists
+    /// every abort.
     fn fate(
         &self,
         crossing: &Crossing,

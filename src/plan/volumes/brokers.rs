@@ -1,6 +1,7 @@
-//! The space of each broker as the cluster reports it, and the limits that all brokers of a topic can hold.
+//! The space of each broker as the cluster reports it, and the retention limits of a topic that fit on all its brokers.
 //!
-//! Every host gets the same answers from the cluster. A limit that begins with them is therefore the same on each host.
+//! A topic's limit applies to every broker, and krescue may run on several of them during one incident. All hosts get
+//! the same reports from the cluster, so a limit that is derived from those is the same on each host.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +9,8 @@ use super::GOAL_PERCENT;
 use super::rate::float;
 use crate::plan::retention::host::fitting_segment_bytes;
 
-/// No topic pays for files that are not Kafka's beyond one part in this many of a broker's space.
+/// Files that are not Kafka's count for at most one part in this many of a volume, so that they cannot push a topic's
+/// limit far down.
 const OTHER_FILES_DIVISOR: u64 = 10;
 /// Two log dirs may share a volume if their free bytes differ by less than one part in this many of its size.
 const SAME_VOLUME_DIVISOR: u64 = 200;
@@ -90,7 +92,7 @@ impl BrokerSpace {
         Some(fitting.max(self.lowest_limit(topic)?))
     }
 
-    /// Returns the `retention.bytes` below which `topic` would pay for the growth of others.
+    /// Returns the lowest `retention.bytes` to propose. Below it, `topic` would lose records because other topics grew.
     pub(super) fn lowest_limit(&self, topic: &str) -> Option<u64> {
         let TopicSpace { bytes, partitions } = *self.topics.get(topic)?;
         Some(self.capacity.saturating_sub(self.used.saturating_sub(bytes)) / MIN_KEPT_DIVISOR / partitions)

@@ -1,7 +1,8 @@
 //! Finds the topic settings with which a volume fits.
 //!
-//! A [`Fit`] shortens the retention of the large topics by the same share, until the volume levels off with space to
-//! spare. A [`SizeLimit`] is the `retention.bytes` for a topic that floods the volume.
+//! A volume *fits* if its projected usage levels off with space to spare. A `Fit` shortens the retention of the large
+//! topics by the same share until it does. A `SizeLimit` is the `retention.bytes` for a topic that *floods* the volume,
+//! which means that it alone fills it. A *rescue* need only hold for hours, and a *lasting* limit for good.
 //!
 //! A [`CleanerChange`] has the settings with which a compacted topic and the log cleaner's copies fit. Each candidate
 //! is judged by the volume's projection, so a topic that has the settings is no longer expected to fill the volume.
@@ -30,7 +31,7 @@ const FALLBACK_PERCENT: u64 = 87;
 const LARGE_DIVISOR: u64 = 20;
 /// The topics keep at least this share of their bytes. Otherwise they are not what fills the volume.
 const MIN_KEPT: f64 = 0.25;
-/// They pay without being asked only if they hold one part in this many of the used space.
+/// krescue shortens the large topics by itself only if they hold one part in this many of the used space.
 const CAUSE_DIVISOR: u64 = 3;
 /// Their segments are made smaller if one of each partition takes one part in this many of the volume.
 const SEGMENTS_DIVISOR: u64 = 4;
@@ -364,7 +365,8 @@ impl Pressure {
 }
 
 impl VolumeLayout {
-    /// Works like [`Projection::fit`] for one `volume`, and counts the moves that the shorter limits make possible.
+    /// Finds by bisection the longest share of their retention with which the large topics let `volume` reach the goal,
+    /// counting the moves that become possible. Returns `None` if the volume fits already, or no limit helps.
     pub(crate) fn fit(&self, volume: usize, choices: &TopicChoices, asked: Option<u64>) -> Option<Fit> {
         let projection = self.volumes.get(volume)?;
         let part = |percent: u64| self.part(volume, percent);

@@ -1,8 +1,8 @@
 //! Measures how a volume has grown, and how fast it fills.
 //!
-//! [`VolumeSamples`] remembers what was seen on a volume, which shows what the times of its files do not. [`Past`] has
-//! what was written in the last day, and how much the volume grew. Both of its figures come from the traces that give
-//! the projection its rates.
+//! `VolumeSamples` remembers the sizes that were seen on a volume, which show what the times of its files do not.
+//! `Past` has what was written in the last day, and how much the volume grew. Both figures come from *traces* (bytes
+//! added over time), from which the forecast takes its rates too.
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};

@@ -1,7 +1,8 @@
 //! The volumes of one broker over the coming days, and what moves and new limits would do to them.
 //!
-//! A [`Projection`] has one curve for a volume. A layout has a coarse one for each replica, so that it can place the
-//! replica on another volume. It answers what a rescue and a lasting fix must both ask: how full does each volume get?
+//! A `Projection` has one usage curve for a volume. A *layout* has a coarse one for each replica, so that it can place
+//! the replica on another volume. It answers how full each volume gets after a *rescue* (a fix for the next hours) or
+//! after a lasting fix. A *flood* is one topic that fills a volume, and a *limit* is a topic's retention setting.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

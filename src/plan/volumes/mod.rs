@@ -3,8 +3,8 @@
 //! [`VolumeFacts`] holds the measurements, and [`VolumeReport::of`] interprets them. Kafka's usage is counted in
 //! allocated bytes, because preallocated indexes look large but occupy little space.
 //!
-//! The forecast goes from a `VolumeLoad`, through the `Trace` and the `Rate` of each source, to one `Projection`.
-//! The same traces give the `Past`.
+//! The forecast begins with a `VolumeLoad`, the measured replicas of a volume. Each *source* (a topic, a copy or other
+//! files) gets a `Trace` of its past growth and a `Rate` of its future writes. A `Projection` adds those up.
 
 mod brokers;
 mod facts;

@@ -1,4 +1,5 @@
-//! How full a volume is, how long it lasts, and what fills it.
+//! The *pressure* on a volume: how full it is, how long its free space lasts, and what fills it. A *share* is the part
+//! that one cause has, such as a topic. A *flood* is a topic that causes most of the growth.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,8 +1,9 @@
 //! Projects the usage of a volume. The verdict, the time left, the amount to free and every preview read this curve.
 //!
-//! The [`Curve`] has the bytes that will be written and deleted over the next year, and a [`VolumeForecast`] reads from
-//! it where the volume is heading. A [`Heading`] says where the volume ends up after the steps of a route, and what
-//! shorter segments would save on it.
+//! A *source* is one thing that takes space, such as a topic. The `Curve` adds up the bytes that all sources will write
+//! and Kafka will delete over the next year, and a `VolumeForecast` reads from it whether the volume fills or levels
+//! off. The *view* is how far ahead the history of the rates allows that judgment. A `Heading` says where the volume
+//! ends up after the steps that krescue suggests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

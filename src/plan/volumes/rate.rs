@@ -1,7 +1,8 @@
 //! Turns the past growth of a log, a file or a volume into future writes.
 //!
-//! A [`Trace`] has the growth, and the periods in which its rate was the same. A [`Rate`] counts for 20 times as long
-//! as it has held.
+//! A `Trace` has the past growth, and the periods in which its rate was the same. A `Rate` is a stack of *layers*, such
+//! as the usual writes and a recent flood on top. Each is extended 20 times as far ahead as it has lasted: a flood of
+//! 30 seconds counts for the next 10 minutes.
 //!
 //! ```text
 //!  rate        ┌──┬────────────┐ a flood
@@ -285,9 +286,9 @@ pub(crate) fn is_proved_by(history: u64, ahead: u64) -> bool {
 /// How long the current rates are assumed to go on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum RateReach {
-    /// As long as their history supports. An alarm may assume no more.
+    /// As long as their history supports. A warning that the volume will fill uses this.
     Proved,
-    /// For ever. A promise may assume no less.
+    /// Forever. A statement that the space is enough uses this.
     Sustained,
 }
 
@@ -336,7 +337,9 @@ impl Rate {
         Self::surviving(trace, |_| min_pause)
     }
 
-    /// `pause_after` returns the seconds of a pause that a rate survives, given those for which it has lasted.
+    /// Builds the layers from the periods of `trace`. A period keeps its rate if it has only just paused, and is
+    /// otherwise capped by the newer rates. `pause_after` returns the seconds of a pause that a rate survives, given
+    /// those for which it has lasted.
     fn surviving(trace: &Trace, pause_after: impl Fn(f64) -> f64) -> Self {
         let mut levels = Vec::new();
         let mut current = 0.0_f64;

@@ -1,4 +1,8 @@
-//! The facts from which a volume's future is projected: its replicas, their limits, and the growth of other files.
+//! The facts from which a volume's future is projected: its replicas, their limits, and the growth of other files. A
+//! *trace* is the bytes that were added to one of them over time.
+//!
+//! Write rates come from the modification times of the segments. Those mislead if a replica was copied or has caught
+//! up, so *dating* replaces them with the times of the records, read from the time indexes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

@@ -365,6 +365,7 @@ fn balance(rows: &mut [VolumeRow]) {
     }
 }
 
+/// Sets each row's growth rates, and the time until its volume is `full_at` percent full. Dirs on one volume add up.
 fn grow(rows: &mut [VolumeRow], samples: &[UsedSample], now: Timestamp, full_at: u64) {
     let written: Vec<(Option<String>, bool, Written)> = rows
         .iter()

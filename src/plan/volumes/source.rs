@@ -1,4 +1,5 @@
-//! The future of one thing that takes space: what it writes, and which whole segments retention deletes.
+//! Projects one *source* of a volume's usage (a topic, a replica copy or other files): what it writes, and which whole
+//! segments retention deletes. A *trace* is its past growth, and a *moment* is one future time of the volume's curve.
 
 use std::path::Path;
 
@@ -17,8 +18,8 @@ const QUOTA_SLACK: f64 = 5.0;
 const OUTAGE_PAUSE: f64 = 600.0;
 /// A copy's rate is the average of this many seconds.
 const COPY_WINDOW: f64 = 60.0;
-/// Any key set of a segment's size leaves the newest cleaned segment intact. That suggests new keys only in a topic whose
-/// cleaned part takes this share of the volume.
+/// A mostly intact newest cleaned segment may just mean that the key set is as large as a segment. It suggests new keys
+/// only in a topic whose cleaned part takes this share of the volume.
 const SMALL_KEY_SET: f64 = 0.1;
 
 /// The replicas of a topic, the copies of one kind, or other files.
@@ -69,7 +70,8 @@ impl UsageSource {
         Self { end, ..Self::new(cause, Rate::known(if rate > 0.0 { rate } else { end / HOUR })) }
     }
 
-    /// Returns the producers of a topic. Its rate is the one at the time `until`.
+    /// Returns the source for the producers' writes to a topic, with its rate at the time `until`. The rate comes from
+    /// the leaders if they were asked and otherwise from the files, and is corrected for an outage and for a quota.
     pub(super) fn of_topic(cause: UsageCause, replicas: &[&ReplicaLoad], load: &VolumeLoad, until: Timestamp) -> Self {
         let own = |replica: &&ReplicaLoad| {
             if replica.is_copying() { Trace::new([]) } else { replica.trace_before_cleaning(until) }

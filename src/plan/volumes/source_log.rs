@@ -1,4 +1,5 @@
-//! The future of one log of a source: its segments, and what the log cleaner does to them.
+//! Models one replica for the forecast of a volume's usage: its segments, and what the log cleaner does to them. A
+//! *source* is the topic that it belongs to, and the *curve* is the volume's projected usage over time.
 //!
 //! The dirty part of a compacted log grows until the cleaner runs, and each run needs space for a copy. A run keeps the
 //! cleaned part, and adds to it the share of the dirty part that the earlier runs have kept.
@@ -124,7 +125,8 @@ impl Log {
         self.compaction = Some(CompactionSoFar { is_overdue, ..compaction });
     }
 
-    /// An alarm assumes that the cleaner keeps no more than its history shows, and a promise that it removes no more.
+    /// Returns what to expect of the cleaner. For a warning (`Proved`), it keeps only the share that its history shows.
+    /// For a statement that the space is enough (`Sustained`), it keeps the most that it may.
     pub(super) fn cleaning(&self, reach: RateReach) -> Cleaning {
         let on_schedule = self.compaction.filter(|compaction| !compaction.is_overdue);
         let kept = match reach {

@@ -171,7 +171,8 @@ pub(crate) struct MetadataDiagnosis {
     pub(crate) is_of_vendor: bool,
 }
 
-/// Diagnoses the metadata log of a KRaft node.
+/// Sums up all predictions for a KRaft node: the worst outcome of its startup, and the one remedy for its log. If two
+/// predictions need different remedies, the log must be replaced, or merged into a new snapshot if that is possible.
 pub(crate) fn diagnose(facts: &StartupFacts, log: &MetadataLogFacts) -> MetadataDiagnosis {
     let node = MetadataNode::of(facts, log);
     let mut diagnosis = MetadataDiagnosis {

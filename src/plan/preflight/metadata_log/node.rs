@@ -1,4 +1,5 @@
-//! The facts about a node that a prediction depends on, and its role in the quorum.
+//! The facts needed to predict how a KRaft node starts on its metadata log. The most important is its role in the
+//! quorum: an observer or one of several voters can fetch a lost log again, and the only voter cannot.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! A prediction as data: the cause, what the node does at startup, and what repairs it.
+//! A *prediction* describes one defect of a KRaft metadata log: its cause, what the node will do at startup, and what
+//! repairs it. `rules.rs` makes the predictions, and `report.rs` words them for the operator.
 
 use std::ops::RangeInclusive;
 

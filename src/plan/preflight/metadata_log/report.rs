@@ -1,4 +1,5 @@
-//! Turns a prediction into a problem: its code, severity, location, message and next step.
+//! Turns a *prediction* (one defect of the KRaft metadata log, with its effect on startup and its repair) into the
+//! *problem* that `preflight` shows: its code, severity, location, message and next step.
 //!
 //! A message gives the cause, and then what Kafka will do. A next step names the conditions under which it is safe.
 

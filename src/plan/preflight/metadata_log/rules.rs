@@ -1,4 +1,5 @@
-//! Decides on a prediction for each thing that can be wrong with a metadata log.
+//! Makes a *prediction* for each defect of a KRaft metadata log: its cause, what the node will do at startup, and the
+//! repair. The outcome often depends on the node's role, because the only voter cannot refetch what it loses.
 //!
 //! Names and small files show a lost log, and problems of `quorum-state` and its neighbors. The contents show damaged
 //! segments and snapshots, and intact metadata that this release or this configuration cannot load.
@@ -321,6 +322,8 @@ impl<'a> InspectedLog<'a, '_> {
         Prediction::new(MetadataLogCause::Damage { damage, truncation }, outcome).repair(repair)
     }
 
+    /// Returns the outcome when Kafka truncates the log at `cause`. A partial write at the end is usually harmless.
+    /// Other records are refetched if a quorum has them, and are otherwise lost.
     fn truncation(&self, cause: &MetadataLogDamage, truncation: &MetadataTruncation) -> PredictedStartup {
         let (tail, is_no_op) = match cause.kind {
             MetadataLogDamageKind::Bytes(bad) if truncation.is_at_end && truncation.later_segments == 0 => {
@@ -500,7 +503,8 @@ pub(super) fn predict_incompatibility<'a>(node: &MetadataNode<'a>, is_damaged: b
     predictions
 }
 
-/// Only Apache Kafka is known to reject the metadata of Confluent Server. What that one accepts is unknown.
+/// Reports that Confluent Server's metadata was not checked. Its feature levels are checked only if Apache Kafka is
+/// installed, because what Confluent Server accepts is unknown.
 fn of_vendor<'a>(node: &MetadataNode<'a>) -> Vec<Prediction<'a>> {
     let replayed = if node.log.installed == Distribution::Apache { node.inspection } else { None };
     let mut predictions = replayed.map_or_default(|log| features(node, &log.replayed));
