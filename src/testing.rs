@@ -211,6 +211,7 @@ pub mod metadata {
 }
 
 pub mod mirror {
+    pub use crate::mirror::syncs::SyncsFacts;
     pub use crate::mirror::content::{CheckpointFact, PositionFact};
     pub use crate::mirror::filter::NamePattern;
     pub use crate::mirror::flow::flows_of_file;
@@ -224,7 +225,7 @@ pub mod mirror {
         AclFact, Acls, CommitFact, ConnectFile, CopyFact, CopyProducer, ExcessFact, Flow, FlowConfigOrigin, FlowName,
         FlowState, Folded, GroupFacts, InternalRecord, InternalTopic, InternalTopicContent, Lint, LiveFacts,
         MirrorClusterFacts, MirrorClusterMetadata, MirrorFacts, MirrorLogFacts, MirrorProperties, PositionNote,
-        PositionSource, SyncsFacts, Thinning, TopicMetadata, TransactionalIds, Translated, TranslationReason,
+        PositionSource, Thinning, TopicMetadata, TransactionalIds, Translated, TranslationReason,
         detail_requests, failover_positions, flow_status, translations,
     };
 }

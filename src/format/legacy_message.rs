@@ -149,8 +149,6 @@ pub enum LegacyError {
 pub struct MessageRef<'a> {
     /// The absolute offset.
     pub offset: Offset,
-    /// The magic of the message itself.
-    pub magic: i8,
     /// The message's timestamp, or the wrapper's with `LogAppendTime`. It is −1 for magic 0.
     pub timestamp: Timestamp,
     /// The key, or `None` for a null key.
@@ -288,7 +286,6 @@ fn message<'a>(
         wrapper.filter(|wrapper| header.magic == 1 && wrapper.timestamp_type() == Some(TimestampType::LogAppendTime));
     Ok(MessageRef {
         offset,
-        magic: header.magic,
         timestamp: appended.map_or(header.timestamp, |wrapper| wrapper.timestamp),
         key,
         value,

@@ -227,7 +227,7 @@ mod tests {
     use crate::format::mirror_record::OffsetSync;
     use crate::mirror::content::Folded;
     use crate::mirror::facts::{MirrorClusterMetadata, TopicMetadata};
-    use crate::mirror::{InternalRecord, InternalTopicContent, MirrorLogFacts, SyncsFacts, Thinning};
+    use crate::mirror::{InternalRecord, InternalTopicContent, MirrorLogFacts, Thinning};
 
     fn log(topic: InternalTopic, folded: Folded) -> MirrorLogFacts {
         let mut content = InternalTopicContent::new(topic, Thinning::default());

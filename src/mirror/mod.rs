@@ -21,7 +21,7 @@ pub(crate) mod lint;
 pub(crate) mod policy;
 pub(crate) mod promote;
 pub(crate) mod properties;
-mod syncs;
+pub(crate) mod syncs;
 pub(crate) mod translate;
 
 pub(crate) use committed::CommittedRecords;
@@ -54,5 +54,5 @@ pub use flow::{Flow, FlowConfigOrigin, FlowName, FlowState};
 pub use lag::flow_status;
 pub use lint::Lint;
 pub use properties::MirrorProperties;
-pub use syncs::{SyncsFacts, Thinning, Translated};
+pub use syncs::{Thinning, Translated};
 pub use translate::{TranslationReason, translations};

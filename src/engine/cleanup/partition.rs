@@ -102,7 +102,7 @@ impl CleanupLog {
         by_kind.into_iter().collect()
     }
 
-    pub(in crate::engine) fn plan(
+    pub(super) fn plan(
         &self,
         storage: &dyn Storage,
         spec: &CleanupSpec,

@@ -130,6 +130,7 @@ pub(crate) fn follow_startup(
     // After a failure, the configured broker is checked even if the log file does not belong to its process.
     let mut candidate = None;
     let mut origin = LogOrigin::Own;
+    let mut log_name = "the broker's server log".to_owned();
     let mut verdict = VerdictWatch::default();
     let (broker, log) = match request.log {
         // A piped log may come from another host. It is the local broker's if it names the same log dirs.
@@ -141,8 +142,8 @@ pub(crate) fn follow_startup(
         Some(path) => {
             let broker = WatchedBroker::find(context).ok();
             candidate = broker.as_ref().map(|broker| broker.host.candidate.clone());
-            let log = LogSource::named(path)
-                .map_err(|error| cannot_read(&format!("the server log {}", path.display()), &error))?;
+            log_name = format!("the server log {}", path.display());
+            let log = LogSource::named(path).map_err(|error| cannot_read(&log_name, &error))?;
             (broker.filter(|broker| broker.logs_to(path)), Ok(log))
         }
         None => {
@@ -197,6 +198,7 @@ pub(crate) fn follow_startup(
         verdict,
         until_in_sync: request.until_in_sync,
         watch,
+        log_name,
         interval: PollInterval::default(),
         listener,
         recorder: recorder.transpose()?,
@@ -297,6 +299,8 @@ struct StartupFollower<'a, 'l> {
     was_up: bool,
     until_in_sync: bool,
     watch: StartupWatch,
+    /// What an error calls the log.
+    log_name: String,
     verdict: VerdictWatch,
     interval: PollInterval,
     listener: Listener<'l>,
@@ -312,7 +316,7 @@ impl StartupFollower<'_, '_> {
         let mut first: Option<Instant> = None;
         let mut foreign_polls = 0_u64;
         let read = self.watch.read_ahead(clock::now(), is_startup);
-        read.map_err(|error| cannot_read("the broker's server log", &error))?;
+        read.map_err(|error| cannot_read(&self.log_name, &error))?;
         loop {
             let interval = if self.watch.has_process() { POLL_INTERVAL } else { PROGRESS_INTERVAL };
             let report = self.poll(interval)?;
@@ -377,7 +381,7 @@ impl StartupFollower<'_, '_> {
     fn poll(&mut self, interval: Duration) -> Result<Option<StartupReport>, OpError> {
         let timeout = self.interval.keep(&self.watch, interval);
         let report = self.watch.poll(clock::now(), timeout);
-        report.map_err(|error| cannot_read("the broker's server log", &error))
+        report.map_err(|error| cannot_read(&self.log_name, &error))
     }
 
     /// Records a report and passes it to the listener.
