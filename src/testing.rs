@@ -211,7 +211,6 @@ pub mod metadata {
 }
 
 pub mod mirror {
-    pub use crate::mirror::syncs::SyncsFacts;
     pub use crate::mirror::content::{CheckpointFact, PositionFact};
     pub use crate::mirror::filter::NamePattern;
     pub use crate::mirror::flow::flows_of_file;
@@ -220,13 +219,14 @@ pub mod mirror {
     pub use crate::mirror::policy::ReplicationPolicy;
     pub use crate::mirror::promote::checklist;
     pub use crate::mirror::properties::ConfigValue;
+    pub use crate::mirror::syncs::SyncsFacts;
     pub use crate::mirror::translate::translate;
     pub use crate::mirror::{
         AclFact, Acls, CommitFact, ConnectFile, CopyFact, CopyProducer, ExcessFact, Flow, FlowConfigOrigin, FlowName,
         FlowState, Folded, GroupFacts, InternalRecord, InternalTopic, InternalTopicContent, Lint, LiveFacts,
         MirrorClusterFacts, MirrorClusterMetadata, MirrorFacts, MirrorLogFacts, MirrorProperties, PositionNote,
-        PositionSource, Thinning, TopicMetadata, TransactionalIds, Translated, TranslationReason,
-        detail_requests, failover_positions, flow_status, translations,
+        PositionSource, Thinning, TopicMetadata, TransactionalIds, Translated, TranslationReason, detail_requests,
+        failover_positions, flow_status, translations,
     };
 }
 

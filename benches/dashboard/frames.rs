@@ -158,7 +158,7 @@ fn broker() -> BrokerFacts {
         version_source: "--kafka-version".to_owned(),
         is_version_guessed: false,
         config: None,
-        presence: BrokerRunState::Down,
+        broker_state: BrokerRunState::Down,
         supervisor: None,
         flags: Vec::new(),
         metadata: Vec::new(),
@@ -172,7 +172,7 @@ fn listing(plan: &RecoveryPlan) -> Vec<LogDirOverview> {
         dir_name: log.dir_name.clone(),
         segments: log.segments.len() as u64,
         bytes: log.segments.iter().map(|segment| segment.bytes).sum(),
-        boot_reads: Some(log.scan_bytes),
+        startup_reads: Some(log.scan_bytes),
         findings: Vec::new(),
     };
     let dirs = plan.log_dirs.iter().map(|dir| LogDirOverview {

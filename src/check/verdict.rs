@@ -220,7 +220,7 @@ impl StartAssessment {
 /// Returns the cause for a start that loses data, with a problem of the partition or log dir that loses most records.
 fn worst_loss<'a>(losses: &[&'a Problem]) -> Option<(StartCause, &'a Problem)> {
     let first = *losses.first()?;
-    if first.at_boot == StartupEffect::MarksStray {
+    if first.at_startup == StartupEffect::MarksStray {
         return Some((StartCause::Failure, first));
     }
     let mut records: BTreeMap<Option<String>, (u64, &Problem)> = BTreeMap::new();

@@ -39,8 +39,8 @@ impl Host {
             config: broker.path.as_ref().map(|path| path.display().to_string()),
             found_by: self.candidate.found_by.clone(),
             log_dirs: broker.log_dirs.value.iter().map(|dir| dir.display().to_string()).collect(),
-            broker: self.presence.label(),
-            pid: self.presence.pid().or(self.candidate.pid),
+            broker: self.broker_state.label(),
+            pid: self.broker_state.pid().or(self.candidate.pid),
             unit: self.candidate.unit.clone(),
             topic_settings: self.topics().source.clone(),
             reading: match reading {

@@ -32,7 +32,7 @@ pub trait Api: Message + Encodable + HeaderVersion + 'static {
     /// Kafka's name of the API, such as `Metadata`.
     const NAME: &'static str;
     /// The highest version that krescue sends. A later one may have another layout, or identify topics only by id.
-    const MOST: i16;
+    const MAX: i16;
     /// The wire layout of the response.
     const SHAPE: Shape;
     /// The message that a broker responds with.
@@ -49,7 +49,7 @@ macro_rules! api {
         impl Api for $request {
             const KEY: i16 = $key;
             const NAME: &'static str = $name;
-            const MOST: i16 = $most;
+            const MAX: i16 = $most;
             const SHAPE: Shape = Shape {
                 flexible: $flexible,
                 fields: $fields,

@@ -208,7 +208,7 @@ impl Connection {
                 address: self.address.to_string(),
                 what: A::NAME,
                 theirs: theirs.map_or_else(|| "none".to_owned(), range),
-                ours: range((A::VERSIONS.min, A::MOST)),
+                ours: range((A::VERSIONS.min, A::MAX)),
             });
         };
         let response = self.send(&build(version), version).await?;
@@ -329,7 +329,7 @@ impl Versions {
     /// Returns the highest version that both sides support, or `None` if there is none.
     pub(crate) fn highest<A: Api>(&self) -> Option<i16> {
         let (min, max) = self.of_api::<A>()?;
-        let version = max.min(A::MOST);
+        let version = max.min(A::MAX);
         (version >= min.max(A::VERSIONS.min)).then_some(version)
     }
 

@@ -124,7 +124,7 @@ pub(super) fn encode_request<A: Api>(
 /// Fails if the frame is not a valid response. No memory is allocated for elements that the frame declares but does not
 /// contain.
 pub fn decode_response<A: Api>(frame: &[u8], version: i16, correlation: i32) -> Result<A::Response, MessageError> {
-    if version > A::MOST && (A::KEY, version) != (FetchRequest::KEY, METADATA_FETCH_VERSION) {
+    if version > A::MAX && (A::KEY, version) != (FetchRequest::KEY, METADATA_FETCH_VERSION) {
         let text = format!("krescue does not use version {version}");
         return Err(MessageError::Value(text));
     }

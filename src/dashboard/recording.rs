@@ -60,12 +60,12 @@ impl Fact {
 /// Returns what is known already, for a recording that begins in the middle.
 pub(crate) fn known(world: &World) -> Vec<Fact> {
     let broker = world.broker.clone().map(|broker| Fact::Broker(Box::new(broker)));
-    let boot = world.boot.as_ref().map(|boot| Fact::Boot(Box::new(boot.whole())));
+    let startup = world.startup.as_ref().map(|startup| Fact::Boot(Box::new(startup.whole())));
     let listed = world.listed.map(|_| Fact::Listed(listing(&world.logs)));
     let cluster = world.cluster.facts.clone();
     let cluster = cluster.map(|facts| Fact::Cluster(Box::new(facts)));
-    let all = broker.into_iter().chain(listed).chain(boot);
-    let past = world.past_boots.clone().map(Box::new).map(Fact::PastBoots);
+    let all = broker.into_iter().chain(listed).chain(startup);
+    let past = world.past_startups.clone().map(Box::new).map(Fact::PastBoots);
     let volumes = world.volumes.as_deref().and_then(Fact::of_volumes);
     let hidden = Some(&world.cluster.hidden).filter(|hidden| !hidden.is_empty());
     let hidden = hidden.cloned().map(Fact::HiddenTopics);
@@ -88,7 +88,7 @@ fn listing(logs: &Logs) -> Vec<LogDirOverview> {
                 dir_name: row.dir_name.clone(),
                 segments: row.segments.unwrap_or(0),
                 bytes: row.bytes.unwrap_or(0),
-                boot_reads: row.boot_reads,
+                startup_reads: row.startup_reads,
                 findings: row.findings.clone(),
             })
             .collect(),

@@ -190,7 +190,7 @@ fn split_entries(path: &Path, entries: Vec<ListedEntry>) -> (DirUsage, Vec<Liste
         } else {
             of_file(&entry)
         };
-        usage.foreign.push(ForeignEntry { name: entry.name, usage: size, stops_boot: is_dir });
+        usage.foreign.push(ForeignEntry { name: entry.name, usage: size, stops_startup: is_dir });
     }
     (usage, dirs)
 }

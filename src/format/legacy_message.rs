@@ -284,12 +284,7 @@ fn message<'a>(
     let (key, value) = key_and_value(header.magic, bytes)?;
     let appended =
         wrapper.filter(|wrapper| header.magic == 1 && wrapper.timestamp_type() == Some(TimestampType::LogAppendTime));
-    Ok(MessageRef {
-        offset,
-        timestamp: appended.map_or(header.timestamp, |wrapper| wrapper.timestamp),
-        key,
-        value,
-    })
+    Ok(MessageRef { offset, timestamp: appended.map_or(header.timestamp, |wrapper| wrapper.timestamp), key, value })
 }
 
 type KeyAndValue<'a> = (Option<&'a [u8]>, Option<&'a [u8]>);

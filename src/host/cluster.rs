@@ -220,7 +220,7 @@ impl Host {
     fn cluster_answer(&self) -> &ClusterAnswer {
         self.answers.cluster.get_or_init(|| match self.access.network {
             Network::Peers => self.query_cluster(),
-            Network::PeersIfStopped if self.presence.is_down() => self.query_cluster(),
+            Network::PeersIfStopped if self.broker_state.is_down() => self.query_cluster(),
             _ => Ok(None),
         })
     }
@@ -237,7 +237,7 @@ impl Host {
 
     /// Checks whether the broker is stopped, or has taken a log dir offline.
     fn has_unserved_logs(&self) -> bool {
-        self.presence.is_down() || self.offline_dirs().next().is_some()
+        self.broker_state.is_down() || self.offline_dirs().next().is_some()
     }
 
     /// Returns the addresses of the brokers other than `id`, and where they are from.

@@ -43,10 +43,11 @@ pub(crate) struct ConfigEdit {
 }
 
 /// Returns the log dirs that the running broker uses although its configuration no longer names them.
-pub(crate) fn dropped_log_dirs(candidate: &BrokerCandidate, presence: &HostBrokerState) -> Vec<PathBuf> {
+pub(crate) fn dropped_log_dirs(candidate: &BrokerCandidate, broker_state: &HostBrokerState) -> Vec<PathBuf> {
     let proc = Path::new("/proc");
     let broker = &candidate.broker;
-    let Some(pid) = presence.pid().filter(|pid| candidate.has_configured_log_dirs() && is_broker(proc, *pid)) else {
+    let Some(pid) = broker_state.pid().filter(|pid| candidate.has_configured_log_dirs() && is_broker(proc, *pid))
+    else {
         return Vec::new();
     };
     let identity = |dir: &Path| dir.metadata().ok().map(|stat| (stat.dev(), stat.ino()));
@@ -65,7 +66,7 @@ pub(crate) fn dropped_log_dirs(candidate: &BrokerCandidate, presence: &HostBroke
 /// the broker started. The broker is not queried in that case.
 pub(super) fn find(context: &Context, host: &Host) -> Option<ConfigEdits> {
     let path = host.candidate.broker.path.as_ref()?;
-    let pid = host.presence.pid().filter(|pid| is_broker(Path::new("/proc"), *pid))?;
+    let pid = host.broker_state.pid().filter(|pid| is_broker(Path::new("/proc"), *pid))?;
     let stat = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
     let began = jvm_began_ms(pid)?;
     let is_later = |seconds: i64| seconds.saturating_mul(1000) >= began + SLACK_MS;

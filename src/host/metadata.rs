@@ -61,7 +61,7 @@ pub(crate) fn committed_image(context: &Context, host: &Host) -> Option<Metadata
 /// Returns the controllers' metadata for a stopped node whose own copy is missing or damaged.
 pub(crate) fn image_if_lost(context: &Context, host: &Host) -> Option<MetadataImage> {
     let topics = host.topics();
-    let is_lost = host.presence.is_down() && (topics.image.is_none() || topics.damage.is_some());
+    let is_lost = host.broker_state.is_down() && (topics.image.is_none() || topics.damage.is_some());
     (is_lost && has_other_controllers(host)).then(|| committed_image(context, host))?
 }
 

@@ -76,7 +76,7 @@ pub(crate) struct Host {
     pub(crate) guarded: Vec<PathBuf>,
     /// One error for each log dir that cannot be used.
     pub(crate) broken: Arc<Vec<SettingsError>>,
-    pub(crate) presence: HostBrokerState,
+    pub(crate) broker_state: HostBrokerState,
     /// Whether the broker is only taken to be stopped, for the preview of the steps after a stop. No job may follow.
     pub(crate) assumes_stop: bool,
     /// The Kafka version whose startup is predicted.
@@ -143,9 +143,9 @@ impl Host {
             candidate.jar.clone_from(&launch.jar);
         }
         let guarded = candidate.guarded(&checked.usable);
-        let presence = broker_state_of(&candidate, &guarded);
+        let broker_state = broker_state_of(&candidate, &guarded);
         // The metadata log has the Kafka version, so it cannot wait for its first use.
-        let may_read = presence.is_down() || access.metadata == WhileRunning::Read;
+        let may_read = broker_state.is_down() || access.metadata == WhileRunning::Read;
         let topics = Arc::new(topic_settings(&context.settings, &candidate, &checked.usable, may_read)?);
 
         let mut version = choose_version(&context.settings, &candidate, topics.metadata_version);
@@ -170,7 +170,7 @@ impl Host {
             log_dirs: checked.usable,
             guarded,
             broken: Arc::new(checked.broken),
-            presence,
+            broker_state,
             assumes_stop: false,
             version,
             context: Arc::new(context.clone()),
@@ -208,8 +208,8 @@ impl Host {
 
     /// Returns this host as if its broker had been stopped for good.
     pub(crate) fn as_stopped(&self) -> Self {
-        let host = if self.presence.is_down() { self.clone() } else { self.refreshed().with_access(self.access) };
-        Self { presence: HostBrokerState::Down, assumes_stop: true, ..host }
+        let host = if self.broker_state.is_down() { self.clone() } else { self.refreshed().with_access(self.access) };
+        Self { broker_state: HostBrokerState::Down, assumes_stop: true, ..host }
     }
 
     /// Returns this host for code that waits for a change. Each listing and each small file is read from the disk.
@@ -251,7 +251,7 @@ impl Host {
 
     /// Returns the log dirs that a running broker does not serve.
     pub(crate) fn offline_dirs(&self) -> impl Iterator<Item = &PathBuf> {
-        self.log_dirs.iter().filter(|dir| self.presence.is_offline(dir))
+        self.log_dirs.iter().filter(|dir| self.broker_state.is_offline(dir))
     }
 
     /// Returns the storage through which the log dirs are read.
@@ -264,7 +264,7 @@ impl Host {
         let may_read = if self.first_topics.is_zookeeper {
             self.access.network >= Network::ZooKeeper
         } else {
-            self.access.metadata == WhileRunning::Read && !self.presence.is_down()
+            self.access.metadata == WhileRunning::Read && !self.broker_state.is_down()
         };
         if may_read { self.all_topics() } else { &self.first_topics }
     }
@@ -278,7 +278,8 @@ impl Host {
     /// Returns the topic settings with the cluster metadata, for a caller that cannot do without it.
     pub(crate) fn all_topics(&self) -> &TopicSettings {
         let first = &self.first_topics;
-        if first.is_substitute || first.zookeeper.is_some() || first.inspected.is_some() && self.presence.is_down() {
+        if first.is_substitute || first.zookeeper.is_some() || first.inspected.is_some() && self.broker_state.is_down()
+        {
             return first;
         }
         self.reads.topics.get_or_init(|| {

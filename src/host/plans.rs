@@ -67,7 +67,7 @@ impl Host {
         spec.damage_state_dir = state_dir.map(|dir| dir.value.clone());
         spec.records_damage = context.forbidden().is_none();
         spec.threads = context.settings.threads.as_ref().map(|threads| threads.value);
-        spec.beside = self.presence.beside(context);
+        spec.beside = self.broker_state.beside(context);
         spec
     }
 
@@ -92,7 +92,7 @@ impl Host {
     pub(crate) fn plan_sources(&self, usage: PlanUse) -> PlanSources {
         PlanSources {
             foreign_dirs: Vec::new(),
-            broker_user: self.presence.is_down().then(|| self.broker_user().cloned()).flatten(),
+            broker_user: self.broker_state.is_down().then(|| self.broker_user().cloned()).flatten(),
             storage: Arc::new(self.disk().clone()),
             cache: self.reads.scans.clone().unwrap_or_default(),
             earlier: None,

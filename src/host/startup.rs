@@ -49,7 +49,7 @@ impl Host {
             for dir in dirs.iter_mut().filter(|dir| self.assumes_stop && matches!(dir.lock, LockFacts::Held(_))) {
                 dir.lock = LockFacts::Free;
             }
-            let facts = Arc::new(self.startup_of_dirs(dirs, self.presence.is_down() && !self.assumes_stop));
+            let facts = Arc::new(self.startup_of_dirs(dirs, self.broker_state.is_down() && !self.assumes_stop));
             *known = Arc::downgrade(&facts);
             if !self.skips_batches() && self.reads.scans.is_some() {
                 *lock(&self.reads.startup) = Arc::downgrade(&facts);
@@ -284,7 +284,7 @@ fn mounts(root: &Path, launch: &Launch, dirs: &[LogDirFacts]) -> Vec<ExpectedMou
     let of_engine = launch.volumes_to_mount().map(|(name, point)| NamedMount {
         mount_point: point.to_owned(),
         source: name.to_owned(),
-        told_by: "a volume of the container".to_owned(),
+        reported_by: "a volume of the container".to_owned(),
     });
     named_mounts(root)
         .into_iter()
@@ -296,7 +296,7 @@ fn mounts(root: &Path, launch: &Launch, dirs: &[LogDirFacts]) -> Vec<ExpectedMou
                 error: (!is_mounted).then(|| mount_error(root, &mount.source)).flatten(),
                 mount_point: mount.mount_point,
                 source: mount.source,
-                told_by: mount.told_by,
+                reported_by: mount.reported_by,
                 is_mounted,
             }
         })
@@ -401,7 +401,7 @@ fn traces(host: &Host, facts: &StartupFacts, log: &MetadataLogFacts) -> Option<T
     let voters = replayed.voters.as_ref().map(Vec::len).or(quorum.map(|quorum| quorum.static_voters.len()));
     let can_refetch = voters > Some(1) || quorum.is_some_and(|quorum| !quorum.is_controller);
     // A broker that runs changes its partitions after the log was read.
-    if can_refetch || !host.presence.is_down() || host.assumes_stop {
+    if can_refetch || !host.broker_state.is_down() || host.assumes_stop {
         return None;
     }
     let search = UnallocatedProducerSearch {
@@ -423,7 +423,7 @@ fn metadata_log_contents(host: &Host, dir: &Path, while_running: WhileRunning) -
         return LogContents::Absent;
     }
     let known = host.topics().inspected.as_ref();
-    let result = match (known.filter(|known| known.path == dir), &host.presence, while_running) {
+    let result = match (known.filter(|known| known.path == dir), &host.broker_state, while_running) {
         (Some(known), ..) => known.result.clone(),
         (None, HostBrokerState::Running { .. }, WhileRunning::Skip) => return LogContents::BrokerRunning,
         (None, HostBrokerState::Unknown { .. }, WhileRunning::Skip) => {

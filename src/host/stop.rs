@@ -12,7 +12,7 @@ impl Host {
     pub(crate) fn stop_facts(&self) -> StopFacts {
         let root = Path::new("/");
         let unit = self.candidate.unit.as_deref();
-        let pid = self.presence.pid().or(self.candidate.pid);
+        let pid = self.broker_state.pid().or(self.candidate.pid);
         let cgroup = pid
             .and_then(|pid| std::fs::read_to_string(root.join(format!("proc/{pid}/cgroup"))).ok())
             .unwrap_or_default();
@@ -47,7 +47,7 @@ impl Host {
                 .collect(),
             min_isr: plain.get("min.insync.replicas").and_then(|min| min.trim().parse().ok()),
             dirty_bytes: dirty_bytes(root),
-            runs: self.presence.is_running(),
+            runs: self.broker_state.is_running(),
         }
     }
 }

@@ -37,7 +37,7 @@ impl CommittedRecords {
     }
 
     /// Registers a transaction that the broker reports as aborted. Call it before pushing the transaction's records.
-    pub(crate) fn is_to_abort(&mut self, producer: ProducerId, first_offset: Offset) {
+    pub(crate) fn mark_aborted(&mut self, producer: ProducerId, first_offset: Offset) {
         self.transactions.aborting.entry(producer).or_default().insert(first_offset);
     }
 

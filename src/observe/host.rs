@@ -14,7 +14,7 @@ pub(crate) struct NamedMount {
     /// The device (`UUID=…`, `/dev/sdb1`).
     pub source: String,
     /// The place that configures it (`/etc/fstab line 7`, `/etc/systemd/system/data.mount`).
-    pub told_by: String,
+    pub reported_by: String,
 }
 
 /// Reads `proc/sys/vm/max_map_count` under `root`. Returns `None` if it cannot be read or parsed.
@@ -45,7 +45,7 @@ pub(crate) fn named_mounts(root: &Path) -> Vec<NamedMount> {
     let fstab = root.join("etc/fstab");
     for (number, line) in fs::read_to_string(&fstab).unwrap_or_default().lines().enumerate() {
         if let Some((source, mount_point)) = parse_fstab(line) {
-            mounts.push(NamedMount { mount_point, source, told_by: format!("/etc/fstab line {}", number + 1) });
+            mounts.push(NamedMount { mount_point, source, reported_by: format!("/etc/fstab line {}", number + 1) });
         }
     }
     for dir in UNIT_DIRS {
@@ -64,7 +64,7 @@ pub(crate) fn named_mounts(root: &Path) -> Vec<NamedMount> {
                 mounts.push(NamedMount {
                     mount_point: PathBuf::from(mount_point),
                     source,
-                    told_by: file.display().to_string(),
+                    reported_by: file.display().to_string(),
                 });
             }
         }
@@ -159,7 +159,7 @@ mod tests {
         let found: Vec<(&str, &str)> =
             mounts.iter().map(|mount| (mount.mount_point.to_str().unwrap(), mount.source.as_str())).collect();
         assert_eq!(found, [("/", "UUID=1"), ("/data one", "/dev/sdb1"), ("/data/two", "/dev/disk/by-label/two")]);
-        assert_eq!(mounts[1].told_by, "/etc/fstab line 3");
+        assert_eq!(mounts[1].reported_by, "/etc/fstab line 3");
     }
 
     #[test]

@@ -614,7 +614,7 @@ impl ContentReader {
         while next < range.end {
             let fetched = client.fetch(leader, partition, next, FETCH_BYTES).await?;
             for (producer, first_offset) in &fetched.aborted {
-                self.records.is_to_abort(*producer, *first_offset);
+                self.records.mark_aborted(*producer, *first_offset);
             }
             let before = next;
             next = next.max(self.take(&fetched, next));

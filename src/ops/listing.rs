@@ -32,7 +32,7 @@ pub(crate) fn listed_facts(plan: &RecoveryPlan, host: &Host) -> Vec<LogDirOvervi
         let of_partitions = dir.partitions.iter_mut().flat_map(|log| {
             let mut findings = log.findings.iter();
             if findings.any(|finding| denials.explains(finding)) {
-                log.boot_reads = None;
+                log.startup_reads = None;
             }
             &mut log.findings
         });
@@ -64,7 +64,7 @@ fn dir_facts(dir: &LogDirPlan) -> LogDirOverview {
                 dir_name: log.dir_name.clone(),
                 segments: log.segments.len() as u64,
                 bytes: log.segments.iter().map(|segment| segment.bytes).sum(),
-                boot_reads: Some(log.scan_bytes),
+                startup_reads: Some(log.scan_bytes),
                 findings: log.findings.clone(),
             })
             .collect(),
@@ -96,7 +96,7 @@ pub(crate) fn broker_facts_with_job(
 ) -> BrokerFacts {
     let mut facts = broker_facts(context, host, at);
     if job.is_some_and(|job| job.state == JobState::Running) {
-        facts.presence = BrokerRunState::Down;
+        facts.broker_state = BrokerRunState::Down;
     }
     facts
 }
@@ -116,7 +116,7 @@ pub(crate) fn broker_facts(context: &Context, host: &Host, at: Timestamp) -> Bro
         version_source: host.version.source.clone(),
         is_version_guessed: host.version.is_guess(),
         config: broker.path.clone(),
-        presence: host.presence.summary(),
+        broker_state: host.broker_state.summary(),
         supervisor: host.candidate.unit.clone().map(|name| {
             let UnitCommands { hold, release } = UnitCommands::of(&name);
             SupervisorOverview { name, hold, release }

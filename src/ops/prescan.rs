@@ -111,7 +111,7 @@ impl FollowedBroker {
         let mut candidate = self.candidate.clone();
         candidate.pid = broker_state_of(&candidate, self.log_dirs()).pid();
         let host = Host::open(context, candidate, HostAccess::ALL_FILES).ok()?.live();
-        if !host.presence.is_running() || starting_process(&host).is_ok() {
+        if !host.broker_state.is_running() || starting_process(&host).is_ok() {
             return None;
         }
         let mut damaged = Vec::new();

@@ -39,7 +39,7 @@ pub(crate) fn prepare(
     let mut spec = host.spec(context);
     spec.reading = match batches {
         ReadBatches::Always => Reading::Everything,
-        ReadBatches::IfStopped if host.presence.is_down() => Reading::Everything,
+        ReadBatches::IfStopped if host.broker_state.is_down() => Reading::Everything,
         ReadBatches::Never | ReadBatches::IfStopped => Reading::Structure,
     };
     spec.state_dir = overflow_dir(context);

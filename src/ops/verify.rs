@@ -172,7 +172,7 @@ impl<'a> Verification<'a> {
         let logs = &mut self.result.logs;
         logs.order_by(|a, b| (&a.log_dir, &a.dir_name).cmp(&(&b.log_dir, &b.dir_name)));
         let findings = logs.iter_mut().flat_map(|log| &mut log.findings);
-        drop_covered_advice(&self.host.presence, findings);
+        drop_covered_advice(&self.host.broker_state, findings);
         Ok(self.result)
     }
 

@@ -81,7 +81,7 @@ impl PartitionSample {
         let Some(end) = log.log_end_offset else { return };
         log.high_watermark = match (log.high_watermark, self.high_watermark) {
             (HighWatermark::SoleInSync(_), _) => HighWatermark::SoleInSync(end),
-            (HighWatermark::Told(told), written) if written <= Some(told) => HighWatermark::Told(told.min(end)),
+            (HighWatermark::Reported(told), written) if written <= Some(told) => HighWatermark::Reported(told.min(end)),
             (_, Some(written)) => HighWatermark::Checkpoint(written.min(end).max(log.log_start_offset)),
             (known, None) => known,
         };

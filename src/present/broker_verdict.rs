@@ -53,7 +53,7 @@ pub(crate) fn start_statements(assessment: &StartAssessment, loss: &LossAccount)
         statements.insert(0, account::outranked_text(loss));
     }
     let is_about_records = problem.is_some_and(|problem| {
-        StartupImpact::of(problem) == StartupImpact::DataLoss && problem.at_boot != StartupEffect::MarksStray
+        StartupImpact::of(problem) == StartupImpact::DataLoss && problem.at_startup != StartupEffect::MarksStray
     });
     if is_forbidden {
         // Keep only the first statement of a real loss. Routine effects, such as retention, would distract from it.
@@ -104,7 +104,7 @@ pub(crate) fn cause_statements(assessment: &StartAssessment) -> Vec<String> {
 
 /// Describes what startup does about a fatal problem.
 pub(crate) fn failure_text(problem: &Problem) -> &'static str {
-    match problem.at_boot {
+    match problem.at_startup {
         _ if problem.kind == ProblemKind::Unit => "the systemd unit would fail to start",
         _ if problem.kind == ProblemKind::HalfSplit => "Kafka's recovery could go wrong",
         _ if problem.kind == ProblemKind::UnfinishedCompaction => "an unfinished compaction blocks the start",

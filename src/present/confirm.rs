@@ -41,7 +41,7 @@ pub struct PlanSummary {
     /// The partitions that could not be read.
     pub unreadable: u64,
     /// The bytes that Kafka reads at startup.
-    pub boot_reads: u64,
+    pub startup_reads: u64,
 }
 
 impl PlanSummary {
@@ -54,7 +54,7 @@ impl PlanSummary {
     pub(crate) fn of_partitions<'a>(partitions: impl Iterator<Item = &'a crate::plan::PartitionPlan>) -> Self {
         let mut sum = Self { lost_records: Some(0), ..Self::default() };
         for log in partitions {
-            sum.boot_reads += log.scan_bytes;
+            sum.startup_reads += log.scan_bytes;
             match &log.verdict {
                 Verdict::Nothing => sum.unchanged += 1,
                 Verdict::Ask(ask) if ask.accepted => {

@@ -61,7 +61,8 @@ pub struct BrokerFacts {
     /// The path of `server.properties`.
     pub config: Option<PathBuf>,
     /// Whether the broker is running.
-    pub presence: BrokerRunState,
+    #[serde(rename = "presence")]
+    pub broker_state: BrokerRunState,
     /// The supervisor that would start the broker, if one was found.
     pub supervisor: Option<SupervisorOverview>,
     /// The flags that select this broker on a command line.
@@ -92,7 +93,8 @@ pub struct PartitionOverview {
     /// The total size of the `.log` files.
     pub bytes: u64,
     /// The bytes that Kafka scans after an unclean shutdown, starting at the segment that holds the recovery point.
-    pub boot_reads: Option<u64>,
+    #[serde(rename = "boot_reads")]
+    pub startup_reads: Option<u64>,
     /// The findings that need no batch to be read.
     pub findings: Vec<Finding>,
 }

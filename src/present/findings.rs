@@ -238,8 +238,8 @@ pub(crate) fn scan_summary(
 }
 
 /// Says what limits the result: batches that were not read, or a broker that may be writing.
-pub(crate) fn unread_text(presence: &BrokerRunState, skipped_batches: bool) -> Option<String> {
-    let state = match presence {
+pub(crate) fn unread_text(broker_state: &BrokerRunState, skipped_batches: bool) -> Option<String> {
+    let state = match broker_state {
         BrokerRunState::Down => None,
         BrokerRunState::Running { .. } => Some("The broker is running.".to_owned()),
         BrokerRunState::Unknown { why } => Some(format!("The broker may be running: {why}.")),

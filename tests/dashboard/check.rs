@@ -191,7 +191,10 @@ fn a_restart_between_two_polls_voids_the_report_on_the_old_process() {
     let report = std::sync::Arc::new(dashboard.state.world.logs.report().unwrap().clone());
     let facts = dashboard.state.world.broker.clone().unwrap();
     let running = |pid| {
-        Event::Opened(Box::new(BrokerFacts { presence: BrokerRunState::Running { pid: Some(pid) }, ..facts.clone() }))
+        Event::Opened(Box::new(BrokerFacts {
+            broker_state: BrokerRunState::Running { pid: Some(pid) },
+            ..facts.clone()
+        }))
     };
     dashboard.update(running(7));
     dashboard.update(Event::Report(report, None));

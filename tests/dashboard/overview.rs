@@ -95,7 +95,7 @@ fn the_smallest_screen_still_shows_the_verdict() {
 #[test]
 fn sizes_that_are_older_than_five_seconds_show_their_age() {
     let mut session = crashed();
-    session.state.world.broker.as_mut().unwrap().presence = BrokerRunState::Running { pid: None };
+    session.state.world.broker.as_mut().unwrap().broker_state = BrokerRunState::Running { pid: None };
     let now = session.state.now;
     for (ages, mark) in [([0, 5], "─"), ([0, 6], "(data2 is 6 s old)"), ([7, 9], "(9 s old)")] {
         let dirs = session.state.world.logs.dirs.iter().zip(ages).map(|(dir, age)| SampledDir {

@@ -95,7 +95,7 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
     // Only a running broker can be addressed by its id.
     if args.broker.is_none()
         && let Some(local) = inspect_local_broker(context)?
-        && local.presence == HostBrokerState::Down
+        && local.broker_state == HostBrokerState::Down
     {
         if pace != MoveLimits::default() {
             let text = "--throttle and --at-once need a running broker, but this one is stopped";

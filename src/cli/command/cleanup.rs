@@ -831,7 +831,7 @@ fn write_list_json(report: &mut JsonReport<'_>, list: &CleanupList<'_>) -> io::R
             loses: list::loses(&shown),
             elsewhere: deletion.elsewhere.as_deref(),
             groups: shown.groups_below(),
-            at_boot: list::startup_effect(&shown),
+            at_startup: list::startup_effect(&shown),
         };
         report.line_of("freeable", &line)?;
     }
@@ -846,10 +846,10 @@ fn write_offer_json(report: &mut JsonReport<'_>, offer: &FreeOffer) -> io::Resul
     report.line_of(
         "boot_needs",
         &StartupNeedsLine {
-            free_bytes: offer.boot_free,
-            read_bytes: offer.boot_reads,
-            seconds: offer.boot_seconds(),
-            bytes_per_s: offer.boot_rate,
+            free_bytes: offer.startup_free,
+            read_bytes: offer.startup_reads,
+            seconds: offer.startup_seconds(),
+            bytes_per_s: offer.startup_rate,
             measured: false,
         },
     )
@@ -892,7 +892,8 @@ pub(in crate::cli) struct FreeableLine<'a> {
     /// The consumer groups that have not read all of the records.
     groups: Option<Vec<GroupBelow>>,
     /// What Kafka does about the deletion at its next startup.
-    at_boot: String,
+    #[serde(rename = "at_boot")]
+    at_startup: String,
 }
 
 /// Another `command` line that would free space, with the space that it frees (`allocated`).

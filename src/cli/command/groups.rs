@@ -138,7 +138,7 @@ fn read_disk(context: &Context, args: &GroupsArgs, error: OpError) -> Result<(Gr
         return Err(error);
     }
     let host = Host::find(context, HostAccess::FILES);
-    let Some(host) = host.ok().filter(|host| host.presence.is_down()) else {
+    let Some(host) = host.ok().filter(|host| host.broker_state.is_down()) else {
         return Err(error);
     };
     let mut report = on_disk(context, &host, &args.group)?;

@@ -61,19 +61,19 @@ pub(crate) struct MoveArgs {
 pub(in crate::cli) fn move_replica(context: &Context, args: &MoveArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     // Only a running broker can cancel a move, or be addressed by its id.
     let local = if args.cancel || args.broker.is_some() { None } else { inspect_local_broker(context)? };
-    let presence = match local {
-        Some(broker) if broker.presence == HostBrokerState::Down => {
+    let broker_state = match local {
+        Some(broker) if broker.broker_state == HostBrokerState::Down => {
             let request = Request::Move { partition: args.partition.clone(), to: args.to.clone().unwrap_or_default() };
             return PlanRun::new(context, request, &args.answers, args.json, out).run();
         }
         Some(broker) if let Some(refusal) = offline_refusal(&broker, &args.partition) => {
             return Err(refusal);
         }
-        broker => broker.map(|broker| broker.presence),
+        broker => broker.map(|broker| broker.broker_state),
     };
     let live = BlockingClient::new(context).map_err(|error| {
         let to = args.to.as_deref().unwrap_or_default();
-        let refusal = presence.and_then(|presence| no_listener_refusal(&presence, &args.partition, to));
+        let refusal = broker_state.and_then(|broker_state| no_listener_refusal(&broker_state, &args.partition, to));
         refusal.unwrap_or(error)
     })?;
     let request = AdminRequest::Move {

@@ -337,7 +337,7 @@ fn write_checked(
         write_verdict(run.out, style, headline)?;
         write_findings(run.out, problems, occasion, FindingLayout::Verbose)?;
         if matches!(occasion, Occasion::Shutdown)
-            && !host.presence.is_down()
+            && !host.broker_state.is_down()
             && let Some(stop) = service::command_line(host, ServiceAction::Stop)
         {
             writeln!(run.out)?;

@@ -133,14 +133,14 @@ impl Scanned<'_> {
         }
         let summary = scan_summary(plan, &args.partition, has_problem, &found, self.reading == Reading::Structure);
         write_verdict(out, worst_style(&found), &summary)?;
-        let presence = host.presence.summary();
-        if let Some(text) = unread_text(&presence, self.reading == Reading::Structure) {
+        let broker_state = host.broker_state.summary();
+        if let Some(text) = unread_text(&broker_state, self.reading == Reading::Structure) {
             output::paragraph(out, 0, text)?;
         }
         if args.partition.is_empty() {
             let dirs: Vec<StatusLogDir> =
                 plan.log_dirs.iter().map(|dir| StatusLogDir::of(dir, plan.kafka_version)).collect();
-            write_log_dirs(out, &dirs, &host.presence, self.reading)?;
+            write_log_dirs(out, &dirs, &host.broker_state, self.reading)?;
         }
         write_findings(out, &found, Occasion::Startup, layout())?;
         write_provenance(out, run)?;
@@ -157,7 +157,7 @@ impl Scanned<'_> {
             let rate = crate::present::text::rate(context.settings.live_read_rate.value);
             let text = format!("Check the batches too, at {rate}:");
             write_next(out, context, &text, CommandLine::scan().read_batches())?;
-        } else if host.presence.is_down() && plan.partitions().any(has_problem) {
+        } else if host.broker_state.is_down() && plan.partitions().any(has_problem) {
             let text = "Check whether the broker can be started:";
             write_next(out, context, text, CommandLine::preflight())?;
         }

@@ -122,7 +122,7 @@ fn write_status(out: &mut dyn Write, host: &Host, report: &StatusReport, run: &R
     write_last_stop(out, report.host.last_stop.as_ref())?;
     match report.host.controller() {
         Some(sample) => write_controller(out, sample)?,
-        None => write_log_dirs(out, &status.dirs, &host.presence, Reading::Structure)?,
+        None => write_log_dirs(out, &status.dirs, &host.broker_state, Reading::Structure)?,
     }
     write_diagnoses(out, &report.host, &report.next.shown)?;
     write_findings(out, &report.problems, Occasion::Startup, layout())?;

@@ -92,7 +92,7 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
     }
     let host = Host::find(context, HostAccess::ALL_FILES)?;
     // A running broker deletes segments while a long verification reads others.
-    let host = if host.presence.is_down() { host } else { host.live() };
+    let host = if host.broker_state.is_down() { host } else { host.live() };
     let wants_plan = args.fix || answers.apply;
     if wants_plan {
         check_stopped(&host)?;
@@ -108,7 +108,7 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
     let is_judged = !(is_partial || wants_plan && !result.wrong_indexes().is_empty());
     let host = match is_judged {
         // A running broker has created and deleted partitions since its metadata was read.
-        true if !host.presence.is_down() => host.reopen(HostAccess::PREFLIGHT)?,
+        true if !host.broker_state.is_down() => host.reopen(HostAccess::PREFLIGHT)?,
         true => host.with_access(HostAccess::PREFLIGHT),
         false => host,
     };

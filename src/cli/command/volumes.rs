@@ -83,7 +83,7 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
         Past::add_writes(&past, facts);
     }
     let report = walk.report(u64::from(args.full_at));
-    let is_stopped = host.presence.is_down();
+    let is_stopped = host.broker_state.is_down();
     let run = host.run_line(context, "volumes", Reading::Structure);
     let findings: Vec<(&VolumeRow, Vec<Finding>)> = report.rows.iter().map(|row| (row, report.findings(row))).collect();
     let has_problems = has_problems(findings.iter().flat_map(|(_, findings)| findings));

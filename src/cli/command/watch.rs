@@ -258,7 +258,7 @@ fn startup_line<'a>(
         end_time_most: at(|span| span.most_ms),
         slowest_dir: report.slowest().map(|dir| dir.path.as_str()),
         refused: report.refused,
-        failed_boots: history.map(|history| history.failed.len() as u64),
+        failed_startups: history.map(|history| history.failed.len() as u64),
         could_end_it: history.map_or_default(kill_risks),
         not_seen: history.map_or(&[], |history| &history.supervision.unseen),
         crash_loop: foresight.crash_loop,
@@ -363,7 +363,8 @@ pub(in crate::cli) struct StartupLine<'a> {
     /// The number of times the controller rejected the broker's registration.
     refused: u64,
     /// The number of failed startups since the broker was last up; `null` until the server log shows it.
-    failed_boots: Option<u64>,
+    #[serde(rename = "failed_boots")]
+    failed_startups: Option<u64>,
     /// The limits and supervisors that could kill the broker.
     could_end_it: Vec<String>,
     /// The sources of kill risks that could not be read.

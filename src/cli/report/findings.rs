@@ -222,10 +222,10 @@ pub(in crate::cli) fn write_account(out: &mut dyn Write, loss: &LossAccount) -> 
 pub(in crate::cli) fn write_log_dirs(
     out: &mut dyn Write,
     dirs: &[StatusLogDir],
-    presence: &HostBrokerState,
+    broker_state: &HostBrokerState,
     reading: Reading,
 ) -> io::Result<()> {
-    let is_running = matches!(presence, HostBrokerState::Running { .. });
+    let is_running = matches!(broker_state, HostBrokerState::Running { .. });
     let scan_heading = if is_running {
         "SCAN AFTER CRASH"
     } else if reading == Reading::Structure {
@@ -244,7 +244,7 @@ pub(in crate::cli) fn write_log_dirs(
     for dir in dirs {
         let state = match dir.state {
             ShutdownState::Unreadable => output::danger("unreadable"),
-            _ if presence.is_offline(dir.dir.as_ref()) => output::danger("offline"),
+            _ if broker_state.is_offline(dir.dir.as_ref()) => output::danger("offline"),
             _ if is_running => Style::Plain.paint("in use"),
             ShutdownState::Clean if dir.is_recovered => output::good("recovered"),
             ShutdownState::Clean => output::good("clean"),
@@ -255,7 +255,7 @@ pub(in crate::cli) fn write_log_dirs(
         let mut cells = vec![printable(&dir.dir), state.to_string()];
         cells.extend(totals.map(|total| total.unwrap_or_else(|| "unknown".to_owned())));
         table.row(cells);
-        let is_failed = matches!(dir.state, ShutdownState::Unreadable) || presence.is_offline(dir.dir.as_ref());
+        let is_failed = matches!(dir.state, ShutdownState::Unreadable) || broker_state.is_offline(dir.dir.as_ref());
         table.fold(Foldable::Item(if is_failed { 0 } else { 3 }));
     }
     writeln!(out)?;

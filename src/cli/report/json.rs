@@ -147,7 +147,7 @@ impl Report for JsonReport<'_> {
         self.line(&JsonLine::Problem(Box::new(ProblemLine {
             finding,
             rule: problem.kind,
-            at_boot: problem.at_boot,
+            at_startup: problem.at_startup,
             line: problem.line,
             fix: !problem.fixes.is_empty(),
         })))
@@ -414,7 +414,7 @@ fn totals(plan: &RecoveryPlan) -> PlanTotals {
     PlanTotals {
         logs: plan.partitions().count() as u64,
         bytes: plan.partitions().map(segment_bytes).sum(),
-        scan_bytes: sum.boot_reads,
+        scan_bytes: sum.startup_reads,
         steps: applied_steps(plan),
         findings: (of_dirs + of_logs) as u64,
         changed: sum.changed,

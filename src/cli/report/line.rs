@@ -179,7 +179,8 @@ pub(crate) struct ProblemLine<'a> {
     pub(crate) finding: FindingLine<'a>,
     pub(crate) rule: ProblemKind,
     /// What this Kafka version does about the problem at startup.
-    pub(crate) at_boot: StartupEffect,
+    #[serde(rename = "at_boot")]
+    pub(crate) at_startup: StartupEffect,
     /// The line of the file, counted from 1.
     pub(crate) line: Option<usize>,
     /// Whether `preflight --fix` repairs the problem.

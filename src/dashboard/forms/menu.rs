@@ -57,7 +57,7 @@ fn shown_key(state: &State, act: &Operation) -> Option<char> {
 
 /// Checks whether this host has what an action works on.
 fn can_apply(state: &State, act: &Operation) -> bool {
-    let is_stopped = state.world.presence() == Some(&BrokerRunState::Down);
+    let is_stopped = state.world.broker_state() == Some(&BrokerRunState::Down);
     let has_other_dir = state.world.logs.dirs.len() > 1;
     // Only the Replicas pane has the replicas of other brokers, and knows which ones are being moved.
     let is_replica = state.view.pane == PaneId::Replicas;
@@ -87,7 +87,7 @@ fn menu(state: &State) -> Vec<MenuItem> {
             let shorten = shorten.map(|request| item(state, 'X', Operation::CleanUp(Box::new(request))));
             let offline = of_partition();
             let live = operation::admin::items(state);
-            let is_stopped = state.world.presence() == Some(&BrokerRunState::Down);
+            let is_stopped = state.world.broker_state() == Some(&BrokerRunState::Down);
             let rest = if is_stopped { [offline, live] } else { [live, offline] };
             shorten.into_iter().chain(rest.concat()).collect()
         }

@@ -135,7 +135,7 @@ struct OffsetRange {
 pub(crate) fn open_truncate(state: &mut State, partition: Option<String>, effects: &mut Effects) {
     if let Some(why) = operation::rules::refusal(state, &Operation::Recover(OperationTarget::All)) {
         let mut lines = vec![why];
-        if matches!(state.world.presence(), Some(BrokerRunState::Running { .. })) {
+        if matches!(state.world.broker_state(), Some(BrokerRunState::Running { .. })) {
             let whole = partition.as_deref().filter(|name| !name.ends_with('-'));
             lines.extend(alternatives(whole.unwrap_or("PARTITION")));
         }

@@ -177,7 +177,7 @@ pub(crate) fn is_stopped_here(state: &State) -> bool {
         .world
         .broker
         .as_ref()
-        .is_some_and(|here| here.presence == BrokerRunState::Down && here.node_id == subject(state).broker)
+        .is_some_and(|here| here.broker_state == BrokerRunState::Down && here.node_id == subject(state).broker)
 }
 
 fn move_replica(words: &[&str], subject: AdminSubject, volumes: &[BrokerVolume]) -> Result<AdminRequest, String> {

@@ -171,7 +171,7 @@ fn risk(state: &State, act: &Operation) -> &'static str {
 /// Returns why `act` is not available now.
 pub(crate) fn refusal(state: &State, act: &Operation) -> Option<String> {
     let world = &state.world;
-    let offline = || busy(state).or_else(|| broker_refusal(world.presence()?));
+    let offline = || busy(state).or_else(|| broker_refusal(world.broker_state()?));
     match act {
         Operation::Scan
         | Operation::Verify(_)
@@ -230,8 +230,8 @@ fn busy(state: &State) -> Option<String> {
 }
 
 /// Returns why the broker's files cannot be changed.
-fn broker_refusal(presence: &BrokerRunState) -> Option<String> {
-    let cause = match presence {
+fn broker_refusal(broker_state: &BrokerRunState) -> Option<String> {
+    let cause = match broker_state {
         BrokerRunState::Down => return None,
         BrokerRunState::Running { pid: Some(pid) } => format!("The broker is running (pid {pid})."),
         BrokerRunState::Running { pid: None } => "The broker is running.".to_owned(),

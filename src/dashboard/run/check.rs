@@ -96,7 +96,7 @@ impl AutoCheck {
 
 impl Dashboard {
     pub(super) fn is_broker_down(&self) -> bool {
-        self.host.as_ref().is_some_and(|host| host.presence.is_down())
+        self.host.as_ref().is_some_and(|host| host.broker_state.is_down())
     }
 
     pub(super) fn is_check_scanning(&self) -> bool {
@@ -110,7 +110,7 @@ impl Dashboard {
 
     /// Lets the check follow a listing. A scan that is under way continues, because it may have read for hours.
     pub(super) fn on_listed(&mut self, host: Arc<Host>, listing: Vec<LogDirOverview>) {
-        let is_wanted = self.check.is_requested || !host.presence.is_running();
+        let is_wanted = self.check.is_requested || !host.broker_state.is_running();
         (self.check.listing, self.check.listed_problems) = (listing, None);
         self.check.due = (is_wanted && !self.is_check_scanning()).then_some(host);
         self.start_due_check();
@@ -129,7 +129,7 @@ impl Dashboard {
             return;
         };
         self.discard_check_result();
-        if host.presence.is_down() && !host.log_dirs.is_empty() {
+        if host.broker_state.is_down() && !host.log_dirs.is_empty() {
             self.update(Event::CheckScanStarted(now()));
         }
         if self.check.is_full {
@@ -160,7 +160,7 @@ impl Dashboard {
     /// Checks them again from time to time, because no poll sees that a segment has lost its records.
     pub(super) fn renew_step(&mut self) {
         let world = &self.state.world;
-        let is_serving = world.booting().is_none() && world.logs.diagnosed().is_some();
+        let is_serving = world.is_starting().is_none() && world.logs.diagnosed().is_some();
         let is_resuming = self.state.route().end.is_some() && route::open::is_open(&self.state);
         // A dialog keeps the step that it was opened for.
         let may_renew = self.state.view.overlays.iter().all(Overlay::is_text) || is_resuming;
@@ -174,7 +174,7 @@ impl Dashboard {
     pub(super) fn check_running_broker(&mut self) {
         if self.check.worker.is_none()
             && !self.is_inspecting()
-            && let Some(running) = self.host.clone().filter(|host| host.presence.is_running())
+            && let Some(running) = self.host.clone().filter(|host| host.broker_state.is_running())
         {
             // The problems of the next startup are listed only on request.
             self.check.listing.clear();
@@ -221,9 +221,9 @@ impl Dashboard {
                 (self.check.due, self.check.waiting) = (Some(host), waiting);
                 self.start_due_check();
             }
-            CheckMessage::PresenceChanged => {
+            CheckMessage::BrokerStateChanged => {
                 self.stop_check();
-                self.inspect_new_presence();
+                self.inspect_new_broker_state();
             }
             CheckMessage::Failed(cause) => {
                 (self.check.worker, self.check.renew_at) = (None, Some(Instant::now() + CALM_PAUSE));
@@ -240,7 +240,7 @@ impl Dashboard {
         let pending = self.state.view.pending;
         (self.check.cluster.checked, self.check.cluster.compared_at) = (reported.basis, Some(now()));
         self.list_problems(&reported.report.problems);
-        if self.host.as_ref().is_some_and(|host| host.presence.is_running()) {
+        if self.host.as_ref().is_some_and(|host| host.broker_state.is_running()) {
             // The step on screen stays until the new one is known.
             if stage != Stage::Complete && self.state.world.logs.advice().is_some() {
                 return;
@@ -367,7 +367,7 @@ impl Dashboard {
             return;
         }
         let is_full = short.iter().any(|(_, is_full)| *is_full);
-        if self.host.as_ref().is_some_and(|host| host.presence.is_running()) {
+        if self.host.as_ref().is_some_and(|host| host.broker_state.is_running()) {
             self.discard_check_result();
             self.check_running_broker();
         } else {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::workers::inspect::{InspectionPurpose, inspect, poll_presence};
+use super::workers::inspect::{InspectionPurpose, inspect, poll_broker_state};
 use super::workers::message::Message;
 use super::workers::startup::StartupObserver;
 use super::workers::work::WatchedJob;
@@ -19,7 +19,7 @@ use crate::host::{Host, HostBrokerState};
 use crate::ops::clock::now;
 
 /// The time between two checks of whether the broker is running.
-const PRESENCE_INTERVAL: Duration = Duration::from_secs(2);
+const BROKER_STATE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The interval is shorter while the verdict is DO NOT START, because a startup would do harm within seconds.
 const GUARD_INTERVAL: Duration = Duration::from_millis(700);
@@ -91,9 +91,9 @@ impl Dashboard {
             Message::Offered(offered) => self.offered = offered,
             Message::Check(id, message) => self.on_check_message(id, message),
             Message::ReadyToScan(host) => self.on_inspected_for_scan(host),
-            Message::Presence(presence, modified) => {
-                if let Some(presence) = presence {
-                    self.on_presence(&presence);
+            Message::Presence(broker_state, modified) => {
+                if let Some(broker_state) = broker_state {
+                    self.on_broker_state(&broker_state);
                 }
                 if let Some(modified) = modified {
                     self.on_modified(&modified);
@@ -122,16 +122,18 @@ impl Dashboard {
     }
 
     pub(super) fn on_inspected(&mut self, host: Arc<Host>) {
-        if host.presence != HostBrokerState::Down {
+        if host.broker_state != HostBrokerState::Down {
             self.stop_reading();
         }
-        let pid = host.presence.pid();
+        let pid = host.broker_state.pid();
         if self.startup.as_ref().is_none_or(|startup| !startup.watches(pid)) {
             self.startup = StartupObserver::start(&self.context, &host, self.check.bans.clone(), &self.messages);
         }
         // The state of a log dir depends on the presence and on `log.dirs`, so a change has the volumes read again.
-        let has_changed =
-            self.host.as_ref().is_some_and(|known| known.presence != host.presence || known.log_dirs != host.log_dirs);
+        let has_changed = self
+            .host
+            .as_ref()
+            .is_some_and(|known| known.broker_state != host.broker_state || known.log_dirs != host.log_dirs);
         let is_first = self.host.replace(host).is_none();
         if is_first || has_changed {
             self.find_kafka_log();
@@ -144,7 +146,7 @@ impl Dashboard {
 
     /// Stops the scans that began while the broker was stopped. They read at full speed, and their results are void now.
     fn stop_reading(&mut self) {
-        if self.host.as_ref().is_some_and(|host| host.presence == HostBrokerState::Down) {
+        if self.host.as_ref().is_some_and(|host| host.broker_state == HostBrokerState::Down) {
             self.stop_check();
             if let Some(scan) = &self.scan {
                 scan.cancel();
@@ -170,10 +172,10 @@ impl Dashboard {
     }
 
     /// Starts a poll if one is due. A running job holds the locks, and would be mistaken for a broker.
-    pub(super) fn poll_presence(&mut self) {
+    pub(super) fn poll_broker_state(&mut self) {
         let verdict = self.state.world.logs.report().map(|report| report.assessment.verdict);
         let is_forbidden = self.is_broker_down() && verdict == Some(StartVerdict::DoNotStart);
-        let interval = if is_forbidden { GUARD_INTERVAL } else { PRESENCE_INTERVAL };
+        let interval = if is_forbidden { GUARD_INTERVAL } else { BROKER_STATE_INTERVAL };
         // Without the margin, a tick that comes slightly early would delay the poll until the next one.
         if self.polled_at.elapsed() + TICK / 2 >= interval
             && !self.is_job_running()
@@ -185,7 +187,7 @@ impl Dashboard {
             if compares {
                 self.compared_at = self.polled_at;
             }
-            poll_presence(candidate, self.host.as_ref(), compares, &self.messages);
+            poll_broker_state(candidate, self.host.as_ref(), compares, &self.messages);
         }
     }
 
@@ -194,18 +196,18 @@ impl Dashboard {
     }
 
     /// Inspects the broker again if it started or stopped.
-    pub(super) fn on_presence(&mut self, presence: &HostBrokerState) {
-        if self.host.as_ref().is_some_and(|host| host.presence == *presence) {
+    pub(super) fn on_broker_state(&mut self, broker_state: &HostBrokerState) {
+        if self.host.as_ref().is_some_and(|host| host.broker_state == *broker_state) {
             self.update(Event::Present(now()));
         } else if !self.is_job_running() && !self.is_inspecting() {
             self.stop_reading();
-            self.inspect_new_presence();
+            self.inspect_new_broker_state();
         }
     }
 
     /// Inspects a broker that has started or stopped. The verdict on a stopped broker is hidden at once, because it is
     /// void.
-    pub(super) fn inspect_new_presence(&mut self) {
+    pub(super) fn inspect_new_broker_state(&mut self) {
         if self.is_broker_down() {
             self.update(Event::CheckStarted);
         }

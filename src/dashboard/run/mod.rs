@@ -451,7 +451,7 @@ impl Dashboard {
         if self.gate.as_ref().is_some_and(|gate| gate.thread.is_finished()) {
             self.finish_gate();
         }
-        self.poll_presence();
+        self.poll_broker_state();
         self.poll_rules();
         self.poll_diagnosis();
         self.poll_active_changes();

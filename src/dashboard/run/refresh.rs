@@ -207,7 +207,7 @@ impl Dashboard {
         std::thread::spawn(move || {
             let begin = Instant::now();
             let host = Host::open_in_any_state(&context, candidate, HostAccess::DASHBOARD.limited_to(Network::Offline));
-            let rules = host.ok().filter(|host| host.presence.is_down()).map(|host| RuleDigest::of(&host));
+            let rules = host.ok().filter(|host| host.broker_state.is_down()).map(|host| RuleDigest::of(&host));
             let polled = Message::RulesPolled(rules.map(Box::new), begin.elapsed());
             // Sending fails only after the dashboard has closed.
             let _ = messages.send(Message::Inspection(id, Box::new(polled)));
@@ -240,7 +240,7 @@ impl Dashboard {
 
     pub(super) fn is_idle(&self) -> bool {
         let world = &self.state.world;
-        world.running().is_none() && self.gate.is_none() && world.booting().is_none() && !self.is_inspecting()
+        world.running().is_none() && self.gate.is_none() && world.is_starting().is_none() && !self.is_inspecting()
     }
 
     pub(super) fn inspect_changed_host(&mut self, interval: Duration) {
@@ -285,8 +285,8 @@ impl Dashboard {
     /// Collects the finished diagnosis of a running broker, or starts one that is due. It is due sooner if the last one
     /// is incomplete or found harm, if the quorum was lost, or if partitions are under-replicated.
     pub(super) fn poll_diagnosis(&mut self) {
-        let is_serving = self.replay.is_none() && self.state.world.booting().is_none();
-        let running = self.host.clone().filter(|host| is_serving && host.presence.is_running());
+        let is_serving = self.replay.is_none() && self.state.world.is_starting().is_none();
+        let running = self.host.clone().filter(|host| is_serving && host.broker_state.is_running());
         let poll = &mut self.changes.diagnosis;
         let world = &self.state.world;
         let has_quorum = match world.logs.node_kind.sample() {
@@ -322,7 +322,7 @@ impl Dashboard {
             poll.thread = Some(std::thread::spawn(move || {
                 let begin = Instant::now();
                 let host = Host::open_in_any_state(&context, candidate, HostAccess::FILES);
-                let running = host.ok().filter(|host| host.presence.is_running());
+                let running = host.ok().filter(|host| host.broker_state.is_running());
                 (running.map(|host| diagnose(&context, &host)), begin.elapsed())
             }));
         }
@@ -337,7 +337,7 @@ impl Dashboard {
             thread: None,
             newest: known.clone().find(|dir| dir.files.path == *path).cloned(),
         };
-        self.sampling = (!host.presence.is_down()).then(|| Sampling {
+        self.sampling = (!host.broker_state.is_down()).then(|| Sampling {
             host: Arc::clone(host),
             dirs: host.log_dirs.iter().map(worker).collect(),
             started_at: None,
@@ -385,7 +385,7 @@ fn sample(
     let disk = if open.is_some() { CachedStorage::remembering() } else { CachedStorage::default() };
     let files =
         sampler.sample(&disk, request).inspect_err(|error| tracing::debug!(target: "volumes", "{}", error.message()));
-    let shows_cost = *detail == SampleDetail::CrashCost && host.presence.is_running();
+    let shows_cost = *detail == SampleDetail::CrashCost && host.broker_state.is_running();
     let result = files.ok().map(|files| SampledDir {
         at,
         space: space_of(path),

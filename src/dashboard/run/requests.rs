@@ -204,7 +204,7 @@ impl Dashboard {
             Ok(host) => host,
             Err(cause) => return self.update(Event::PlanFailed(cause)),
         };
-        self.on_presence(&host.presence);
+        self.on_broker_state(&host.broker_state);
         self.on_inspected(Arc::clone(&host));
         self.update(Event::Opened(Box::new(broker_facts(&self.context, &host, now()))));
         self.pause_check();
@@ -284,7 +284,7 @@ impl Dashboard {
 
     fn opener(&self, dir: PartitionDir) -> impl FnOnce() -> Result<PartitionRecords, OpError> + use<> {
         let context = Arc::clone(&self.context);
-        let is_stopped = self.host.as_ref().is_some_and(|host| host.presence.is_down());
+        let is_stopped = self.host.as_ref().is_some_and(|host| host.broker_state.is_down());
         move || PartitionRecords::open(&context, (&dir.log_dir, &dir.name), is_stopped)
     }
 

@@ -80,7 +80,7 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
         };
         optional.insert(
             place,
-            match state.world.presence() {
+            match state.world.broker_state() {
                 Some(BrokerRunState::Down) if last_stop.is_none_or(|stop| !stop.series.is_restarting) => {
                     KeyHint::new("B", "Start")
                 }
@@ -118,7 +118,7 @@ fn can_apply(state: &State, key: &str) -> bool {
     let pane = state.view.pane;
     let is_live = state.setup.subject == ScreenSource::Host;
     let is_host = is_live && world.broker.is_some();
-    let is_stopped = is_host && world.presence() == Some(&BrokerRunState::Down);
+    let is_stopped = is_host && world.broker_state() == Some(&BrokerRunState::Down);
     let advice = world.logs.advice();
     match key {
         "R" => {
@@ -146,7 +146,8 @@ fn has_logged_failure(state: &State) -> bool {
     if !world.logs.has_check() || last_stop.is_some_and(|stop| stop.is_cause_gone) {
         return false;
     }
-    let is_down = world.presence() == Some(&BrokerRunState::Down);
-    let has_died = world.boot.as_ref().is_some_and(|boot| matches!(boot.report.end, Some(StartupEnd::Died { .. })));
+    let is_down = world.broker_state() == Some(&BrokerRunState::Down);
+    let has_died =
+        world.startup.as_ref().is_some_and(|startup| matches!(startup.report.end, Some(StartupEnd::Died { .. })));
     has_died || (is_down || world.logs.crash_loop().is_some()) && last_stop.is_some_and(|stop| stop.is_error)
 }

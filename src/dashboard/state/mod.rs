@@ -176,15 +176,15 @@ impl State {
     pub(crate) fn startup_hazard(&self) -> Option<&Hazard> {
         let world = &self.world;
         let logs = &self.world.logs;
-        if !matches!(world.presence(), Some(BrokerRunState::Running { .. })) {
+        if !matches!(world.broker_state(), Some(BrokerRunState::Running { .. })) {
             return None;
         }
         let check = logs.startup_check()?;
-        if let Some(boot) = world.booting() {
-            return if logs.is_after_own_stop(boot.seen) { check.hazard_at(&boot.report) } else { None };
+        if let Some(startup) = world.is_starting() {
+            return if logs.is_after_own_stop(startup.seen) { check.hazard_at(&startup.report) } else { None };
         }
         let LifecyclePhase::Launching(at) = logs.lifecycle()?.phase else { return None };
-        let has_begun = world.boot.as_ref().is_some_and(|boot| boot.seen >= at);
+        let has_begun = world.startup.as_ref().is_some_and(|startup| startup.seen >= at);
         if !has_begun && logs.is_after_own_stop(at) { check.hazards.first() } else { None }
     }
 

@@ -12,7 +12,7 @@ const LIVE_MS: i64 = 5_000;
 impl State {
     pub(crate) fn sample_detail(&self) -> SampleDetail {
         let open = match self.view.pane {
-            PaneId::Recovery if self.world.booting().is_none() => return SampleDetail::CrashCost,
+            PaneId::Recovery if self.world.is_starting().is_none() => return SampleDetail::CrashCost,
             PaneId::Segments => self.view.segments.open.clone(),
             PaneId::Volumes => {
                 self.view.volumes.files.as_ref().map(|listing| (listing.dir.clone(), listing.name.clone()))

@@ -94,11 +94,11 @@ impl WatchedStartup {
 
 impl Logs {
     /// Resets the progress of all partitions, because the broker loads them now.
-    pub(crate) fn on_boot_started(&mut self) {
+    pub(crate) fn on_startup_begun(&mut self) {
         self.on_scan_started();
         self.rates.restart();
         for row in self.rows_mut() {
-            row.boot = Some(StartupRow { bytes: row.boot_reads, ..StartupRow::default() });
+            row.startup = Some(StartupRow { bytes: row.startup_reads, ..StartupRow::default() });
         }
     }
 
@@ -110,7 +110,7 @@ impl Logs {
         };
         let offline: Vec<bool> = self.dirs.iter().map(is_offline).collect();
         let mut has_changed = false;
-        for row in self.rows_mut().filter(|row| row.boot.is_some()) {
+        for row in self.rows_mut().filter(|row| row.startup.is_some()) {
             let state = (offline.get(row.dir) != Some(&true)).then_some(LogState::Done);
             has_changed |= std::mem::replace(&mut row.state, state) != state;
         }
@@ -118,11 +118,11 @@ impl Logs {
     }
 
     /// Forgets the progress of a startup that failed, and keeps its losses.
-    pub(crate) fn on_boot_broken_off(&mut self) {
+    pub(crate) fn on_startup_aborted(&mut self) {
         for row in self.rows_mut() {
             row.state = None;
             (row.segments_read, row.bytes_read) = (0, 0);
-            row.boot.take_if(|boot| boot.worst.is_none());
+            row.startup.take_if(|startup| startup.worst.is_none());
         }
     }
 }

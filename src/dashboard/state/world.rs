@@ -141,9 +141,9 @@ pub struct World {
     /// The volumes that hold the log dirs.
     pub volumes: Option<Arc<VolumesFacts>>,
     /// The startup that is being watched, or the last one.
-    pub boot: Option<WatchedStartup>,
+    pub startup: Option<WatchedStartup>,
     /// The startup history, as read when the broker was last found stopped.
-    pub past_boots: Option<StartupHistory>,
+    pub past_startups: Option<StartupHistory>,
     pub cluster: ClusterView,
     /// The request to the cluster that is in progress.
     pub admin_work: Option<AdminWork>,
@@ -166,17 +166,17 @@ impl World {
     }
 
     /// Returns the startup history if the broker is stopped and a startup has failed.
-    pub(crate) fn failed_boots(&self) -> Option<&StartupHistory> {
-        let history = self.past_boots.as_ref()?;
+    pub(crate) fn failed_startups(&self) -> Option<&StartupHistory> {
+        let history = self.past_startups.as_ref()?;
         let supervision = &history.supervision;
         let restarts = supervision.unit.as_ref().and_then(|unit| unit.restarts);
         let tells = !history.failed.is_empty() || !supervision.kills.is_empty() || restarts > Some(0);
-        (tells && matches!(self.presence(), Some(BrokerRunState::Down))).then_some(history)
+        (tells && matches!(self.broker_state(), Some(BrokerRunState::Down))).then_some(history)
     }
 
     /// Returns whether the broker runs, as far as that is known.
-    pub(crate) fn presence(&self) -> Option<&BrokerRunState> {
-        self.broker.as_ref().map(|broker| &broker.presence)
+    pub(crate) fn broker_state(&self) -> Option<&BrokerRunState> {
+        self.broker.as_ref().map(|broker| &broker.broker_state)
     }
 
     /// Checks whether the running broker has taken a log dir offline.
@@ -191,13 +191,13 @@ impl World {
     }
 
     /// Returns the startup that is in progress.
-    pub(crate) fn booting(&self) -> Option<&WatchedStartup> {
-        self.boot.as_ref().filter(|boot| boot.goes_on())
+    pub(crate) fn is_starting(&self) -> Option<&WatchedStartup> {
+        self.startup.as_ref().filter(|startup| startup.goes_on())
     }
 
     /// Checks whether the broker has started, and its files are being sampled.
     pub(crate) fn is_live(&self) -> bool {
-        self.logs.sample.is_some() && self.booting().is_none() && !self.logs.node_kind.is_controller()
+        self.logs.sample.is_some() && self.is_starting().is_none() && !self.logs.node_kind.is_controller()
     }
 
     /// Returns the work if it still runs.

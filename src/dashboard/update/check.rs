@@ -47,16 +47,16 @@ const MIN_FAILURES: usize = 2;
 
 /// Takes the newest facts about the broker. A start or a stop makes the results of earlier scans outdated.
 pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Effects) {
-    let is_down = broker.presence == BrokerRunState::Down;
-    let was_down = state.world.presence().map(|presence| *presence == BrokerRunState::Down);
+    let is_down = broker.broker_state == BrokerRunState::Down;
+    let was_down = state.world.broker_state().map(|broker_state| *broker_state == BrokerRunState::Down);
     // A quick restart can fall between two polls.
     let has_restarted = matches!(
-        (state.world.presence(), &broker.presence),
+        (state.world.broker_state(), &broker.broker_state),
         (Some(BrokerRunState::Running { pid: Some(old) }), BrokerRunState::Running { pid: Some(new) }) if old != new
     );
     if has_restarted || was_down.is_some_and(|was_down| was_down != is_down) {
-        state.world.logs.on_presence_changed();
-        let text = match broker.presence {
+        state.world.logs.on_broker_state_changed();
+        let text = match broker.broker_state {
             BrokerRunState::Down => "The broker stopped.",
             BrokerRunState::Running { .. } => "A process began to use the log dirs.",
             BrokerRunState::Unknown { .. } => "It is no longer known whether the broker is running.",
@@ -102,13 +102,13 @@ pub(super) fn on_cluster_lost(state: &State, cause: &str, effects: &mut Effects)
 
 /// Asking for a new check of a stopped broker dismisses its earlier startup failures.
 pub(super) fn on_action(state: &mut State, action: &Action) {
-    if matches!(action, Action::Refresh) && state.world.presence() == Some(&BrokerRunState::Down) {
+    if matches!(action, Action::Refresh) && state.world.broker_state() == Some(&BrokerRunState::Down) {
         state.world.logs.dismiss_failures(state.now);
     }
 }
 
 pub(super) fn on_recheck_due(state: &mut State) {
-    if state.frozen.is_none() && state.world.presence() == Some(&BrokerRunState::Down) {
+    if state.frozen.is_none() && state.world.broker_state() == Some(&BrokerRunState::Down) {
         let verdict = stopped::of_disk(state);
         state.world.logs.hold_verdict(verdict);
     }
@@ -157,7 +157,9 @@ pub(super) fn on_report(
     advice: Option<Arc<BrokerAdvice>>,
     effects: &mut Effects,
 ) {
-    if report.stage == Stage::Rules && state.world.presence().is_none_or(|presence| *presence == BrokerRunState::Down) {
+    if report.stage == Stage::Rules
+        && state.world.broker_state().is_none_or(|broker_state| *broker_state == BrokerRunState::Down)
+    {
         let problems = report.problems.iter().filter(|problem| StartupImpact::of(problem) != StartupImpact::Note);
         on_rules(state, problems.cloned().collect(), effects);
     }
@@ -240,13 +242,13 @@ pub(super) fn follow_crash_loop(state: &mut State, effects: &mut Effects) {
     let has_begun = known.is_none() && current.is_some();
     let has_ended = known.is_some() && current.is_none();
     state.world.logs.set_crash_loop(current);
-    if has_ended && state.world.presence() != Some(&BrokerRunState::Down) {
+    if has_ended && state.world.broker_state() != Some(&BrokerRunState::Down) {
         state.world.logs.pause_crash_loop(known);
     }
     if has_begun {
         // The notice of the last failure would repeat the verdict.
         state.view.notice.take_if(|notice| notice.level == NoticeLevel::Error);
-    } else if has_ended && state.world.presence() == Some(&BrokerRunState::Down) {
+    } else if has_ended && state.world.broker_state() == Some(&BrokerRunState::Down) {
         // The last check may have had no outline, because its step was the stop.
         if state.world.logs.advice().is_some_and(|advice| advice.outline.is_none()) {
             effects.push(Effect::Route(RouteTask::CheckAgain));
@@ -268,10 +270,10 @@ fn sign_of_loop(state: &State) -> Option<CrashLoop> {
         let is_forbidden = logs.start_verdict() == Some(StartVerdict::DoNotStart);
         return Some(CrashLoop { cause, is_forbidden, stop: stop.clone(), seen_at: advice.at });
     }
-    let Some(boot) = world.booting().filter(|boot| logs.is_after_own_stop(boot.seen)) else {
+    let Some(startup) = world.is_starting().filter(|startup| logs.is_after_own_stop(startup.seen)) else {
         return quick_failures(state);
     };
-    if boot.history.failed.len().max(logs.seen_failures()) < MIN_FAILURES {
+    if startup.history.failed.len().max(logs.seen_failures()) < MIN_FAILURES {
         return None;
     }
     // A startup may fail before its check has ended.
@@ -309,7 +311,7 @@ fn resumed(state: &State) -> Option<CrashLoop> {
     let world = &state.world;
     let paused = world.logs.paused_crash_loop()?;
     let is_recent = state.now.0 - paused.seen_at.0 < PAUSE_MS;
-    if world.presence() != Some(&BrokerRunState::Down) || !is_recent || full_dir(state).is_none() {
+    if world.broker_state() != Some(&BrokerRunState::Down) || !is_recent || full_dir(state).is_none() {
         return None;
     }
     Some(CrashLoop { seen_at: state.now, ..paused.clone() })
@@ -320,14 +322,14 @@ fn still_looping(state: &State, known: CrashLoop) -> Option<CrashLoop> {
     let world = &state.world;
     let logs = &state.world.logs;
     let is_quiet = state.now.0 - known.seen_at.0 >= QUIET_MS;
-    if world.presence() == Some(&BrokerRunState::Down) {
+    if world.broker_state() == Some(&BrokerRunState::Down) {
         let is_cured =
             known.is_forbidden && logs.start_verdict().is_some_and(|verdict| verdict != StartVerdict::DoNotStart);
         let has_step = logs.advice().is_some();
         return if has_step && (is_quiet || is_cured) { None } else { Some(known) };
     }
     let may_succeed = known.is_forbidden && logs.startup_check().is_some_and(|check| check.hazards.is_empty());
-    if world.booting().is_some() && may_succeed {
+    if world.is_starting().is_some() && may_succeed {
         return None;
     }
     if is_before_serving(state) {

@@ -70,7 +70,7 @@ fn dispatch(state: &mut State, event: Event, effects: &mut Effects) {
         Event::FreeOffer(offer) => free_space::update::on_offer(state, offer, effects),
         Event::Kept(items) => undo::show_applied_plans(state, items, effects),
         Event::Boot(report) => startup::on_report(state, *report, effects),
-        Event::PastBoots(history) => state.world.past_boots = Some(*history),
+        Event::PastBoots(history) => state.world.past_startups = Some(*history),
         Event::Cluster(facts) => {
             check::on_cluster_sample(state, &facts, effects);
             replicas::update::on_sample(state, *facts);
@@ -190,9 +190,10 @@ fn on_bytes(state: &mut State, log: LogId, view: BytesView) {
 
 /// Checks whether the cluster must be polled. The verdict depends on it in every pane.
 fn watches_cluster(state: &State) -> bool {
-    let is_judged =
-        |presence: &BrokerRunState| state.world.logs.has_check() || matches!(presence, BrokerRunState::Running { .. });
-    shows_cluster(state) || state.world.presence().is_some_and(is_judged)
+    let is_judged = |broker_state: &BrokerRunState| {
+        state.world.logs.has_check() || matches!(broker_state, BrokerRunState::Running { .. })
+    };
+    shows_cluster(state) || state.world.broker_state().is_some_and(is_judged)
 }
 
 /// Advances the clock, and expires write mode and the notice.
@@ -212,7 +213,7 @@ fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     let world = &state.world;
     let notice = state.view.notice.as_ref();
     let is_result = notice.zip(world.ended.as_ref()).is_some_and(|(notice, job)| notice.at == job.at);
-    if !is_result || world.presence() != Some(&BrokerRunState::Down) {
+    if !is_result || world.broker_state() != Some(&BrokerRunState::Down) {
         expire_notice(state);
     }
 }

@@ -105,7 +105,7 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
 
 /// Plans a balance. A running broker moves the replicas itself, and krescue moves those of a stopped one.
 fn balance(state: &mut State, effects: &mut Effects) {
-    if matches!(state.world.presence(), Some(BrokerRunState::Down)) {
+    if matches!(state.world.broker_state(), Some(BrokerRunState::Down)) {
         return plan(state, Request::Balance { tolerance: DEFAULT_TOLERANCE }, effects);
     }
     let Some(broker) = state.world.broker.as_ref().and_then(|broker| broker.node_id) else {

@@ -11,7 +11,7 @@ use crate::plan::volumes::{LogDirState, VolumeFacts, VolumeReport};
 use crate::present::facts::BrokerRunState;
 
 pub(super) fn on_sample(state: &mut State, sample: HostSample) {
-    if state.world.presence().is_none_or(|presence| *presence == BrokerRunState::Down) {
+    if state.world.broker_state().is_none_or(|broker_state| *broker_state == BrokerRunState::Down) {
         return;
     }
     if let Some(shown) = &mut state.view.volumes.files
@@ -29,7 +29,7 @@ pub(super) fn on_sample(state: &mut State, sample: HostSample) {
 }
 
 pub(super) fn join_rows(state: &mut State) {
-    let is_starting = state.world.booting().is_some();
+    let is_starting = state.world.is_starting().is_some();
     // A new partition has no row on the map until its settings are read.
     state.view.segments.last_read.is_outdated |= state.world.logs.take_sampled_sizes(is_starting);
     state.view.table.touch();

@@ -17,18 +17,18 @@ use crate::present::text;
 /// Takes one progress report of Kafka's startup. The first report resets the rows of the partitions. The last one
 /// announces the result, and has the log dirs listed again.
 pub(super) fn on_report(state: &mut State, mut report: StartupReport, effects: &mut Effects) {
-    if let Some(boot) = state.world.boot.as_mut().filter(|boot| !boot.goes_on())
+    if let Some(startup) = state.world.startup.as_mut().filter(|startup| !startup.goes_on())
         && report.end.is_some()
     {
         // The startup is over, but the replicas may still be catching up.
-        (boot.report.at, boot.report.catch_up) = (report.at, report.catch_up);
+        (startup.report.at, startup.report.catch_up) = (report.at, report.catch_up);
         return;
     }
-    let begins = !state.world.boot.as_ref().is_some_and(WatchedStartup::goes_on);
+    let begins = !state.world.startup.as_ref().is_some_and(WatchedStartup::goes_on);
     if begins {
-        state.world.logs.on_boot_started();
+        state.world.logs.on_startup_begun();
         state.view.table.touch();
-        state.world.boot = Some(WatchedStartup {
+        state.world.startup = Some(WatchedStartup {
             seen: report.at,
             report: report.clone(),
             troubles: Vec::new(),
@@ -39,12 +39,12 @@ pub(super) fn on_report(state: &mut State, mut report: StartupReport, effects: &
     if !report.finished.is_empty() || !report.troubles.is_empty() {
         state.view.table.touch();
     }
-    if let Some(boot) = &mut state.world.boot {
+    if let Some(startup) = &mut state.world.startup {
         if let Some(history) = report.history.take() {
-            boot.history = history;
+            startup.history = history;
         }
-        boot.once.finished.extend(report.finished.iter().cloned());
-        boot.once.troubles.extend(report.troubles.iter().cloned());
+        startup.once.finished.extend(report.finished.iter().cloned());
+        startup.once.troubles.extend(report.troubles.iter().cloned());
     }
     take_progress(state, &mut report);
     for trouble in std::mem::take(&mut report.troubles) {
@@ -58,8 +58,8 @@ pub(super) fn on_report(state: &mut State, mut report: StartupReport, effects: &
     let end = report.end.clone();
     let at = report.at;
     let kernel = report.kernel_kill.clone();
-    if let Some(boot) = &mut state.world.boot {
-        boot.report = report;
+    if let Some(startup) = &mut state.world.startup {
+        startup.report = report;
     }
     if let Some(end) = end {
         state.world.logs.on_startup_ended(&end);
@@ -70,7 +70,7 @@ pub(super) fn on_report(state: &mut State, mut report: StartupReport, effects: &
             NoticeLevel::Note
         } else {
             // The next startup repeats the whole recovery.
-            state.world.logs.on_boot_broken_off();
+            state.world.logs.on_startup_aborted();
             NoticeLevel::Error
         };
         state.view.table.touch();
@@ -91,8 +91,8 @@ fn take_progress(state: &mut State, report: &mut StartupReport) {
             && let Some(row) = state.world.logs.row_mut(id)
         {
             row.state = Some(LogState::Done);
-            row.bytes_read = row.boot_reads.unwrap_or(0);
-            row.segments_read = row.boot.as_ref().and_then(|boot| boot.segments).unwrap_or(0);
+            row.bytes_read = row.startup_reads.unwrap_or(0);
+            row.segments_read = row.startup.as_ref().and_then(|startup| startup.segments).unwrap_or(0);
         }
     }
     for work in &report.works {
@@ -108,9 +108,9 @@ fn take_progress(state: &mut State, report: &mut StartupReport) {
         }
         row.bytes_read = work.bytes_done;
         row.segments_read = work.segments_done;
-        let boot = row.boot.get_or_insert_default();
-        boot.segments = work.segments;
-        boot.bytes = work.bytes_total;
+        let startup = row.startup.get_or_insert_default();
+        startup.segments = work.segments;
+        startup.bytes = work.bytes_total;
     }
 }
 
@@ -125,7 +125,7 @@ fn on_trouble(state: &mut State, report: &StartupReport, trouble: &LoggedProblem
     let name = told.partition.as_deref();
     let log = name.and_then(|name| find(state, report, dir, name));
     if let Some(row) = log.and_then(|id| state.world.logs.row_mut(id)) {
-        row.boot.get_or_insert_default().record_event(severity, &told);
+        row.startup.get_or_insert_default().record_event(severity, &told);
     }
     let place = name.map_or_else(String::new, |name| format!("{name}: "));
     effects.push(Effect::Log {
@@ -136,8 +136,8 @@ fn on_trouble(state: &mut State, report: &StartupReport, trouble: &LoggedProblem
     if let Some(next) = remedy::urgent(trouble) {
         notify(state, effects, NoticeLevel::Error, next);
     }
-    if let Some(boot) = &mut state.world.boot {
-        boot.troubles.push(StartupProblem { log, severity, told });
+    if let Some(startup) = &mut state.world.startup {
+        startup.troubles.push(StartupProblem { log, severity, told });
     }
 }
 

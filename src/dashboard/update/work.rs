@@ -65,7 +65,7 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
                 hash,
                 request,
                 unstored,
-                beside: match state.world.presence() {
+                beside: match state.world.broker_state() {
                     Some(BrokerRunState::Down) | None => ActivityDuringRead::Nobody,
                     Some(_) => ActivityDuringRead::LiveBroker,
                 },

@@ -59,13 +59,13 @@ impl HostVerdict {
         if let Some(verdict) = jobs::in_progress(world) {
             return verdict;
         }
-        if running::phase(state).is_some() || world.booting().is_some() {
+        if running::phase(state).is_some() || world.is_starting().is_some() {
             return running::verdict(state);
         }
         if let Some(cause) = &world.list_error {
             return unlisted(state, cause);
         }
-        match world.presence() {
+        match world.broker_state() {
             None => without_broker(state),
             Some(BrokerRunState::Down) if !world.logs.has_check() => stopped::recorded_verdict(state),
             Some(BrokerRunState::Down) => stopped::verdict(state),
@@ -78,7 +78,7 @@ impl HostVerdict {
 /// Returns the first note that has words for the screen.
 fn note(state: &State) -> Option<(&str, &(Option<char>, String))> {
     let world = state.shown();
-    let all = match world.presence()? {
+    let all = match world.broker_state()? {
         BrokerRunState::Running { .. } => world.logs.diagnoses(),
         _ => world.logs.report()?.diagnoses.as_slice(),
     };
@@ -92,7 +92,7 @@ fn old_facts(state: &State) -> Option<String> {
     if state.setup.subject == ScreenSource::Recording || world.running().is_some() {
         return None;
     }
-    let (what, at, limit) = match world.presence()? {
+    let (what, at, limit) = match world.broker_state()? {
         BrokerRunState::Down => ("The partitions were read", world.logs.checked_at()?, OLD_SCAN_MS),
         _ if world.cluster.lost.is_some() => return None,
         _ => ("The cluster last answered", world.cluster.facts.as_ref()?.at, OLD_SAMPLE_MS),
@@ -130,7 +130,7 @@ fn without_broker(state: &State) -> HostVerdict {
 pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
     let world = state.shown();
     let phase = running::phase(state);
-    let (text, urgency) = match world.presence()? {
+    let (text, urgency) = match world.broker_state()? {
         _ if world.logs.crash_loop().is_some() => ("RESTARTING", Urgency::Danger),
         BrokerRunState::Down
             if let Some(start) = world.logs.last_stop().and_then(|stop| stop.series.pending.as_ref()) =>
@@ -168,7 +168,7 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
         }
         _ if matches!(phase, Some(LifecyclePhase::Stopping(_))) => ("STOPPING", Urgency::Busy),
         _ if matches!(phase, Some(LifecyclePhase::OtherKrescue(_))) => ("STOPPED", Urgency::Work),
-        _ if phase.is_some() || world.booting().is_some() => ("STARTING", Urgency::Busy),
+        _ if phase.is_some() || world.is_starting().is_some() => ("STARTING", Urgency::Busy),
         BrokerRunState::Unknown { .. } => ("STATE UNKNOWN", Urgency::Work),
         BrokerRunState::Running { .. } => running::broker_state(world),
     };
@@ -178,8 +178,8 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
 /// Checks whether the broker is stopped or has not finished its startup.
 pub(crate) fn is_before_serving(state: &State) -> bool {
     let world = state.shown();
-    world.presence() == Some(&BrokerRunState::Down)
-        || world.booting().is_some()
+    world.broker_state() == Some(&BrokerRunState::Down)
+        || world.is_starting().is_some()
         || matches!(running::phase(state), Some(LifecyclePhase::Launching(_)))
         || running::has_failed_to_start(world)
 }
@@ -230,7 +230,7 @@ fn with_countdown(state: &State, verdict: HostVerdict) -> HostVerdict {
 /// Says when Kafka will act on the newest change that frees space: first the retention check, then the file deletion.
 fn countdown(state: &State) -> Option<String> {
     let world = state.shown();
-    if !matches!(world.presence(), Some(BrokerRunState::Running { .. })) {
+    if !matches!(world.broker_state(), Some(BrokerRunState::Running { .. })) {
         return None;
     }
     let limits =

@@ -32,8 +32,10 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
         }
         Some((work, _)) => format!("krescue is {action}{}.", work_progress(work)),
     };
-    let label =
-        Label::during_job(plan.map(|shown| &**shown), matches!(world.presence(), Some(BrokerRunState::Running { .. })));
+    let label = Label::during_job(
+        plan.map(|shown| &**shown),
+        matches!(world.broker_state(), Some(BrokerRunState::Running { .. })),
+    );
     Some(HostVerdict::new(label, reason).with_words("wait for the job.", None).with_urgency(Urgency::Busy))
 }
 

@@ -36,14 +36,14 @@ const SLOW_STOP_MS: i64 = 300_000;
 /// Returns the phase that was last reported for the process that holds the log dirs now.
 fn reported_phase(world: &World) -> Option<LifecyclePhase> {
     let seen = world.logs.lifecycle()?;
-    (world.presence() == Some(&BrokerRunState::Running { pid: seen.pid })).then_some(seen.phase)
+    (world.broker_state() == Some(&BrokerRunState::Running { pid: seen.pid })).then_some(seen.phase)
 }
 
 /// Checks whether the startup of the current process has failed. The process then lives for some more seconds.
 pub(super) fn has_failed_to_start(world: &World) -> bool {
-    let failed = world.boot.as_ref().filter(|startup| matches!(startup.report.end, Some(StartupEnd::Died { .. })));
-    failed.is_some_and(|boot| match reported_phase(world) {
-        Some(LifecyclePhase::Launching(at)) => boot.seen >= at,
+    let failed = world.startup.as_ref().filter(|startup| matches!(startup.report.end, Some(StartupEnd::Died { .. })));
+    failed.is_some_and(|startup| match reported_phase(world) {
+        Some(LifecyclePhase::Launching(at)) => startup.seen >= at,
         Some(LifecyclePhase::Stopping(_)) => true,
         Some(LifecyclePhase::Running | LifecyclePhase::OtherKrescue(_)) | None => false,
     })
@@ -51,8 +51,8 @@ pub(super) fn has_failed_to_start(world: &World) -> bool {
 
 /// Returns the id of the process if it got a signal to stop during its recovery.
 fn recovering_pid(world: &World) -> Option<u32> {
-    world.boot.as_ref().filter(|boot| boot.report.was_stopped_in_recovery())?;
-    match world.presence()? {
+    world.startup.as_ref().filter(|startup| startup.report.was_stopped_in_recovery())?;
+    match world.broker_state()? {
         BrokerRunState::Running { pid } => *pid,
         BrokerRunState::Down | BrokerRunState::Unknown { .. } => None,
     }
@@ -64,7 +64,7 @@ pub(super) fn phase(state: &State) -> Option<LifecyclePhase> {
     let phase = reported_phase(world)?;
     let is_over = match phase {
         LifecyclePhase::Launching(at) => {
-            state.now.0 - at.0 > MAX_LAUNCH_MS || world.boot.as_ref().is_some_and(|startup| startup.seen >= at)
+            state.now.0 - at.0 > MAX_LAUNCH_MS || world.startup.as_ref().is_some_and(|startup| startup.seen >= at)
         }
         LifecyclePhase::Running => true,
         LifecyclePhase::Stopping(_) | LifecyclePhase::OtherKrescue(_) => false,
@@ -80,8 +80,8 @@ fn health(world: &World) -> Option<&ClusterHealth> {
 
 /// Returns what the local metadata log shows about a broker that has just started.
 fn catch_up(world: &World) -> Option<&CatchUp> {
-    let boot = world.boot.as_ref().filter(|boot| boot.is_up())?;
-    boot.report.catch_up.as_ref()
+    let startup = world.startup.as_ref().filter(|startup| startup.is_up())?;
+    startup.report.catch_up.as_ref()
 }
 
 /// Returns the header's state of a broker whose process is alive.
@@ -131,7 +131,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
         let slow = (state.now.0 - at.0 > SLOW_STOP_MS).then_some(Urgency::Work);
         let verdict = verdict.with_urgency(slow.unwrap_or(health.urgency));
         verdict.before(&format!("krescue first saw that at {time}, {ago}."))
-    } else if is_unrecorded && world.boot.as_ref().is_some_and(WatchedStartup::is_up) {
+    } else if is_unrecorded && world.startup.as_ref().is_some_and(WatchedStartup::is_up) {
         let reason = "Kafka has started. The recording holds no answer from the cluster.";
         HostVerdict::new(Label::Started, reason)
     } else if is_unrecorded {
@@ -173,7 +173,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
     let world = state.shown();
     let phase = phase(state);
     let is_current = |startup: &&WatchedStartup| phase.is_none() && (startup.is_up() || startup.goes_on());
-    let boot = world.boot.as_ref().filter(is_current);
+    let startup = world.startup.as_ref().filter(is_current);
     // No broker answers while the only one is starting.
     let asked_at = Timestamp(state.now.0 - ANSWER_MS);
     let lost = if world.logs.is_before_startup(asked_at) { None } else { world.cluster.lost.as_ref() };
@@ -203,7 +203,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
             Some(LifecyclePhase::OtherKrescue(pid)) => ProcessPhase::OtherKrescue(pid),
             Some(LifecyclePhase::Running) | None => ProcessPhase::Running,
         },
-        startup: world.booting().map(|startup| OngoingStartup {
+        startup: world.is_starting().map(|startup| OngoingStartup {
             report: &startup.report,
             history: &startup.history,
             problems: &startup.once.troubles,
@@ -211,7 +211,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
             now: state.now,
         }),
         check: world.logs.startup_check(),
-        startup_losses: boot.map_or(0, WatchedStartup::losses),
+        startup_losses: startup.map_or(0, WatchedStartup::losses),
         dirs: dirs.collect(),
         is_projecting: state.view.volumes.loads.is_awaited,
         cluster: match health(world) {

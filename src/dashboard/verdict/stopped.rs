@@ -200,7 +200,7 @@ impl StartText {
 /// Returns what the problem behind the verdict is, unless the statements about its records say enough.
 fn problem_text(logs: &Logs, report: &HostReport) -> Option<String> {
     let problem = report.assessment.problem.as_ref()?;
-    let is_in_account = problem.at_boot != StartupEffect::MarksStray
+    let is_in_account = problem.at_startup != StartupEffect::MarksStray
         && logs.start_loss().is_some_and(|account| account.entries.iter().any(LossEntry::is_data_loss));
     let is_refetched =
         |name: &String| logs.start_loss().is_some_and(|account| account.refetched_partitions().contains(name));
@@ -216,7 +216,7 @@ fn problem_text(logs: &Logs, report: &HostReport) -> Option<String> {
 }
 
 fn startup_cost(logs: &Logs) -> Option<String> {
-    let reads = logs.startup_summary().map(|sum| sum.boot_reads).filter(|bytes| *bytes > 0)?;
+    let reads = logs.startup_summary().map(|sum| sum.startup_reads).filter(|bytes| *bytes > 0)?;
     Some(format!("Startup will read {}.", bytes(reads)))
 }
 
@@ -319,21 +319,21 @@ fn startup_failure(state: &State) -> Option<(Label, String)> {
     let repaired =
         world.ended.as_ref().filter(|ended| matches!(ended.outcome, JobOutcome::Done | JobOutcome::DoneButLeft { .. }));
     let settled_at: Option<Timestamp> = repaired.map(|ended| ended.at).max(world.logs.failures_dismissed_at());
-    let Some(boot) = world.boot.as_ref().filter(|boot| !boot.is_up()) else {
+    let Some(startup) = world.startup.as_ref().filter(|startup| !startup.is_up()) else {
         if settled_at.is_some() {
             return None;
         }
-        let history = world.failed_boots()?;
+        let history = world.failed_startups()?;
         return Some((Label::CrashLoop, sentence(&failures_in_a_row(history)?)));
     };
-    if settled_at.is_some_and(|at| at >= boot.report.at) {
+    if settled_at.is_some_and(|at| at >= startup.report.at) {
         return None;
     }
-    if let Some(text) = crash_loop_of(&boot.report, &boot.history) {
+    if let Some(text) = crash_loop_of(&startup.report, &startup.history) {
         return Some((Label::CrashLoop, sentence(&text)));
     }
-    let text = ended_by(boot.report.end.as_ref()?, boot.report.kernel_kill.as_ref());
-    Some((Label::StartupFailed, format!("{} That was {}.", sentence(&text), recent_age(boot.report.at, state.now))))
+    let text = ended_by(startup.report.end.as_ref()?, startup.report.kernel_kill.as_ref());
+    Some((Label::StartupFailed, format!("{} That was {}.", sentence(&text), recent_age(startup.report.at, state.now))))
 }
 
 /// Judges the rows of a recording as `preflight` judges a scan.

@@ -91,7 +91,7 @@ pub struct CleanupDraft {
     /// The partitions whose oldest segments were candidates. `chosen` refers to them by index.
     pub logs: Vec<FreeableLog>,
     /// An estimate of what the next startup needs, from file sizes only.
-    pub boot: StartupNeeds,
+    pub startup: StartupNeeds,
     /// The consumer group commits. They are not read if no segment is deleted.
     pub groups: GroupCommits,
     /// The partitions on the volume to be freed.
@@ -211,7 +211,7 @@ impl CleanupFiles {
             goal = ?spec.goal, stale = self.leftovers.len(), partitions = self.logs.len(), chosen = chosen.stale.len() + chosen.segments.len(),
             "Planned a cleanup"
         );
-        let boot = self.dirs.iter().fold(StartupNeeds::default(), |sum, dir| {
+        let startup = self.dirs.iter().fold(StartupNeeds::default(), |sum, dir| {
             let of_dir = dir.startup_needs();
             StartupNeeds { free: sum.free.saturating_add(of_dir.free), reads: sum.reads.saturating_add(of_dir.reads) }
         });
@@ -245,7 +245,7 @@ impl CleanupFiles {
             chosen,
             leftovers: self.leftovers.clone(),
             logs: self.logs.clone(),
-            boot,
+            startup,
             partitions: partitions.collect(),
             groups,
         })

@@ -319,14 +319,14 @@ mod tests {
 
     #[test]
     fn readers_never_exceed_the_permits_and_all_partitions_are_processed() {
-        let crew: WorkerPool<usize, usize> = WorkerPool::new([(1, (0..20).collect()), (3, (100..150).collect())]);
+        let pool: WorkerPool<usize, usize> = WorkerPool::new([(1, (0..20).collect()), (3, (100..150).collect())]);
         let reading = [AtomicUsize::new(0), AtomicUsize::new(0)];
         let most = AtomicUsize::new(0);
         let driven = AtomicUsize::new(0);
         std::thread::scope(|scope| {
             for _ in 0..6 {
                 scope.spawn(|| {
-                    while let Some((work, place)) = crew.next() {
+                    while let Some((work, place)) = pool.next() {
                         let volume = place.volume();
                         let now = reading[volume].fetch_add(1, Ordering::SeqCst) + 1;
                         assert!(now <= [1, 3][volume]);
@@ -345,27 +345,27 @@ mod tests {
 
     #[test]
     fn queued_scans_are_run_by_other_workers_or_dequeued() {
-        let crew: WorkerPool<usize, usize> = WorkerPool::new([(2, vec![0])]);
+        let pool: WorkerPool<usize, usize> = WorkerPool::new([(2, vec![0])]);
         let scanned = AtomicUsize::new(0);
         std::thread::scope(|scope| {
             for _ in 0..2 {
                 scope.spawn(|| {
-                    while let Some((work, place)) = crew.next() {
+                    while let Some((work, place)) = pool.next() {
                         match work {
                             WorkerTask::Log(_) => {
                                 for scan in 1..=10 {
-                                    crew.queue_scan(place.volume(), scan);
+                                    pool.queue_scan(place.volume(), scan);
                                 }
                                 for scan in 1..=10 {
-                                    if crew.dequeue_scan(place.volume(), |s| *s == scan).is_some() {
+                                    if pool.dequeue_scan(place.volume(), |s| *s == scan).is_some() {
                                         scanned.fetch_add(1, Ordering::SeqCst);
                                     }
                                 }
-                                crew.wait_for(|| (scanned.load(Ordering::SeqCst) == 10).then_some(()));
+                                pool.wait_for(|| (scanned.load(Ordering::SeqCst) == 10).then_some(()));
                             }
                             WorkerTask::Scan(_) => {
                                 scanned.fetch_add(1, Ordering::SeqCst);
-                                crew.notify();
+                                pool.notify();
                             }
                         }
                     }
@@ -377,9 +377,9 @@ mod tests {
 
     #[test]
     fn a_stopped_pool_hands_out_no_new_work() {
-        let crew: WorkerPool<usize, usize> = WorkerPool::new([(1, vec![1, 2, 3])]);
-        crew.stop();
-        assert!(crew.next().is_none());
+        let pool: WorkerPool<usize, usize> = WorkerPool::new([(1, vec![1, 2, 3])]);
+        pool.stop();
+        assert!(pool.next().is_none());
     }
 
     #[test]

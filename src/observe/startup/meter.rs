@@ -137,8 +137,8 @@ impl StartupMeter {
     }
 
     /// Returns the source of the last byte positions: the thread counters, or else `told_by`.
-    pub(super) fn bytes_source(&self, told_by: ProgressSource) -> ProgressSource {
-        if self.by_threads { ProgressSource::Threads } else { told_by }
+    pub(super) fn bytes_source(&self, reported_by: ProgressSource) -> ProgressSource {
+        if self.by_threads { ProgressSource::Threads } else { reported_by }
     }
 
     /// Returns the combined progress of all log dirs. The time left is that of the slowest.

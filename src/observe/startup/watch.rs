@@ -44,7 +44,7 @@ const SIGNS_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct StartupSources {
     /// The broker's process, if it runs on this host.
     pub process: Option<ProcessIdentity>,
-    pub told_by: EventSource,
+    pub reported_by: EventSource,
     /// The segments that the startup reads, if the log dirs are visible.
     pub logs: Option<Vec<LogBytes>>,
     /// Whether the server log certainly belongs to the process and the log dirs.
@@ -107,11 +107,11 @@ struct Reported {
 
 impl StartupWatch {
     pub(crate) fn new(sources: StartupSources) -> Self {
-        let StartupSources { process, told_by, logs, origin, metrics } = sources;
+        let StartupSources { process, reported_by, logs, origin, metrics } = sources;
         tracing::debug!(
             target: "startup",
             pid = process.map(|process| process.pid),
-            events_from = told_by.source().name(),
+            events_from = reported_by.source().name(),
             partitions = logs.as_ref().map(Vec::len),
             ?origin,
             has_metrics = metrics.is_some(),
@@ -125,7 +125,7 @@ impl StartupWatch {
                 None
             },
             process,
-            events: told_by,
+            events: reported_by,
             startups: LoggedStartups::default(),
             meter: meter_of(logs, process),
             origin,
@@ -191,7 +191,7 @@ impl StartupWatch {
     }
 
     /// Returns the watched startup: the newest in the log, unless it is older than the process.
-    pub(crate) fn boot(&self) -> Option<&LoggedStartup> {
+    pub(crate) fn startup(&self) -> Option<&LoggedStartup> {
         self.present(&self.startups)
     }
 
@@ -439,8 +439,8 @@ impl StartupWatch {
             turned: 0,
         });
         let is_unseen = self.process.is_none();
-        let told_by = self.events.reports(self.log_at, is_unseen, now);
-        threads.into_iter().chain(told_by).chain(metrics).collect()
+        let reported_by = self.events.reports(self.log_at, is_unseen, now);
+        threads.into_iter().chain(reported_by).chain(metrics).collect()
     }
 
     /// Reads a pipe until it ends or `is_enough`, for at most [`SETTLE`]. The next poll reports what was read.
@@ -470,7 +470,7 @@ impl StartupWatch {
     /// Returns what the log shows about a broker that was up.
     pub(crate) fn symptoms(&mut self) -> Option<&Symptoms> {
         // A log with no step of a startup and no failure is more likely an excerpt from a running broker.
-        let is_routine = self.boot().is_some_and(|startup| {
+        let is_routine = self.startup().is_some_and(|startup| {
             startup.phase == StartupPhase::Starting
                 && startup.incarnation.is_none()
                 && startup.refused == 0
@@ -483,7 +483,7 @@ impl StartupWatch {
     }
 
     fn search_log(&mut self) {
-        let has_ended = self.boot().is_some_and(|startup| startup.end.is_some());
+        let has_ended = self.startup().is_some_and(|startup| startup.end.is_some());
         let search = self.search.as_mut().filter(|search| search.is_due() && !has_ended);
         let Some((search, process)) = search.zip(self.process) else {
             return;
@@ -528,7 +528,7 @@ impl StartupWatch {
 
     /// Takes the recovery threads as the beginning of the loading, and an open client port as the end of the startup.
     fn add_unlogged(&mut self) {
-        let phase = self.boot().map(|startup| startup.phase);
+        let phase = self.startup().map(|startup| startup.phase);
         let is_due = self.signs.last.as_ref().is_none_or(|(at, _)| at.elapsed() >= SIGNS_INTERVAL);
         let is_wanted = self.no_log().is_none() && !self.signs.ports.is_empty() && phase != Some(StartupPhase::Ended);
         if !is_due || !is_wanted {

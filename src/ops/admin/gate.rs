@@ -261,7 +261,7 @@ fn missing_on_this_host(
 ) -> u64 {
     let candidates = find_candidates(context).into_iter().flat_map(|found| found.candidates);
     let hosts = candidates.filter_map(|candidate| Host::open(context, candidate, HostAccess::METADATA).ok());
-    let hosts = hosts.filter(|host| !host.presence.is_down() && host.identity.cluster_id.as_deref() == cluster_id);
+    let hosts = hosts.filter(|host| !host.broker_state.is_down() && host.identity.cluster_id.as_deref() == cluster_id);
     let read = |host: Host| read_logs(context, &host, (Some(partitions.clone()), None), Extent::Everything, &|| true);
     let mut volumes: BTreeMap<_, Vec<RetainedLog>> = BTreeMap::new();
     for mut log in hosts.filter_map(|host| read(host).ok()).flat_map(|read| read.host.logs) {

@@ -27,8 +27,12 @@ pub(crate) fn offline_refusal(broker: &Host, partition: &TopicPartition) -> Opti
 }
 
 /// Returns the refusal for a broker that may be running but has no known listener, or `None` if the broker is down.
-pub(crate) fn no_listener_refusal(presence: &HostBrokerState, partition: &TopicPartition, to: &str) -> Option<OpError> {
-    let state = match presence {
+pub(crate) fn no_listener_refusal(
+    broker_state: &HostBrokerState,
+    partition: &TopicPartition,
+    to: &str,
+) -> Option<OpError> {
+    let state = match broker_state {
         HostBrokerState::Running { how, .. } => format!("the broker is running ({how})"),
         HostBrokerState::Unknown { why } => format!("the broker may be running ({why})"),
         HostBrokerState::Down => return None,

@@ -54,7 +54,7 @@ const RESTART_PAUSE_MS: std::ops::RangeInclusive<i64> = 300..=60_000;
 pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
     let context = host.context();
     let mut facts = run_rules(host, startup);
-    facts.broker = match host.presence {
+    facts.broker = match host.broker_state {
         HostBrokerState::Down => BrokerState::Stopped,
         HostBrokerState::Running { .. } => BrokerState::Running,
         HostBrokerState::Unknown { .. } => BrokerState::Unknown,
@@ -62,7 +62,7 @@ pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
     facts.evidence.failing_dirs = host.failing_dirs();
     let recovered = startup.dirs.iter().filter(|dir| dir.is_clean() && !dir.was_closed_by_kafka(startup.version));
     facts.recovered_dirs = recovered.map(|dir| dir.path.clone()).collect();
-    if !host.presence.is_down() {
+    if !host.broker_state.is_down() {
         return facts;
     }
     // A Kafka container image formats its log dirs before the first start, if all are empty. After a restart, its
@@ -134,7 +134,7 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
         _ => (Leadership::assess(context, (host, &startup), Some(plan), facts.last_stop.as_ref()), Effort::Full),
     };
     let (mut loss, indexes) = books.account_of_start(plan, effort);
-    if !host.presence.is_running()
+    if !host.broker_state.is_running()
         && let Some(decisions) = scan.decisions
     {
         facts.planned = decisions.problems();
@@ -186,7 +186,7 @@ fn prove_copies(host: &Host, listing: &RecoveryPlan, loss: &mut LossAccount) -> 
     let Some(cluster) = host.cluster() else {
         return BTreeSet::new();
     };
-    if !host.presence.is_down() {
+    if !host.broker_state.is_down() {
         return BTreeSet::new();
     }
     let copied = listing.partitions().filter(|log| has_copy(log, loss, cluster) == Some(true));
@@ -325,7 +325,7 @@ fn batches_state(host: &Host, reading: Reading) -> SourceState {
         return SourceState::Read;
     }
     let preflight = CommandLine::preflight();
-    let next = match host.presence {
+    let next = match host.broker_state {
         HostBrokerState::Down => format!("Run {preflight} without --structure or --fix."),
         _ => format!("Run {preflight} while the broker is stopped."),
     };

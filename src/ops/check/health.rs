@@ -178,11 +178,11 @@ fn dir_state(dir: &LogDirFacts, failing: &[PathBuf]) -> LogDirState {
 }
 
 fn phase(host: &Host, probe: &StartupProbe, check: Option<&StartupCheck>) -> ProcessPhase {
-    let process = host.presence.pid().and_then(|pid| ProcessIdentity::of(Path::new("/proc"), pid));
+    let process = host.broker_state.pid().and_then(|pid| ProcessIdentity::of(Path::new("/proc"), pid));
     let is_young = process_age_ms(host).is_some_and(|age| age <= MAX_LAUNCH_MS);
-    if let Some(pid) = locking_krescue(&host.presence) {
+    if let Some(pid) = locking_krescue(&host.broker_state) {
         ProcessPhase::OtherKrescue(pid)
-    } else if let (StartupProbe::StoppedInRecovery, Some(pid)) = (probe, host.presence.pid()) {
+    } else if let (StartupProbe::StoppedInRecovery, Some(pid)) = (probe, host.broker_state.pid()) {
         ProcessPhase::StoppingInRecovery(pid)
     } else if process.is_some_and(|process| ShutdownWatch::new(process).poll()) {
         ProcessPhase::Stopping

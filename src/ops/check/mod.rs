@@ -63,7 +63,7 @@ pub(crate) enum CheckDepth {
 impl CheckDepth {
     /// Returns what a check of this depth reads of the broker.
     pub(crate) fn reading(self, host: &Host) -> Reading {
-        if self == Self::Batches && host.presence.is_down() { Reading::AsBoot } else { Reading::Structure }
+        if self == Self::Batches && host.broker_state.is_down() { Reading::AsBoot } else { Reading::Structure }
     }
 }
 
@@ -142,7 +142,7 @@ impl CheckedHost {
     ) -> Result<Self, OpError> {
         let context = host.context();
         let startup = host.startup();
-        if !host.presence.is_running() {
+        if !host.broker_state.is_running() {
             facts.diagnoses = diagnose_deleted(context, host, startup.image.as_deref());
             if host.skips_batches() {
                 facts.diagnoses.extend(unattended_losses(host));
@@ -199,9 +199,9 @@ impl CheckedHost {
             return Some(step.with_options(repeated_options(host.context())).into());
         }
         let is_interactive = observer.is_interactive();
-        let must_stop = route::end_crash_loop(&self.report, &broker_of(host)).is_some() && host.presence.is_down();
+        let must_stop = route::end_crash_loop(&self.report, &broker_of(host)).is_some() && host.broker_state.is_down();
         let spared = if must_stop && is_interactive { None } else { observer.wants_outline() };
-        let startup_bytes = self.plan.as_deref().map_or(0, |plan| PlanSummary::of(plan).boot_reads);
+        let startup_bytes = self.plan.as_deref().map_or(0, |plan| PlanSummary::of(plan).startup_reads);
         let request = spared.clone().map(|spared| OutlineRequest {
             spared,
             keeps_unknown_files: observer.keeps_unknown_files(),
@@ -215,7 +215,7 @@ impl CheckedHost {
         self.repairs = advisor.repairs;
         if let Some(spared) = spared
             && !is_interactive
-            && !host.presence.is_down()
+            && !host.broker_state.is_down()
             && proposal.shown.kind.is_stop()
             && (self.report.label() == Label::CrashLoop || self.report.lack_of_space().is_some())
         {
@@ -249,7 +249,7 @@ pub(crate) fn check(host: &Host, depth: CheckDepth, observer: &mut dyn CheckObse
     let is_scan = reading != Reading::Structure;
     let (mut facts, mut checked, plan) = std::thread::scope(|scope| {
         // The host remembers the volumes. They are read here because the rules use only one core.
-        if host.presence.is_down() {
+        if host.broker_state.is_down() {
             let _ = std::thread::Builder::new().spawn_scoped(scope, || pressures(context, host));
         }
         let mut facts = gather::first_facts(host);
@@ -287,7 +287,7 @@ pub(crate) fn check(host: &Host, depth: CheckDepth, observer: &mut dyn CheckObse
     }
     facts.refusals = refusals_while_stopped(host).unwrap_or_default();
     let sample =
-        host.presence.is_running().then(|| ProcessSample::take(host, &checked.probe, starting, &facts.pressure));
+        host.broker_state.is_running().then(|| ProcessSample::take(host, &checked.probe, starting, &facts.pressure));
     if let Some(sample) = &sample {
         facts.diagnoses.clone_from(&sample.diagnosed.diagnoses);
         if !sample.facts(&checked.probe).is_serving() {
@@ -326,7 +326,7 @@ pub(crate) fn check(host: &Host, depth: CheckDepth, observer: &mut dyn CheckObse
 /// loss forbids the start, because the leaders may make up for it.
 fn with_answer_of_peers(host: &Host, unasked: &CheckFacts, listing: Scan<'_>) -> Option<CheckFacts> {
     let worst = || judge(unasked, None).problems.iter().map(StartupImpact::of).min();
-    if !host.presence.is_down() || host.has_cluster_answer() || worst() != Some(StartupImpact::DataLoss) {
+    if !host.broker_state.is_down() || host.has_cluster_answer() || worst() != Some(StartupImpact::DataLoss) {
         return None;
     }
     let host = &host.with_access(HostAccess { network: Network::Peers, ..host.access() });

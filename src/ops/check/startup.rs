@@ -65,7 +65,7 @@ pub(super) fn check_startup(host: &Host, by_rules: &[Problem], bans: Option<&Ban
         hazards,
         is_clean: host.startup().dirs.iter().filter(|dir| dir.has_logs).all(LogDirFacts::is_clean),
         stop_command: stop_line(host),
-        pid: host.presence.pid(),
+        pid: host.broker_state.pid(),
         lost_quorum: (process_age_ms(host) >= Some(JOIN_MS)).then(|| outage::diagnose_quorum(host)).flatten(),
     }
 }
@@ -80,7 +80,7 @@ fn hazard(host: &Host, problem: &Problem) -> Hazard {
     let dir = startup.dirs.iter().find(|dir| problem.dir.as_ref() == Some(&dir.path));
     let volume = dir.filter(|dir| !dir.is_clean()).and_then(|dir| dir.volume.as_ref());
     let is_about_space = matches!(problem.finding.code, FindingCode::NoSpace | FindingCode::NoInodes);
-    let reach = if problem.at_boot == StartupEffect::FailsLater {
+    let reach = if problem.at_startup == StartupEffect::FailsLater {
         HazardStage::Whole
     } else if is_about_space && volume.is_some_and(|volume| volume.available > 0 && volume.free_inodes != Some(0)) {
         HazardStage::Recovery
@@ -109,7 +109,7 @@ impl StartupChecker {
         let context = context.clone();
         let mut candidate = host.candidate.clone();
         // The limits that count are those of the new process.
-        candidate.pid = host.presence.pid().or(candidate.pid);
+        candidate.pid = host.broker_state.pid().or(candidate.pid);
         let (alive, dropped) = mpsc::channel();
         std::thread::spawn(move || {
             loop {
@@ -130,7 +130,7 @@ impl StartupChecker {
 fn check_once(context: &Context, candidate: BrokerCandidate, bans: Option<&Bans>) -> Option<StartupCheck> {
     let host = Host::open_in_any_state(context, candidate, HostAccess::STATUS)
         .ok()
-        .filter(|host| host.presence.is_running())?;
+        .filter(|host| host.broker_state.is_running())?;
     let _startup = host.startup();
     Some(check_startup(&host, &check_rules(&host).problems, bans))
 }
@@ -230,7 +230,7 @@ impl Bans {
         let ban = unchanged.iter().find(|ban| ban.copy_until.is_none()).or_else(|| {
             // The cluster sees a broker that is still loading as down.
             let mut stopped = host.with_access(HostAccess::PLAN);
-            stopped.presence = HostBrokerState::Down;
+            stopped.broker_state = HostBrokerState::Down;
             let cluster = stopped.cluster();
             let has_copy = |ban: &Ban| {
                 let proof = cluster?.proof(DirName::parse(&ban.name).partition()?)?;

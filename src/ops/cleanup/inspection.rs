@@ -131,7 +131,7 @@ impl CleanupInspection {
         }
         // This reads the small files of all partitions in parallel, so that the later steps find them in memory.
         let facts = host.startup();
-        let may_read = (host.presence.is_down() || request.beside_broker) && !host.skips_batches();
+        let may_read = (host.broker_state.is_down() || request.beside_broker) && !host.skips_batches();
         let mut deletable = Deletable::default();
         let mut findings = Vec::new();
         let mut logs = Vec::new();
@@ -161,8 +161,8 @@ impl CleanupInspection {
         deletable.notes.extend(files.held.warnings());
         files.held.discount_facts(&mut logs);
         deletable.notes.extend(segment_size_findings(&logs, &spec.on).into_values().map(|finding| finding.text));
-        let live_pace =
-            (!host.presence.is_down()).then(|| ReadRateLimiter::limited(Some(context.settings.live_read_rate.value)));
+        let live_pace = (!host.broker_state.is_down())
+            .then(|| ReadRateLimiter::limited(Some(context.settings.live_read_rate.value)));
         let mut uncompactable = BTreeMap::new();
         let mut others = VolumeRemedies { active: files.active.clone(), ..VolumeRemedies::default() };
         if let (Some(dir), true) = (&request.on, is_served) {
@@ -269,7 +269,7 @@ impl CleanupInspection {
         self.groups = if host.has_cluster_answer() {
             commits_within(context, host, &partitions, reach).0
         } else {
-            let may_read = host.presence.is_down() || self.spec.beside_broker;
+            let may_read = host.broker_state.is_down() || self.spec.beside_broker;
             host.commit_reader(context, may_read.then_some(reach))()
         };
     }
@@ -535,7 +535,7 @@ fn own_dirs(host: &Host, on: Option<&Path>) -> Result<Vec<PathBuf>, OpError> {
 pub(super) fn cleanup_spec(context: &Context, host: &Host, request: &CleanupRequest) -> Result<CleanupSpec, OpError> {
     let beside_broker = request.beside_broker;
     let on = own_dirs(host, request.on.as_deref())?;
-    let may_read = host.presence == HostBrokerState::Down || beside_broker;
+    let may_read = host.broker_state == HostBrokerState::Down || beside_broker;
     let judge = StaleDirCheck::of(host);
     let quarantine = context.quarantine(&host.log_dirs)?;
     Ok(CleanupSpec {
@@ -573,6 +573,6 @@ fn can_select_without_ends(host: &Host, request: &CleanupRequest) -> bool {
         && choices.rows.is_empty()
         && choices.topic.is_none()
         && choices.volumes.is_empty()
-        && host.presence.is_down()
+        && host.broker_state.is_down()
         && first_mirror_dir(host).is_none()
 }

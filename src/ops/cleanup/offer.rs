@@ -50,7 +50,7 @@ impl CleanupInspection {
             .filter(|(budget, _)| budget.wanted() > 0)
             .min_by_key(|(budget, gain)| budget.lasts(*gain).unwrap_or(u64::MAX));
         notes.extend(first_full.and_then(|(budget, gain)| lasts_sentence(budget, gain)));
-        if host.presence != HostBrokerState::Down && !spec.beside_broker {
+        if host.broker_state != HostBrokerState::Down && !spec.beside_broker {
             notes.push(running_broker_text(dir, target, &planning_options(context)));
         }
         let space = volume_facts(&[dir.to_owned()]);
@@ -63,9 +63,9 @@ impl CleanupInspection {
             deletions: ranked_deletions(&self.list(), &made.chosen, |partition| self.other_replicas(partition)),
             commands: Vec::new(),
             kept: kept(made, &spec.goal),
-            boot_free: needed.max().unwrap_or(made.boot.free),
-            boot_reads: made.boot.reads,
-            boot_rate: STARTUP_READ_RATE,
+            startup_free: needed.max().unwrap_or(made.startup.free),
+            startup_reads: made.startup.reads,
+            startup_rate: STARTUP_READ_RATE,
             copies_here: self.quarantine_on_same_volume(made).is_some(),
             notes,
             at: context.now,

@@ -38,11 +38,11 @@ use crate::terms::{CommandLine, Timestamp, TopicPartition};
 
 /// Checks whether a running broker serves a log dir on the volume of the log dir `dir`.
 pub(crate) fn is_served(host: &Host, dir: &Path) -> bool {
-    let HostBrokerState::Running { locked, .. } = &host.presence else {
+    let HostBrokerState::Running { locked, .. } = &host.broker_state else {
         return false;
     };
     dirs_of_volume(host, Some(dir)).is_ok_and(|dirs| dirs.iter().any(|log_dir| locked.contains(log_dir)))
-        && locking_krescue(&host.presence).is_none()
+        && locking_krescue(&host.broker_state).is_none()
 }
 
 /// Checks whether a cleanup is on a served volume and selects no file of Kafka, so that the broker can keep running.
@@ -154,7 +154,7 @@ fn read_remedies(
         ids.into_iter().collect()
     };
     let closed = cordoned(host, image.as_deref(), &host.log_dirs);
-    let is_open = |dir: &&PathBuf| !host.presence.is_offline(dir) && !closed.contains(dir);
+    let is_open = |dir: &&PathBuf| !host.broker_state.is_offline(dir) && !closed.contains(dir);
     let held = HeldSpace::of_served(host.disk(), &on, &mut read.host.logs);
     let mut warnings: Vec<String> = held.warnings().collect();
     let other_files = files(context, host, dir, &mut warnings);

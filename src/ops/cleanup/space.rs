@@ -196,7 +196,7 @@ pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pres
     // Retention keeps up with the writes to the other volumes.
     let filling = volumes
         .iter()
-        .filter(|volume| host.presence.is_down() && (volume.fastest().is_some() || is_almost_full(volume)));
+        .filter(|volume| host.broker_state.is_down() && (volume.fastest().is_some() || is_almost_full(volume)));
     let problem = |pressure: &Pressure| {
         let needs = space_needs(host, facts);
         // A volume that is too full for the start has a problem of its own.
@@ -272,7 +272,7 @@ pub(crate) fn cleaner_shortages(
     volumes: &[Pressure],
     reads_keys: bool,
 ) -> Vec<CleanerShortage> {
-    if !host.presence.is_down() {
+    if !host.broker_state.is_down() {
         return Vec::new();
     }
     let max_read = if reads_keys && !host.skips_batches() { MAX_KEY_READ } else { 0 };

@@ -24,7 +24,7 @@ pub(crate) fn ask<T: Send>(
     host: &Host,
     question: impl AsyncFnOnce(&Client) -> Option<T> + Send,
 ) -> Option<T> {
-    if host.presence.is_running() {
+    if host.broker_state.is_running() {
         let live = live_client(context, Ok(host.candidate.clone())).ok()?;
         return runtime().ok()?.block_on(question(&live.client));
     }

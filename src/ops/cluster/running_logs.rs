@@ -74,7 +74,7 @@ impl ReportedLogs {
         let high_watermark = self.high_watermarks.get(&facts.topic_partition);
         // A follower's log may end before the leader's high watermark.
         if let Some((reported, end)) = high_watermark.zip(facts.log_end_offset) {
-            facts.high_watermark = HighWatermark::Told((*reported).min(end));
+            facts.high_watermark = HighWatermark::Reported((*reported).min(end));
         }
     }
 
@@ -112,7 +112,8 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
     let at = clock::now();
     let topics = Vec::from_iter(topics_on_disk(&host.log_dirs));
     // For a stopped broker, the list of brokers is enough.
-    let metadata = client.metadata(Some(if host.presence == HostBrokerState::Down { &[] } else { &topics })).await?;
+    let metadata =
+        client.metadata(Some(if host.broker_state == HostBrokerState::Down { &[] } else { &topics })).await?;
     if let (Some(ours), Some(theirs)) = (&own.cluster_id, &metadata.cluster_id)
         && ours != theirs
     {
@@ -136,7 +137,7 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
         transactions: ReportedTransactions::default(),
     };
     let brokers = || metadata.brokers.iter().map(|broker| broker.id);
-    if host.presence == HostBrokerState::Down || !brokers().any(|broker| broker == id) {
+    if host.broker_state == HostBrokerState::Down || !brokers().any(|broker| broker == id) {
         if own.cluster_id.is_none() || metadata.cluster_id.is_none() {
             return Err(OpError::failed(
                 "the cluster id of these log dirs or of the cluster is unknown, so the cluster may be a different one",

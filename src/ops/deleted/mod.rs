@@ -57,8 +57,8 @@ pub(crate) fn removed_before_stop(context: &Context, host: &Host) -> Option<Prob
 /// Finds the segments that were removed from the disk, but that the running broker still serves from open files.
 fn removed_segments(context: &Context, host: &Host, image: Option<&MetadataImage>) -> Option<RemovedSegments> {
     let mut dirs = host.log_dirs.clone();
-    dirs.extend(dropped_log_dirs(&host.candidate, &host.presence));
-    let mut segments = DeletedSegment::open_in(host.presence.pid()?, &dirs);
+    dirs.extend(dropped_log_dirs(&host.candidate, &host.broker_state));
+    let mut segments = DeletedSegment::open_in(host.broker_state.pid()?, &dirs);
     segments.retain(DeletedSegment::is_served);
     segments.first()?;
     let partitions: BTreeSet<_> =
@@ -122,7 +122,7 @@ pub(crate) fn deleted_topics(context: &Context, host: &Host, image: Option<&Meta
     });
     // A stray dir stays, so it must not hide a topic that has only seconds left.
     strays.retain(|topic| by_topic.keys().all(|urgent| urgent == topic));
-    let has_stray = !strays.is_empty() && (by_topic.is_empty() || host.presence.is_down());
+    let has_stray = !strays.is_empty() && (by_topic.is_empty() || host.broker_state.is_down());
     let names: BTreeSet<_> = by_topic.into_keys().chain(strays).collect();
     let first = shell::name_argument(names.first()?);
     let command = if has_stray {
@@ -254,7 +254,7 @@ pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -
     let startup = host.startup();
     let lacks_metadata =
         startup.config.metadata == MetadataStore::HereAlone && problems.iter().any(Problem::is_metadata_loss);
-    if !host.presence.is_down() || missing.peek().is_none() && !lacks_metadata {
+    if !host.broker_state.is_down() || missing.peek().is_none() && !lacks_metadata {
         return None;
     }
     let state_dir = host.context().settings.state_dir.iter();

@@ -53,8 +53,8 @@ pub(crate) fn save(
     let candidate = only_candidate(find_candidates(context)?)?;
     let mut dirs = check_answering(&candidate.broker.log_dirs)?;
     let mut guarded = candidate.guarded(&dirs.usable);
-    let presence = broker_state_of(&candidate, &guarded);
-    let dropped = dropped_log_dirs(&candidate, &presence);
+    let broker_state = broker_state_of(&candidate, &guarded);
+    let dropped = dropped_log_dirs(&candidate, &broker_state);
     if dirs.usable.is_empty() && dropped.is_empty() && !dirs.broken.is_empty() {
         return Err(dirs.broken.swap_remove(0).into());
     }
@@ -64,7 +64,7 @@ pub(crate) fn save(
     let quarantine =
         quarantine.ok_or_else(|| OpError::usage("the quarantine is set to none").hint("Pass --quarantine DIR."))?;
 
-    let open = presence.pid().map(|pid| DeletedSegment::open_in(pid, &[dirs.usable.clone(), dropped].concat()));
+    let open = broker_state.pid().map(|pid| DeletedSegment::open_in(pid, &[dirs.usable.clone(), dropped].concat()));
     let (held, unlisted) = hold(&dirs.usable, &open.unwrap_or_default(), topic);
     let broken = dirs.broken.iter().map(ToString::to_string);
     let unlisted = broken.chain(unlisted.iter().map(DiskError::message));
@@ -99,7 +99,7 @@ pub(crate) fn save(
         on_copy(needed);
     }
     let rate = &context.settings.live_read_rate;
-    let is_limited = !presence.is_down() || matches!(rate.source, SettingSource::Flag { .. });
+    let is_limited = !broker_state.is_down() || matches!(rate.source, SettingSource::Flag { .. });
     let limiter = ReadRateLimiter::limited(is_limited.then_some(rate.value));
     // The transaction markers are saved first, because retention can delete their segments during a long copy.
     for error in save.keep_markers(&held, &limiter) {

@@ -233,7 +233,7 @@ pub(super) fn diagnose_open_files(facts: &RunningFacts<'_>) -> Option<Diagnosis>
 /// Reports a `server.properties` that differs from what the broker runs with.
 pub(super) fn diagnose_edited_config(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let path = facts.host.candidate.broker.path.as_ref()?.display();
-    if let Some(dir) = dropped_log_dirs(&facts.host.candidate, &facts.host.presence).first() {
+    if let Some(dir) = dropped_log_dirs(&facts.host.candidate, &facts.host.broker_state).first() {
         let reason = format!("{EDITED}: log.dirs no longer names {}.", dir.display());
         let step = format!("Unless you are moving that data, revert the edit in {path}");
         return Some(Diagnosis::new("config_edited", Harm::Upkeep, reason, step));

@@ -91,9 +91,9 @@ pub(super) fn flapping(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
 pub(crate) fn cause_in_sample(context: &Context, report: &ReplicaReport) -> Option<Diagnosis> {
     report.node_id?;
     let candidate = find_candidates(context).and_then(only_candidate).ok()?;
-    let host = Host::open_in_any_state(context, candidate, HostAccess::FILES)
-        .ok()
-        .filter(|host| host.presence.is_running() && host.identity.cluster_id == report.sample.metadata.cluster_id)?;
+    let host = Host::open_in_any_state(context, candidate, HostAccess::FILES).ok().filter(|host| {
+        host.broker_state.is_running() && host.identity.cluster_id == report.sample.metadata.cluster_id
+    })?;
     if report.quorum.is_none()
         && let Some(lost) = outage::diagnose_quorum(&host)
     {
@@ -112,7 +112,7 @@ pub(super) fn stalled(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
     let image = facts.image.as_ref()?;
     let node = host.node_id().filter(|id| !facts.is_down(*id) && !host.topics().is_zookeeper)?;
     let able_since = image.isr_exits.last_chance(node).max(facts.started_at)?;
-    let served: Vec<_> = host.log_dirs.iter().filter(|dir| !host.presence.is_offline(dir)).collect();
+    let served: Vec<_> = host.log_dirs.iter().filter(|dir| !host.broker_state.is_offline(dir)).collect();
     let out = facts.own_partitions().filter(|(_, _, state)| state.leader.is_some() && !state.isr.contains(&node));
     let lagging = out.filter_map(|(topic, number, _)| {
         let partition = TopicPartition::new(topic, number);
@@ -164,7 +164,7 @@ pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
 /// Returns a problem if partitions would depend on a flapping follower once this broker is stopped. `min_isr` is the
 /// broker's static setting.
 pub(crate) fn flapping_before_stop(context: &Context, host: &Host, min_isr: Option<i32>) -> Option<Problem> {
-    let facts = host.presence.is_running().then(|| RunningFacts::read(context, host))?;
+    let facts = host.broker_state.is_running().then(|| RunningFacts::read(context, host))?;
     let node = host.node_id()?;
     let image = facts.image.as_ref()?;
     let flappers = flappers(&facts);

@@ -83,7 +83,7 @@ pub(crate) struct RunningFacts<'a> {
 impl<'a> RunningFacts<'a> {
     fn read(context: &'a Context, host: &'a Host) -> Self {
         let proc = Path::new("/proc");
-        let pid = host.presence.pid();
+        let pid = host.broker_state.pid();
         let log_file = pid.and_then(|pid| server_log_of(proc, pid).ok()?);
         let log_file = log_file.or_else(|| host.launch.server_logs.iter().find(|path| path.is_file()).cloned());
         let log_file = log_file.inspect(|file| refresh_output(file));

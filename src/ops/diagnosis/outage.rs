@@ -163,7 +163,7 @@ pub(super) fn quorum_state_file(host: &Host) -> SourceState {
 
 /// Returns the age of a running node's metadata, unless the node is known to have the newest records.
 pub(crate) fn outdated_seconds(host: &Host) -> Option<u64> {
-    if !host.presence.is_running() || host.context().whose == DataOrigin::Demo {
+    if !host.broker_state.is_running() || host.context().whose == DataOrigin::Demo {
         return None;
     }
     let seconds = silent_seconds(host)?;

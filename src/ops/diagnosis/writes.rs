@@ -85,7 +85,7 @@ fn configured_min_isr(host: &Host) -> Option<i32> {
 
 /// Counts the partitions of a stopped broker that refuse writes. The only broker of a cluster needs no such count.
 pub(crate) fn refusals_while_stopped(host: &Host) -> Option<Refusals> {
-    if !host.presence.is_down() {
+    if !host.broker_state.is_down() {
         return None;
     }
     let id = host.node_id()?;

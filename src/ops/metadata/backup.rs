@@ -134,7 +134,7 @@ fn expired(mut older: Vec<(LogEnd, PathBuf)>, newest: &Backup, keep: NonZeroUsiz
 
 /// Reads the metadata from the quorum if the node is running, and else from the node's files.
 fn take(context: &Context, host: &Host, node: &LocalNode) -> Result<(Backup, Vec<String>), OpError> {
-    let is_stopped = host.presence.is_down();
+    let is_stopped = host.broker_state.is_down();
     let damaged = || {
         OpError::refused("the metadata log is missing, damaged or being repaired, so no backup was written")
             .code(ErrorCode::MetadataIncomplete)
@@ -346,7 +346,7 @@ impl Host {
 /// complete, or if neither source has better ones.
 fn substitute_settings(context: &Context, host: &Host) -> Option<TopicSettings> {
     let own = host.topics();
-    if own.is_zookeeper || !host.presence.is_down() {
+    if own.is_zookeeper || !host.broker_state.is_down() {
         return None;
     }
     let on_disk = partition_dirs(host);

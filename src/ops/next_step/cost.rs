@@ -194,7 +194,7 @@ pub(super) fn group_commits_of(
     host: &Host,
     partitions: &[TopicPartition],
 ) -> (GroupCommits, CommitSource) {
-    if host.presence.is_running()
+    if host.broker_state.is_running()
         && let Some(asked) = of_host::ask(context, host, async |client| group_commits(client, partitions).await.ok())
     {
         let source = if asked.unread.is_empty() { CommitSource::Cluster } else { CommitSource::Partial };
@@ -305,7 +305,7 @@ fn local_logs(context: &Context, host: &Host, limit: &PendingLimit) -> BTreeMap<
         // The copy that a move is making is not the log that Kafka serves.
         if log.facts.dir_name == log.facts.topic_partition.to_string() {
             // A check that reads no batch takes the active segment to be empty. A running broker is asked instead.
-            let end = match (host.skips_batches(), host.presence.is_down()) {
+            let end = match (host.skips_batches(), host.broker_state.is_down()) {
                 (false, _) => log.facts.log_end_offset,
                 (true, true) => read_log_end(host.disk(), &log.facts).or(log.facts.log_end_offset),
                 (true, false) => None,

@@ -119,7 +119,7 @@ impl Advisor<'_> {
     /// Reopens a running broker with its topic settings, or returns `None` if it is not running. The error is the step
     /// that the operator must take before the log dir `dir` can be changed.
     fn beside_broker(&self, dir: &Path) -> Result<Option<Host>, Box<NextStep>> {
-        if !self.host.presence.is_running() {
+        if !self.host.broker_state.is_running() {
             return Ok(None);
         }
         if let Err(error) = check_dirs_offline(self.host, &[dir.to_owned()]) {
@@ -494,7 +494,7 @@ impl Advisor<'_> {
 }
 
 fn amount_request(host: &Host, dir: &Path, bytes: u64, choices: Choices) -> CleanupRequest {
-    CleanupRequest { choices, beside_broker: host.presence.is_running(), ..CleanupRequest::for_amount(dir, bytes) }
+    CleanupRequest { choices, beside_broker: host.broker_state.is_running(), ..CleanupRequest::for_amount(dir, bytes) }
 }
 
 /// Describes what a cleanup does, as a command in lower case.

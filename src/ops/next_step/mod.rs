@@ -619,7 +619,7 @@ impl<'a> Advisor<'a> {
         let mut ways = Vec::new();
         if let Request::Cleanup(request) = &step.request {
             let choices = &request.choices;
-            let offline = request.on.is_some() && choices.volumes.is_empty() && self.host.presence.is_running();
+            let offline = request.on.is_some() && choices.volumes.is_empty() && self.host.broker_state.is_running();
             // Beside a running broker the same request would delete records in place of the moves.
             let is_move = |row: &RowName| matches!(row, RowName::Move(_));
             if offline && (choices.also.contains(&Also::Moves) || choices.rows.iter().any(is_move)) {
@@ -654,16 +654,16 @@ impl<'a> Advisor<'a> {
 
 /// Returns what a route needs to know about the process and the service of a broker.
 pub(crate) fn broker_of(host: &Host) -> BrokerControl {
-    let served = match &host.presence {
+    let served = match &host.broker_state {
         HostBrokerState::Running { locked, .. } => locked.clone(),
         HostBrokerState::Down | HostBrokerState::Unknown { .. } => Vec::new(),
     };
-    let doubt = if host.presence.is_running() { None } else { check_stopped(host).err() };
+    let doubt = if host.broker_state.is_running() { None } else { check_stopped(host).err() };
     BrokerControl {
-        is_running: host.presence.is_running(),
+        is_running: host.broker_state.is_running(),
         is_in_container: host.launch.is_in_container(),
         lacks_voters: false,
-        lacks_login: host.presence.is_down()
+        lacks_login: host.broker_state.is_down()
             && host.login_offer() == LoginOffer::Connection
             && !host.has_cluster_answer(),
         must_stop: host.assumes_stop,

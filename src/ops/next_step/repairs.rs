@@ -64,8 +64,8 @@ impl<T: Into<Proposal>> From<T> for RepairCandidate {
 }
 
 /// Removes the fixed advice of the damage that the next step deals with. A running broker has no such step.
-pub(crate) fn drop_covered_advice<'f>(presence: &HostBrokerState, findings: impl Iterator<Item = &'f mut Finding>) {
-    if presence.is_down() {
+pub(crate) fn drop_covered_advice<'f>(broker_state: &HostBrokerState, findings: impl Iterator<Item = &'f mut Finding>) {
+    if broker_state.is_down() {
         findings.filter(|finding| is_covered_by_step(finding)).for_each(|finding| finding.next.clear());
     }
 }

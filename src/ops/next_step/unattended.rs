@@ -56,7 +56,7 @@ impl Advisor<'_> {
         let problems = startup_problems(self.host, &self.host.startup());
         let mut steps = Vec::new();
         for problem in &problems {
-            let deletes = matches!(problem.at_boot, StartupEffect::MarksStray | StartupEffect::EmptiesSegments);
+            let deletes = matches!(problem.at_startup, StartupEffect::MarksStray | StartupEffect::EmptiesSegments);
             if problem.kind == ProblemKind::UnfinishedCompaction
                 && let Some(RepairCandidate::Untried { step, .. }) = self.finish_compaction(problem)
             {

@@ -73,7 +73,7 @@ pub(crate) struct DiskReading {
 impl DiskReading {
     pub(crate) fn of(context: &Context, host: &Host, plan: &RecoveryPlan) -> Self {
         let facts = host.startup();
-        let lost = (plan.act == PlanKind::Recover && host.presence.is_down())
+        let lost = (plan.act == PlanKind::Recover && host.broker_state.is_down())
             .then(|| MissingRecords::beyond_recovery(context, host, &facts, plan));
         let mut inventory = Inventory::replacing(host, facts);
         inventory.missing.extend(lost.into_iter().flatten());
@@ -200,7 +200,7 @@ impl Books<'_> {
         let state_dir = self.context.settings.state_dir.as_ref();
         let mut unclean = plan.log_dirs.iter().filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
         plan.act == PlanKind::Recover
-            && !self.host.presence.is_running()
+            && !self.host.broker_state.is_running()
             && state_dir.is_some_and(|state| {
                 unclean.any(|dir| SavedFolders::find(&state.value, &dir.path).show_lost_cache(&dir.path))
             })
@@ -409,7 +409,7 @@ pub(crate) fn consumer_commits(
         Some(asked) if asked.unread.is_empty() => return (asked, CommitSource::Cluster),
         asked => asked.unwrap_or_default(),
     };
-    let mut commits = host.commit_reader(context, host.presence.is_down().then_some(reach))();
+    let mut commits = host.commit_reader(context, host.broker_state.is_down().then_some(reach))();
     for (partition, groups) in asked.committed {
         let known = commits.committed.entry(partition).or_default();
         known.extend(groups);
@@ -522,7 +522,7 @@ struct Truncations {
 fn truncations(host: &Host, plan: Option<&RecoveryPlan>, partitions: &[&TopicPartition]) -> Truncations {
     let mut found = Truncations::default();
     let cluster = host.cluster();
-    if !host.presence.is_down() {
+    if !host.broker_state.is_down() {
         return found;
     }
     let Some((cluster, node_id)) = cluster.zip(host.node_id()) else {
@@ -652,7 +652,7 @@ pub(crate) fn name_split_transactions(host: &Host, plan: &RecoveryPlan, account:
         let shortened = dir.partitions.iter().filter(|log| matches!(log.verdict, Verdict::Delete(_)));
         log_dirs.extend(shortened.map(|log| (&log.dir_name, &dir.path)));
     }
-    let may_read_batches = host.presence.is_down() && !host.skips_batches();
+    let may_read_batches = host.broker_state.is_down() && !host.skips_batches();
     let mut budget = if may_read_batches { MAX_READ_BYTES } else { 0 };
     for entry in &mut account.entries {
         if entry.cause != LossCause::Plan || entry.state != RecordState::Valid {

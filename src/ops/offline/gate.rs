@@ -181,7 +181,7 @@ fn forbidden(context: &Context, cause: &str) -> OpError {
 
 /// Refuses unless the broker is known to be stopped.
 pub(crate) fn check_stopped(host: &Host) -> Result<(), OpError> {
-    match &host.presence {
+    match &host.broker_state {
         HostBrokerState::Down => check_stays_down(host),
         HostBrokerState::Running { how, .. } => {
             let stop = match hold_line(host) {
@@ -238,7 +238,7 @@ fn check_no_unknown_container(host: &Host) -> Result<(), OpError> {
 /// Refuses to change `dirs` while the broker is running, unless it has taken all of them offline. It has if it holds
 /// the locks of other dirs only, and no process has a file of `dirs` open or mapped.
 pub(crate) fn check_dirs_offline(host: &Host, dirs: &[PathBuf]) -> Result<(), OpError> {
-    let HostBrokerState::Running { locked, how, .. } = &host.presence else {
+    let HostBrokerState::Running { locked, how, .. } = &host.broker_state else {
         return check_stays_down(host);
     };
     let refused = |cause: String| {

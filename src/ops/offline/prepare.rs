@@ -321,7 +321,7 @@ impl OfflinePlanner<'_> {
         if must_be_enough && let Some(shortfall) = shortfall {
             return Err(shortfall_refusal(&shortfall, if choices.volumes.is_empty() { made.chosen.freed } else { 0 }));
         }
-        let is_in_use = !host.presence.is_down() && !request.beside_broker;
+        let is_in_use = !host.broker_state.is_down() && !request.beside_broker;
         let account = || {
             if made.made.plan.is_outside_only() {
                 LossAccount::default()

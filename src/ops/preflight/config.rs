@@ -67,7 +67,7 @@ pub(crate) fn check_config(host: &Host, facts: &StartupFacts, problems: &mut Vec
 
 /// Reports a broker whose `log.dirs` lost a dir after it started.
 pub(crate) fn other_log_dirs_in_use(host: &Host) -> Option<Problem> {
-    let used = dropped_log_dirs(&host.candidate, &host.presence);
+    let used = dropped_log_dirs(&host.candidate, &host.broker_state);
     used.first()?;
     let used = used.iter().map(|dir| dir.display().to_string()).collect::<Vec<_>>().join(",");
     let path = host.candidate.broker.path.as_ref()?.display();
@@ -174,10 +174,12 @@ fn problem_of(host: &Host, path: &Path, issue: ConfigIssue) -> Problem {
         }
     };
     // A running broker has accepted what krescue cannot judge.
-    let is_running = matches!(host.presence, HostBrokerState::Running { .. });
+    let is_running = matches!(host.broker_state, HostBrokerState::Running { .. });
     let is_release_known = host.version.basis != VersionBasis::Assumed;
-    let problem =
-        |at_boot, text: String| Problem { kind: CONFIG, ..Problem::new(FindingCode::ConfigInvalid, at_boot, text) };
+    let problem = |at_startup, text: String| Problem {
+        kind: CONFIG,
+        ..Problem::new(FindingCode::ConfigInvalid, at_startup, text)
+    };
     let problem = match issue.kind {
         ConfigIssueKind::Rejected => problem(StartupEffect::Exits, format!("{text} The broker will not start.")),
         ConfigIssueKind::Suspicious if is_release_known || !is_running => {
@@ -297,7 +299,7 @@ fn listener_problems(host: &Host) -> Vec<Problem> {
                 let next = "Correct that, unless the broker gets it in a way that krescue does not see. \
                             To have a JAAS file checked, name it in KAFKA_OPTS.";
                 // A running broker has accepted what krescue cannot confirm.
-                let severity = if host.presence.is_running() { Severity::Routine } else { Severity::Warning };
+                let severity = if host.broker_state.is_running() { Severity::Routine } else { Severity::Warning };
                 Problem { kind: LISTENER_UNCONFIRMED, ..problem.severity(severity).next(next) }
             }
             ListenerEffect::OutOfReach => {

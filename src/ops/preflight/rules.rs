@@ -112,7 +112,7 @@ fn second_broker(how: &str) -> Problem {
 
 /// Returns the evidence that the broker is running, unless another kind of process holds the lock.
 pub(crate) fn running_broker(host: &Host) -> Option<&str> {
-    let HostBrokerState::Running { how, pid, locked } = &host.presence else {
+    let HostBrokerState::Running { how, pid, locked } = &host.broker_state else {
         return None;
     };
     (locked.is_empty() || pid.is_none_or(may_be_broker)).then_some(how)
@@ -209,7 +209,7 @@ fn zookeeper_problem(host: &Host) -> Option<Problem> {
         },
         ZooKeeperOutcome::Confirmed(cluster) => {
             let id = host.node_id()?;
-if !host.presence.is_down() { return None; }
+if !host.broker_state.is_down() { return None; }
             cluster.image.broker(id)?;
             still_registered(host, id)
         }

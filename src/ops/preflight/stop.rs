@@ -108,7 +108,7 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
 /// shows whether the addresses in its configuration work. [`check_voter_stop`] asks those of a controller.
 fn next_startup_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
     let broker = &host.candidate.broker;
-    if !host.presence.is_running() || has_role(broker, "controller") {
+    if !host.broker_state.is_running() || has_role(broker, "controller") {
         return startup_problems(host, facts);
     }
     let controllers = controllers(broker, Ports::Try);
@@ -124,7 +124,7 @@ fn next_startup_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
 
 /// Returns what krescue could not confirm about the listeners and the address of a running node.
 fn doubtful_restart(host: &Host, next_startup: &[Problem]) -> Vec<StopObjection> {
-    if !host.presence.is_running() {
+    if !host.broker_state.is_running() {
         return Vec::new();
     }
     let of_kind = |kind| next_startup.iter().filter(move |problem| problem.kind == kind).cloned();
@@ -159,7 +159,7 @@ fn metadata_state(host: &Host, facts: &StartupFacts) -> SourceState {
 
 /// Warns if the running broker would not come back.
 fn failing_restart(host: &Host, next_startup: &[Problem]) -> Option<StopObjection> {
-    if !host.presence.is_running() {
+    if !host.broker_state.is_running() {
         return None;
     }
     let mut problem = next_startup.iter().find(|problem| fails_next_startup(problem))?.clone();
@@ -171,7 +171,7 @@ fn failing_restart(host: &Host, next_startup: &[Problem]) -> Option<StopObjectio
 
 /// Objects to a stop while the quorum is lost, because only a controller can move the broker's leaderships.
 fn lost_quorum(host: &Host) -> Option<StopObjection> {
-    let is_serving = host.presence.is_running() && starting_process(host).is_err();
+    let is_serving = host.broker_state.is_running() && starting_process(host).is_err();
     if !is_serving {
         return None;
     }
@@ -196,7 +196,7 @@ pub(crate) fn check_failed_dir(host: &Host, dir: &Path) -> Result<FailedDirCheck
         OpError::usage(format!("--failed: {cause}"))
             .hint("Spell the path as in log.dirs, and name server.properties with --config.")
     })?;
-    let is_current = host.presence.is_running()
+    let is_current = host.broker_state.is_running()
         && metadata_state(host, &facts) == SourceState::Read
         && isr_peers_state(host, &facts) == SourceState::Read;
     let is_copied = |partition: &TopicPartition| match host.cluster() {
@@ -218,7 +218,7 @@ fn isr_peers_state(host: &Host, facts: &StartupFacts) -> SourceState {
             peers.extend(partition.isr.iter().filter(|id| **id != node));
         }
     }
-    if peers.is_empty() || !host.presence.is_running() || host.context().whose == DataOrigin::Demo {
+    if peers.is_empty() || !host.broker_state.is_running() || host.context().whose == DataOrigin::Demo {
         return SourceState::Read;
     }
     // A closed port also shows without a login.
@@ -303,7 +303,7 @@ fn voter_objection(verdict: StopVerdict, text: String, next: String) -> StopObje
 
 /// Finds out whether the quorum survives the stop of this node, by asking which of the other voters are up.
 fn stop_effect(host: &Host) -> StopEffect {
-    if host.presence.is_down() || !has_role(&host.candidate.broker, "controller") {
+    if host.broker_state.is_down() || !has_role(&host.candidate.broker, "controller") {
         return StopEffect::Harmless;
     }
     let Some(node) = host.node_id() else {

@@ -55,7 +55,7 @@ pub(crate) fn check_hold(context: &Context) -> Result<Vec<String>, OpError> {
                 .hint("A hold stops the container, which deletes that data. Copy it out with kubectl cp, and mount a claim there."));
         }
     }
-    let is_serving = !host.presence.is_down() && starting_process(&host).is_err();
+    let is_serving = !host.broker_state.is_down() && starting_process(&host).is_err();
     Ok(is_serving.then(|| "serving".to_owned()).into_iter().chain(pause).collect())
 }
 
@@ -73,7 +73,7 @@ pub(crate) fn release(context: &Context) -> Result<Option<String>, OpError> {
         let job =
             host.last_job(context).filter(|job| job.state == JobState::Running).map(|job| format!("job {}", job.id));
         // A job with another state dir shows only by its locks.
-        job.or_else(|| (was_held && host.presence.is_running()).then(|| "a job".to_owned()))
+        job.or_else(|| (was_held && host.broker_state.is_running()).then(|| "a job".to_owned()))
     });
     if let Some(job) = busy {
         set_held(was_held)?;

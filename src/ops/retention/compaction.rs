@@ -83,7 +83,7 @@ pub(crate) fn sample_kept_shares<'a>(
         log.limits.evidence.kept =
             log.facts.cleaner_offset.and_then(|first_dirty| read_kept_share(host.disk(), &dir, &segments, first_dirty));
     }
-    if host.presence.is_down() && host.skips_batches() {
+    if host.broker_state.is_down() && host.skips_batches() {
         return;
     }
     let has_new_keys = |log: &&mut RetainedLog| log.limits.evidence.kept.is_some_and(KeptShare::has_mostly_new_keys);
@@ -118,7 +118,7 @@ pub(crate) fn sample_keys(
     {
         return known.sample;
     }
-    let rate = (!host.presence.is_down()).then_some(host.context().settings.live_read_rate.value);
+    let rate = (!host.broker_state.is_down()).then_some(host.context().settings.live_read_rate.value);
     let sample = read_key_sample(host.disk(), dir, segments, first_dirty, &ReadRateLimiter::limited(rate));
     samples.insert(dir.to_owned(), SampledKeys { first_dirty, uncleaned_bytes, sample });
     sample
@@ -165,7 +165,7 @@ impl<'a> TopicOnVolume<'a> {
 
     /// Returns the settings that keep the topic from filling the volume of a running broker, if it needs any.
     fn cleaner_change(&self, host: &Host) -> Option<CleanerChange> {
-        if host.presence.is_down() || !self.may_lack_room() {
+        if host.broker_state.is_down() || !self.may_lack_room() {
             return None;
         }
         let facts = &self.logs.first()?.facts;

@@ -117,7 +117,7 @@ pub(crate) fn assess(
 /// Checks whether a dir belongs to another topic than the one whose settings have its name. Kafka renames such a dir to
 /// `-stray` at startup, so a running broker has none.
 pub(crate) fn has_other_topic_id(host: &Host, topics: &TopicSettings, log: &LogFacts) -> bool {
-    if !host.presence.is_down() {
+    if !host.broker_state.is_down() {
         return false;
     }
     let topic = topics.image.as_ref().and_then(|image| image.topic(&log.topic_partition.topic));

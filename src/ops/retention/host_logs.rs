@@ -239,7 +239,7 @@ pub(crate) fn read_logs(
     findings.extend(cleaner.died.map(|cause| (None, dead_cleaner(&cause))));
     findings.extend(reading.findings.into_iter().map(|(dir, finding)| (Some(dir), finding)));
     let mut retention =
-        HostRetention { logs, broker, now: context.now, is_served: host.presence != HostBrokerState::Down };
+        HostRetention { logs, broker, now: context.now, is_served: host.broker_state != HostBrokerState::Down };
     report_hanging(context, &config, live, &mut retention, reading.newest_write);
     Ok(HostLogs {
         host: retention,
@@ -284,7 +284,7 @@ pub(crate) fn cleaner_log(host: &Host) -> CleanerLog {
         let began = ProcessIdentity::of(proc, pid).and_then(|life| life.began_ms(proc));
         Some(CleanerLog::read(&log, began))
     };
-    host.presence.pid().and_then(read).unwrap_or_default()
+    host.broker_state.pid().and_then(read).unwrap_or_default()
 }
 
 fn dead_cleaner(cause: &str) -> Finding {
@@ -372,7 +372,7 @@ fn retention_spec(
     RetentionSpec {
         log_dirs: host.log_dirs.clone(),
         selection,
-        beside: beside(context, &host.presence),
+        beside: beside(context, &host.broker_state),
         is_sole_in_sync: Arc::new(move |partition| asked.is_sole_in_sync(partition)),
         is_compacted: Arc::new(move |partition| {
             let topic = &partition.topic;
@@ -402,8 +402,8 @@ fn sources(
 }
 
 /// Returns whether a broker may be using the log dirs, which limits the read rate.
-fn beside(context: &Context, presence: &HostBrokerState) -> LogDirUse {
-    match presence {
+fn beside(context: &Context, broker_state: &HostBrokerState) -> LogDirUse {
+    match broker_state {
         HostBrokerState::Down => LogDirUse::Nobody,
         HostBrokerState::Running { .. } | HostBrokerState::Unknown { .. } => {
             LogDirUse::LiveBroker { bytes_per_second: Some(context.settings.live_read_rate.value) }
@@ -446,7 +446,7 @@ fn add_uploads(
     let request = RemoteLogsRequest {
         log_dirs: &host.log_dirs,
         partitions: &partitions,
-        bytes_per_second: (!host.presence.is_down()).then_some(rate),
+        bytes_per_second: (!host.broker_state.is_down()).then_some(rate),
         is_wanted,
     };
     let remote = read_remote_logs(host.disk(), &request);

@@ -194,7 +194,7 @@ impl Cluster {
         for (replicas, dirs) in places.into_iter().filter(|place| !place.0.is_empty()) {
             for mut facts in read_facts(dirs)? {
                 let Some(replica) = replicas.get_mut(&facts.topic_partition) else { continue };
-                (facts.log_start_offset, facts.high_watermark) = (replica.start, HighWatermark::Told(replica.end));
+                (facts.log_start_offset, facts.high_watermark) = (replica.start, HighWatermark::Reported(replica.end));
                 let topic = &facts.topic_partition.topic;
                 let limits = RetentionLimits::of(topic, &config.of(topic).0, config.broker_rules());
                 let judged = plan_retention(&facts, &limits, now);

@@ -78,7 +78,7 @@ impl BackgroundWatch<'_> {
             let Some(mut report) = watch.poll(now(), timeout)? else {
                 continue;
             };
-            let incarnation = watch.boot().and_then(|boot| boot.incarnation.clone());
+            let incarnation = watch.startup().and_then(|startup| startup.incarnation.clone());
             let incarnation = incarnation.as_deref();
             // A startup that ended before the first poll is not shown, unless the broker is still catching up.
             if let (None, Some(end)) = (&last, &report.end)
@@ -167,7 +167,7 @@ impl BackgroundWatch<'_> {
             let Ok(Some(mut report)) = watch.poll(now(), Duration::ZERO) else {
                 return;
             };
-            let incarnation = watch.boot().and_then(|boot| boot.incarnation.as_deref());
+            let incarnation = watch.startup().and_then(|startup| startup.incarnation.as_deref());
             report.catch_up = catch_up.as_mut().and_then(|catch_up| catch_up.poll(incarnation));
             report.first_pass.clone_from(&last.first_pass);
             if has_changed(&last, &report) {

@@ -266,7 +266,7 @@ fn wait_for_log(
         std::thread::sleep(SEARCH_INTERVAL);
         broker.refresh();
         log = broker.try_open_log();
-        if broker.host.presence.is_down()
+        if broker.host.broker_state.is_down()
             && let Some(file) = failures.poll(&broker.host)
         {
             log = Some(LogSource::file(&file).map_err(|error| NoLog::Unreadable { file, error }));
@@ -337,7 +337,7 @@ impl StartupFollower<'_, '_> {
                 continue;
             };
             // The input has ended without a startup, so there is no progress to show.
-            if self.watch.boot().is_none() && !self.watch.has_process() {
+            if self.watch.startup().is_none() && !self.watch.has_process() {
                 return self.finish(StartupEnd::Killed, AfterStart::Nothing, None);
             }
             // A pipe may begin with earlier startups and deliver the current one a moment later.
@@ -345,7 +345,7 @@ impl StartupFollower<'_, '_> {
                 && report.progress.is_none()
                 && self.is_open_pipe();
             // A startup that hangs never logs an end.
-            let hang = self.watch.boot().and_then(LoggedStartup::hang);
+            let hang = self.watch.startup().and_then(LoggedStartup::hang);
             let ended = report
                 .end
                 .clone()
@@ -395,15 +395,15 @@ impl StartupFollower<'_, '_> {
 
     /// Waits briefly for the exception of a fatal error: a log collector may deliver it after the error's own line.
     fn with_late_exception(&mut self, end: StartupEnd) -> Result<StartupEnd, OpError> {
-        let began = self.watch.boot().map(|startup| startup.began);
-        let last = self.watch.boot().and_then(|startup| startup.troubles.last());
+        let began = self.watch.startup().map(|startup| startup.began);
+        let last = self.watch.startup().and_then(|startup| startup.troubles.last());
         let is_incomplete =
             matches!(end, StartupEnd::Died { .. }) && last.is_some_and(|trouble| trouble.cause.is_none());
         if !is_incomplete || !self.watch.may_grow() {
             return Ok(end);
         }
         self.poll_after_end(PROGRESS_INTERVAL)?;
-        let startup = self.watch.boot().filter(|startup| Some(startup.began) == began);
+        let startup = self.watch.startup().filter(|startup| Some(startup.began) == began);
         Ok(startup.and_then(|startup| startup.end.clone()).unwrap_or(end))
     }
 
@@ -418,7 +418,7 @@ impl StartupFollower<'_, '_> {
         if !self.watch.is_by_file_alone() || self.saw_locks_released {
             return;
         }
-        let (Some(candidate), Some(startup)) = (&self.candidate, self.watch.boot()) else {
+        let (Some(candidate), Some(startup)) = (&self.candidate, self.watch.startup()) else {
             return;
         };
         let ours = &candidate.broker.log_dirs.value;
@@ -443,7 +443,7 @@ impl StartupFollower<'_, '_> {
     }
 
     fn poll_metadata(&mut self) -> Option<CatchUp> {
-        let startup = self.watch.boot();
+        let startup = self.watch.startup();
         let incarnation = startup.and_then(|startup| startup.incarnation.as_deref());
         self.catch_up.as_mut()?.poll(incarnation)
     }
@@ -497,9 +497,9 @@ impl StartupFollower<'_, '_> {
 
     /// Checks whether the log shows only a broker that was running already, so that there is no startup to wait for.
     fn is_log_of_running_broker(&mut self) -> bool {
-        let has_ended = self.watch.boot().is_some_and(|startup| startup.end.is_some()) || !self.watch.may_grow();
+        let has_ended = self.watch.startup().is_some_and(|startup| startup.end.is_some()) || !self.watch.may_grow();
         let is_file = self.watch.is_by_file_alone();
-        let startup = self.watch.boot();
+        let startup = self.watch.startup();
         // The process is known to be up, even if the log lacks the line that says so.
         if self.was_up {
             return startup.is_none_or(|startup| startup.end != Some(StartupEnd::Up));
@@ -518,7 +518,7 @@ impl StartupFollower<'_, '_> {
             report.troubles.retain(LoggedProblem::is_loss);
             self.publish(&report)?;
         }
-        if let Some(end) = self.watch.boot().and_then(|startup| startup.end.clone()) {
+        if let Some(end) = self.watch.startup().and_then(|startup| startup.end.clone()) {
             self.with_late_exception(end)?;
         }
         // No startup has succeeded, whatever the log shows.
@@ -552,7 +552,7 @@ impl StartupFollower<'_, '_> {
             return Err(OpError::usage("the input is not a Kafka server log: no line has a timestamp and a log level, or an exception").code(ErrorCode::FileInvalid)
                 .hint("Pass the broker's server.log with --log FILE. krescue reads log4j patterns and JSON layouts, also from journalctl, kubectl and Docker."));
         }
-        let startup = self.watch.boot();
+        let startup = self.watch.startup();
         if startup.is_none() && !self.is_log_of_process() && !is_serving {
             return Err(OpError::failed("the server log is empty or has no line of a startup")
                 .code(ErrorCode::FileInvalid)
@@ -630,10 +630,10 @@ impl StartupFollower<'_, '_> {
         if self.watch.no_log().is_some() {
             StartupEvidence::NoLog
         } else if !self.is_log_of_process()
-            && self.watch.boot().is_some_and(|startup| startup.last == Some(LineTime::UNKNOWN))
+            && self.watch.startup().is_some_and(|startup| startup.last == Some(LineTime::UNKNOWN))
         {
             StartupEvidence::Excerpt
-        } else if !self.is_log_of_process() && self.watch.boot().is_some_and(is_fragment) {
+        } else if !self.is_log_of_process() && self.watch.startup().is_some_and(is_fragment) {
             StartupEvidence::Fragment
         } else if self.saw_locks_released {
             StartupEvidence::Locks
@@ -658,21 +658,22 @@ impl WatchedBroker {
     /// Finds the broker that the settings select, and its process if it is running.
     fn find(context: &Context) -> Result<Self, OpError> {
         let host = Host::find(context, HostAccess::POLL)?.live();
-        let process = process_of(host.presence.pid().or(host.candidate.pid));
+        let process = process_of(host.broker_state.pid().or(host.candidate.pid));
         Ok(Self { host, process })
     }
 
     /// Searches for the process again.
     fn refresh(&mut self) {
-        self.host.presence = broker_state_of(&self.host.candidate, &self.host.guarded);
-        self.process = process_of(self.host.presence.pid());
+        self.host.broker_state = broker_state_of(&self.host.candidate, &self.host.guarded);
+        self.process = process_of(self.host.broker_state.pid());
     }
 
     /// Opens the server log. Returns `None` while there is no process, or while it may still open a log.
     fn try_open_log(&self) -> Option<Result<LogSource, NoLog>> {
         let process = self.process.filter(|process| process.is_running(Path::new(PROC)))?;
         // Kafka opens its log before it locks the log dirs.
-        let has_locks = matches!(&self.host.presence, HostBrokerState::Running { locked, .. } if !locked.is_empty());
+        let has_locks =
+            matches!(&self.host.broker_state, HostBrokerState::Running { locked, .. } if !locked.is_empty());
         match open_server_log(process) {
             Err(NoLog::NoFile) if !has_locks => None,
             log => Some(log),
@@ -681,7 +682,7 @@ impl WatchedBroker {
 
     /// Runs the preflight rules, if the broker is stopped.
     fn check_if_stopped(&self) -> Option<HostReport> {
-        let host = Some(&self.host).filter(|host| host.presence.is_down())?;
+        let host = Some(&self.host).filter(|host| host.broker_state.is_down())?;
         Some(check_rules(&host.refreshed()))
     }
 

@@ -45,7 +45,7 @@ const ENGINE_SLACK_MS: i64 = 2_000;
 /// Returns the last stop of a stopped broker, and its problems. `problems` are those of the preflight rules.
 pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem]) -> Option<(LastStop, Vec<Problem>)> {
     let context = host.context();
-    if !may_have_log(host) || !host.presence.is_down() {
+    if !may_have_log(host) || !host.broker_state.is_down() {
         return None;
     }
     let node = node_noun(&host.candidate.broker);

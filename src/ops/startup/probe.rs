@@ -53,9 +53,9 @@ impl StartupProbe {
 /// Returns the broker's process while it has not opened a client port, and else what is known without a sample.
 pub(crate) fn starting_process(host: &Host) -> Result<ProcessIdentity, StartupProbe> {
     let proc = Path::new(PROC);
-    let pid = match &host.presence {
+    let pid = match &host.broker_state {
         HostBrokerState::Down => return Err(StartupProbe::NotStarting),
-        presence => presence.pid().filter(|pid| is_broker(proc, *pid)),
+        broker_state => broker_state.pid().filter(|pid| is_broker(proc, *pid)),
     };
     let process = pid.and_then(|pid| ProcessIdentity::of(proc, pid)).ok_or(StartupProbe::Unknown)?;
     // Do not read the server log of a broker that is up, because it may be long.
@@ -120,7 +120,7 @@ pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool
 /// Returns the age of the process that holds the log dirs.
 pub(crate) fn process_age_ms(host: &Host) -> Option<i64> {
     let proc = Path::new(PROC);
-    Some(clock::now().0 - ProcessIdentity::of(proc, host.presence.pid()?)?.began_ms(proc)?)
+    Some(clock::now().0 - ProcessIdentity::of(proc, host.broker_state.pid()?)?.began_ms(proc)?)
 }
 
 /// Watches a broker's process for the start of its shutdown.
@@ -200,8 +200,8 @@ impl ShutdownWatch {
 }
 
 /// Returns the id of another krescue that has the lock of a log dir. The kernel does not name the holder of such a lock.
-pub(crate) fn locking_krescue(presence: &HostBrokerState) -> Option<u32> {
-    let HostBrokerState::Running { pid: None, locked, .. } = presence else {
+pub(crate) fn locking_krescue(broker_state: &HostBrokerState) -> Option<u32> {
+    let HostBrokerState::Running { pid: None, locked, .. } = broker_state else {
         return None;
     };
     if simulation::is_running_elsewhere() {

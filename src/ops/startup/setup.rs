@@ -69,7 +69,7 @@ pub(super) struct WatchSetup {
 
 pub(super) fn start_watch(setup: WatchSetup) -> Result<StartupWatch, CannotWatch> {
     let logs = setup.dirs.as_deref().map(startup_logs);
-    let told_by = match setup.log {
+    let reported_by = match setup.log {
         Ok(log) => EventSource::Log(Box::new(log)),
         Err(no_log) if setup.ports.is_empty() => return Err(CannotWatch::NoPort(no_log)),
         Err(no_log) => EventSource::Signs(Box::new(InferredStartup::new(InferenceSources {
@@ -81,7 +81,7 @@ pub(super) fn start_watch(setup: WatchSetup) -> Result<StartupWatch, CannotWatch
     };
     let mut watch = StartupWatch::new(StartupSources {
         process: setup.process,
-        told_by,
+        reported_by,
         logs,
         origin: setup.origin,
         metrics: MetricsPoll::start(setup.agents),
@@ -133,7 +133,7 @@ pub(crate) fn find_log(host: &Host) -> Result<LogLocation, MissingLog> {
     if host.context().whose == DataOrigin::Demo {
         return files.into_iter().next().map(LogLocation::File).ok_or(MissingLog::Simulated);
     }
-    let missing = match host.presence.pid().map(log_of_process) {
+    let missing = match host.broker_state.pid().map(log_of_process) {
         Some(Ok(Some(file))) => return Ok(LogLocation::File(file)),
         // An old file is not the log of a process that has none open.
         Some(Ok(None)) => return journal(host).ok_or(MissingLog::NoOpenFile),

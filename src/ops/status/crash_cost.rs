@@ -24,7 +24,7 @@ pub(crate) fn crash_costs(context: &Context, host: &Host, facts: &StartupFacts) 
     let is_readable =
         |dir: &&LogDirFacts| dir.has_logs && host.log_dirs.contains(&dir.path) && !unreadable.contains(&dir.path);
     let of_dir = |dir: &LogDirFacts| {
-        let is_unclean = host.presence.is_running() || !dir.is_clean();
+        let is_unclean = host.broker_state.is_running() || !dir.is_clean();
         if !is_unclean {
             return crash_cost(context, host, &dir.path, &[]);
         }

@@ -89,21 +89,21 @@ pub(crate) fn inspect(
     let is_sick = report.diagnoses.iter().any(|diagnosis| diagnosis.harm < Harm::Note)
         || report.health.iter().any(|health| health.needs_attention);
     let exit = if is_sick { Exit::Findings } else { exit_of(&problems) };
-    let of_start = (!host.presence.is_running()).then_some(report);
+    let of_start = (!host.broker_state.is_running()).then_some(report);
     let unreadable = host.unreadable_dirs(&facts);
 
     let is_controller = is_dedicated_controller(&host.candidate.broker);
-    let (state, progress) = match (&checked.probe, host.presence.pid()) {
+    let (state, progress) = match (&checked.probe, host.broker_state.pid()) {
         (StartupProbe::Starting(report), _) => (starting_text(report), Some(status_startup(report))),
         (_, Some(pid)) if report.diagnoses.iter().any(|diagnosis| diagnosis.code == FROZEN) => {
             (format!("The {} is frozen (pid {pid}).", node_noun(&host.candidate.broker)), None)
         }
         (_, Some(pid)) if is_controller => (format!("The controller is running (pid {pid})."), None),
         _ if let Some(start) = report.pending_start() => (pending_text(start), None),
-        _ if is_controller && host.presence.is_down() && unreadable.is_empty() => {
+        _ if is_controller && host.broker_state.is_down() && unreadable.is_empty() => {
             ("The controller is stopped.".to_owned(), None)
         }
-        _ => (state_text(&host.presence.summary(), listing, &unreadable), None),
+        _ => (state_text(&host.broker_state.summary(), listing, &unreadable), None),
     };
     let reads_ends = log_ends == LogEnds::Read && unreadable.is_empty();
     let ends = reads_ends.then(|| partition_ends(host, &facts)).flatten();
@@ -125,12 +125,12 @@ pub(crate) fn inspect(
         unreadable: unreadable.iter().map(|path| path.display().to_string()).collect(),
         findings: (host_problems(host, listing).len() + partitions().flat_map(|log| &log.findings).count()) as u64,
         preflight: PreflightCounts::of(&checked.by_rules),
-        crash_cost_bytes: total(crash_cost(&facts, host.presence.is_running())),
+        crash_cost_bytes: total(crash_cost(&facts, host.broker_state.is_running())),
         unchecked_bytes: unchecked_bytes(host).try_into().ok(),
         undecided_asks: checked.decisions.as_ref().and_then(OpenDecisions::count),
-        booting: checked.probe.is_starting(),
+        is_starting: checked.probe.is_starting(),
         container_state: report.pending_start().map(|start| start.phase),
-        boot: progress,
+        startup: progress,
         not_seen: not_checked(host, report, &facts, ends.is_some()),
         metadata: metadata(host),
         controller: report.controller().map(ControllerStatus::of),
@@ -166,7 +166,7 @@ fn alarm(host: &Host, checked: &CheckedHost) -> Option<String> {
     open.merge(checked.decisions.iter().flat_map(|decision| decision.loss.clone()));
     let reason = account::outlook(&open, None).into_iter().next();
     let danger = reason.map(|reason| format!("{}: {reason}", checked.report.assessment.verdict.label()));
-    match (&host.presence, danger) {
+    match (&host.broker_state, danger) {
         (HostBrokerState::Running { .. }, _) | (HostBrokerState::Unknown { .. }, None) => None,
         (_, Some(danger)) => Some(format!("{danger}. Choose a repair with {}.", CommandLine::recover())),
         (HostBrokerState::Down, None) => {
@@ -255,10 +255,10 @@ fn not_checked(host: &Host, report: &HostReport, facts: &StartupFacts, read_ends
     if !nix::unistd::geteuid().is_root() {
         lines.push("This user may not see the processes and files of other users.".to_owned());
     }
-    if let HostBrokerState::Unknown { why } = &host.presence {
+    if let HostBrokerState::Unknown { why } = &host.broker_state {
         lines.push(format!("It is unknown whether the broker is running: {why}."));
     }
-    if host.presence.is_running() {
+    if host.broker_state.is_running() {
         lines.extend(report.health.as_ref().and_then(unreachable_text));
     } else if host.topics().is_zookeeper {
         lines.push(format!(
@@ -286,7 +286,7 @@ fn not_checked(host: &Host, report: &HostReport, facts: &StartupFacts, read_ends
 /// Returns the end of each partition, or `None` unless the broker is stopped. It reads the batch headers after each
 /// partition's last index entry.
 fn partition_ends(host: &Host, facts: &StartupFacts) -> Option<Vec<ReplicaEnd>> {
-    if !host.presence.is_down() {
+    if !host.broker_state.is_down() {
         return None;
     }
     let image = facts.image.as_ref();
@@ -313,7 +313,7 @@ fn eligible(partition: &PartitionImage) -> Vec<i32> {
 /// Returns the node's state in the controller quorum. Returns `None` unless the node is stopped, and its metadata
 /// log is readable or lost.
 fn quorum_vote(host: &Host, facts: &StartupFacts) -> Option<HostVote> {
-    if !host.presence.is_down() {
+    if !host.broker_state.is_down() {
         return None;
     }
     let inspection = host.topics().inspected.as_ref().and_then(|log| log.result.as_ref().ok());

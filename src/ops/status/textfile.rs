@@ -26,7 +26,7 @@ pub(crate) fn write_metrics(context: &Context, host: &Host, report: &StatusRepor
     let subject = MetricsSubject {
         node_id: host.node_id(),
         cluster_id: host.identity.cluster_id.as_deref(),
-        presence: host.presence.summary(),
+        broker_state: host.broker_state.summary(),
         now: context.now,
         volumes: pressures(context, host),
         crash_costs: crash_costs(context, host, &report.facts),

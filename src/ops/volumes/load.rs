@@ -59,10 +59,10 @@ impl ListedVolume {
                 by_volume.entry(volume.identity()).or_default().push(dir.clone());
             }
         }
-        let presence = &host.presence;
+        let broker_state = &host.broker_state;
         let of = |dirs: Vec<PathBuf>| {
             let load = VolumeLoad {
-                is_served: !presence.is_down() && dirs.iter().any(|dir| !presence.is_offline(dir)),
+                is_served: !broker_state.is_down() && dirs.iter().any(|dir| !broker_state.is_offline(dir)),
                 quota,
                 replicas: Some(Vec::new()),
                 ..VolumeLoad::new(dirs.clone(), space_of(dirs.first()?)?, now)

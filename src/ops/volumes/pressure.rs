@@ -109,7 +109,7 @@ fn worst_first(volumes: &[ListedVolume]) -> Vec<Pressure> {
 /// of the startup.
 fn read_volumes(context: &Context, host: &Host, examine: Examine, has_started: bool) -> Vec<ListedVolume> {
     let changes = active_changes(context, host);
-    let active_quota = if host.presence.is_down() { None } else { quota(context, &changes) };
+    let active_quota = if host.broker_state.is_down() { None } else { quota(context, &changes) };
     let mut volumes = ListedVolume::all(host, context.now, active_quota);
     let started = process_start(host);
     for volume in &mut volumes {
@@ -185,7 +185,7 @@ fn may_fill_by_other_files(load: &VolumeLoad) -> bool {
 
 fn process_start(host: &Host) -> Option<Timestamp> {
     let proc = Path::new("/proc");
-    ProcessIdentity::of(proc, host.presence.pid()?)?.began_ms(proc).map(Timestamp)
+    ProcessIdentity::of(proc, host.broker_state.pid()?)?.began_ms(proc).map(Timestamp)
 }
 
 /// Returns the changes to the cluster that were made from this host, and are still in effect.
@@ -523,7 +523,7 @@ fn held_files(load: &VolumeLoad, host: &Host) -> Option<HeldFiles> {
     if load.other_bytes() < least {
         return None;
     }
-    let pid = host.presence.pid()?;
+    let pid = host.broker_state.pid()?;
     let device = Volume::of(load.dirs.first()?).ok()?.device;
     let held_for = |ms: u64| -> u64 {
         let files = deleted_files_of(pid, &[device]);

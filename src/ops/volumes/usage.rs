@@ -89,7 +89,7 @@ pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -
     for of_dir in &mut facts {
         let dir = &of_dir.dir;
         let failure = failures.iter().find(|(failure, _)| Path::new(&failure.dir) == dir);
-        if failure.is_some_and(|(_, since)| Some(*since) >= began) || host.presence.is_offline(dir) {
+        if failure.is_some_and(|(_, since)| Some(*since) >= began) || host.broker_state.is_offline(dir) {
             of_dir.problems.push(DirProblem::Offline {
                 since: failure.map(|(_, since)| *since),
                 cause: failure.and_then(|(failure, _)| failure.cause.clone()),
@@ -172,7 +172,7 @@ struct OpenLog {
 impl FailureLog {
     /// Reads the new lines of `log`, or else of the running broker's `server.log`.
     fn read(&mut self, host: &Host, log: Option<&Path>) {
-        let pid = host.presence.pid().or(host.candidate.pid);
+        let pid = host.broker_state.pid().or(host.candidate.pid);
         let own = || log_file_of(Path::new("/proc"), pid?).ok().flatten();
         let Some(path) = log.map(Path::to_owned).or_else(own) else {
             self.open = None;

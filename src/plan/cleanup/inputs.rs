@@ -166,7 +166,7 @@ pub(crate) fn with_active_segment(
     let (active, older) = facts.segments.split_last()?;
     let end = facts.log_end_offset?;
     let is_settled = match facts.high_watermark {
-        HighWatermark::SoleInSync(offset) | HighWatermark::Told(offset) => offset >= end,
+        HighWatermark::SoleInSync(offset) | HighWatermark::Reported(offset) => offset >= end,
         // The checkpoint of a broker that died under load is always behind. An empty log cannot diverge from a leader.
         HighWatermark::Checkpoint(_) => true,
         HighWatermark::Unknown => false,

@@ -129,10 +129,10 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
         let is_log_dir = dir.state != DirListing::Listed || dir.entry(META_PROPERTIES).is_some();
         let top_level = denied_at_top_level(user, dir);
         if let Some(first) = top_level.first() {
-            let at_boot = offline(facts, &dir.path);
+            let at_startup = offline(facts, &dir.path);
             let fixable = if is_log_dir { top_level.as_slice() } else { &[] };
             problems.push(
-                Problem::new(FindingCode::WrongOwner, at_boot, text(user, first, top_level.len(), at_boot))
+                Problem::new(FindingCode::WrongOwner, at_startup, text(user, first, top_level.len(), at_startup))
                     .dir(&dir.path)
                     .file(first.name)
                     .next(next_step(user, &dir.path, &top_level, is_log_dir))
@@ -149,7 +149,7 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
             let unreadable = refused.iter().any(|refused| refused.name != "." && !user.may(refused.access, READ));
             let in_recovery = !dir.is_clean() && !log.scanned().is_empty() && !unreadable;
             let dir_only = refused.iter().all(|refused| refused.name == ".") && user.may(log.access, READ | SEARCH);
-            let at_boot = if log.is_metadata_log() {
+            let at_startup = if log.is_metadata_log() {
                 StartupEffect::Exits
             } else if in_recovery && dir_only && facts.empties_on_io_error() {
                 StartupEffect::EmptiesSegments
@@ -158,7 +158,7 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
             };
             let fixable = if is_log_dir { refused.as_slice() } else { &[] };
             problems.push(
-                Problem::new(FindingCode::WrongOwner, at_boot, text(user, first, refused.len(), at_boot))
+                Problem::new(FindingCode::WrongOwner, at_startup, text(user, first, refused.len(), at_startup))
                     .dir(&dir.path)
                     .partition(&log.dir_name)
                     .file(first.name)
@@ -170,7 +170,7 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
     problems
 }
 
-fn text(user: &StartupUser, first: &Denied<'_>, count: usize, at_boot: StartupEffect) -> String {
+fn text(user: &StartupUser, first: &Denied<'_>, count: usize, at_startup: StartupEffect) -> String {
     let what = if first.name == "." { "The directory" } else { first.name };
     let others = match count {
         0 | 1 => String::new(),
@@ -185,7 +185,7 @@ fn text(user: &StartupUser, first: &Denied<'_>, count: usize, at_boot: StartupEf
         user.source,
         first.access.uid,
         first.access.mode & 0o7777,
-        effect_text(at_boot)
+        effect_text(at_startup)
     )
 }
 

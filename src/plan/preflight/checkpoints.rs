@@ -155,7 +155,7 @@ fn malformed_offsets(
 ) -> Problem {
     let here = partitions_in(dir);
     let salvaged = salvage_offsets(bytes, checkpoint.tmp.bytes(), |partition| here.contains(partition));
-    let (at_boot, effect, absent) = malformed_effect(facts, dir, checkpoint.name, error);
+    let (at_startup, effect, absent) = malformed_effect(facts, dir, checkpoint.name, error);
     let path = dir.path.join(checkpoint.name).display().to_string();
     let from = if salvaged.from_tmp { "its intact .tmp copy" } else { "its valid lines" };
     let next = format!(
@@ -173,7 +173,7 @@ fn malformed_offsets(
     });
     let problem = Problem::new(
         FindingCode::CheckpointMalformed,
-        at_boot,
+        at_startup,
         format!("{}. {effect}.", error.kafka_text(&path).trim_end_matches('.')),
     )
     .dir(&dir.path)
@@ -181,12 +181,12 @@ fn malformed_offsets(
     .line(line_of(error))
     .next(next)
     .fix([fix]);
-    if checkpoint.name == LOG_START_CHECKPOINT { problem.severity(problem_severity(at_boot)) } else { problem }
+    if checkpoint.name == LOG_START_CHECKPOINT { problem.severity(problem_severity(at_startup)) } else { problem }
 }
 
 /// Raises the severity to at least `Loss`, because deleted records become visible again.
-fn problem_severity(at_boot: StartupEffect) -> Severity {
-    at_boot.severity().max(Severity::Loss)
+fn problem_severity(at_startup: StartupEffect) -> Severity {
+    at_startup.severity().max(Severity::Loss)
 }
 
 /// The entries of a repaired checkpoint.
@@ -289,7 +289,7 @@ fn malformed_epochs(
     bytes: &[u8],
     error: &CheckpointError,
 ) -> Problem {
-    let at_boot = match error.failure() {
+    let at_startup = match error.failure() {
         CheckpointFailure::Io => offline(facts, &dir.path),
         CheckpointFailure::IllegalArgument => StartupEffect::Exits,
     };
@@ -300,11 +300,11 @@ fn malformed_epochs(
     let path = dir.path.join(&log.dir_name).join(LEADER_EPOCH_CHECKPOINT);
     let problem = Problem::new(
         FindingCode::CheckpointMalformed,
-        at_boot,
+        at_startup,
         format!(
             "{}. {}{unnamed}.",
             error.kafka_text(&path.display().to_string()).trim_end_matches('.'),
-            effect_text(at_boot)
+            effect_text(at_startup)
         ),
     )
     .dir(&dir.path)

@@ -413,7 +413,7 @@ pub(crate) struct ExpectedMount {
     /// The device or other source to mount.
     pub source: String,
     /// Where the mount is configured, such as `/etc/fstab line 7` or `data.mount`.
-    pub told_by: String,
+    pub reported_by: String,
     pub is_mounted: bool,
     /// The mount error, if the system reports one.
     pub error: Option<String>,

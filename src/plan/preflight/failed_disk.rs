@@ -242,7 +242,7 @@ fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerV
     let file =
         facts.config.file.as_ref().map_or_else(|| "server.properties".to_owned(), |file| file.display().to_string());
     let is_home = facts.config.metadata_dir.as_deref() == Some(&failed.path);
-    let at_boot = offline(facts, &failed.path);
+    let at_startup = offline(facts, &failed.path);
     let (text, next) = if is_home {
         (
             "The disk also held the metadata log. The broker will not start without it.".to_owned(),
@@ -254,7 +254,7 @@ fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerV
         )
     } else {
         (
-            format!("As long as this dir is in log.dirs, {}.", effect_text(at_boot)),
+            format!("As long as this dir is in log.dirs, {}.", effect_text(at_startup)),
             format!("Before you start the broker, edit {file}{line}: log.dirs={}", left.join(",")),
         )
     };
@@ -270,7 +270,7 @@ fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerV
     } else {
         next
     };
-    Problem::new(FindingCode::FailedDisk, at_boot, text).severity(Severity::Warning).dir(&failed.path).next(next)
+    Problem::new(FindingCode::FailedDisk, at_startup, text).severity(Severity::Warning).dir(&failed.path).next(next)
 }
 
 /// Returns the steps that add a replacement disk to the broker.

@@ -31,7 +31,7 @@ pub(super) fn meta_properties(ids: &KnownIds<'_>) -> Vec<Problem> {
     for dir in facts.dirs.iter().filter(|dir| dir.state == DirListing::Listed) {
         let path = dir.path.join(META_PROPERTIES);
         let off = offline(facts, &dir.path);
-        let (at_boot, mut text) = match &dir.meta {
+        let (at_startup, mut text) = match &dir.meta {
             SmallFile::Missing if facts.config.is_kraft() => (
                 StartupEffect::Exits,
                 format!(
@@ -85,7 +85,7 @@ pub(super) fn meta_properties(ids: &KnownIds<'_>) -> Vec<Problem> {
             ),
         };
         problems.push(
-            Problem::new(FindingCode::MetaProperties, at_boot, text)
+            Problem::new(FindingCode::MetaProperties, at_startup, text)
                 .caused_by(dir.meta.error())
                 .dir(&dir.path)
                 .file(META_PROPERTIES)

@@ -22,7 +22,7 @@ pub(super) fn not_a_file(facts: &StartupFacts) -> Vec<Problem> {
     for dir in &facts.dirs {
         for log in &dir.partitions {
             for entry in log.entries.iter().filter(|entry| entry.kind != EntryKind::File) {
-                let at_boot = match PartitionFile::parse(&entry.name) {
+                let at_startup = match PartitionFile::parse(&entry.name) {
                     // Kafka skips directories that are named like a segment.
                     PartitionFile::Segment { kind: FileKind::Log, .. } => continue,
                     PartitionFile::Segment { kind: FileKind::Snapshot, .. } if dir.is_clean() => {
@@ -36,7 +36,7 @@ pub(super) fn not_a_file(facts: &StartupFacts) -> Vec<Problem> {
                     | PartitionFile::PartitionMetadata => offline(facts, &dir.path),
                     _ => continue,
                 };
-                problems.push(no_file(entry, at_boot).dir(&dir.path).partition(&log.dir_name).file(&entry.name));
+                problems.push(no_file(entry, at_startup).dir(&dir.path).partition(&log.dir_name).file(&entry.name));
             }
         }
         for name in [
@@ -50,23 +50,23 @@ pub(super) fn not_a_file(facts: &StartupFacts) -> Vec<Problem> {
             if let Some(entry) = dir.entry(name)
                 && entry.kind != EntryKind::File
             {
-                let at_boot = offline(facts, &dir.path);
-                problems.push(no_file(entry, at_boot).dir(&dir.path).file(name));
+                let at_startup = offline(facts, &dir.path);
+                problems.push(no_file(entry, at_startup).dir(&dir.path).file(name));
             }
         }
     }
     problems
 }
 
-fn no_file(entry: &EntryFacts, at_boot: StartupEffect) -> Problem {
+fn no_file(entry: &EntryFacts, at_startup: StartupEffect) -> Problem {
     let kind = match entry.kind {
         EntryKind::Dir => "a directory",
         EntryKind::File | EntryKind::Other => "a special file",
     };
     Problem::new(
         FindingCode::NotAFile,
-        at_boot,
-        format!("{} is {kind}, but Kafka expects a regular file. {}.", entry.name, effect_text(at_boot)),
+        at_startup,
+        format!("{} is {kind}, but Kafka expects a regular file. {}.", entry.name, effect_text(at_startup)),
     )
     .next("Move it out of the log dir.")
 }

@@ -21,7 +21,7 @@ pub(super) fn partition_metadata(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     for dir in &facts.dirs {
         for log in dir.logs() {
-            let (at_boot, text) = match &log.metadata {
+            let (at_startup, text) = match &log.metadata {
                 SmallFile::Missing => continue,
                 SmallFile::Unreadable(cause) => (offline(facts, &dir.path), cause.to_string()),
                 SmallFile::Bytes(bytes) => match PartitionMetadataFile::parse(bytes) {
@@ -50,13 +50,17 @@ pub(super) fn partition_metadata(facts: &StartupFacts) -> Vec<Problem> {
                 }
             };
             problems.push(
-                Problem::new(FindingCode::PartitionMetadata, at_boot, format!("{text}. {}.", effect_text(at_boot)))
-                    .dir(&dir.path)
-                    .partition(&log.dir_name)
-                    .file(PARTITION_METADATA)
-                    .line(line)
-                    .next(next)
-                    .fix(fix),
+                Problem::new(
+                    FindingCode::PartitionMetadata,
+                    at_startup,
+                    format!("{text}. {}.", effect_text(at_startup)),
+                )
+                .dir(&dir.path)
+                .partition(&log.dir_name)
+                .file(PARTITION_METADATA)
+                .line(line)
+                .next(next)
+                .fix(fix),
             );
         }
     }

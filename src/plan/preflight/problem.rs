@@ -137,21 +137,21 @@ pub(crate) struct Problem {
     pub finding: Finding,
     /// The 1-based line number in the file.
     pub line: Option<usize>,
-    pub at_boot: StartupEffect,
+    pub at_startup: StartupEffect,
     /// The changes that repair it. Empty if no automatic repair is safe.
     pub fixes: Vec<Fix>,
 }
 
 impl Problem {
     /// Returns a host-level problem with the default severity of `at_boot`.
-    pub(crate) fn new(code: FindingCode, at_boot: StartupEffect, text: impl Into<String>) -> Self {
+    pub(crate) fn new(code: FindingCode, at_startup: StartupEffect, text: impl Into<String>) -> Self {
         Self {
             kind: ProblemKind::Other(""),
             dir: None,
             partition: None,
-            finding: Finding::new(code, at_boot.severity(), text),
+            finding: Finding::new(code, at_startup.severity(), text),
             line: None,
-            at_boot,
+            at_startup,
             fixes: Vec::new(),
         }
     }
@@ -222,8 +222,9 @@ impl Problem {
 
     /// Wraps the finding of a scan. Without a log dir, it is about the host.
     pub(crate) fn of_finding(finding: &Finding, log_dir: Option<&Path>) -> Self {
-        let at_boot = if finding.severity == Severity::Fatal { StartupEffect::Exits } else { StartupEffect::Nothing };
-        let problem = Self::new(finding.code, at_boot, "");
+        let at_startup =
+            if finding.severity == Severity::Fatal { StartupEffect::Exits } else { StartupEffect::Nothing };
+        let problem = Self::new(finding.code, at_startup, "");
         Self { kind: ProblemKind::Log, dir: log_dir.map(Path::to_owned), finding: finding.clone(), ..problem }
     }
 }
@@ -235,14 +236,14 @@ pub(super) fn offline(facts: &StartupFacts, dir: &Path) -> StartupEffect {
 
 /// Returns the problem of a file that Kafka cannot read, which makes its log dir `dir` fail.
 pub(super) fn unreadable(facts: &StartupFacts, dir: &Path, error: &FileError) -> Problem {
-    let at_boot = offline(facts, dir);
-    let text = format!("{error}. {}.", effect_text(at_boot));
-    Problem::new(FindingCode::Unreadable, at_boot, text).caused_by(Some(error)).dir(dir)
+    let at_startup = offline(facts, dir);
+    let text = format!("{error}. {}.", effect_text(at_startup));
+    Problem::new(FindingCode::Unreadable, at_startup, text).caused_by(Some(error)).dir(dir)
 }
 
 /// Returns the clause that describes an effect on startup.
-pub(super) fn effect_text(at_boot: StartupEffect) -> &'static str {
-    match at_boot {
+pub(super) fn effect_text(at_startup: StartupEffect) -> &'static str {
+    match at_startup {
         StartupEffect::DirOffline => "Kafka will take this log dir offline and start without it",
         StartupEffect::Exits => "Kafka will exit at startup",
         StartupEffect::EmptiesSegments => "Kafka will empty the segments that it recovers, without logging why",

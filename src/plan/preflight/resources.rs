@@ -52,9 +52,9 @@ pub(super) fn open_files(facts: &StartupFacts) -> Vec<Problem> {
         "Set LimitNOFILE={wanted} in the broker's unit (systemctl edit), or run ulimit -n \
          {wanted} in the shell that starts it."
     );
-    let (at_boot, text) = if limit.value < needed {
+    let (at_startup, text) = if limit.value < needed {
         let dir = facts.dirs.iter().find(|dir| dir.has_logs);
-        let at_boot = match dir {
+        let at_startup = match dir {
             Some(_) if facts.empties_on_io_error() && counts.unclean => StartupEffect::EmptiesSegments,
             Some(dir) => offline(facts, &dir.path),
             None => return Vec::new(),
@@ -64,9 +64,9 @@ pub(super) fn open_files(facts: &StartupFacts) -> Vec<Problem> {
             counts.segments,
             limit.value,
             limit.source,
-            effect_text(at_boot)
+            effect_text(at_startup)
         );
-        (at_boot, text)
+        (at_startup, text)
     } else if limit.value < needed + needed / 2 {
         let text = format!(
             "Startup opens about {needed} files ({} segments), and the limit is {} ({}). That \
@@ -77,7 +77,7 @@ pub(super) fn open_files(facts: &StartupFacts) -> Vec<Problem> {
     } else {
         return Vec::new();
     };
-    vec![Problem::new(FindingCode::OpenFilesLimit, at_boot, text).next(next)]
+    vec![Problem::new(FindingCode::OpenFilesLimit, at_startup, text).next(next)]
 }
 
 /// Checks `vm.max_map_count`. Each segment whose indexes are in use needs two maps.
@@ -248,14 +248,14 @@ mod tests {
             let mut facts = ten_logs(is_clean);
             facts.host.map_count = Some(limit);
             let found = map_count(&facts).into_iter().next();
-            found.map(|problem| (problem.at_boot, problem.finding.text))
+            found.map(|problem| (problem.at_startup, problem.finding.text))
         };
         // 10 logs, 2 segments each, 2 maps a segment, 500 of Java.
-        let (at_boot, text) = reported(false, 539).unwrap();
-        assert_eq!(at_boot, StartupEffect::Exits);
+        let (at_startup, text) = reported(false, 539).unwrap();
+        assert_eq!(at_startup, StartupEffect::Exits);
         assert!(text.contains("maps about 540 files (indexes of 20 segments)"), "{text}");
-        let (at_boot, text) = reported(false, 540).unwrap();
-        assert_eq!(at_boot, StartupEffect::FailsLater);
+        let (at_startup, text) = reported(false, 540).unwrap();
+        assert_eq!(at_startup, StartupEffect::FailsLater);
         assert!(text.contains("indexes of 40 segments need 580 maps"), "{text}");
         assert_eq!(reported(false, 580), None);
         // After a clean shutdown, only the active segments are mapped.
@@ -270,7 +270,7 @@ mod tests {
             let mut facts = ten_logs(false);
             facts.host.open_files = Some(ResourceLimit { value: limit, source: "the unit".to_owned() });
             let found = open_files(&facts).into_iter().next();
-            found.map(|problem| problem.at_boot)
+            found.map(|problem| problem.at_startup)
         };
         assert_eq!(reported(189), Some(StartupEffect::EmptiesSegments));
         assert_eq!(reported(190), Some(StartupEffect::FailsLater));
@@ -284,7 +284,7 @@ mod tests {
             facts.host.heap = Some(ResourceLimit { value: limit, source: "the unit".to_owned() });
             facts.config.dedupe_buffer = buffer;
             let found = heap(&facts).into_iter().next();
-            found.map(|problem| (problem.at_boot, problem.finding.severity))
+            found.map(|problem| (problem.at_startup, problem.finding.severity))
         };
         // 32 MB, 10 logs, 30 more segments.
         let needed = 32_000_000 + 170_000 + 66_000;
@@ -310,7 +310,7 @@ mod tests {
             })
             .collect();
         let found = controllers(&facts).into_iter().next();
-        found.map(|problem| (problem.at_boot, problem.finding.severity))
+        found.map(|problem| (problem.at_startup, problem.finding.severity))
     }
 
     #[test]

@@ -69,7 +69,7 @@ pub(crate) fn check_startup(
     for (kind, found) in by_rule {
         problems.extend(found.into_iter().map(|problem| Problem { kind, ..problem }));
     }
-    problems.order_by_key(|problem| std::cmp::Reverse((problem.finding.severity, problem.at_boot)));
+    problems.order_by_key(|problem| std::cmp::Reverse((problem.finding.severity, problem.at_startup)));
     problems
 }
 

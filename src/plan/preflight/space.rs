@@ -116,14 +116,14 @@ pub(super) fn inodes(facts: &StartupFacts) -> Vec<Problem> {
         let mount = of.volume.mount_point.display();
         let dir = unclean.first().or(of.dirs.first());
         let Some(dir) = dir else { continue };
-        let at_boot = match free < needed {
+        let at_startup = match free < needed {
             true if unclean.is_empty() => offline(facts, &dir.path),
             true if facts.empties_on_io_error() => StartupEffect::EmptiesSegments,
             true => offline(facts, &dir.path),
             false => StartupEffect::FailsLater,
         };
         let text = if free < needed {
-            let effect = effect_text(at_boot);
+            let effect = effect_text(at_startup);
             format!("Startup creates up to {needed} files, but {mount} has only {free} free inodes. {effect}.")
         } else {
             format!(
@@ -131,7 +131,7 @@ pub(super) fn inodes(facts: &StartupFacts) -> Vec<Problem> {
                  Kafka takes the log dir offline when none is left."
             )
         };
-        problems.push(Problem::new(FindingCode::NoInodes, at_boot, text).dir(&dir.path).next(format!(
+        problems.push(Problem::new(FindingCode::NoInodes, at_startup, text).dir(&dir.path).next(format!(
             "Free inodes, beginning with files that are not Kafka's. Check with df -i {mount}, and count files \
              with: find {mount} -xdev -type f | wc -l",
             mount = shell::quote_display(&mount)
@@ -317,7 +317,7 @@ impl SpaceNeed {
     /// Returns the problem of a volume on which startup fails, or which fills up before the followers have caught up.
     pub(crate) fn problem(&self, facts: &StartupFacts) -> Option<Problem> {
         let has_failed = self.free < self.after_failures;
-        let (at_boot, effect) = if has_failed {
+        let (at_startup, effect) = if has_failed {
             (StartupEffect::FailsLater, "Kafka will run out of space again".to_owned())
         } else if self.free < self.minimum {
             let effect = if facts.empties_on_io_error() {
@@ -345,7 +345,7 @@ impl SpaceNeed {
                 size_text(self.reserved)
             );
         }
-        let problem = Problem::new(FindingCode::NoSpace, at_boot, text);
+        let problem = Problem::new(FindingCode::NoSpace, at_startup, text);
         let problem = if has_failed { problem.severity(Severity::Fatal) } else { problem };
         Some(Problem { kind: ProblemKind::Blocks, ..problem.dir(self.dirs.first()?).next(next) })
     }

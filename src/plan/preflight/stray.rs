@@ -67,7 +67,7 @@ pub(super) fn stray_except(
                 continue;
             }
             let is_missing = log.metadata == SmallFile::Missing;
-            let at_boot = if is_missing && facts.version < MISSING_ID_IS_STRAY {
+            let at_startup = if is_missing && facts.version < MISSING_ID_IS_STRAY {
                 StartupEffect::Exits
             } else {
                 StartupEffect::MarksStray
@@ -80,7 +80,7 @@ pub(super) fn stray_except(
             } else {
                 image.filter(|image| is_reassigned(image, log, partition)).map(|_| "it was reassigned to other brokers")
             };
-            if at_boot == StartupEffect::MarksStray
+            if at_startup == StartupEffect::MarksStray
                 && let Some(cause) = routine
             {
                 let text = format!("Kafka will rename the directory to -stray, because {cause}.");
@@ -92,7 +92,7 @@ pub(super) fn stray_except(
                 continue;
             }
             let fix = is_missing.then(|| write_metadata(facts, log)).flatten();
-            let effect = match at_boot {
+            let effect = match at_startup {
                 StartupEffect::Exits => "Kafka will exit at startup".to_owned(),
                 _ if expected_topic_id(facts, log).is_some() => format!(
                     "Kafka will rename the directory ({}) to -stray and create an empty partition",
@@ -113,7 +113,7 @@ pub(super) fn stray_except(
                 "This is expected if the topic was deleted or reassigned. Otherwise restore what \
                  is missing before you start the broker."
             };
-            let problem = Problem::new(FindingCode::StrayPartition, at_boot, format!("{effect}: {why} ({as_of})."))
+            let problem = Problem::new(FindingCode::StrayPartition, at_startup, format!("{effect}: {why} ({as_of})."))
                 .dir(&dir.path)
                 .partition(&log.dir_name)
                 .loses(log.bytes())

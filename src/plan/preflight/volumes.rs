@@ -71,7 +71,7 @@ pub(super) fn mounts(facts: &StartupFacts) -> Vec<Problem> {
             "{} ({}) is not mounted at {}{cause}. {seen}. Kafka will exit with \"No \
              `meta.properties` found\" or write to the wrong volume.",
             mount.source,
-            mount.told_by,
+            mount.reported_by,
             mount.mount_point.display()
         );
         problems.push(Problem::new(FindingCode::NotMounted, StartupEffect::Exits, text).dir(&dir.path).next(format!(
@@ -88,7 +88,7 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     for dir in &facts.dirs {
         let off = offline(facts, &dir.path);
-        let (at_boot, text, next) = match &dir.state {
+        let (at_startup, text, next) = match &dir.state {
             DirListing::Listed if dir.entries.is_empty() && !facts.config.is_kraft() => (
                 match facts.config.file {
                     Some(_) => StartupEffect::FailsLater,
@@ -130,7 +130,7 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
                 ),
             ),
         };
-        let problem = Problem::new(FindingCode::LogDir, at_boot, text).caused_by(dir.state.error());
+        let problem = Problem::new(FindingCode::LogDir, at_startup, text).caused_by(dir.state.error());
         problems.push(problem.dir(&dir.path).next(next));
     }
     problems
@@ -166,10 +166,10 @@ pub(super) fn read_only(facts: &StartupFacts) -> Vec<Problem> {
         let Some(volume) = dir.volume.as_ref().filter(|volume| volume.read_only) else {
             continue;
         };
-        let at_boot = offline(facts, &dir.path);
+        let at_startup = offline(facts, &dir.path);
         let mount = volume.mount_point.display();
-        let text = format!("{mount} is mounted read-only. {}.", effect_text(at_boot));
-        problems.push(Problem::new(FindingCode::ReadOnlyVolume, at_boot, text).dir(&dir.path).next(format!(
+        let text = format!("{mount} is mounted read-only. {}.", effect_text(at_startup));
+        problems.push(Problem::new(FindingCode::ReadOnlyVolume, at_startup, text).dir(&dir.path).next(format!(
             "Check for a disk error with dmesg | grep -i 'remount\\|error'. If there is \
                      one, copy the partitions to another disk with {} before you run fsck. \
                      Otherwise run: mount -o remount,rw {mount}",

@@ -48,7 +48,7 @@ pub enum HighWatermark {
     /// offset.
     SoleInSync(Offset),
     /// The leader in the running cluster reported it. It is capped at the local log end offset.
-    Told(Offset),
+    Reported(Offset),
     /// The dir's checkpoint, between log start and log end.
     Checkpoint(Offset),
     /// No source has it.
@@ -59,7 +59,7 @@ impl HighWatermark {
     /// Returns the offset, exclusive; `None` if it is not known.
     pub fn offset(self) -> Option<Offset> {
         match self {
-            Self::SoleInSync(offset) | Self::Told(offset) | Self::Checkpoint(offset) => Some(offset),
+            Self::SoleInSync(offset) | Self::Reported(offset) | Self::Checkpoint(offset) => Some(offset),
             Self::Unknown => None,
         }
     }

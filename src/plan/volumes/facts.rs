@@ -88,7 +88,8 @@ pub struct ForeignEntry {
     /// The logical and allocated size.
     pub usage: Usage,
     /// Whether it prevents startup, as a directory that is not a partition does.
-    pub stops_boot: bool,
+    #[serde(rename = "stops_boot")]
+    pub stops_startup: bool,
 }
 
 /// The disk usage of a log dir's contents.

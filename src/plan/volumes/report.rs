@@ -249,7 +249,7 @@ impl VolumeReport {
                 }),
             );
         }
-        for entry in row.facts.usage.foreign.iter().filter(|entry| entry.stops_boot) {
+        for entry in row.facts.usage.foreign.iter().filter(|entry| entry.stops_startup) {
             findings.push(
                 Finding::new(
                     FindingCode::ForeignName,

@@ -88,10 +88,10 @@ pub(crate) fn short_dir(name: &str) -> String {
 pub(crate) fn startup_needs(offer: &FreeOffer) -> String {
     format!(
         "needs about {} free and about {} to read {} (at an assumed {})",
-        bytes(offer.boot_free),
-        duration(offer.boot_seconds()),
-        bytes(offer.boot_reads),
-        text::rate(offer.boot_rate),
+        bytes(offer.startup_free),
+        duration(offer.startup_seconds()),
+        bytes(offer.startup_reads),
+        text::rate(offer.startup_rate),
     )
 }
 
@@ -99,7 +99,7 @@ pub(crate) fn startup_needs(offer: &FreeOffer) -> String {
 /// `blocking` is what the volume lacks without headroom, if that is known.
 pub(crate) fn still_missing(offer: &FreeOffer, blocking: Option<u64>, freed: u64) -> Option<String> {
     let free = offer.space?.free.saturating_add(freed);
-    let missing = blocking.map_or(offer.boot_free.saturating_sub(free), |needed| needed.saturating_sub(freed));
+    let missing = blocking.map_or(offer.startup_free.saturating_sub(free), |needed| needed.saturating_sub(freed));
     (missing > 0).then(|| format!("{} more must be freed before Kafka can start", bytes(missing)))
 }
 

@@ -42,11 +42,11 @@ pub struct FreeOffer {
     /// Stale files that are not offered.
     pub kept: Vec<KeptLeftover>,
     /// The free bytes that the next startup needs.
-    pub boot_free: u64,
+    pub startup_free: u64,
     /// The bytes that the next startup reads.
-    pub boot_reads: u64,
+    pub startup_reads: u64,
     /// The assumed read rate in bytes per second. It is not measured on this host.
-    pub boot_rate: u64,
+    pub startup_rate: u64,
     /// Whether the quarantine is on the same volume, where a backup frees nothing.
     pub copies_here: bool,
     /// Warnings about the offer.
@@ -133,8 +133,8 @@ pub(crate) fn ranked_deletions(
 
 impl FreeOffer {
     /// Returns the seconds that the next startup spends reading, at the assumed rate.
-    pub(crate) fn boot_seconds(&self) -> u64 {
-        self.boot_reads.div_ceil(self.boot_rate.max(1))
+    pub(crate) fn startup_seconds(&self) -> u64 {
+        self.startup_reads.div_ceil(self.startup_rate.max(1))
     }
 }
 

@@ -86,7 +86,7 @@ pub(crate) fn marked_limits_label(log: &RetainedLog, limits: &RetentionLimits) -
 /// Returns the high watermark with the kind of its source, because a checkpoint can differ from the value that Kafka will use.
 pub(crate) fn high_watermark_text(high_watermark: HighWatermark) -> String {
     let (offset, kind) = match high_watermark {
-        HighWatermark::Told(offset) => (offset, "from the leader"),
+        HighWatermark::Reported(offset) => (offset, "from the leader"),
         HighWatermark::SoleInSync(offset) => (offset, "expected"),
         HighWatermark::Checkpoint(offset) => (offset, "checkpointed"),
         HighWatermark::Unknown => return UNKNOWN.to_owned(),
@@ -107,7 +107,7 @@ pub(crate) fn sources(log: &RetainedLog, sources: &FactSources, now: Timestamp) 
     };
     let files = sources.checkpoints.get(&facts.log_dir).copied().unwrap_or_default();
     let high_watermark = match facts.high_watermark {
-        HighWatermark::Told(_) => dated("from the leader", sources.asked),
+        HighWatermark::Reported(_) => dated("from the leader", sources.asked),
         HighWatermark::SoleInSync(_) => "expected, because this is the only in-sync replica".to_owned(),
         HighWatermark::Checkpoint(_) => checkpoint(files.high_watermarks),
         HighWatermark::Unknown => "no source has it".to_owned(),

@@ -23,13 +23,13 @@ pub(crate) fn urgent(trouble: &LoggedProblem) -> Option<&'static str> {
 }
 
 /// Returns the remedy for a failed startup: by its fatal error, or without one by the last known problem.
-pub(crate) fn after(boot: &LoggedStartup) -> Option<&'static str> {
-    let metadata = || boot.troubles.iter().find_map(urgent);
-    if let Some(StartupEnd::Died { cause }) = &boot.end {
+pub(crate) fn after(startup: &LoggedStartup) -> Option<&'static str> {
+    let metadata = || startup.troubles.iter().find_map(urgent);
+    if let Some(StartupEnd::Died { cause }) = &startup.end {
         return remedy(cause).or_else(metadata);
     }
     metadata().or_else(|| {
-        boot.troubles.iter().rev().find_map(|trouble| match &trouble.event {
+        startup.troubles.iter().rev().find_map(|trouble| match &trouble.event {
             StartupEvent::Error(text) if ErrorCauseKind::of(text) == ErrorCauseKind::Registration => remedy(text),
             _ => remedy(trouble.cause.as_deref()?),
         })

@@ -59,11 +59,13 @@ pub(crate) struct BrokerStatus {
     /// How many partitions need a decision, according to the latest plan.
     pub(crate) undecided_asks: Option<u64>,
     /// Whether the broker is starting. `boot` has its progress.
-    pub(crate) booting: Option<bool>,
+    #[serde(rename = "booting")]
+    pub(crate) is_starting: Option<bool>,
     /// It is set while Docker or Podman is about to start Kafka.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) container_state: Option<StartPhase>,
-    pub(crate) boot: Option<StatusStartup>,
+    #[serde(rename = "boot")]
+    pub(crate) startup: Option<StatusStartup>,
     /// What could not be checked, and why.
     pub(crate) not_seen: Vec<String>,
     pub(crate) metadata: Option<StatusMetadata>,
@@ -234,8 +236,8 @@ pub(crate) fn segment_bytes(log: &PartitionPlan) -> u64 {
 
 /// Describes whether the broker is running and, if it is stopped, how much startup will scan. `listing` has the names and sizes
 /// of the log dirs, and `unreadable` those that this user cannot read completely.
-pub(crate) fn state_text(presence: &BrokerRunState, listing: &RecoveryPlan, unreadable: &[PathBuf]) -> String {
-    match (presence, unreadable.first()) {
+pub(crate) fn state_text(broker_state: &BrokerRunState, listing: &RecoveryPlan, unreadable: &[PathBuf]) -> String {
+    match (broker_state, unreadable.first()) {
         (BrokerRunState::Running { pid: Some(pid) }, _) => format!("The broker is running (pid {pid})."),
         (BrokerRunState::Running { pid: None }, _) => {
             "A log dir is locked, so the broker or a krescue job is running.".to_owned()

@@ -17,7 +17,7 @@ use crate::terms::printable::printable;
 pub(crate) struct MetricsSubject<'a> {
     pub(crate) node_id: Option<i32>,
     pub(crate) cluster_id: Option<&'a str>,
-    pub(crate) presence: BrokerRunState,
+    pub(crate) broker_state: BrokerRunState,
     pub(crate) now: Timestamp,
     pub(crate) crash_costs: Vec<CrashCost>,
     pub(crate) volumes: Vec<Pressure>,
@@ -33,7 +33,7 @@ pub(crate) fn metrics(status: &BrokerStatus, subject: &MetricsSubject<'_>) -> St
         ),
         text: String::new(),
     };
-    let running = match subject.presence {
+    let running = match subject.broker_state {
         BrokerRunState::Running { .. } => Some(true),
         BrokerRunState::Down => Some(false),
         BrokerRunState::Unknown { .. } => None,
@@ -128,8 +128,8 @@ fn add_projections(gauges: &mut Gauges, volumes: &[Pressure]) {
 }
 
 fn add_startup(gauges: &mut Gauges, status: &BrokerStatus) {
-    gauges.add("broker_booting", "Whether the broker is starting and does not accept clients yet.", status.booting);
-    let Some(startup) = &status.boot else { return };
+    gauges.add("broker_booting", "Whether the broker is starting and does not accept clients yet.", status.is_starting);
+    let Some(startup) = &status.startup else { return };
     for (name, help, value) in [
         ("boot_bytes_done", "The bytes that the current startup has scanned.", startup.bytes_done),
         ("boot_bytes_total", "The bytes that the current startup must scan.", startup.bytes_total),

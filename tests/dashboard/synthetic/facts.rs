@@ -45,7 +45,7 @@ pub(super) fn broker() -> BrokerFacts {
         version_source: "jar beside kafka.service".to_owned(),
         is_version_guessed: false,
         config: Some(PathBuf::from("/etc/kafka/server.properties")),
-        presence: BrokerRunState::Down,
+        broker_state: BrokerRunState::Down,
         supervisor: Some(SupervisorOverview {
             name: "kafka.service".to_owned(),
             hold: "systemctl mask --runtime kafka.service".to_owned(),
@@ -86,7 +86,7 @@ pub(super) fn listing(stop: StopState) -> Vec<LogDirOverview> {
                 dir_name: log.0.to_owned(),
                 segments: log.2,
                 bytes: log.3,
-                boot_reads: Some(log.4),
+                startup_reads: Some(log.4),
                 findings: Vec::new(),
             })
             .collect(),

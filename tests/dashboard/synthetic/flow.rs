@@ -139,7 +139,7 @@ fn a_read_only_session_never_asks() {
 fn a_running_broker_refuses_a_recovery_and_allows_a_scan() {
     let mut session = Session::new();
     let mut broker = broker();
-    broker.presence = BrokerRunState::Running { pid: Some(812) };
+    broker.broker_state = BrokerRunState::Running { pid: Some(812) };
     session.event(Event::Opened(Box::new(broker)));
     session.event(Event::Listed(listing(crate::plan::StopState::Unclean)));
     session.take();

@@ -212,7 +212,7 @@ fn the_preview_of_an_earlier_offset_is_ignored() {
 fn a_running_broker_is_explained_with_the_alternatives() {
     let mut session = listed();
     let mut broker = broker();
-    broker.presence = BrokerRunState::Running { pid: Some(812) };
+    broker.broker_state = BrokerRunState::Running { pid: Some(812) };
     session.event(Event::Opened(Box::new(broker)));
     let cause = "The broker is running (pid 812). krescue changes its files only while it is stopped.";
     session.type_keys("R");
@@ -231,7 +231,7 @@ fn a_broker_that_starts_during_the_confirmation_stops_the_apply() {
     let mut session = with_plan(plan_of_indexes());
     session.type_keys(":plan\nw");
     let mut broker = broker();
-    broker.presence = BrokerRunState::Running { pid: None };
+    broker.broker_state = BrokerRunState::Running { pid: None };
     session.event(Event::Opened(Box::new(broker)));
     session.later(PROMPT_GUARD_MS);
     session.take();

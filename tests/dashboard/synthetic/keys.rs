@@ -144,11 +144,11 @@ fn y_on_a_plan_leads_to_its_confirmation_and_never_skips_it() {
 
 #[test]
 fn actions_that_cannot_apply_are_hidden() {
-    for presence in [BrokerRunState::Down, BrokerRunState::Running { pid: Some(7) }] {
-        let is_stopped = presence == BrokerRunState::Down;
+    for broker_state in [BrokerRunState::Down, BrokerRunState::Running { pid: Some(7) }] {
+        let is_stopped = broker_state == BrokerRunState::Down;
         let mut session = listed();
         let mut broker = broker();
-        broker.presence = presence;
+        broker.broker_state = broker_state;
         session.event(Event::Opened(Box::new(broker)));
         let mut screens = session.screen(200, 50);
         session.type_keys("x");

@@ -77,7 +77,8 @@ impl Broker {
     }
 
     fn open(&mut self) {
-        let running = BrokerFacts { node_id: Some(1), presence: BrokerRunState::Running { pid: Some(7) }, ..broker() };
+        let running =
+            BrokerFacts { node_id: Some(1), broker_state: BrokerRunState::Running { pid: Some(7) }, ..broker() };
         self.session.event(Event::Opened(Box::new(running)));
         self.session.event(Event::Listed(self.listing()));
         let mut retention = facts();
@@ -102,7 +103,7 @@ impl Broker {
             dir_name: log.facts.dir_name.clone(),
             segments: log.facts.segments.len() as u64,
             bytes: log.facts.bytes(),
-            boot_reads: None,
+            startup_reads: None,
             findings: Vec::new(),
         };
         let dir = |dir: usize| LogDirOverview {

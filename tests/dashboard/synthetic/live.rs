@@ -435,7 +435,7 @@ fn the_move_form_offers_the_other_online_log_dirs_of_that_broker_by_free_space()
     for (keys, to) in [("xm\n", "/large"), ("xmG\n", "/small"), (":move\n\n", "/large"), (":move to small\n", "/small")]
     {
         let mut session = told();
-        session.state.world.broker.as_mut().unwrap().presence = BrokerRunState::Running { pid: None };
+        session.state.world.broker.as_mut().unwrap().broker_state = BrokerRunState::Running { pid: None };
         session.event(Event::Cluster(Box::new(facts.clone())));
         session.type_keys("\n/orders-7\n");
         session.take();

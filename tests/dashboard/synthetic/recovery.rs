@@ -26,7 +26,7 @@ pub(super) fn with_metadata_log() -> Vec<LogDirOverview> {
     let mut dirs = listing(StopState::Unclean);
     dirs[0].partitions.push(PartitionOverview {
         dir_name: "__cluster_metadata-0".to_owned(),
-        boot_reads: Some(0),
+        startup_reads: Some(0),
         ..PartitionOverview::default()
     });
     dirs
@@ -144,7 +144,7 @@ fn the_broker_page_has_the_facts_of_the_host() {
 fn a_running_broker_that_was_not_scanned_names_the_key_that_scans() {
     let mut session = Session::new();
     session.event(Event::Opened(Box::new(BrokerFacts {
-        presence: BrokerRunState::Running { pid: Some(812) },
+        broker_state: BrokerRunState::Running { pid: Some(812) },
         ..broker()
     })));
     session.event(Event::Listed(listing(StopState::Unclean)));

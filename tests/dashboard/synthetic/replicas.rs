@@ -356,7 +356,7 @@ fn a_replica_that_gives_no_answer_does_not_keep_its_last_rate() {
 fn a_running_broker_that_the_cluster_does_not_list_is_fenced_and_not_down() {
     let mut session = sampled(without_broker(healthy(2), 3));
     session.event(Event::Opened(Box::new(BrokerFacts {
-        presence: BrokerRunState::Running { pid: Some(812) },
+        broker_state: BrokerRunState::Running { pid: Some(812) },
         ..broker()
     })));
     let screen = session.screen(120, 32);

@@ -195,7 +195,7 @@ fn the_chooser() {
 fn a_live_broker() {
     let mut session = Session::new();
     let mut broker = broker();
-    broker.presence = crate::present::facts::BrokerRunState::Running { pid: Some(812) };
+    broker.broker_state = crate::present::facts::BrokerRunState::Running { pid: Some(812) };
     broker.supervisor = None;
     session.event(Event::Opened(Box::new(broker)));
     session.event(Event::Listed(listing(StopState::Unclean)));

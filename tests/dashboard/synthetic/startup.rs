@@ -29,7 +29,7 @@ use crate::terms::{Offset, Timestamp};
 const KIB: u64 = 1024;
 
 fn running() -> BrokerFacts {
-    BrokerFacts { presence: BrokerRunState::Running { pid: Some(812) }, ..broker() }
+    BrokerFacts { broker_state: BrokerRunState::Running { pid: Some(812) }, ..broker() }
 }
 
 fn span(seconds: i64) -> TimeEstimate {
@@ -123,7 +123,7 @@ fn emptied() -> LoggedProblem {
     })
 }
 
-fn booting() -> Session {
+fn is_starting() -> Session {
     let mut session = Session::new();
     session.event(Event::Opened(Box::new(running())));
     session.event(Event::Listed(listing(StopState::Unclean)));
@@ -133,7 +133,7 @@ fn booting() -> Session {
 }
 
 fn with(report: StartupReport) -> Session {
-    let mut session = booting();
+    let mut session = is_starting();
     session.event(Event::Boot(Box::new(StartupReport { finished: Vec::new(), ..report })));
     session.later(9_000);
     session
@@ -141,7 +141,7 @@ fn with(report: StartupReport) -> Session {
 
 #[test]
 fn recovery_of_a_starting_broker() {
-    let mut session = booting();
+    let mut session = is_starting();
     session.type_keys("2");
     keep("recovery-boot", &mut session);
     keep_at("recovery-boot", &mut session, (60, 16));
@@ -149,7 +149,7 @@ fn recovery_of_a_starting_broker() {
 
 #[test]
 fn overview_of_a_starting_broker() {
-    keep("overview-boot", &mut booting());
+    keep("overview-boot", &mut is_starting());
 }
 
 #[test]
@@ -259,7 +259,7 @@ fn the_end_of_a_startup_lists_the_log_dirs_again() {
 
 #[test]
 fn a_report_moves_no_row_under_the_cursor() {
-    let mut session = booting();
+    let mut session = is_starting();
     session.type_keys("2jj");
     session.screen(120, 32);
     let name = |session: &Session| session.state.selected_log().unwrap().dir_name.clone();
@@ -347,7 +347,7 @@ fn a_truncated_metadata_log_shows_what_to_do_at_once() {
 
 #[test]
 fn each_partition_in_progress_has_a_rate_and_the_slowest_is_named() {
-    let mut session = booting();
+    let mut session = is_starting();
     for second in 1..=4_u8 {
         let mut report = middle();
         report.at = Timestamp(NOW.0 + i64::from(second) * 1000);
@@ -369,7 +369,7 @@ fn each_partition_in_progress_has_a_rate_and_the_slowest_is_named() {
     assert!(session.screen(120, 32).contains("████████ 24.0 KiB/s"));
     assert!(session.screen(200, 50).contains("24.0 KiB/s ┤"));
 
-    let mut report = session.state.world.boot.as_ref().unwrap().report.clone();
+    let mut report = session.state.world.startup.as_ref().unwrap().report.clone();
     report.progress = None;
     session.event(Event::Boot(Box::new(report)));
     // payments-1 has the most bytes left, but orders-2 reads its last 31 KiB at 1 KiB/s.

@@ -63,8 +63,8 @@ fn find(session: &mut Session, partition: &str, finding: Finding) {
     session.event(Event::Work(JobEvent::Finding { log_dir, dir_name: Some(partition.to_owned()), finding }));
 }
 
-fn open(session: &mut Session, presence: BrokerRunState) {
-    session.event(Event::Opened(Box::new(BrokerFacts { presence, ..broker() })));
+fn open(session: &mut Session, broker_state: BrokerRunState) {
+    session.event(Event::Opened(Box::new(BrokerFacts { broker_state, ..broker() })));
 }
 
 pub(super) fn running() -> Session {

@@ -114,7 +114,7 @@ fn without_version() -> State {
         version_source: String::new(),
         is_version_guessed: false,
         config: None,
-        presence: BrokerRunState::Down,
+        broker_state: BrokerRunState::Down,
         supervisor: None,
         flags: Vec::new(),
         metadata: Vec::new(),

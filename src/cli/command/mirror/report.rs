@@ -491,7 +491,8 @@ pub(crate) struct PositionLine {
     /// The offset on the target at which the group resumes.
     pub(crate) position: Option<i64>,
     /// Where that offset comes from, as [a code](scripting.md#codes-of-mirror).
-    pub(crate) told_by: Option<&'static str>,
+    #[serde(rename = "told_by")]
+    pub(crate) reported_by: Option<&'static str>,
     pub(crate) read_again: Option<u64>,
     /// What is unusual about the position, as [codes](scripting.md#codes-of-mirror).
     pub(crate) notes: Vec<&'static str>,
@@ -512,7 +513,7 @@ impl PositionLine {
             target_commit: number(position.target_commit),
             checkpoint: number(position.checkpoint),
             position: number(position.position),
-            told_by: position.source.map(|source| match source {
+            reported_by: position.source.map(|source| match source {
                 PositionSource::TargetCommit => "target_commit",
                 PositionSource::Checkpoint => "checkpoint",
                 PositionSource::Translation => "translation",

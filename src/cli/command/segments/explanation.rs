@@ -101,7 +101,7 @@ impl KeyCounts {
                 "If krescue cannot find the topic's cleanup.policy, pass --bootstrap HOST:PORT or --topic-config FILE.",
             ));
         }
-        let reader = KeyReader::new(context, host.presence.is_down(), Arc::default());
+        let reader = KeyReader::new(context, host.broker_state.is_down(), Arc::default());
         let mut counts = Self::default();
         let due = Mutex::new(Instant::now() + status_line::delay());
         for (number, log) in (1..).zip(&logs) {

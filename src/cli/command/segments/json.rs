@@ -240,7 +240,7 @@ pub(crate) fn log_line<'a>(
         high_watermark: number(facts.high_watermark.offset()),
         high_watermark_source: match facts.high_watermark {
             HighWatermark::SoleInSync(_) => Some("sole_in_sync"),
-            HighWatermark::Told(_) => Some("broker"),
+            HighWatermark::Reported(_) => Some("broker"),
             HighWatermark::Checkpoint(_) => Some("checkpoint"),
             HighWatermark::Unknown => None,
         },

@@ -368,7 +368,7 @@ impl FreeSpaceView<'_> {
         let reported = world.logs.report().is_some_and(|report| report.is_offline(&self.form.dir));
         // krescue can clean up an offline log dir of a running broker, and retention cannot.
         let is_offline = world.is_offline(&self.form.dir) || reported;
-        let is_running = matches!(world.presence(), Some(BrokerRunState::Running { .. }));
+        let is_running = matches!(world.broker_state(), Some(BrokerRunState::Running { .. }));
         if is_running && !is_offline && self.form.offer().is_some() {
             let text = "The broker is running now. Close this form and open it again for its ways.";
             pinned.text(text, self.theme.warn);

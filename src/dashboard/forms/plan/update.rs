@@ -452,7 +452,7 @@ pub(crate) fn on_applied(
     let is_about_space =
         logs.advice().is_some_and(|advice| advice.step.change().is_some_and(|request| !request.is_task()))
             || logs.report().is_some_and(|report| report.pressure.iter().any(Pressure::is_tight));
-    if is_about_space || may_change_leaders && state.world.presence() == Some(&BrokerRunState::Down) {
+    if is_about_space || may_change_leaders && state.world.broker_state() == Some(&BrokerRunState::Down) {
         state.world.logs.on_check_started();
         effects.push(Effect::List);
     }

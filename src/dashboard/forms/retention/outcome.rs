@@ -58,7 +58,7 @@ impl RetentionForm {
     /// Returns the action of Enter: a cleanup if the broker is stopped, a change of the topic's config if it is running.
     pub(crate) fn route(&self, state: &State) -> Result<Operation, RetentionObstacle> {
         let (limits, error) = state.view.segments.what_if.wish();
-        let (Some(facts), Some(presence)) = (&state.shown().retention, state.world.presence()) else {
+        let (Some(facts), Some(broker_state)) = (&state.shown().retention, state.world.broker_state()) else {
             return Err(RetentionObstacle::StillReading);
         };
         if error.is_some() || self.scope_error.is_some() {
@@ -69,7 +69,7 @@ impl RetentionForm {
         }
         let name = scope_name(&self.scope);
         let mut topics = facts.host.logs.iter().map(|log| &log.facts.topic_partition.topic);
-        let act = match (presence, &self.scope) {
+        let act = match (broker_state, &self.scope) {
             (BrokerRunState::Unknown { why }, _) => Err(RetentionObstacle::BrokerStateUnknown(why.clone())),
             (BrokerRunState::Running { .. }, WhatIfScope::Topic(_)) => Ok(Operation::Change(self.change_request())),
             (BrokerRunState::Running { .. }, _) => Err(RetentionObstacle::NeedsTopic),

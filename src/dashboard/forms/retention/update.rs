@@ -90,7 +90,7 @@ fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
     let fastest = fastest.chain(largest).find(|name| !is_internal(name));
     // Only a stopped broker can apply a limit to all topics. Its verdict blames a topic only if the space lasts under an hour.
     let is_urgent = pressure.is_nearly_full() || pressure.is_soon_full();
-    let needs_topic = is_urgent || world.presence() != Some(&BrokerRunState::Down);
+    let needs_topic = is_urgent || world.broker_state() != Some(&BrokerRunState::Down);
     let growing = pressure.flood().map(|flood| flood.0).or(fastest);
     if needs_topic { growing.map(str::to_owned) } else { None }
 }
@@ -105,7 +105,7 @@ fn partition_named(dir_name: &str, facts: Option<&RetentionFacts>) -> Option<Top
 
 /// Proposes the selected row. A running broker can change only a whole topic, so then it proposes the row's topic.
 fn proposed_scope(state: &State, selected: Option<TopicPartition>, facts: Option<&RetentionFacts>) -> WhatIfScope {
-    let is_running = matches!(state.world.presence(), Some(BrokerRunState::Running { .. }));
+    let is_running = matches!(state.world.broker_state(), Some(BrokerRunState::Running { .. }));
     let is_topic_row = state.view.pane == PaneId::Segments
         && facts.is_some_and(|facts| state.view.segments.selected_log(facts).is_none());
     match selected {
@@ -119,7 +119,7 @@ fn proposed_scope(state: &State, selected: Option<TopicPartition>, facts: Option
 pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let facts = state.shown().retention.clone();
     let host = facts.as_ref().map(|facts| &facts.host);
-    let is_stopped = state.world.presence() == Some(&BrokerRunState::Down);
+    let is_stopped = state.world.broker_state() == Some(&BrokerRunState::Down);
     let view = &mut state.view.segments;
     let open_form = if *action == Action::Back { None } else { view.form.as_mut() };
     let Some(form) = open_form else {

@@ -37,7 +37,7 @@ pub(crate) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
     };
     let mut dialog = Dialog::new("Retention", screen.width);
     dialog.anchor = DialogPlacement::Bottom;
-    if state.world.presence() == Some(&BrokerRunState::Down) {
+    if state.world.broker_state() == Some(&BrokerRunState::Down) {
         let text = if form.pending_limits().is_empty() || !is_sent_by_default(state) {
             "Stopped broker: deletes once, changes no setting"
         } else {
@@ -125,7 +125,7 @@ impl FormView<'_> {
             _ => size,
         };
         self.add_field(body, FormRow::Size, &form.size, size);
-        if self.state.world.presence() == Some(&BrokerRunState::Down) {
+        if self.state.world.broker_state() == Some(&BrokerRunState::Down) {
             let room = form.backup_room(self.state.view.segments.backup_place.as_ref());
             let BackupField { value, note, tone } = BackupField::of(form.copies, room);
             let note = match form.focus {
@@ -191,7 +191,7 @@ impl FormView<'_> {
         let name = if is_preview { "Would delete" } else { "Expired now" };
         let label = |name| vec![Span::styled(format!("  {name:LABEL_WIDTH$}"), theme.title)];
         let style = if impact.additional.segments > 0 { theme.danger } else { theme.title };
-        let amount = match self.state.world.presence() {
+        let amount = match self.state.world.broker_state() {
             Some(BrokerRunState::Running { .. }) => retention::outcome::local_amount(impact.deleted),
             _ => retention::outcome::amount(impact.deleted),
         };

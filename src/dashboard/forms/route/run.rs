@@ -124,7 +124,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     follow_release(state, effects);
     let Some(active) = &state.route().run else { return };
     if active.run.awaits_supervisor(state.now) {
-        if !matches!(state.world.presence(), Some(BrokerRunState::Running { .. })) {
+        if !matches!(state.world.broker_state(), Some(BrokerRunState::Running { .. })) {
             return;
         }
         state.world.logs.end_crash_loop(state.now);
@@ -134,7 +134,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
         }
         return;
     }
-    if matches!(state.world.presence(), Some(BrokerRunState::Running { .. })) {
+    if matches!(state.world.broker_state(), Some(BrokerRunState::Running { .. })) {
         follow_process(state, effects);
     }
     let Some(active) = &state.route().run else { return };
@@ -178,7 +178,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
 /// Marks the start that the run waits for as done once a supervisor is about to make it. The check then names no start.
 fn follow_release(state: &mut State, effects: &mut Effects) {
     let is_pending = |step: &NextStep| step.kind.is_stop() || step.code.as_deref() == Some(MAY_START);
-    let is_released = state.world.presence() == Some(&BrokerRunState::Down)
+    let is_released = state.world.broker_state() == Some(&BrokerRunState::Down)
         && state.world.logs.advice().is_some_and(|advice| is_pending(&advice.step));
     let route = &mut state.view.route;
     if is_released
@@ -206,7 +206,7 @@ fn follow_process(state: &mut State, effects: &mut Effects) {
     let Some(active) = &mut state.view.route.run else { return };
     let started = active.awaited.take_if(|step| step.task == OutlineTask::Start);
     active.run.on_process(now, started.is_some());
-    if world.booting().is_some() {
+    if world.is_starting().is_some() {
         active.run.on_startup(now);
     }
     let checked_at = world.logs.advice().map(|advice| advice.at);
@@ -217,7 +217,7 @@ fn follow_process(state: &mut State, effects: &mut Effects) {
         }
         (Some(asked), _) => asked.0 + RECHECK_MS,
     };
-    if world.booting().is_none() && now.0 >= due {
+    if world.is_starting().is_none() && now.0 >= due {
         active.asked_at = Some(now);
         effects.push(Effect::Route(RouteTask::CheckIfIdle));
     }

@@ -68,7 +68,7 @@ fn title(state: &State, outline: Option<&Outline>) -> String {
     let id = state.world.broker.as_ref().and_then(|broker| broker.node_id);
     let broker = id.map_or_else(|| "the broker".to_owned(), |id| format!("broker {id}"));
     let confirmed = state.route_run().map(|active| active.run.consent.shown());
-    let is_serving = matches!(state.world.presence(), Some(BrokerRunState::Running { .. }))
+    let is_serving = matches!(state.world.broker_state(), Some(BrokerRunState::Running { .. }))
         && !state.must_stop()
         && state.route().taken.iter().all(|step| step.task != OutlineTask::Start)
         && confirmed.or(outline).is_none_or(|outline| !outline.has(OutlineTask::Start));
@@ -166,7 +166,7 @@ fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Them
     // Until a started broker has a process, the check shows no step that follows the start.
     if let Some(active) = state.route_run()
         && active.run.has_started()
-        && state.world.presence() == Some(&BrokerRunState::Down)
+        && state.world.broker_state() == Some(&BrokerRunState::Down)
     {
         steps = active.run.consent.shown().after_start().filter(|step| step.task != OutlineTask::Wait).collect();
         is_waiting = true;
@@ -223,7 +223,7 @@ fn add_rows(dialog: &mut Dialog, rows: &[StepRow], theme: &Theme, screen: Rect) 
 }
 
 fn checking_text(state: &State) -> String {
-    if state.world.presence() == Some(&BrokerRunState::Down)
+    if state.world.broker_state() == Some(&BrokerRunState::Down)
         && let Some(progress) = progress(state)
     {
         return format!("Checking the broker{progress}.");
@@ -265,10 +265,10 @@ fn run_text(active: &ActiveRun, state: &State, theme: &Theme) -> (String, Style)
             let back = if active.run.has_started() { "The broker is back. " } else { "" };
             format!("{back}krescue watches the volumes for {} more.", duration(left))
         }
-        _ if state.world.presence() == Some(&BrokerRunState::Down) && active.run.has_started() => {
+        _ if state.world.broker_state() == Some(&BrokerRunState::Down) && active.run.has_started() => {
             "Waiting for the broker's process.".to_owned()
         }
-        _ if state.world.presence() == Some(&BrokerRunState::Down) && state.world.logs.awaits_verdict() => {
+        _ if state.world.broker_state() == Some(&BrokerRunState::Down) && state.world.logs.awaits_verdict() => {
             checking_text(state)
         }
         _ => match state.route().outline.as_ref().and_then(|outline| outline.steps.first()) {

@@ -20,8 +20,8 @@ impl ControllerPage {
             return None;
         }
         // Recovery has the findings of a stopped controller, its startup, and the progress of a scan or a job.
-        let is_running = matches!(world.presence(), Some(BrokerRunState::Running { .. }));
-        let is_serving = is_running && world.booting().is_none() && world.running().is_none();
+        let is_running = matches!(world.broker_state(), Some(BrokerRunState::Running { .. }));
+        let is_serving = is_running && world.is_starting().is_none() && world.running().is_none();
         match pane {
             PaneId::Recovery if is_serving => Some(Self::Quorum),
             PaneId::Segments => Some(Self::MetadataLog),

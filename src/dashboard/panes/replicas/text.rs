@@ -161,7 +161,7 @@ impl<'a> ShownSample<'a> {
 
     /// Returns whether the rows are from a metadata log that the quorum is still writing.
     fn is_followed(self) -> bool {
-        let is_running = matches!(self.state.shown().presence(), Some(BrokerRunState::Running { .. }));
+        let is_running = matches!(self.state.shown().broker_state(), Some(BrokerRunState::Running { .. }));
         self.is_from_disk() && is_running && self.state.now.0.saturating_sub(self.facts.at.0) <= FOLLOWED_MS
     }
 
@@ -188,16 +188,16 @@ impl<'a> ShownSample<'a> {
     /// cluster does not list is "fenced" if its process runs on this host, and otherwise "down".
     pub(crate) fn broker_label(self, broker: &BrokerSummary) -> TonedText {
         let world = self.state.shown();
-        let presence = if broker.is_local { world.presence() } else { None };
-        let is_running = matches!(presence, Some(BrokerRunState::Running { .. }));
+        let broker_state = if broker.is_local { world.broker_state() } else { None };
+        let is_running = matches!(broker_state, Some(BrokerRunState::Running { .. }));
         match broker.state {
-            _ if !self.is_current() && presence == Some(&BrokerRunState::Down) => TextTone::Danger.note("down"),
+            _ if !self.is_current() && broker_state == Some(&BrokerRunState::Down) => TextTone::Danger.note("down"),
             BrokerSyncState::Down if self.is_followed() => TextTone::Danger.note("fenced"),
             _ if self.is_followed() => TextTone::Plain.note("up"),
             BrokerSyncState::Down if !self.is_current() => TextTone::Warn.note("was down"),
             BrokerSyncState::Silent if !self.is_current() => TextTone::Warn.note("no answer"),
             _ if !self.is_current() => TextTone::Plain.note("was up"),
-            BrokerSyncState::Down if is_running && world.booting().is_some() => TextTone::Busy.note("starting"),
+            BrokerSyncState::Down if is_running && world.is_starting().is_some() => TextTone::Busy.note("starting"),
             BrokerSyncState::Down if is_running => TextTone::Danger.note("fenced"),
             BrokerSyncState::Down => TextTone::Danger.note("down"),
             BrokerSyncState::Silent => TextTone::Danger.note("no answer"),

@@ -134,7 +134,7 @@ pub(crate) fn waits_for_pane(state: &State) -> bool {
     let segments = state.world.logs.rows().filter_map(|row| row.segments);
     state.world.retention.is_none()
         && state.view.pane != PaneId::Segments
-        && state.world.presence() == Some(&BrokerRunState::Down)
+        && state.world.broker_state() == Some(&BrokerRunState::Down)
         && segments.sum::<u64>() > MAX_UNASKED_SEGMENTS
 }
 
@@ -181,7 +181,7 @@ pub(crate) fn limits_of_row(facts: &RetentionFacts, outlook: &RetentionOutlook, 
 /// Returns whether this broker leads the partition or follows another one, or `None` if it does neither or that is unknown.
 fn leads(world: &World, facts: &RetentionFacts, log: &RetainedLog) -> Option<bool> {
     // The metadata on the disk is out of date until the broker has started.
-    if !facts.host.is_served || world.booting().is_some() {
+    if !facts.host.is_served || world.is_starting().is_some() {
         return None;
     }
     // Leaders change far more often than the segments are read.
@@ -302,7 +302,7 @@ pub(crate) fn details(all: Vec<RetentionAdvice>) -> Vec<String> {
 pub(crate) fn torn_bytes(world: &World, log: &RetainedLog) -> u64 {
     let logs = &world.logs;
     let facts = &log.facts;
-    if facts.recovered_from.is_none() || world.presence() != Some(&BrokerRunState::Down) {
+    if facts.recovered_from.is_none() || world.broker_state() != Some(&BrokerRunState::Down) {
         return 0;
     }
     let id = logs.dir_at(&facts.log_dir).and_then(|dir| logs.id(dir, &facts.dir_name));

@@ -189,7 +189,7 @@ pub(crate) fn read(state: &mut State, effects: &mut Effects) {
         ended: None,
         after_job: last_job(state),
         broker_was_stopped: is_stopped(state),
-        broker_was_starting: state.world.booting().is_some(),
+        broker_was_starting: state.world.is_starting().is_some(),
         broker_was_serving: is_serving(state),
         is_outdated: false,
     };
@@ -280,7 +280,7 @@ fn has_begun_to_serve(state: &State) -> bool {
 
 fn is_serving(state: &State) -> bool {
     let world = &state.world;
-    world.booting().is_none() && world.cluster.lost.is_none() && world.health.membership == Membership::Active
+    world.is_starting().is_none() && world.cluster.lost.is_none() && world.health.membership == Membership::Active
 }
 
 fn last_job(state: &State) -> Option<Timestamp> {
@@ -288,7 +288,7 @@ fn last_job(state: &State) -> Option<Timestamp> {
 }
 
 fn is_stopped(state: &State) -> bool {
-    state.world.presence() == Some(&BrokerRunState::Down)
+    state.world.broker_state() == Some(&BrokerRunState::Down)
 }
 
 /// Opens the selected partition and reads its keys. That cancels the read of another partition.
@@ -362,7 +362,7 @@ impl State {
     /// Gives the segment map what the other panes and the open plan know.
     pub(crate) fn refresh_marks(&mut self) {
         let world = self.shown();
-        let is_stopped = world.presence() == Some(&BrokerRunState::Down) && world.booting().is_none();
+        let is_stopped = world.broker_state() == Some(&BrokerRunState::Down) && world.is_starting().is_none();
         let start = if is_stopped { world.logs.start_loss() } else { None };
         let plan = match self.view.top() {
             Some(Overlay::Plan(dialog)) if !dialog.applied => Some(dialog.hash.clone()),

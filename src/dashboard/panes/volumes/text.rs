@@ -82,7 +82,7 @@ pub(crate) fn forecast<'a>(state: &'a State, row: &VolumeRow) -> Option<&'a Volu
 }
 
 fn is_stopped(world: &World) -> bool {
-    world.presence() == Some(&BrokerRunState::Down)
+    world.broker_state() == Some(&BrokerRunState::Down)
 }
 
 /// Returns how many seconds of the future a chart needs to show the outlook.

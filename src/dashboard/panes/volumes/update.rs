@@ -172,7 +172,7 @@ pub(crate) fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf
 
 /// Records a sample, and updates the free space and the growth rates of the last walk.
 fn record_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFacts>) {
-    let is_stopped = state.world.presence() == Some(&BrokerRunState::Down);
+    let is_stopped = state.world.broker_state() == Some(&BrokerRunState::Down);
     let view = &mut state.view.volumes;
     view.polling.sampled_at = Some(state.now);
     let Some(facts) = &mut state.world.volumes else {

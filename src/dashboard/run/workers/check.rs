@@ -80,12 +80,12 @@ impl CheckWorker {
 
     fn run(&mut self) -> Result<(), OpError> {
         let opened = Arc::clone(&self.host);
-        let (host, _facts) = if opened.presence.is_running() {
+        let (host, _facts) = if opened.broker_state.is_running() {
             // The files of a running broker have changed since it was opened.
             let mut current = opened.at(&self.context, HostAccess::METADATA).refreshed();
-            current.presence = broker_state_of(&current.candidate, &current.guarded);
-            if !current.presence.is_running() {
-                self.send(CheckMessage::PresenceChanged);
+            current.broker_state = broker_state_of(&current.candidate, &current.guarded);
+            if !current.broker_state.is_running() {
+                self.send(CheckMessage::BrokerStateChanged);
                 return Ok(());
             }
             (current, None)
@@ -107,7 +107,7 @@ impl CheckWorker {
         let answer = self.ask_cluster(opened.at(&self.context, self.access));
         let unasked = opened.at(&self.context, HostAccess::DASHBOARD.limited_to(Network::Offline));
         let facts = unasked.startup();
-        if opened.presence.is_down() {
+        if opened.broker_state.is_down() {
             let files =
                 facts.dirs.iter().flat_map(|dir| &dir.partitions).map(|partition| partition.entries.len()).sum();
             self.send(CheckMessage::Digest(Box::new(RuleDigest::of(&unasked)), files));
@@ -174,13 +174,13 @@ impl CheckObserver for CheckWorker {
     /// Waits for the scan of the partitions and adds the `unrecorded` damage. It fails if the broker has started
     /// meanwhile.
     fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        if !self.host.presence.is_down() {
+        if !self.host.broker_state.is_down() {
             return self.follow(handle);
         }
 
         let mut made = self.wait(handle, true)?;
         if !broker_state_of(&self.host.candidate, &self.host.guarded).is_down() {
-            self.send(CheckMessage::PresenceChanged);
+            self.send(CheckMessage::BrokerStateChanged);
             return Err(EngineError::Cancelled.into());
         }
         for log in made.plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {

@@ -67,7 +67,7 @@ impl ClusterWatch {
             candidate,
             image: host.and_then(|host| host.topics().image.clone()),
             live: None,
-            snapshot: host.filter(|host| host.presence.is_down()).map_or_default(|host| host.disk().clone()),
+            snapshot: host.filter(|host| host.broker_state.is_down()).map_or_default(|host| host.disk().clone()),
         };
         let messages = messages.clone();
         std::thread::spawn(move || run(sampler, &messages, demands));

@@ -108,19 +108,19 @@ impl InspectionThread {
         };
 
         // The locks of a job show no process id.
-        let may_be_job = host.presence.is_running() && host.presence.pid().is_none();
+        let may_be_job = host.broker_state.is_running() && host.broker_state.pid().is_none();
         let is_first = self.purpose == InspectionPurpose::First;
         let job = (is_first || may_be_job).then(|| host.last_job(context)).flatten();
         let job = job.filter(|job| is_first || job.state == JobState::Running);
         if may_be_job {
-            let other = locking_krescue(&host.presence);
+            let other = locking_krescue(&host.broker_state);
             let phase = other.map_or(LifecyclePhase::Running, LifecyclePhase::OtherKrescue);
             self.emit(Event::Lifecycle(Lifecycle { pid: None, phase }));
         }
         let facts = broker_facts_with_job(context, &host, job.as_ref(), now());
         let job = job.and_then(|job| job_message(context, job));
         let is_job_running = matches!(job, Some(Message::JobRuns(_)));
-        if let Some(process) = broker_process(host.presence.pid())
+        if let Some(process) = broker_process(host.broker_state.pid())
             && let Some(at) = launched_at(&host, process)
         {
             let pid = Some(process.pid);
@@ -131,7 +131,7 @@ impl InspectionThread {
         self.emit(Event::Opened(Box::new(facts)));
         let is_available = control::is_available(context, &host);
         self.emit(Event::Service(ServiceEvent::Available(is_available)));
-        let checks = host.presence.is_down() && !is_job_running;
+        let checks = host.broker_state.is_down() && !is_job_running;
         if checks {
             self.emit(Event::CheckStarted);
         }
@@ -153,7 +153,7 @@ impl InspectionThread {
         {
             self.send(Message::Listed(Arc::clone(&host), listed));
         }
-        if let (Some(unit), crate::host::HostBrokerState::Down) = (&host.candidate.unit, &host.presence) {
+        if let (Some(unit), crate::host::HostBrokerState::Down) = (&host.candidate.unit, &host.broker_state) {
             let history = StartupHistory::of_unit(Path::new("/"), unit);
             self.emit(Event::PastBoots(Box::new(history)));
         }
@@ -162,7 +162,7 @@ impl InspectionThread {
     /// Reports a broker without a usable log dir. The rules can still say whether it would start.
     fn without_log_dirs(&self, candidate: BrokerCandidate, cause: String) {
         let host = Host::open_in_any_state(&self.context, candidate, HostAccess::FILES);
-        if let Some(host) = host.ok().filter(|host| host.presence.is_down()) {
+        if let Some(host) = host.ok().filter(|host| host.broker_state.is_down()) {
             self.send(Message::Listed(Arc::new(host), Vec::new()));
         }
         self.emit(Event::ListFailed(cause));
@@ -203,7 +203,7 @@ pub(crate) fn inspect_for_scan(
 }
 
 /// Looks whether the broker is running, in a thread. With `compares`, it also looks whether its files were modified.
-pub(crate) fn poll_presence(
+pub(crate) fn poll_broker_state(
     candidate: &BrokerCandidate,
     host: Option<&Arc<Host>>,
     compares: bool,
@@ -213,9 +213,10 @@ pub(crate) fn poll_presence(
     let host = host.cloned();
     let messages = messages.clone();
     std::thread::spawn(move || {
-        let is_running = host.as_ref().is_some_and(|host| !host.presence.is_down());
-        let presence = host.map(|host| crate::host::broker_state_of(&host.candidate, &host.guarded));
-        let _ = messages.send(Message::Presence(presence, compares.then(|| Modified::read(&candidate, is_running))));
+        let is_running = host.as_ref().is_some_and(|host| !host.broker_state.is_down());
+        let broker_state = host.map(|host| crate::host::broker_state_of(&host.candidate, &host.guarded));
+        let _ =
+            messages.send(Message::Presence(broker_state, compares.then(|| Modified::read(&candidate, is_running))));
     });
 }
 

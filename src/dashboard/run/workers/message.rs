@@ -56,7 +56,7 @@ pub(crate) enum CheckMessage {
     /// The other brokers have answered, after the check had stopped waiting for them.
     LateAnswer(Arc<Host>),
     /// The broker started or stopped, so the result is void.
-    PresenceChanged,
+    BrokerStateChanged,
     Failed(String),
 }
 

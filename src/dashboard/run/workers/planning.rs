@@ -299,7 +299,7 @@ fn fit_to_host(context: &Context, host: &Host, request: &Request) -> Result<Requ
 
 /// Checks whether a running broker has taken offline all the log dirs that a cleanup changes.
 fn is_beside_broker(host: &Host, request: &CleanupRequest) -> bool {
-    host.presence.is_running()
+    host.broker_state.is_running()
         && dirs_of_volume(host, request.on.as_deref()).is_ok_and(|dirs| check_dirs_offline(host, &dirs).is_ok())
 }
 

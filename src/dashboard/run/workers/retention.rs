@@ -31,7 +31,7 @@ pub(crate) fn read_retention(
         let host = opened.for_pane(&context);
         let _ = listener.send(Message::Event(Event::BackupPlace(backup_place(&context, &host))));
         let is_wanted = || !listener.is_closed();
-        let (answer, failure) = match &host.presence {
+        let (answer, failure) = match &host.broker_state {
             HostBrokerState::Down | HostBrokerState::Unknown { .. } if context.bootstrap.is_none() => (None, None),
             _ => match ask(&context, &host) {
                 Ok(answer) => (Some(answer), None),

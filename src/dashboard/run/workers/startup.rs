@@ -40,13 +40,13 @@ impl StartupObserver {
         bans: Option<Bans>,
         messages: &UnboundedSender<Message>,
     ) -> Option<Self> {
-        if simulation::is_active() && host.presence.is_running() {
+        if simulation::is_active() && host.broker_state.is_running() {
             let messages = messages.clone();
             simulation::watch_startup(move |startup| {
                 drop(messages.send(Message::Event(Event::Boot(Box::new(startup)))));
             });
         }
-        let process = broker_process(host.presence.pid())?;
+        let process = broker_process(host.broker_state.pid())?;
         let stop = Arc::new(AtomicBool::new(false));
         let observer = Self { process, stop: Arc::clone(&stop) };
         let context = Arc::clone(context);

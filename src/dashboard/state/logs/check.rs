@@ -321,7 +321,7 @@ impl Logs {
     }
 
     /// Marks all results as outdated, because the broker started or stopped.
-    pub(crate) fn on_presence_changed(&mut self) {
+    pub(crate) fn on_broker_state_changed(&mut self) {
         let scanned = self.rows.iter().filter(|row| row.state.is_some());
         let scanned: Vec<LogId> = scanned.map(|row| row.id).collect();
         self.results.check.on_disk_changed(scanned);

@@ -129,7 +129,7 @@ impl Logs {
                     let is_counted = partition.segments > 0 || !is_skipped;
                     row.segments = is_counted.then_some(partition.segments);
                     row.bytes = is_counted.then_some(partition.bytes);
-                    row.boot_reads = partition.boot_reads;
+                    row.startup_reads = partition.startup_reads;
                     if row.state.is_none() {
                         row.findings.clone_from(&partition.findings);
                     }
@@ -172,7 +172,7 @@ impl Logs {
                 (row.place, row.segments, row.bytes) =
                     (ListingState::Listed, Some(log.usage.segments), Some(log.bytes()));
                 if !is_starting {
-                    row.boot_reads = Some(log.unflushed().map(|segment| segment.bytes).sum());
+                    row.startup_reads = Some(log.unflushed().map(|segment| segment.bytes).sum());
                 }
             }
         }
@@ -285,7 +285,7 @@ impl Logs {
             dir_name: dir_name.to_owned(),
             segments: None,
             bytes: None,
-            boot_reads: None,
+            startup_reads: None,
             state: None,
             segments_read: 0,
             bytes_read: 0,
@@ -294,7 +294,7 @@ impl Logs {
             plan: None,
             cuts: false,
             choice: DecisionState::Open,
-            boot: None,
+            startup: None,
             place: ListingState::Listed,
         });
         self.by_name.insert((dir, dir_name.to_owned()), id);

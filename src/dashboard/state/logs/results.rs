@@ -48,7 +48,7 @@ impl Logs {
                 let state = row.state.replace(LogState::Waiting);
                 let findings = Vec::new();
                 self.results.pending.insert(row.id, PendingRow { state, findings });
-                row.boot = None;
+                row.startup = None;
                 (row.segments_read, row.bytes_read) = (0, 0);
             }
         }
@@ -65,7 +65,7 @@ impl Logs {
     /// Restores the rows that a scan did not finish. Those that a startup has taken over keep its progress.
     pub(crate) fn restore_unfinished(&mut self) {
         for (id, pending) in std::mem::take(&mut self.results.pending) {
-            if let Some(row) = self.row_mut(id).filter(|row| row.boot.is_none()) {
+            if let Some(row) = self.row_mut(id).filter(|row| row.startup.is_none()) {
                 row.state = pending.state;
             }
         }
@@ -303,7 +303,7 @@ fn take_partition(row: &mut PartitionRow, log: &PartitionPlan) {
     if !log.segments.is_empty() {
         row.segments = Some(log.segments.len() as u64);
         row.bytes = Some(log.segments.iter().map(|segment| segment.bytes).sum());
-        row.boot_reads = Some(log.scan_bytes);
+        row.startup_reads = Some(log.scan_bytes);
         row.segments_read = log.segments.iter().filter(|segment| segment.scanned).count() as u64;
     }
 }

@@ -124,7 +124,7 @@ pub struct PartitionRow {
     /// The size of the `.log` files.
     pub bytes: Option<u64>,
     /// The bytes of them that Kafka reads at startup.
-    pub boot_reads: Option<u64>,
+    pub startup_reads: Option<u64>,
     /// Its state in the newest scan, job or startup; `None` before the first.
     pub state: Option<LogState>,
     /// Segments read by the scan that runs.
@@ -141,7 +141,7 @@ pub struct PartitionRow {
     /// Whether the operator chose to postpone the decision.
     pub choice: DecisionState,
     /// What the broker's startup does with it.
-    pub boot: Option<StartupRow>,
+    pub startup: Option<StartupRow>,
     /// Whether the newest listing has it.
     pub place: ListingState,
 }
@@ -154,7 +154,7 @@ impl PartitionRow {
 
     /// Returns the keyword of its state, which the filter matches. The screen shows a plainer label.
     pub(crate) fn word(&self) -> &'static str {
-        if let Some(damage) = self.boot.as_ref().and_then(|boot| boot.damage) {
+        if let Some(damage) = self.startup.as_ref().and_then(|startup| startup.damage) {
             return damage.keyword();
         }
         match (self.state, &self.verdict) {

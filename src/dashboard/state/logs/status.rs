@@ -101,8 +101,8 @@ impl PartitionRow {
 
     /// Returns the state during and after a startup, which makes the results of earlier scans obsolete.
     fn startup_status(&self) -> Option<RowStatus> {
-        let boot = self.boot.as_ref()?;
-        Some(match (boot.damage, self.state) {
+        let startup = self.startup.as_ref()?;
+        Some(match (startup.damage, self.state) {
             (Some(StartupDamage::Truncated) | None, Some(LogState::Scanning)) => RowStatus::InProgress,
             (Some(StartupDamage::Truncated), _) => RowStatus::Trimmed,
             (Some(_), _) => RowStatus::Lost,
@@ -173,7 +173,7 @@ impl PartitionRow {
             RowStatus::NeedsDecision => "Needs decision",
             RowStatus::CannotLoad => "Cannot load",
             RowStatus::Unreadable => "Unreadable",
-            RowStatus::Lost => match self.boot.as_ref().and_then(|boot| boot.damage) {
+            RowStatus::Lost => match self.startup.as_ref().and_then(|startup| startup.damage) {
                 Some(StartupDamage::Stray) => "Stray",
                 Some(StartupDamage::Failed) => "Failed to load",
                 Some(StartupDamage::Recreated) => "Recreated empty",
@@ -181,7 +181,7 @@ impl PartitionRow {
             },
             RowStatus::Damaged => "Damaged",
             RowStatus::Postponed => "Postponed",
-            RowStatus::InProgress if self.boot.is_some() => "Recovering",
+            RowStatus::InProgress if self.startup.is_some() => "Recovering",
             RowStatus::InProgress if self.state == Some(LogState::Applying) => "Applying",
             RowStatus::InProgress => "Scanning",
             RowStatus::ToTrim => "To trim",
@@ -216,7 +216,7 @@ impl PartitionRow {
 
     pub(crate) fn loss(&self) -> RowLoss {
         let (records, bytes) = match &self.verdict {
-            _ if self.boot.is_some() => (Some(0), 0),
+            _ if self.startup.is_some() => (Some(0), 0),
             Some(Verdict::Ask(ask)) => (ask.lost_records, ask.lost_bytes),
             Some(Verdict::Truncate(cut)) => (cut.lost_records, cut.lost_bytes),
             Some(Verdict::Salvage(salvage)) => (Some(salvage.lost_records()), salvage.lost_bytes()),
@@ -240,10 +240,10 @@ impl PartitionRow {
 
     /// Returns the bytes that the running scan or startup reads of this partition; `None` if that is unknown.
     pub(crate) fn bytes_to_read(&self, reads_everything: bool) -> Option<u64> {
-        let planned = match &self.boot {
-            Some(boot) => boot.bytes,
+        let planned = match &self.startup {
+            Some(startup) => startup.bytes,
             None if reads_everything => self.bytes,
-            None => self.boot_reads,
+            None => self.startup_reads,
         };
         // A scan that finds damage also reads the segments after it.
         match planned? {

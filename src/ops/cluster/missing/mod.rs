@@ -94,7 +94,7 @@ impl MissingRecords {
         plan: Option<&RecoveryPlan>,
         last_stop: Option<&LastStop>,
     ) -> Self {
-        if !host.presence.is_down() {
+        if !host.broker_state.is_down() {
             return Self::while_running(context, host, facts).unwrap_or_default();
         }
         let mut found = Self::search(context, host, facts, |broker, replicas, found| {
@@ -171,7 +171,7 @@ impl MissingRecords {
         report: impl for<'a> FnOnce(&Holder<'a>, &[Replica<'a>], &mut Self),
     ) -> Self {
         let mut found = Self::default();
-        if !host.presence.is_down() && !host.presence.is_running() {
+        if !host.broker_state.is_down() && !host.broker_state.is_running() {
             return found;
         }
         let Some(id) = host.node_id() else {
@@ -216,7 +216,7 @@ impl<'a> Holder<'a> {
 
     fn image(&self) -> Option<&'a MetadataImage> {
         let topics = self.host.topics();
-        let is_usable = self.host.presence.is_running() && topics.damage.is_none();
+        let is_usable = self.host.broker_state.is_running() && topics.damage.is_none();
         let fallback = if is_usable { topics.image.as_deref() } else { None };
         self.facts.image.as_deref().or(fallback)
     }
@@ -239,7 +239,7 @@ impl<'a> Holder<'a> {
         let options = repeated_options(self.context);
         let partition = replica.partition;
         match self.host.cluster() {
-            _ if self.host.presence.is_running() => {
+            _ if self.host.broker_state.is_running() => {
                 format!(
                     "Stop the broker before it becomes leader, then run {}.",
                     CommandLine::preflight().with(&options)

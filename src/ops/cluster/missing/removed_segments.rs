@@ -66,7 +66,7 @@ impl<'a> Head<'a> {
             && policy.compacts()
             && !policy.deletes()
             && (leader.is_some() || replica.assigned.len() == 1)
-            && broker.host.presence.is_down();
+            && broker.host.broker_state.is_down();
         if is_kafka_at_work(broker, replica, first, end, only_compacts) {
             return None;
         }
@@ -108,7 +108,7 @@ impl<'a> Head<'a> {
             (ProblemKind::Other("removed_only_head"), effect, next.to_owned())
         };
         let text = format!("The oldest segments are missing: offsets {first} to {last}{holder}. {effect}.");
-        let is_certain = self.is_removed && self.leader.is_some() && broker.host.presence.is_down();
+        let is_certain = self.is_removed && self.leader.is_some() && broker.host.broker_state.is_down();
         let mut problem = Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, text)
             .severity(if is_certain { Severity::Loss } else { Severity::Warning })
             .dir(&self.replica.dir.path)
@@ -132,7 +132,7 @@ impl<'a> Head<'a> {
 pub(super) fn report_removed_head(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
     let config = broker.config();
     let starts = broker.checkpoints(LOG_START_CHECKPOINT);
-    let is_down = broker.host.presence.is_down();
+    let is_down = broker.host.broker_state.is_down();
     let heads = replicas
         .iter()
         // Under a running leader, the other replicas have deleted the records already.

@@ -66,7 +66,7 @@ impl MissingReplica {
             Standing::Sole => self.absence != Absence::MaybeNotCreated,
             Standing::InSync => {
                 // With --log-dirs the operator may have left a log dir out on purpose.
-                let sees_all = host.presence.is_down() && host.candidate.has_configured_log_dirs();
+                let sees_all = host.broker_state.is_down() && host.candidate.has_configured_log_dirs();
                 let is_refetched = host.cluster().is_some_and(|cluster| cluster.has_peer_in_sync(&self.partition));
                 sees_all && self.is_proved() && !is_refetched
             }
@@ -119,7 +119,7 @@ pub(crate) fn missing_replicas(host: &Host, facts: &StartupFacts) -> Vec<Missing
         let was_read = || commits.get(&partition).is_some_and(|groups| groups.values().any(|at| *at > Offset::ZERO));
         // These witnesses may speak of an earlier topic with the same name, or of the time after the listing.
         let may_ask_further =
-            || standing != Standing::OutOfSync && host.presence.is_down() && !has_renamed_dir(facts, &partition);
+            || standing != Standing::OutOfSync && host.broker_state.is_down() && !has_renamed_dir(facts, &partition);
         let absence = if dir.is_some_and(is_dropped) {
             Absence::DroppedLogDir
         } else if history.had_records(&partition) || may_ask_further() && (is_new() && was_created() || was_read()) {
@@ -196,7 +196,7 @@ pub(crate) fn problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
     }
     let cause = "New partitions have no dirs, and it is unknown whether Kafka had created them before it stopped.";
     if let Some(text) = text_of(Absence::MaybeNotCreated, cause)
-        && host.presence.is_down()
+        && host.broker_state.is_down()
     {
         problems.push(not_checked(text).next("If someone has moved these dirs, put them back before the start."));
     }

@@ -36,10 +36,10 @@ const NAME_THE_RELEASE: &str = "Name the installed release with --kafka-version 
 
 /// Returns the problem for `prediction`. `strays` are the partitions that become stray because of it.
 pub(super) fn problem(node: &MetadataNode<'_>, prediction: &Prediction<'_>, strays: &[&PartitionFacts]) -> Problem {
-    let (at_boot, severity) = effect(node, prediction, strays);
+    let (at_startup, severity) = effect(node, prediction, strays);
     let text = message(node, prediction, strays);
     let mut problem =
-        Problem::new(code(prediction), at_boot, text).severity(severity).next(next_step(node, prediction));
+        Problem::new(code(prediction), at_startup, text).severity(severity).next(next_step(node, prediction));
     if let MetadataLogCause::Unreadable(error) = &prediction.cause {
         problem = problem.caused_by(Some(error));
     }

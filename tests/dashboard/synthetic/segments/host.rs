@@ -136,9 +136,9 @@ pub(super) fn on_pane() -> Session {
     session
 }
 
-pub(super) fn set_presence(session: &mut Session, presence: BrokerRunState) {
+pub(super) fn set_presence(session: &mut Session, broker_state: BrokerRunState) {
     let mut broker = broker();
-    broker.presence = presence;
+    broker.broker_state = broker_state;
     session.event(Event::Opened(Box::new(broker)));
 }
 

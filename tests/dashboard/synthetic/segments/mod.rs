@@ -378,7 +378,7 @@ fn each_fact_is_shown_with_its_source_and_age() {
     let mut asked = facts();
     asked.sources.asked = Some(Timestamp(NOW.0 - 3_000));
     for log in &mut asked.host.logs[..3] {
-        log.facts.high_watermark = HighWatermark::Told(Offset(7_500));
+        log.facts.high_watermark = HighWatermark::Reported(Offset(7_500));
         let partition = log.facts.topic_partition.clone();
         asked.sources.log_starts.insert(partition);
     }

@@ -117,9 +117,9 @@ fn offer(target: u64) -> FreeOffer {
             allocated: 22 * GIB,
             why: "delete it with cleanup --strays".to_owned(),
         }],
-        boot_free: 12 * MIB,
-        boot_reads: 31 * GIB,
-        boot_rate: 100 * MIB,
+        startup_free: 12 * MIB,
+        startup_reads: 31 * GIB,
+        startup_rate: 100 * MIB,
         copies_here: false,
         notes: vec![],
         at: NOW,
@@ -320,7 +320,7 @@ fn the_form_says_how_much_space_startup_still_lacks() {
     session.type_keys(":free 76GiB data1\n");
     let mut offer = offer(76 * GIB);
     let marked: u64 = offer.deletions.iter().map(DirDeletion::freed).sum();
-    offer.boot_free = marked + 3 * GIB;
+    offer.startup_free = marked + 3 * GIB;
     answer(&mut session, offer);
     session.type_keys("A");
     session.assert_readable("3.00 GiB more must be freed");

@@ -98,7 +98,7 @@ pub(super) fn facts(offline: bool) -> VolumesFacts {
     first.usage.foreign.push(ForeignEntry {
         name: "java_pid812.hprof".to_owned(),
         usage: Usage { files: 1, len: 4 * GIB, allocated: 4 * GIB },
-        stops_boot: false,
+        stops_startup: false,
     });
     first.held.push(OpenDeletedFiles {
         pid: 812,
@@ -168,7 +168,7 @@ pub(super) fn fill_in(session: &mut Session, seconds: u64) {
 
 fn start_broker(session: &mut Session) {
     session.event(Event::Opened(Box::new(BrokerFacts {
-        presence: BrokerRunState::Running { pid: Some(812) },
+        broker_state: BrokerRunState::Running { pid: Some(812) },
         ..broker()
     })));
 }

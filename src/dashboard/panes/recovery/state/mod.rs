@@ -158,7 +158,7 @@ impl LogTable {
             LogColumn::Partition => {}
             LogColumn::Dir => direction.sort(rows, |row| logs.dir_of(row).map(|dir| &dir.label)),
             LogColumn::State => {
-                let crash_cost = |row: &PartitionRow| if logs.sample.is_some() { row.boot_reads } else { None };
+                let crash_cost = |row: &PartitionRow| if logs.sample.is_some() { row.startup_reads } else { None };
                 direction.sort(rows, |row| (row.priority(), row.is_minor(), Reverse(crash_cost(row))));
             }
             LogColumn::Segments => direction.sort(rows, |row| Reverse(row.segments)),
@@ -320,7 +320,7 @@ impl PartitionTally {
         self.segments = self.segments.saturating_add(row.segments.unwrap_or(0));
         self.bytes = self.bytes.saturating_add(row.bytes.unwrap_or(0));
         self.lacks_bytes |= row.bytes.is_none() && status.is_problem();
-        let reads = row.boot_reads.unwrap_or(0);
+        let reads = row.startup_reads.unwrap_or(0);
         self.startup_bytes = self.startup_bytes.saturating_add(reads);
     }
 
@@ -374,8 +374,8 @@ impl Digest {
         }
         digest.quiet.extend(unread);
         let mut costly: Vec<&PartitionRow> =
-            rows.iter().copied().filter(|row| row.boot_reads > Some(0) && !row.is_minor()).collect();
-        costly.order_by_key(|row| Reverse(row.boot_reads));
+            rows.iter().copied().filter(|row| row.startup_reads > Some(0) && !row.is_minor()).collect();
+        costly.order_by_key(|row| Reverse(row.startup_reads));
         digest.costliest = costly.iter().take(MAX_TOP_ROWS).map(|row| row.id).collect();
         notable.order_by_cached_key(|row| row.priority());
         notable.truncate(MAX_TOP_ROWS);
@@ -452,7 +452,7 @@ mod tests {
                     dir_name: name.to_owned(),
                     segments: 1,
                     bytes,
-                    boot_reads: None,
+                    startup_reads: None,
                     findings: Vec::new(),
                 })
                 .collect(),

@@ -80,15 +80,15 @@ impl<'a> Activity<'a> {
             WorkKind::Scan | WorkKind::Verify => Self::Scan(work),
             WorkKind::Apply { .. } => Self::Apply(work),
         });
-        world.booting().map(Self::Startup).or(work)
+        world.is_starting().map(Self::Startup).or(work)
     }
 
     /// Returns the progress of the whole host.
     pub(crate) fn total(self) -> Meter {
         match self {
-            Self::Startup(boot) => {
-                let (done, total) = boot.report.logs();
-                Meter::of_startup(boot.report.progress, Fraction::of(done, Some(total)))
+            Self::Startup(startup) => {
+                let (done, total) = startup.report.logs();
+                Meter::of_startup(startup.report.progress, Fraction::of(done, Some(total)))
             }
             Self::Preflight(work) | Self::Scan(work) | Self::Apply(work) => {
                 let dirs = || work.progress.dirs.iter();
@@ -110,11 +110,11 @@ impl<'a> Activity<'a> {
     /// Returns the progress of one log dir; `None` if this activity does not report it.
     pub(crate) fn dir(self, row: &DirRow) -> Option<Meter> {
         match self {
-            Self::Startup(boot) => {
-                if !boot.has_logs_to_load() {
+            Self::Startup(startup) => {
+                if !startup.has_logs_to_load() {
                     return None;
                 }
-                let dir: &DirReport = boot.dir(row)?;
+                let dir: &DirReport = startup.dir(row)?;
                 // After a clean shutdown Kafka opens the segments without reading them.
                 let progress = if dir.unclean == Some(false) { None } else { dir.progress };
                 let items = Fraction::of(dir.logs_done, dir.logs_total);
@@ -144,7 +144,7 @@ pub(crate) fn of_partition(world: &World, row: &PartitionRow) -> Option<Meter> {
     }
     let is_verify = world.running().map(|work| &work.kind) == Some(&WorkKind::Verify);
     let bytes = Fraction::of(row.bytes_read, row.bytes_to_read(is_verify));
-    let segments = row.boot.as_ref().map_or(row.segments, |boot| boot.segments);
+    let segments = row.startup.as_ref().map_or(row.segments, |startup| startup.segments);
     let rate = world.logs.rates.of_partition(row.id);
     let left = bytes.zip(rate);
     let left = left.and_then(|(bytes, rate)| seconds(bytes.total - bytes.done, rate));

@@ -107,7 +107,7 @@ pub(crate) fn healthy(world: &World, tally: &PartitionTally) -> Vec<LabelledNote
 pub(crate) fn partition(state: &State, row: &PartitionRow) -> Vec<LabelledNote> {
     let world = state.shown();
     let mut notes = outcome(state, row);
-    let is_current = |finding: &&Finding| row.boot.is_none() || finding.survives_startup();
+    let is_current = |finding: &&Finding| row.startup.is_none() || finding.survives_startup();
     let findings = row.findings.iter().filter(is_current);
     let findings = findings.filter(|finding| finding.severity > Severity::Routine);
     let describe = |finding| partition_finding(world, row, finding);
@@ -163,7 +163,7 @@ pub(crate) fn outcome(state: &State, row: &PartitionRow) -> Vec<LabelledNote> {
 }
 
 fn plain_outcome(row: &PartitionRow) -> Option<&'static str> {
-    let is_startup = row.boot.is_some();
+    let is_startup = row.startup.is_some();
     Some(match (row.status(), &row.verdict) {
         (RowStatus::MetadataLog, _) => {
             "This is the KRaft metadata log. Preflight checks it, and Kafka reads all of it at every startup."
@@ -193,20 +193,20 @@ fn in_progress(world: &World, row: &PartitionRow) -> String {
         return "krescue is changing the files of this partition.".to_owned();
     };
     let read = meter.bytes.map(|bytes| format!(" {} are read.", text::bytes_of(bytes.done, bytes.total)));
-    let mut works = world.booting().into_iter().flat_map(WatchedStartup::works);
+    let mut works = world.is_starting().into_iter().flat_map(WatchedStartup::works);
     let who = match works.find(|(_, work)| work.name == row.dir_name) {
         Some((_, work)) => {
             format!("Kafka's recovery thread {} is reading {:020}.log.", work.thread, work.base_offset.0)
         }
-        None if row.boot.is_some() => "Kafka is recovering this partition.".to_owned(),
+        None if row.startup.is_some() => "Kafka is recovering this partition.".to_owned(),
         None => "krescue is checking the batches of this partition.".to_owned(),
     };
     format!("{who}{}", read.unwrap_or_default())
 }
 
 fn startup_events(world: &World, row: &PartitionRow) -> Vec<LabelledNote> {
-    let events = world.boot.iter().flat_map(|boot| &boot.troubles);
-    let events = events.filter(|event| row.boot.is_some() && event.log == Some(row.id));
+    let events = world.startup.iter().flat_map(|startup| &startup.troubles);
+    let events = events.filter(|event| row.startup.is_some() && event.log == Some(row.id));
     let mut notes = Vec::new();
     for event in events.take(MAX_LISTED) {
         let text = LabelledNote::new("Startup", sentence(&event.told.text));
@@ -271,13 +271,13 @@ fn options(world: &World, row: &PartitionRow) -> Vec<LabelledNote> {
 pub(crate) fn sizes(world: &World, row: &PartitionRow) -> Vec<LabelledNote> {
     let mut notes = Vec::new();
     if let Some((bytes, segments)) = row.bytes.zip(row.segments) {
-        let reads = row.boot_reads.filter(|&bytes| bytes > 0);
+        let reads = row.startup_reads.filter(|&bytes| bytes > 0);
         let reads = reads.map(|bytes| format!(" Recovery reads {}.", text::bytes(bytes)));
         let segments = text::plural(segments, "segment", "segments");
         let text = format!("{} in {segments}.{}", text::bytes(bytes), reads.unwrap_or_default());
         notes.push(LabelledNote::new("Size", text));
     }
-    if row.boot.is_some() {
+    if row.startup.is_some() {
         return notes;
     }
     let Some(plan) = world.planned(row) else {
@@ -335,7 +335,7 @@ pub(crate) fn segment(state: &State, segment: &SegmentSummary) -> Vec<LabelledNo
 /// Lists the file operations of a partition: those of krescue's plan, or Kafka's own while no repair is chosen. Those
 /// on the segment of `file` come first.
 pub(crate) fn operations(world: &World, row: &PartitionRow, file: Option<&str>) -> Vec<LabelledNote> {
-    if row.boot.is_some() {
+    if row.startup.is_some() {
         return Vec::new();
     }
     let Some(plan) = world.planned(row) else {

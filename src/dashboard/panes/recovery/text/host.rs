@@ -59,14 +59,14 @@ pub(crate) fn headline(world: &World, digest: &Digest) -> Option<LabelledNote> {
         }
     }
     let startup = current_startup(world);
-    if startup.is_some_and(|boot| !boot.is_up()) {
+    if startup.is_some_and(|startup| !startup.is_up()) {
         return note("startup failed".to_owned(), Urgency::Danger);
     }
     if let problems @ 1.. = total.problems() + digest.host_problems {
         return note(text::plural(problems, "problem", "problems"), Urgency::Danger);
     }
-    if let Some(boot) = startup {
-        return match boot.report.catch_up.as_ref() {
+    if let Some(startup) = startup {
+        return match startup.report.catch_up.as_ref() {
             Some(seen) if seen.is_behind() => note("started, catching up".to_owned(), Urgency::Busy),
             _ => note(started_in(world), Urgency::Fine),
         };
@@ -97,8 +97,8 @@ fn activity_headline(activity: Activity<'_>) -> String {
         Activity::Scan(work) if work.kind == WorkKind::Verify => "verifying",
         Activity::Scan(_) => "scanning",
         Activity::Apply(_) => "applying",
-        Activity::Startup(boot) if boot.report.phase == StartupPhase::Loading => return "starting".into(),
-        Activity::Startup(boot) => return progress::phase(boot.report.phase).to_owned(),
+        Activity::Startup(startup) if startup.report.phase == StartupPhase::Loading => return "starting".into(),
+        Activity::Startup(startup) => return progress::phase(startup.report.phase).to_owned(),
     };
     match activity.total().seconds_left {
         Some(left) => format!("{verb}, about {} left", text::duration(left)),
@@ -207,7 +207,7 @@ pub(crate) fn status(world: &World, digest: &Digest, now: Timestamp) -> Vec<Labe
         }
         (Some(Activity::Preflight(_) | Activity::Scan(_)), _) => {}
         (Some(Activity::Apply(work)), _) => notes.push(plain(applying(work))),
-        (_, Some(boot)) => notes.extend(startup(world, boot, digest)),
+        (_, Some(startup)) => notes.extend(startup_notes(world, startup, digest)),
         (_, None) => {
             notes.extend(last_job(world, now).map(|note| LabelledNote { label: "", ..note }));
             notes.extend(idle(world, digest, now));
@@ -217,7 +217,7 @@ pub(crate) fn status(world: &World, digest: &Digest, now: Timestamp) -> Vec<Labe
 }
 
 fn is_stopped(world: &World) -> bool {
-    matches!(world.presence(), Some(BrokerRunState::Down) | None)
+    matches!(world.broker_state(), Some(BrokerRunState::Down) | None)
 }
 
 fn applying(work: &RunningWork) -> String {
@@ -239,16 +239,16 @@ fn applying(work: &RunningWork) -> String {
     }
 }
 
-fn startup(world: &World, boot: &WatchedStartup, digest: &Digest) -> Vec<LabelledNote> {
-    let report = &boot.report;
+fn startup_notes(world: &World, startup: &WatchedStartup, digest: &Digest) -> Vec<LabelledNote> {
+    let report = &startup.report;
     let mut notes = Vec::new();
     match &report.end {
-        Some(_) if boot.is_up() => {
+        Some(_) if startup.is_up() => {
             let read = report.progress.map(|progress| progress.bytes_total).filter(|&bytes| bytes > 0);
             let read = read.map(|bytes| format!(" and recovered {}", text::bytes(bytes)));
             let text = format!("Kafka {}{}.", started_in(world), read.unwrap_or_default());
             let trimmed = digest.total.count(RowStatus::Trimmed);
-            let (losses, urgency) = match boot.losses() {
+            let (losses, urgency) = match startup.losses() {
                 0 if trimmed == 0 => ("Its recovery reported no loss.".to_owned(), None),
                 0 => {
                     let trimmed = text::plural(trimmed, "partition", "partitions");
@@ -282,7 +282,7 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<LabelledNote> {
     if total.count(RowStatus::NotScanned) > 0 {
         let reads = text::bytes(total.startup_bytes);
         let size = text::bytes(total.bytes);
-        let cost = match world.presence() {
+        let cost = match world.broker_state() {
             _ if total.startup_bytes == 0 => None,
             Some(BrokerRunState::Running { .. }) => {
                 Some(format!("After a crash, Kafka would recover {reads} of {size}."))
@@ -322,7 +322,7 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<LabelledNote> {
 
 /// Says why there are no partitions to show; `None` if there are some.
 pub(crate) fn empty(world: &World, digest: &Digest) -> Option<LabelledNote> {
-    if digest.total.partitions > 0 || world.booting().is_some() {
+    if digest.total.partitions > 0 || world.is_starting().is_some() {
         return None;
     }
     Some(match (&world.list_error, world.listed) {
@@ -342,20 +342,22 @@ pub(crate) fn empty(world: &World, digest: &Digest) -> Option<LabelledNote> {
 pub(crate) fn startup_alerts(state: &State) -> Vec<LabelledNote> {
     let world = state.shown();
     let mut notes = Vec::new();
-    let watched = world.boot.as_ref();
-    if let Some(boot) = watched {
-        if let Some(next) = boot.once.troubles.iter().find_map(remedy::urgent) {
+    let watched = world.startup.as_ref();
+    if let Some(startup) = watched {
+        if let Some(next) = startup.once.troubles.iter().find_map(remedy::urgent) {
             let text = format!("METADATA LOG DAMAGED. {}", sentence(next));
             notes.push(LabelledNote::new("Act now", text).with(Urgency::Danger));
         }
-        match &boot.report.end {
-            None => notes.extend(risks(state, boot)),
+        match &startup.report.end {
+            None => notes.extend(risks(state, startup)),
             Some(StartupEnd::Up) => {}
-            Some(end) => notes.extend(failure(state, end, progress::ended_by(end, boot.report.kernel_kill.as_ref()))),
+            Some(end) => {
+                notes.extend(failure(state, end, progress::ended_by(end, startup.report.kernel_kill.as_ref())))
+            }
         }
-        notes.extend(events(boot));
+        notes.extend(events(startup));
     }
-    if let Some(history) = world.failed_boots() {
+    if let Some(history) = world.failed_startups() {
         let looping = while_down(history).map(|text| LabelledNote::new("Startups", sentence(&text)));
         notes.extend(looping.map(|note| note.with(Urgency::Danger)));
         if watched.is_none_or(WatchedStartup::is_up)
@@ -379,10 +381,10 @@ fn failure(state: &State, end: &StartupEnd, description: impl AsRef<str>) -> Vec
     notes
 }
 
-fn risks(state: &State, boot: &WatchedStartup) -> Vec<LabelledNote> {
+fn risks(state: &State, startup: &WatchedStartup) -> Vec<LabelledNote> {
     let check = state.shown().logs.startup_check();
     let bytes = check.and_then(|check| check.offline_read_bytes);
-    let forecast = boot.foresight(OfflineReads { rate: state.shown().measured_rate, bytes });
+    let forecast = startup.foresight(OfflineReads { rate: state.shown().measured_rate, bytes });
     let mut notes = Vec::new();
     let certain = forecast.killed.map(|text| (text, "Will", Urgency::Danger));
     let possible = forecast.limit.map(|text| (text, "May", Urgency::Work));
@@ -392,15 +394,15 @@ fn risks(state: &State, boot: &WatchedStartup) -> Vec<LabelledNote> {
         notes.push(LabelledNote::new("Danger", text).with(urgency));
         notes.push(LabelledNote::new("Fix", format!("Raise {}.", kill.raise)));
     }
-    let is_allowed = check.is_none_or(|check| check.hazard_at(&boot.report).is_none());
+    let is_allowed = check.is_none_or(|check| check.hazard_at(&startup.report).is_none());
     if is_allowed && let Some(advice) = forecast.advice {
         notes.push(LabelledNote::new("Advice", sentence(&advice)));
     }
     let looping = forecast.crash_loop.map(|text| LabelledNote::new("Startups", sentence(&text)));
     notes.extend(looping.map(|note| note.with(Urgency::Danger)));
-    let pass = boot.report.first_pass.as_ref().and_then(progress::first_pass);
+    let pass = startup.report.first_pass.as_ref().and_then(progress::first_pass);
     notes.extend(pass.map(|text| LabelledNote::new("Retention", sentence(&text)).with(Urgency::Work)));
-    notes.extend(kill_risk_notes(&boot.history));
+    notes.extend(kill_risk_notes(&startup.history));
     notes
 }
 
@@ -416,9 +418,9 @@ fn kill_risk_notes(history: &StartupHistory) -> Vec<LabelledNote> {
 }
 
 /// Returns the events of a startup that belong to no row of the table.
-fn events(boot: &WatchedStartup) -> Vec<LabelledNote> {
+fn events(startup: &WatchedStartup) -> Vec<LabelledNote> {
     let mut notes = Vec::new();
-    let of_host = boot.troubles.iter().filter(|event| event.log.is_none());
+    let of_host = startup.troubles.iter().filter(|event| event.log.is_none());
     for event in of_host.clone().take(MAX_EVENTS) {
         let name = event.told.partition.as_ref().map(|partition| format!("{partition}: "));
         let text = format!("{}{}", name.unwrap_or_default(), sentence(&event.told.text));
@@ -509,12 +511,12 @@ pub(crate) fn broker_facts(state: &State) -> Vec<LabelledNote> {
         return vec![LabelledNote::new("", "No broker is open yet.")];
     };
     let mut notes = Vec::new();
-    if let Some(boot) = current_startup(world).filter(|boot| boot.goes_on()) {
-        notes.extend(startup_facts(state, boot));
+    if let Some(startup) = current_startup(world).filter(|startup| startup.goes_on()) {
+        notes.extend(startup_facts(state, startup));
     }
     notes.extend(job_facts(world, state.now));
     notes.extend(identity(broker, world.logs.node_kind.is_controller()));
-    let is_running = matches!(broker.presence, BrokerRunState::Running { .. });
+    let is_running = matches!(broker.broker_state, BrokerRunState::Running { .. });
     for dir in &world.logs.dirs {
         let stop = match dir.stop {
             _ if world.is_offline(&dir.path) => "offline",
@@ -537,15 +539,15 @@ pub(crate) fn broker_facts(state: &State) -> Vec<LabelledNote> {
     notes
 }
 
-fn startup_facts(state: &State, boot: &WatchedStartup) -> Vec<LabelledNote> {
-    let report = &boot.report;
+fn startup_facts(state: &State, startup: &WatchedStartup) -> Vec<LabelledNote> {
+    let report = &startup.report;
     let zone = &state.setup.zone;
     let mut notes = Vec::new();
     let left = report.progress.and_then(|progress| progress.left);
     // The verdict gives the time. Its range and its end are shown on request.
     let is_wanted = state.view.table.page == Some(RecoveryPage::Broker) || !HostVerdict::of(state).is(Label::Starting);
     if is_wanted
-        && boot.has_logs_to_load()
+        && startup.has_logs_to_load()
         && let Some(left) = left
     {
         notes.push(LabelledNote::new("Time left", sentence(&progress::end(left, report.at, zone))));
@@ -588,7 +590,7 @@ fn job_facts(world: &World, now: Timestamp) -> Vec<LabelledNote> {
 fn identity(broker: &BrokerFacts, is_controller: bool) -> Vec<LabelledNote> {
     let unknown = || "unknown".to_owned();
     let node = broker.node_id.map_or_else(unknown, |id| id.to_string());
-    let process = match &broker.presence {
+    let process = match &broker.broker_state {
         BrokerRunState::Down => "stopped".to_owned(),
         BrokerRunState::Running { pid: Some(pid) } => format!("running (pid {pid})"),
         BrokerRunState::Running { pid: None } => "running (its lock is held)".to_owned(),

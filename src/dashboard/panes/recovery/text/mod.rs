@@ -74,7 +74,7 @@ pub(crate) fn row_finding_kind(row: &PartitionRow) -> String {
 }
 
 fn row_label(row: &PartitionRow, describe: fn(&Finding) -> String) -> String {
-    match (row.boot.as_ref().map(|boot| boot.damage), row.status()) {
+    match (row.startup.as_ref().map(|startup| startup.damage), row.status()) {
         (_, RowStatus::MetadataLog) => "Not part of a scan".to_owned(),
         (Some(Some(StartupDamage::Truncated)), _) => "Truncated by Kafka".to_owned(),
         (Some(Some(StartupDamage::SegmentEmptied)), _) => "Segment emptied".to_owned(),
@@ -96,10 +96,10 @@ pub(crate) fn loss_label(loss: RowLoss) -> Option<String> {
 
 /// Returns the startup that the rows describe: one in progress, or one that no scan has followed.
 pub(crate) fn current_startup(world: &World) -> Option<&WatchedStartup> {
-    let boot = world.boot.as_ref()?;
+    let startup = world.startup.as_ref()?;
     let work = world.work.as_ref();
-    let is_replaced = work.is_some_and(|work| work.kind != WorkKind::Preflight && work.started > boot.seen);
-    (boot.goes_on() || !is_replaced).then_some(boot)
+    let is_replaced = work.is_some_and(|work| work.kind != WorkKind::Preflight && work.started > startup.seen);
+    (startup.goes_on() || !is_replaced).then_some(startup)
 }
 
 /// Formats a measured time.

@@ -74,7 +74,7 @@ pub(super) fn render_costliest(state: &State, theme: &Theme, area: Rect, buf: &m
     let logs = &state.shown().logs;
     let ids = &state.view.table.digest().costliest;
     let partition = |index: usize| logs.row(*ids.get(index)?);
-    let most = partition(0).and_then(|row| row.boot_reads).unwrap_or(0);
+    let most = partition(0).and_then(|row| row.startup_reads).unwrap_or(0);
     let has_titles = area.height > 2 || area.height > 1 && ids.len() == 1;
     let title = |title| if has_titles { title } else { "" };
     let mut columns = vec![Column::name(title("PARTITION"))];
@@ -83,7 +83,7 @@ pub(super) fn render_costliest(state: &State, theme: &Theme, area: Rect, buf: &m
     columns.extend([Column::flexible("", 4, u16::MAX), Column::number(title(COLUMN))]);
     let row = |index: usize| {
         let Some(row) = partition(index) else { return TableRow::new(Vec::new()) };
-        let bytes = row.boot_reads.unwrap_or(0);
+        let bytes = row.startup_reads.unwrap_or(0);
         let mut cells = vec![Cell::text(&row.dir_name, theme.text)];
         cells.extend(has_titles.then(|| Cell::text(row.bytes.map_or_default(text::bytes), theme.text)));
         cells.push(Cell::drawn(move |width| size_bar(bytes, most, width, theme.bar, theme)));

@@ -149,7 +149,7 @@ pub(super) fn counts(state: &State, theme: &Theme) -> Vec<Span<'static>> {
 
 /// Returns `✓ Launch › ● Load partitions › Catch up › Open` during a startup.
 fn phases(world: &World, theme: &Theme) -> Option<Line<'static>> {
-    let current = world.booting()?.report.phase;
+    let current = world.is_starting()?.report.phase;
     let mut line = Line::default();
     for (phase, name) in PHASES {
         if phase != StartupPhase::Starting {
@@ -188,7 +188,7 @@ fn throughput(state: &State, theme: &Theme, available: u16, trend: Trend) -> Opt
 /// Checks whether partitions are being read, and for long enough to draw the throughput.
 pub(super) fn has_trend(world: &World) -> bool {
     let is_reading = Activity::of(world).is_some_and(|activity| match activity {
-        Activity::Startup(boot) => boot.report.phase == StartupPhase::Loading,
+        Activity::Startup(startup) => startup.report.phase == StartupPhase::Loading,
         Activity::Preflight(_) | Activity::Scan(_) | Activity::Apply(_) => true,
     });
     is_reading && world.logs.rates.has_trend()
@@ -230,7 +230,7 @@ pub(super) fn render_bars(world: &World, digest: &Digest, theme: &Theme, area: R
     let dirs = &world.logs.dirs;
     let is_merged = dirs.len() > usize::from(area.height);
     let activity = Activity::of(world).filter(|activity| match activity {
-        Activity::Startup(boot) => boot.has_logs_to_load(),
+        Activity::Startup(startup) => startup.has_logs_to_load(),
         Activity::Preflight(_) | Activity::Scan(_) | Activity::Apply(_) => true,
     });
     let is_merged = is_merged || matches!(activity, Some(Activity::Preflight(_)));
@@ -299,13 +299,13 @@ fn has_odd_dir(world: &World) -> bool {
 }
 
 fn is_offline(world: &World, dir: &DirRow) -> bool {
-    let report = current_startup(world).and_then(|boot| boot.dir(dir));
+    let report = current_startup(world).and_then(|startup| startup.dir(dir));
     report.is_some_and(|report| report.offline)
 }
 
 /// Returns how the broker left a log dir. A running broker has no shutdown marker, so its absence means nothing then.
 fn shutdown_label(world: &World, dir: Option<&DirRow>) -> &'static str {
-    match (world.presence(), dir.map(|dir| dir.stop)) {
+    match (world.broker_state(), dir.map(|dir| dir.stop)) {
         _ if dir.is_some_and(|dir| world.is_offline(&dir.path)) => "offline",
         (Some(BrokerRunState::Running { .. }), _) => "in use",
         _ if dir.is_some_and(|dir| world.logs.has_own_marker(&dir.path)) => "recovered",

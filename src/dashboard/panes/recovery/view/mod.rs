@@ -255,7 +255,7 @@ fn table_lines(state: &State) -> u16 {
 }
 
 fn needs_decision(state: &State) -> bool {
-    state.selected_log().is_some_and(|row| row.boot.is_none() && row.open_ask().is_some())
+    state.selected_log().is_some_and(|row| row.startup.is_none() && row.open_ask().is_some())
 }
 
 /// Says why the table is empty, or what the filter and the marks select.

@@ -212,7 +212,7 @@ impl<'a> Listing<'a> {
             }),
             ListingColumn::Size => plain(row.bytes.map(text::bytes)),
             ListingColumn::CrashCost if row.is_metadata_log() => plain(None),
-            ListingColumn::CrashCost => plain(row.boot_reads.map(text::bytes)),
+            ListingColumn::CrashCost => plain(row.startup_reads.map(text::bytes)),
             ListingColumn::Rate => plain(meter().and_then(|meter| meter.rate).map(text::rate)),
             ListingColumn::TimeLeft => plain(meter().and_then(|meter: Meter| meter.seconds_left).map(text::duration)),
             ListingColumn::Loss if row.status() == RowStatus::Waiting => plain(None),
@@ -232,7 +232,7 @@ impl<'a> Listing<'a> {
     /// Returns the log dir of a partition, with the number of the Kafka thread that is recovering it.
     fn dir(&self, row: &PartitionRow) -> Option<String> {
         let label = &self.world.logs.dir_of(row)?.label;
-        let mut works = self.world.booting().into_iter().flat_map(|boot| &boot.report.works);
+        let mut works = self.world.is_starting().into_iter().flat_map(|startup| &startup.report.works);
         Some(match works.find(|work| work.name == row.dir_name) {
             Some(work) => format!("{label} #{}", work.thread),
             None => label.clone(),

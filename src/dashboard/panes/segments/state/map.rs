@@ -315,7 +315,7 @@ impl SegmentMarks {
         }
         for row in logs.rows().filter(|row| has_current_findings(row)) {
             let Some(dir) = logs.dir_of(row) else { continue };
-            for finding in row.findings.iter().filter(|finding| row.boot.is_none() || finding.survives_startup()) {
+            for finding in row.findings.iter().filter(|finding| row.startup.is_none() || finding.survives_startup()) {
                 add(&row.dir_name, SegmentMark::of_finding(finding, &row.findings, dir.path.clone()));
             }
         }

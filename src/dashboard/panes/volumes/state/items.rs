@@ -180,7 +180,7 @@ pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&File
                 let mut entry = SummedItem::new(UsageKey::Entry(foreign.name.clone()));
                 let note = "Kafka does not start with this directory in a log dir. Move it out.";
                 entry.item.usage = foreign.usage;
-                entry.item.note = foreign.stops_boot.then(|| note.to_owned());
+                entry.item.note = foreign.stops_startup.then(|| note.to_owned());
                 entry
             });
             let logs = logs_with(kind).map(|log| SummedItem::of_log(&row.facts, log, kind));

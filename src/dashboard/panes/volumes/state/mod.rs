@@ -615,7 +615,7 @@ mod tests {
                 log("x-0.1-stray", UsageKind::StrayDirs, 50),
             ],
             own: Usage { files: 4, len: 8, allocated: 16 },
-            foreign: vec![ForeignEntry { name: "lost+found".to_owned(), usage: Usage::default(), stops_boot: true }],
+            foreign: vec![ForeignEntry { name: "lost+found".to_owned(), usage: Usage::default(), stops_startup: true }],
             is_whole: true,
         };
         let of_dir = VolumeFacts {
