@@ -183,8 +183,7 @@ impl<'a> AdminRun<'a> {
         let is_stale = error.code == ErrorCode::PlanStale;
         let again = |request: &AdminRequest| self.live.run(self.admin().passing_plan(request));
         let next = if is_stale && self.retried.and_then(again).is_some() {
-            let code = Some(error.code.name());
-            subcommand_step(self.context, "make the plan again", &self.arguments, code)
+            subcommand_step(self.context, "make the plan again", &self.arguments, Some(error.code.name()))
         } else {
             Proposal::outside(&error).shown
         };
@@ -257,16 +256,16 @@ impl<'a> AdminRun<'a> {
     /// Returns whether a change whose old values are saved should be kept, and the command that keeps or restores it.
     fn later_command(&self, plan: &AdminPlan) -> Option<(bool, String)> {
         let parts = plan.parts();
+        let command =
+            |request: AdminRequest| request.command_line().apply().with(&planning_options(self.context)).to_string();
         let restore = match parts {
             [only] => restore_command(self.context, only)?,
-            _ => {
-                AdminRequest::restoring(parts)?.command_line().apply().with(&planning_options(self.context)).to_string()
-            }
+            _ => command(AdminRequest::restoring(parts)?),
         };
         if parts.iter().all(AdminChange::limits_size)
             && let Some(keep) = AdminRequest::keeping(parts)
         {
-            return Some((true, keep.command_line().apply().with(&planning_options(self.context)).to_string()));
+            return Some((true, command(keep)));
         }
         Some((false, restore))
     }
@@ -278,8 +277,7 @@ impl<'a> AdminRun<'a> {
         }
         let _ = error.write(&mut output::stderr());
         let next = Proposal::outside(&error).shown;
-        let cause = Some(error.to_string());
-        self.finish(plan, error.exit, &next, cause, Some(error.code))
+        self.finish(plan, error.exit, &next, Some(error.to_string()), Some(error.code))
     }
 
     fn write_plan(&mut self, plan: &AdminPlan) -> Result<(), OpError> {
@@ -335,8 +333,7 @@ impl<'a> AdminRun<'a> {
             Err(refusal) => {
                 let label = output::warning("This plan cannot be applied:");
                 verdict::write_styled(out, Style::Warning, format!("{label} {}.", refusal.in_one_line()))?;
-                let mut hints = refusal.hints.iter();
-                hints.try_for_each(|hint| output::next(out, hint))?;
+                refusal.hints.iter().try_for_each(|hint| output::next(out, hint))?;
                 Ok(Proposal::outside(&refusal).shown)
             }
         }
@@ -411,13 +408,9 @@ impl FreedReport<'_> {
             !freed.so_far.brokers.is_empty()
         };
         if is_final && !self.json {
-            let context = self.context;
-            let live = self.live;
+            let Self { context, live, watch, .. } = *self;
             let local = Host::find(context, HostAccess::FILES).ok();
-            let host = live.host.as_ref();
-            let local = local.as_ref();
-            let reasons = self.watch.why_segments_remain(context, &live.client, host, local);
-            let reasons = live.run(reasons)?;
+            let reasons = live.run(watch.why_segments_remain(context, &live.client, live.host.as_ref(), local.as_ref()))?;
             writeln!(out, "\n{}", output::heading("Remaining segments"))?;
             for reason in reasons {
                 output::paragraph(out, 2, reason)?;
@@ -461,7 +454,7 @@ impl FreedReport<'_> {
         }
         for broker in &freed.brokers {
             JsonReport::new(out).line(&JsonLine::Freed(FreedLine {
-                topic: self.watch.topic().to_owned(),
+                topic: self.watch.topic.clone(),
                 broker: broker.broker,
                 before_bytes: broker.before.unwrap_or(0),
                 bytes: broker.now,
@@ -479,9 +472,7 @@ impl FreedReport<'_> {
 
 fn write_freed_table(sample: &FreedSample, waits_for_cleaner: bool, out: &mut dyn Write) -> Result<(), OpError> {
     let freed = &sample.so_far;
-    let expected = freed
-        .promised
-        .map_or_else(String::new, |expected| format!(" (expected: at most {} on each broker)", bytes(expected)));
+    let expected = freed.promised.map_or_default(|size| format!(" (expected: at most {} on each broker)", bytes(size)));
     writeln!(out, "\n{}{expected}", output::heading("Freed so far"))?;
     let headings = ["BROKER", "FREED", "BEFORE", "NOW", "RECORDS DELETED"];
     let mut table = Table::new(&headings.map(|name| (name, Align::Right))).indented(2);

@@ -13,10 +13,6 @@ pub struct Address {
 
 impl Address {
     /// Parses `HOST:PORT` or `[IPV6]:PORT`, with an optional `PROTOCOL://` prefix.
-    ///
-    /// # Errors
-    ///
-    /// Returns a message for the user if `text` has another form.
     pub fn parse(text: &str) -> Result<Self, String> {
         let error = || format!("\"{text}\" is not of the form HOST:PORT");
         let bare = text.trim();
@@ -33,10 +29,6 @@ impl Address {
     }
 
     /// Parses a comma-separated list of addresses.
-    ///
-    /// # Errors
-    ///
-    /// Fails if an entry is invalid or the list is empty.
     pub fn parse_list(text: &str) -> Result<Vec<Self>, String> {
         let entries = text.split(',').map(str::trim);
         let list: Vec<_> = entries.filter(|entry| !entry.is_empty()).map(Self::parse).collect::<Result<_, _>>()?;

@@ -1,25 +1,6 @@
 //! The requests that krescue sends, each with the layout of its response (Kafka's message definitions, 2.8 to 4.x).
 
-use kafka_protocol::messages::{
-    AlterClientQuotasRequest, AlterClientQuotasResponse, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse,
-    ApiVersionsRequest, ApiVersionsResponse, DeleteRecordsRequest, DeleteRecordsResponse, DescribeAclsRequest,
-    DescribeAclsResponse, DescribeClientQuotasRequest, DescribeClientQuotasResponse, DescribeConfigsRequest,
-    DescribeConfigsResponse, DescribeGroupsRequest, DescribeGroupsResponse, DescribeLogDirsRequest,
-    DescribeLogDirsResponse, DescribeProducersRequest, DescribeProducersResponse, DescribeQuorumRequest,
-    DescribeQuorumResponse, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, FetchRequest,
-    FetchResponse, FetchSnapshotRequest, FetchSnapshotResponse, FindCoordinatorRequest, FindCoordinatorResponse,
-    IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, ListGroupsRequest, ListGroupsResponse,
-    ListOffsetsRequest, ListOffsetsResponse, MetadataRequest, MetadataResponse, OffsetCommitRequest,
-    OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse, OffsetForLeaderEpochRequest,
-    OffsetForLeaderEpochResponse, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
-    SaslHandshakeResponse,
-};
-use kafka_protocol::messages::{
-    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ConsumerGroupDescribeRequest,
-    ConsumerGroupDescribeResponse, DescribeTransactionsRequest, DescribeTransactionsResponse, ElectLeadersRequest,
-    ElectLeadersResponse, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
-    ListTransactionsRequest, ListTransactionsResponse, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
-};
+use kafka_protocol::messages;
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message};
 
 use super::shape::Kind::{Array, Bytes, Fixed, Numbers, Optional, Struct, TaggedArray, Text, Texts};
@@ -27,35 +8,33 @@ use super::shape::{Shape, ShapeField, all, between, since};
 
 /// A request type, with its API key and its response type.
 pub trait Api: Message + Encodable + HeaderVersion + 'static {
-    /// The API key that identifies the request on the wire.
     const KEY: i16;
     /// Kafka's name of the API, such as `Metadata`.
     const NAME: &'static str;
     /// The highest version that krescue sends. A later one may have another layout, or identify topics only by id.
     const MAX: i16;
-    /// The wire layout of the response.
     const SHAPE: Shape;
-    /// The message that a broker responds with.
     type Response: Message + Decodable + HeaderVersion;
 }
 
 /// Implements [`Api`] from the key, the name, the highest version, the first flexible version and the layout.
 macro_rules! api {
-    ($request:ty => $response:ty, $key:literal, $name:literal, ..=$most:literal, $flexible:literal, $fields:expr) => {
-        api!($request => $response, $key, $name, ..=$most, $flexible, $fields, &[]);
+    ($request:ident => $response:ident, $key:literal, $name:literal, ..=$max:literal, $flexible:literal,
+     $fields:expr) => {
+        api!($request => $response, $key, $name, ..=$max, $flexible, $fields, &[]);
     };
-    ($request:ty => $response:ty, $key:literal, $name:literal, ..=$most:literal, $flexible:literal, $fields:expr,
+    ($request:ident => $response:ident, $key:literal, $name:literal, ..=$max:literal, $flexible:literal, $fields:expr,
      $tagged:expr) => {
-        impl Api for $request {
+        impl Api for messages::$request {
             const KEY: i16 = $key;
             const NAME: &'static str = $name;
-            const MAX: i16 = $most;
+            const MAX: i16 = $max;
             const SHAPE: Shape = Shape {
                 flexible: $flexible,
                 fields: $fields,
                 tagged: $tagged,
             };
-            type Response = $response;
+            type Response = messages::$response;
         }
     };
 }
@@ -323,10 +302,6 @@ api!(FetchSnapshotRequest => FetchSnapshotResponse, 59, "FetchSnapshot", ..=1, 0
 &[(0, Array(&[INT, TEXT, SHORT]))]);
 
 /// Decodes `frame` as a response of API `key` with correlation id 1, for callers such as fuzzers that only have bytes.
-///
-/// # Errors
-///
-/// Fails if the frame is not such a response or krescue does not use the API.
 #[cfg(feature = "testing")]
 pub fn decode_any(key: i16, version: i16, frame: &[u8]) -> Result<(), super::frame::MessageError> {
     use super::frame::{MessageError, decode_response};
@@ -339,37 +314,37 @@ pub fn decode_any(key: i16, version: i16, frame: &[u8]) -> Result<(), super::fra
         (A::KEY, decode::<A>)
     }
     let all = [
-        of::<ApiVersionsRequest>(),
-        of::<SaslHandshakeRequest>(),
-        of::<SaslAuthenticateRequest>(),
-        of::<MetadataRequest>(),
-        of::<DescribeTopicPartitionsRequest>(),
-        of::<ListOffsetsRequest>(),
-        of::<DescribeLogDirsRequest>(),
-        of::<OffsetForLeaderEpochRequest>(),
-        of::<DescribeConfigsRequest>(),
-        of::<IncrementalAlterConfigsRequest>(),
-        of::<DeleteRecordsRequest>(),
-        of::<AlterReplicaLogDirsRequest>(),
-        of::<DescribeClientQuotasRequest>(),
-        of::<AlterClientQuotasRequest>(),
-        of::<DescribeQuorumRequest>(),
-        of::<ListGroupsRequest>(),
-        of::<OffsetFetchRequest>(),
-        of::<DescribeGroupsRequest>(),
-        of::<ConsumerGroupDescribeRequest>(),
-        of::<FindCoordinatorRequest>(),
-        of::<OffsetCommitRequest>(),
-        of::<DescribeAclsRequest>(),
-        of::<DescribeProducersRequest>(),
-        of::<FetchRequest>(),
-        of::<ListTransactionsRequest>(),
-        of::<DescribeTransactionsRequest>(),
-        of::<WriteTxnMarkersRequest>(),
-        of::<FetchSnapshotRequest>(),
-        of::<ElectLeadersRequest>(),
-        of::<AlterPartitionReassignmentsRequest>(),
-        of::<ListPartitionReassignmentsRequest>(),
+        of::<messages::ApiVersionsRequest>(),
+        of::<messages::SaslHandshakeRequest>(),
+        of::<messages::SaslAuthenticateRequest>(),
+        of::<messages::MetadataRequest>(),
+        of::<messages::DescribeTopicPartitionsRequest>(),
+        of::<messages::ListOffsetsRequest>(),
+        of::<messages::DescribeLogDirsRequest>(),
+        of::<messages::OffsetForLeaderEpochRequest>(),
+        of::<messages::DescribeConfigsRequest>(),
+        of::<messages::IncrementalAlterConfigsRequest>(),
+        of::<messages::DeleteRecordsRequest>(),
+        of::<messages::AlterReplicaLogDirsRequest>(),
+        of::<messages::DescribeClientQuotasRequest>(),
+        of::<messages::AlterClientQuotasRequest>(),
+        of::<messages::DescribeQuorumRequest>(),
+        of::<messages::ListGroupsRequest>(),
+        of::<messages::OffsetFetchRequest>(),
+        of::<messages::DescribeGroupsRequest>(),
+        of::<messages::ConsumerGroupDescribeRequest>(),
+        of::<messages::FindCoordinatorRequest>(),
+        of::<messages::OffsetCommitRequest>(),
+        of::<messages::DescribeAclsRequest>(),
+        of::<messages::DescribeProducersRequest>(),
+        of::<messages::FetchRequest>(),
+        of::<messages::ListTransactionsRequest>(),
+        of::<messages::DescribeTransactionsRequest>(),
+        of::<messages::WriteTxnMarkersRequest>(),
+        of::<messages::FetchSnapshotRequest>(),
+        of::<messages::ElectLeadersRequest>(),
+        of::<messages::AlterPartitionReassignmentsRequest>(),
+        of::<messages::ListPartitionReassignmentsRequest>(),
     ];
     let found = all.iter().find(|(known, _)| *known == key);
     let (_, decode) = found.ok_or_else(|| MessageError::Value(format!("no API {key}")))?;

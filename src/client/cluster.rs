@@ -27,11 +27,9 @@ const MAX_RECONNECT_BACK_OFF: Duration = Duration::from_secs(1);
 /// A broker as listed in the cluster metadata.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BrokerNode {
-    /// The broker's `node.id` or `broker.id`.
     pub id: i32,
     /// The broker's advertised address.
     pub address: Address,
-    /// The broker's `broker.rack`, if set.
     pub rack: Option<String>,
 }
 
@@ -130,7 +128,6 @@ impl Client {
         self.unconfirmed.as_deref()
     }
 
-    /// Returns the configuration that the client was created with.
     pub fn config(&self) -> &ClientConfig {
         &self.config
     }
@@ -145,7 +142,6 @@ impl Client {
         self.security.broker_login.as_deref()
     }
 
-    /// Returns how many requests were sent.
     pub(crate) fn requests(&self) -> u64 {
         self.requests.load(Ordering::Relaxed)
     }
@@ -169,20 +165,13 @@ impl Client {
     ///
     /// A connection that was closed or whose SASL session expires is replaced first. A read is sent again if an old
     /// connection breaks under it.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker is unreachable, times out or sends an invalid response.
     pub async fn ask<A: Api>(
         &self,
         whom: Recipient,
         build: impl Fn(i16) -> A,
     ) -> Result<(A::Response, i16), ClientError> {
         match whom {
-            Recipient::Broker(id) => {
-                let address = self.address(id).ok_or(ClientError::UnknownBroker(id))?;
-                self.ask_at(ConnectionKey::Broker(id), &address, &build).await
-            }
+            Recipient::Broker(id) => self.ask_at(ConnectionKey::Broker(id), &self.address(id)?, &build).await,
             Recipient::Controller => {
                 let controller = self.known().controller;
                 self.ask_any(controller, &build).await
@@ -193,10 +182,6 @@ impl Client {
 
     /// Like [`Client::ask`], but retries retriable errors for up to `limit`. `check` extracts the error from a
     /// response. A change that is not idempotent is not sent again after its response was lost.
-    ///
-    /// # Errors
-    ///
-    /// Returns the error of the last attempt.
     pub async fn ask_with_retries<A: Api>(
         &self,
         whom: Recipient,
@@ -231,18 +216,13 @@ impl Client {
             tokio::time::sleep(wait).await;
             wait = (wait * 2).min(MAX_BACK_OFF);
             // The brokers or the controller may have changed.
-            let _ = self.refresh().await;
+            let _ = self.metadata(Some(&[])).await;
         }
     }
 
     /// Returns the API versions that broker `id` supports, connecting if necessary.
-    ///
-    /// # Errors
-    ///
-    /// Fails as [`Client::ask`] does.
     pub async fn versions(&self, id: i32) -> Result<Versions, ClientError> {
-        let address = self.address(id).ok_or(ClientError::UnknownBroker(id))?;
-        self.connect(ConnectionKey::Broker(id), &address, RequestEffect::Reads).await
+        self.connect(ConnectionKey::Broker(id), &self.address(id)?, RequestEffect::Reads).await
     }
 
     /// Prepares a connection for a request with this `effect`, and returns the broker's API versions.
@@ -256,7 +236,7 @@ impl Client {
         let mut node = node.lock().await;
         node.drop_if_stale(address, effect);
         let connection = self.connected(&mut node, address).await?;
-        Ok(connection.versions().clone())
+        Ok(connection.versions.clone())
     }
 
     fn known(&self) -> MutexGuard<'_, KnownBrokers> {
@@ -265,14 +245,15 @@ impl Client {
 
     /// Waits until a broker whose last request has failed may be tried again.
     pub(crate) async fn wait_for_backoff(&self, broker: i32) {
-        let end = self.node(ConnectionKey::Broker(broker)).lock().await.backoff_end();
+        let node = self.node(ConnectionKey::Broker(broker));
+        let end = node.lock().await.failure.as_ref().map(|failure| failure.at + failure.wait);
         if let Some(end) = end {
             tokio::time::sleep(end.saturating_duration_since(Instant::now())).await;
         }
     }
 
-    fn address(&self, id: i32) -> Option<Address> {
-        self.known().brokers.get(&id).cloned()
+    fn address(&self, id: i32) -> Result<Address, ClientError> {
+        self.known().brokers.get(&id).cloned().ok_or(ClientError::UnknownBroker(id))
     }
 
     fn node(&self, key: ConnectionKey) -> Arc<AsyncMutex<BrokerConnection>> {
@@ -284,8 +265,7 @@ impl Client {
     /// come first, and those that have failed last, so that a frozen broker does not cost a timeout on every request.
     fn candidates(&self, preferred: Option<i32>) -> Vec<(ConnectionKey, Address)> {
         let known = self.known();
-        let brokers = known.brokers.iter();
-        let brokers = brokers.map(|(id, address)| (ConnectionKey::Broker(*id), address.clone()));
+        let brokers = known.brokers.iter().map(|(id, address)| (ConnectionKey::Broker(*id), address.clone()));
         let bootstrap = self.config.bootstrap.iter().chain(&known.fallback);
         let bootstrap = bootstrap.map(|address| (ConnectionKey::Bootstrap(address.clone()), address.clone()));
         let mut all: Vec<_> = brokers.chain(bootstrap).collect();
@@ -293,7 +273,7 @@ impl Client {
             all.swap(0, at);
         }
         drop(known);
-        let has_failed = |key: &ConnectionKey| self.node(key.clone()).try_lock().is_ok_and(|node| node.has_failed());
+        let has_failed = |key: &ConnectionKey| self.node(key.clone()).try_lock().is_ok_and(|node| node.failure.is_some());
         let failed = all.iter().filter(|(key, _)| has_failed(key));
         let failed: Vec<_> = failed.map(|(_, address)| address.clone()).collect();
         let preferred = preferred.map(ConnectionKey::Broker);
@@ -329,9 +309,7 @@ impl Client {
                     | ClientError::Login { .. }
                     | ClientError::Unsupported { .. }
                     | ClientError::NotRecorded { .. }),
-                ) => {
-                    return Err(error);
-                }
+                ) => return Err(error),
                 Err(error) if effect.forbids_repeat(&error) => return Err(error),
                 Err(error) => {
                     if matches!(error, ClientError::TimedOut { .. }) {
@@ -367,7 +345,7 @@ impl Client {
         loop {
             let connection = self.connected(&mut node, address).await?;
             let answer = connection.ask(build).await;
-            self.requests.fetch_add(connection.take_sent(), Ordering::Relaxed);
+            self.requests.fetch_add(std::mem::take(&mut connection.sent), Ordering::Relaxed);
             match &answer {
                 // The broker may have closed the old connection just as the request left.
                 Err(ClientError::Broken { .. }) if may_repeat => {
@@ -375,7 +353,7 @@ impl Client {
                     (node.connection, may_repeat) = (None, false);
                     continue;
                 }
-                Err(error) if connection.is_broken() => {
+                Err(error) if connection.broken => {
                     node.failed(address, Instant::now(), error.in_one_line());
                 }
                 _ => node.succeeded(),
@@ -409,22 +387,15 @@ impl Client {
         node: &'a mut BrokerConnection,
         address: &Address,
     ) -> Result<&'a mut Connection, ClientError> {
-        if node.connection.is_none() {
-            if let Some((ago, cause)) = node.backing_off(address, Instant::now()) {
-                return Err(ClientError::BackingOff { address: address.to_string(), ago, cause });
-            }
-            match self.open(address).await {
-                Ok(connection) => node.connection = Some(connection),
-                Err(error) => {
-                    node.failed(address, Instant::now(), error.in_one_line());
-                    return Err(error);
-                }
-            }
+        if let Some(connection) = node.connection.take() {
+            return Ok(node.connection.insert(connection));
         }
-        node.connection.as_mut().ok_or_else(|| ClientError::Connect {
-            address: address.to_string(),
-            source: std::io::ErrorKind::NotConnected.into(),
-        })
+        if let Some((ago, cause)) = node.backing_off(address, Instant::now()) {
+            return Err(ClientError::BackingOff { address: address.to_string(), ago, cause });
+        }
+        let opened = self.open(address).await;
+        let connection = opened.inspect_err(|error| node.failed(address, Instant::now(), error.in_one_line()))?;
+        Ok(node.connection.insert(connection))
     }
 }
 
@@ -442,7 +413,6 @@ pub(super) fn check_error_code(
     Err(ClientError::Refused { what, code, message: message.map(str::to_owned).filter(|text| !text.is_empty()) })
 }
 
-/// The connection state of one broker.
 #[derive(Default)]
 struct BrokerConnection {
     connection: Option<Connection>,
@@ -460,7 +430,7 @@ impl BrokerConnection {
     /// Drops a connection that cannot carry a request with this `effect` to `address`. That is not a failure.
     fn drop_if_stale(&mut self, address: &Address, effect: RequestEffect) {
         let reason = self.connection.as_ref().and_then(|connection| {
-            let has_moved = connection.address() != address;
+            let has_moved = connection.address != *address;
             has_moved.then_some("the broker has a new address").or_else(|| connection.why_stale(effect))
         });
         if let Some(reason) = reason {
@@ -475,15 +445,6 @@ impl BrokerConnection {
         let ago = now.saturating_duration_since(failure.at);
         // A broker with a new address is tried immediately.
         (failure.address == *address && ago < failure.wait).then(|| (ago, failure.cause.clone()))
-    }
-
-    fn backoff_end(&self) -> Option<Instant> {
-        self.failure.as_ref().map(|failure| failure.at + failure.wait)
-    }
-
-    /// Checks whether the last attempt to reach the broker has failed.
-    fn has_failed(&self) -> bool {
-        self.failure.is_some()
     }
 
     /// Records a failure and doubles the backoff.

@@ -1,6 +1,5 @@
 //! The client's configuration, read from the same keys as the `--command-config` file of Kafka's tools.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use super::address::Address;
@@ -8,69 +7,34 @@ use super::error::ClientError;
 use super::jaas::SaslLogin;
 use super::keys::Keys;
 use super::sasl::Authenticator;
-use super::secret::Secret;
-use super::tls::{TlsOptions, read_settings};
+use super::tls::TlsConfig;
 
 /// The addresses, security and timeouts for connecting to brokers.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct ClientConfig {
     /// The addresses that the client uses to discover the cluster.
     pub bootstrap: Vec<Address>,
-    /// The `client.id` sent with each request.
     pub client_id: String,
-    pub transport: Transport,
+    /// It is `None` for unencrypted TCP.
+    pub(super) tls: Option<TlsConfig>,
     /// `request.timeout.ms`: the timeout of one request.
     pub request_timeout: Duration,
     /// `socket.connection.setup.timeout.ms`: the timeout for connecting including TLS, and for each step of the login.
     pub connect_timeout: Duration,
 }
 
-/// The encryption of a connection.
-#[derive(Debug, Clone)]
-pub enum Transport {
-    /// Unencrypted TCP.
-    Plain,
-    /// TLS over TCP.
-    Tls(TlsConfig),
-}
-
-/// The certificates and checks of a TLS connection.
-#[derive(Debug, Clone)]
-pub struct TlsConfig {
-    /// The trusted certificates, or `None` to use those of the system.
-    pub trust: Option<Pem>,
-    /// The client's certificate chain and private key, for mutual TLS.
-    pub identity: Option<(Pem, Pem)>,
-    /// Whether the broker's host name must match its certificate (`ssl.endpoint.identification.algorithm=https`).
-    pub check_name: bool,
-}
-
-/// PEM text, or the file of a store.
-#[derive(Debug, Clone)]
-pub enum Pem {
-    /// PEM text given inline in the configuration.
-    Text(Secret),
-    /// The path of a PEM, JKS or PKCS12 file.
-    File(PathBuf),
-}
-
 /// A SASL mechanism and its credentials.
 #[derive(Debug, Clone)]
 pub(crate) struct Sasl {
-    /// The value of `sasl.mechanism`.
     pub mechanism: Mechanism,
-    /// The credentials from `sasl.jaas.config`.
     pub login: SaslLogin,
 }
 
 /// A SASL mechanism that takes a user name and a password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mechanism {
-    /// SASL with `sasl.mechanism=PLAIN`.
     Plain,
-    /// SASL with `sasl.mechanism=SCRAM-SHA-256`.
     ScramSha256,
-    /// SASL with `sasl.mechanism=SCRAM-SHA-512`.
     ScramSha512,
 }
 
@@ -85,68 +49,34 @@ impl Mechanism {
     }
 }
 
-const REQUEST_TIMEOUT: &str = "request.timeout.ms";
-const CONNECT_TIMEOUT: &str = "socket.connection.setup.timeout.ms";
-const DEFAULT_REQUEST_TIMEOUT_MS: u64 = 30_000;
-const DEFAULT_CONNECT_TIMEOUT_MS: u64 = 10_000;
-
 impl ClientConfig {
-    /// Returns the configuration that connects to `bootstrap` without security.
-    pub(crate) fn plaintext(bootstrap: Vec<Address>) -> Self {
-        Self {
-            bootstrap,
-            client_id: "krescue".to_owned(),
-            transport: Transport::Plain,
-            request_timeout: Duration::from_millis(DEFAULT_REQUEST_TIMEOUT_MS),
-            connect_timeout: Duration::from_millis(DEFAULT_CONNECT_TIMEOUT_MS),
-        }
-    }
-
-    /// Reads the configuration and the credentials. Unrelated keys, such as producer settings, are ignored.
+    /// Reads the configuration and the credentials, without any address. Unrelated keys, such as producer settings, are
+    /// ignored.
+    ///
+    /// `default_timeout` applies where `keys` set no timeout. A longer request timeout applies to the login too.
     pub(super) fn read(
-        bootstrap: Vec<Address>,
         keys: Keys<'_>,
-    ) -> Result<(Self, TlsOptions, Option<Authenticator>), ClientError> {
-        let mut config = Self::plaintext(bootstrap);
-        if let Some(id) = keys.text("client.id") {
-            id.clone_into(&mut config.client_id);
-        }
-        if let Some(limit) = keys.millis(REQUEST_TIMEOUT)? {
-            config.request_timeout = limit;
-        }
-        if let Some(limit) = keys.millis(CONNECT_TIMEOUT)? {
-            config.connect_timeout = limit;
-        }
+        default_timeout: Duration,
+    ) -> Result<(Self, Option<Authenticator>), ClientError> {
+        let request_timeout = keys.millis("request.timeout.ms")?.unwrap_or(default_timeout);
+        let connect_timeout = keys.millis("socket.connection.setup.timeout.ms")?;
         let protocol = keys.text("security.protocol").unwrap_or("PLAINTEXT");
         let (uses_tls, uses_sasl) = match protocol.to_ascii_uppercase().as_str() {
             "PLAINTEXT" => (false, false),
             "SSL" => (true, false),
             "SASL_PLAINTEXT" => (false, true),
             "SASL_SSL" => (true, true),
-            _ => {
-                let expected = "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
-                return Err(keys.unexpected("security.protocol", expected));
-            }
+            _ => return Err(keys.unexpected("security.protocol", "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")),
         };
-        let mut options = TlsOptions::default();
-        options.owner = keys.1.clone();
-        if uses_tls {
-            let tls;
-            (tls, options) = read_settings(keys)?;
-            config.transport = Transport::Tls(tls);
-        }
+        let config = Self {
+            bootstrap: Vec::new(),
+            client_id: keys.text("client.id").unwrap_or("krescue").to_owned(),
+            tls: uses_tls.then(|| TlsConfig::read(keys)).transpose()?,
+            request_timeout,
+            connect_timeout: connect_timeout.unwrap_or(default_timeout.max(request_timeout)),
+        };
         let authenticator = uses_sasl.then(|| Authenticator::read(keys)).transpose()?;
-        Ok((config, options, authenticator))
-    }
-
-    /// Uses `default` for each timeout that `keys` does not set. A longer request timeout applies to the login too.
-    pub(super) fn default_timeouts_to(&mut self, default: Duration, keys: Keys<'_>) {
-        if keys.text(REQUEST_TIMEOUT).is_none() {
-            self.request_timeout = default;
-        }
-        if keys.text(CONNECT_TIMEOUT).is_none() {
-            self.connect_timeout = default.max(self.request_timeout);
-        }
+        Ok((config, authenticator))
     }
 }
 
@@ -154,14 +84,13 @@ impl ClientConfig {
 mod tests {
     use super::*;
     use crate::client::SettingsOwner;
+    use crate::client::tls::Pem;
     use crate::format::properties::Properties;
 
     fn config(text: &str) -> Result<(ClientConfig, Option<Authenticator>), String> {
         let properties = Properties::parse(text.as_bytes()).unwrap();
-        match ClientConfig::read(Vec::new(), Keys(&properties, &SettingsOwner::Operator)) {
-            Ok((config, _, authenticator)) => Ok((config, authenticator)),
-            Err(error) => Err(format!("{error} {error:?}")),
-        }
+        ClientConfig::read(Keys(&properties, &SettingsOwner::Operator), Duration::from_mins(1))
+            .map_err(|error| format!("{error} {error:?}"))
     }
 
     #[test]
@@ -174,7 +103,7 @@ mod tests {
         assert_eq!(sasl.mechanism, Mechanism::ScramSha512);
         assert_eq!(sasl.login.password.expose(), "b;c");
         assert_eq!(config.request_timeout, Duration::from_secs(5));
-        let Transport::Tls(tls) = config.transport else { panic!("TLS is on") };
+        let tls = config.tls.unwrap();
         assert!(!tls.check_name && tls.identity.is_none());
         assert!(matches!(tls.trust, Some(Pem::File(file)) if file == std::path::Path::new("/t.pem")));
     }

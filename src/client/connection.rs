@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_protocol::protocol::StrBytes;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
 use tokio_rustls::rustls;
 use tracing::Instrument as _;
@@ -53,17 +52,18 @@ impl Peer {
 
 /// An established and authenticated connection.
 pub(super) struct Connection {
-    address: Address,
+    pub(super) address: Address,
     client_id: String,
-    timeout: Duration,
+    /// The timeout of a request. It differs during the login.
+    pub(super) timeout: Duration,
     peer: Peer,
     reader: FrameReader,
-    versions: Versions,
+    pub(super) versions: Versions,
     correlation: i32,
     /// A response is outstanding or was invalid, so the position in the stream is unknown.
-    broken: bool,
-    /// The number of requests sent since the last `take_sent`.
-    sent: u64,
+    pub(super) broken: bool,
+    /// The number of requests that the client has not counted yet.
+    pub(super) sent: u64,
     /// When the last response arrived.
     last_response: Instant,
     /// When the SASL session is about to expire. The broker closes the connection at the first request after its end.
@@ -82,8 +82,7 @@ impl Connection {
         // With TLS 1.3 a broker refuses the client's certificate only after the client has finished its handshake.
         established.instrument(span).await.map_err(|error| match error {
             ClientError::Broken { address, source } if tls::cause_of(&source).is_some() => {
-                let source = tls::explain(source);
-                ClientError::Tls { address, source }
+                ClientError::Tls { address, source: tls::explain(source) }
             }
             other => other,
         })
@@ -113,7 +112,8 @@ impl Connection {
             renew_at: None,
         };
         this.versions = this.fetch_versions().await?;
-        this.versions.log();
+        tracing::debug!(apis = this.versions.apis.len(), features = ?this.versions.features, "received API versions");
+        tracing::trace!(ranges_by_key = ?this.versions.apis, "supported API versions");
         if let Some(sasl) = &security.sasl {
             let begin = Instant::now();
             let lifetime = sasl.log_in(&mut this).await?;
@@ -122,25 +122,6 @@ impl Connection {
         this.timeout = config.request_timeout;
         tracing::debug!(elapsed = ?started.elapsed(), "connection is ready");
         Ok(this)
-    }
-
-    pub(super) fn address(&self) -> &Address {
-        &self.address
-    }
-
-    /// Returns the API versions that the broker supports.
-    pub(super) fn versions(&self) -> &Versions {
-        &self.versions
-    }
-
-    /// Returns whether the connection must be discarded.
-    pub(super) fn is_broken(&self) -> bool {
-        self.broken
-    }
-
-    /// Returns the current timeout of a request.
-    pub(super) fn timeout(&self) -> Duration {
-        self.timeout
     }
 
     /// Returns why a request with this `effect` needs a new connection, or `None` if this one can carry it.
@@ -163,11 +144,6 @@ impl Connection {
         }
     }
 
-    /// Returns how many requests were sent since the last call.
-    pub(super) fn take_sent(&mut self) -> u64 {
-        std::mem::take(&mut self.sent)
-    }
-
     async fn fetch_versions(&mut self) -> Result<Versions, ClientError> {
         let request = ApiVersionsRequest::default()
             .with_client_software_name(StrBytes::from_static_str("krescue"))
@@ -181,18 +157,13 @@ impl Connection {
         let unsupported = code.map(|code| i16::from_be_bytes(*code)) == Some(35);
         let response = if unsupported {
             tracing::debug!("falling back to ApiVersions version 0");
-            let request = ApiVersionsRequest::default();
-            self.send(&request, 0).await?
+            self.send(&ApiVersionsRequest::default(), 0).await?
         } else {
             self.decode::<ApiVersionsRequest>(&frame, API_VERSIONS)?
         };
         match KafkaError::of(response.error_code) {
             None => Ok(Versions::of(&response)),
-            Some(code) => Err(ClientError::Refused {
-                what: format!("reading the API versions of {}", self.address),
-                code,
-                message: None,
-            }),
+            Some(code) => Err(code.refusing(format!("reading the API versions of {}", self.address))),
         }
     }
 
@@ -226,8 +197,7 @@ impl Connection {
     }
 
     fn decode<A: Api>(&mut self, frame: &[u8], version: i16) -> Result<A::Response, ClientError> {
-        let decoded = decode_response::<A>(frame, version, self.correlation);
-        decoded.map_err(|error| {
+        decode_response::<A>(frame, version, self.correlation).map_err(|error| {
             self.broken = true;
             ClientError::Malformed { address: self.address.to_string(), what: A::NAME, cause: error.to_string() }
         })
@@ -286,21 +256,20 @@ impl Connection {
         let Peer::Socket(stream) = &mut self.peer else {
             return Err(broke(std::io::ErrorKind::NotConnected.into()));
         };
-        stream.write_all(bytes).await.map_err(broke)?;
-        stream.flush().await.map_err(broke)?;
-        let mut buffer = vec![0; READ_BUFFER_LEN];
+        stream.send(bytes).await.map_err(broke)?;
+        let mut buffer = Vec::with_capacity(READ_BUFFER_LEN);
         loop {
             let frame = self.reader.next_frame();
             let frame = frame.map_err(|source| ClientError::NotKafka { address: address.clone(), source })?;
             if let Some(frame) = frame {
                 return Ok(frame);
             }
-            let count = stream.read(&mut buffer).await.map_err(broke)?;
-            if count == 0 {
+            buffer.clear();
+            if stream.receive(&mut buffer).await.map_err(broke)? == 0 {
                 let closed = std::io::ErrorKind::UnexpectedEof;
                 return Err(broke(std::io::Error::new(closed, "closed by the broker")));
             }
-            self.reader.feed(buffer.get(..count).unwrap_or_default());
+            self.reader.feed(&buffer);
         }
     }
 }
@@ -309,7 +278,8 @@ impl Connection {
 #[derive(Debug, Clone, Default)]
 pub struct Versions {
     apis: BTreeMap<i16, (i16, i16)>,
-    features: BTreeMap<String, i16>,
+    /// The level of each feature, as it was when the connection was made.
+    pub(crate) features: BTreeMap<String, i16>,
 }
 
 impl Versions {
@@ -318,12 +288,6 @@ impl Versions {
         let features =
             response.finalized_features.iter().map(|feature| (feature.name.to_string(), feature.max_version_level));
         Self { apis: apis.collect(), features: features.collect() }
-    }
-
-    /// Logs a summary at debug level and every version range at trace level.
-    fn log(&self) {
-        tracing::debug!(apis = self.apis.len(), features = ?self.features, "received API versions");
-        tracing::trace!(ranges_by_key = ?self.apis, "supported API versions");
     }
 
     /// Returns the highest version that both sides support, or `None` if there is none.
@@ -336,11 +300,6 @@ impl Versions {
     /// Returns the broker's lowest and highest version; `None` if it lacks the API.
     pub(crate) fn of_api<A: Api>(&self) -> Option<(i16, i16)> {
         self.apis.get(&A::KEY).copied()
-    }
-
-    /// Returns the levels of the features that the cluster has finalized, as they were when the connection was made.
-    pub(crate) fn features(&self) -> &BTreeMap<String, i16> {
-        &self.features
     }
 }
 

@@ -7,30 +7,17 @@ use kafka_protocol::ResponseError;
 
 use super::frame::FrameError;
 
-/// A client error, with the broker, the request and the cause.
+/// A client error. Each `address` is a broker's `HOST:PORT`.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ClientError {
-    /// The TCP connection could not be established.
     #[error("cannot connect to {address}")]
-    Connect {
-        /// The broker's address, as `HOST:PORT`.
-        address: String,
-        /// The error from name resolution or the socket.
-        source: io::Error,
-    },
+    Connect { address: String, source: io::Error },
     /// An established connection was closed or reset.
     #[error("lost the connection to {address}")]
-    Broken {
-        /// The broker's address, as `HOST:PORT`.
-        address: String,
-        /// The error from the socket.
-        source: io::Error,
-    },
-    /// The broker did not respond in time.
+    Broken { address: String, source: io::Error },
     #[error("{address} did not answer {what} within {}", timeout_text(*limit))]
     TimedOut {
-        /// The broker's address, as `HOST:PORT`.
         address: String,
         /// The name of the API, or "the connection".
         what: &'static str,
@@ -39,60 +26,40 @@ pub enum ClientError {
     /// The peer does not use Kafka's framing: the port belongs to another service, or the listener has another security
     /// protocol.
     #[error("{address} did not respond with the Kafka protocol")]
-    NotKafka {
-        /// The broker's address, as `HOST:PORT`.
-        address: String,
-        /// The invalid frame length that the peer sent.
-        source: FrameError,
-    },
+    NotKafka { address: String, source: FrameError },
     /// The request could not be encoded or the response could not be decoded.
     #[error("the {what} response from {address} cannot be read: {cause}")]
     Malformed {
-        /// The broker's address, as `HOST:PORT`.
         address: String,
         /// The name of the API.
         what: &'static str,
-        /// The message of the encoder or decoder.
         cause: String,
     },
-    /// The broker and krescue have no version of an API in common.
     #[error("{address} and krescue have no {what} version in common (broker: {theirs}, krescue: {ours})")]
     Unsupported {
-        /// The broker's address, as `HOST:PORT`.
         address: String,
         /// The name of the API.
         what: &'static str,
         /// The broker's versions, `none` if it lacks the API.
         theirs: String,
-        /// The versions that krescue supports.
         ours: String,
     },
-    /// The broker responded with an error code.
     #[error("{what}: {code}{}", message.as_ref().map_or_default(|text| format!(": {text}")))]
     Refused {
         /// The operation and its subject, such as "deleting records of orders-0".
         what: String,
         code: KafkaError,
-        /// The error message in the response, if any.
         message: Option<String>,
     },
-    /// SASL authentication failed.
     #[error("{mechanism} authentication with {address} failed: {cause}")]
     Login {
-        /// The broker's address, as `HOST:PORT`.
         address: String,
         mechanism: String,
         /// The broker's message, or the step that failed. It never contains the password.
         cause: String,
     },
-    /// The TLS handshake failed.
     #[error("the TLS handshake with {address} failed")]
-    Tls {
-        /// The broker's address, as `HOST:PORT`.
-        address: String,
-        /// The error from rustls or the socket.
-        source: io::Error,
-    },
+    Tls { address: String, source: io::Error },
     /// The client's configuration cannot be used.
     #[error("{key}: {cause}")]
     Config {
@@ -101,33 +68,19 @@ pub enum ClientError {
         /// The reason. It never contains a secret.
         cause: String,
     },
-    /// None of the known brokers could be reached.
     #[error("no broker answers: {}", tried.join("; "))]
     NoBroker {
         /// One error message per attempted broker.
         tried: Vec<String>,
     },
-    /// The broker belongs to a different cluster than expected.
     #[error("the broker at {address} belongs to cluster {theirs}, but these log dirs belong to {ours}")]
-    OtherCluster {
-        /// The broker's address, as `HOST:PORT`.
-        address: String,
-        /// The cluster id that the broker reported.
-        theirs: String,
-        ours: String,
-    },
+    OtherCluster { address: String, theirs: String, ours: String },
     /// The broker id is not in the cluster metadata.
     #[error("broker {0} is offline or not part of the cluster")]
     UnknownBroker(i32),
     /// The last connection failed, and the reconnect backoff has not expired.
     #[error("waiting to reconnect to {address}, which failed {} ms ago: {cause}", ago.as_millis())]
-    BackingOff {
-        /// The broker's address, as `HOST:PORT`.
-        address: String,
-        /// The time since the failure.
-        ago: Duration,
-        cause: String,
-    },
+    BackingOff { address: String, ago: Duration, cause: String },
     /// The cluster of a demo has no answer: the request was not recorded, or is not simulated.
     #[error("this is a demo: its brokers have no answer to this {what} request")]
     NotRecorded {
@@ -147,12 +100,9 @@ fn timeout_text(limit: Duration) -> String {
 pub struct KafkaError(pub i16);
 
 impl KafkaError {
-    /// Kafka error code -1, `UNKNOWN_SERVER_ERROR`.
     pub(crate) const UNKNOWN_SERVER_ERROR: Self = Self(-1);
     pub(crate) const OFFSET_OUT_OF_RANGE: Self = Self(1);
-    /// Kafka error code 3, `UNKNOWN_TOPIC_OR_PARTITION`.
     pub(crate) const UNKNOWN_TOPIC_OR_PARTITION: Self = Self(3);
-    /// Kafka error code 5, `LEADER_NOT_AVAILABLE`.
     pub(crate) const LEADER_NOT_AVAILABLE: Self = Self(5);
     /// The node does not lead the partition. A controller that is not the active one answers this too.
     pub(crate) const NOT_LEADER_OR_FOLLOWER: Self = Self(6);
@@ -161,15 +111,24 @@ impl KafkaError {
     pub(crate) const INVALID_REPLICA_ASSIGNMENT: Self = Self(39);
     pub(crate) const TRANSACTIONAL_ID_AUTHORIZATION_FAILED: Self = Self(53);
     pub(crate) const TRANSACTIONAL_ID_NOT_FOUND: Self = Self(105);
-    /// `SECURITY_DISABLED`: there is no authorizer.
+    /// The cluster has no authorizer.
     pub(crate) const SECURITY_DISABLED: Self = Self(54);
-    /// Kafka error code 69, `GROUP_ID_NOT_FOUND`.
     pub(crate) const GROUP_ID_NOT_FOUND: Self = Self(69);
     pub(crate) const ELECTION_NOT_NEEDED: Self = Self(84);
 
     /// Returns the error of `code`; `None` for 0.
     pub fn of(code: i16) -> Option<Self> {
         (code != 0).then_some(Self(code))
+    }
+
+    /// Works like [`Self::of`], for a result.
+    pub(super) fn check(code: i16) -> Result<(), Self> {
+        Self::of(code).map_or(Ok(()), Err)
+    }
+
+    /// Returns the error of the operation `what`, which a broker has answered with this code.
+    pub(crate) fn refusing(self, what: String) -> ClientError {
+        ClientError::Refused { what, code: self, message: None }
     }
 
     /// Checks whether an ACL has denied the request.

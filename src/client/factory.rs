@@ -7,11 +7,11 @@ use tokio_rustls::rustls;
 
 use super::address::Address;
 use super::cluster::Client;
-use super::config::{ClientConfig, Mechanism, Transport};
+use super::config::{ClientConfig, Mechanism};
 use super::error::ClientError;
 use super::keys::{Keys, SettingsOwner};
 use super::sasl::Authenticator;
-use super::tls::{TlsOptions, rustls_config};
+use super::tls::rustls_config;
 use crate::format::properties::Properties;
 use crate::terms::printable::printable;
 
@@ -36,20 +36,6 @@ impl std::fmt::Debug for ClientFactory {
     }
 }
 
-impl Security {
-    fn open(config: &ClientConfig, options: &TlsOptions, sasl: Option<Authenticator>) -> Result<Self, ClientError> {
-        let (tls, subject) = match &config.transport {
-            Transport::Plain => None,
-            Transport::Tls(tls) => Some(rustls_config(tls, options)?),
-        }
-        .unzip();
-        let user = sasl.as_ref().map(|sasl| sasl.user().to_owned()).or(subject.flatten());
-        let broker_login =
-            if options.owner.is_broker() { user.map(|user| printable(&user).into_owned()) } else { None };
-        Ok(Self { tls, sasl, broker_login })
-    }
-}
-
 impl ClientFactory {
     /// Reads the properties of Kafka's clients, and opens the files that they name for their `owner`. `default_timeout`
     /// applies where they set no timeout.
@@ -61,11 +47,11 @@ impl ClientFactory {
         owner: &SettingsOwner,
         default_timeout: Duration,
     ) -> Result<Self, ClientError> {
-        let keys = Keys(properties, owner);
-        let (mut config, options, sasl) = ClientConfig::read(Vec::new(), keys)?;
-        config.default_timeouts_to(default_timeout, keys);
-        let security = Arc::new(Security::open(&config, &options, sasl)?);
-        Ok(Self { config, security })
+        let (config, sasl) = ClientConfig::read(Keys(properties, owner), default_timeout)?;
+        let (tls, subject) = config.tls.as_ref().map(rustls_config).transpose()?.unzip();
+        let user = sasl.as_ref().map(|sasl| sasl.user().to_owned()).or(subject.flatten());
+        let broker_login = if owner.is_broker() { user.map(|user| printable(&user).into_owned()) } else { None };
+        Ok(Self { config, security: Arc::new(Security { tls, sasl, broker_login }) })
     }
 
     /// Creates a client without connecting.
@@ -93,7 +79,7 @@ impl ClientFactory {
 
     /// Checks whether a broker must be reached by the name in its certificate.
     pub(crate) fn checks_host_name(&self) -> bool {
-        matches!(&self.config.transport, Transport::Tls(tls) if tls.check_name)
+        self.config.tls.as_ref().is_some_and(|tls| tls.check_name)
     }
 }
 

@@ -22,14 +22,13 @@ const MIN_FRAME: usize = 4;
 const LENGTH_LEN: usize = 4;
 
 /// The version of `Fetch` that reads the metadata log. It is the first that names topics by id, which a controller
-/// requires. All other fetches name topics by name, and stop at [`Api::MOST`].
+/// requires. All other fetches name topics by name, and stop at [`Api::MAX`].
 pub(super) const METADATA_FETCH_VERSION: i16 = 13;
 
 /// A frame length outside the range that a broker sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the response declares a length of {length} bytes, outside the valid range of {MIN_FRAME} to {MAX_FRAME}")]
 pub struct FrameError {
-    /// The value of the length field, in bytes.
     pub length: i32,
 }
 
@@ -44,16 +43,12 @@ impl FrameReader {
         Self::default()
     }
 
-    /// Appends received bytes to the buffer.
     pub fn feed(&mut self, bytes: &[u8]) {
         self.pending.extend_from_slice(bytes);
     }
 
     /// Returns the next complete frame without its length prefix, or `None` if more bytes are needed.
-    ///
-    /// # Errors
-    ///
-    /// Fails on an implausible length. The stream cannot be used after that.
+    /// After an implausible length, the stream cannot be used.
     pub fn next_frame(&mut self) -> Result<Option<Vec<u8>>, FrameError> {
         let Some(length) = self.pending.first_chunk::<LENGTH_LEN>() else {
             return Ok(None);
@@ -79,11 +74,7 @@ impl FrameReader {
 pub enum MessageError {
     /// The frame responds to a different request.
     #[error("its correlation id is {got}, but {asked} was expected")]
-    Correlation {
-        got: i32,
-        /// The correlation id that was sent.
-        asked: i32,
-    },
+    Correlation { got: i32, asked: i32 },
     /// The header or the body does not match the expected layout.
     #[error(transparent)]
     Layout(#[from] FormatError),
@@ -92,11 +83,7 @@ pub enum MessageError {
     Value(String),
 }
 
-/// Encodes a request of `version`, with its length prefix.
-///
-/// # Errors
-///
-/// Fails if the request sets a field that this version lacks, which is a bug in krescue.
+/// Encodes a request of `version`, with its length prefix. It fails only on a bug: a field that this version lacks.
 pub(super) fn encode_request<A: Api>(
     request: &A,
     version: i16,
@@ -118,15 +105,10 @@ pub(super) fn encode_request<A: Api>(
 }
 
 /// Decodes the response to a request of `version`.
-///
-/// # Errors
-///
-/// Fails if the frame is not a valid response. No memory is allocated for elements that the frame declares but does not
-/// contain.
+/// No memory is allocated for elements that the frame declares but does not contain.
 pub fn decode_response<A: Api>(frame: &[u8], version: i16, correlation: i32) -> Result<A::Response, MessageError> {
     if version > A::MAX && (A::KEY, version) != (FetchRequest::KEY, METADATA_FETCH_VERSION) {
-        let text = format!("krescue does not use version {version}");
-        return Err(MessageError::Value(text));
+        return Err(MessageError::Value(format!("krescue does not use version {version}")));
     }
     let header = <A::Response as HeaderVersion>::header_version(version);
     let mut cursor = Cursor::new(frame);

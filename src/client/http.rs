@@ -10,7 +10,6 @@ use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use httparse::Status;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_rustls::rustls;
 
 use super::address::Address;
@@ -31,7 +30,6 @@ pub(crate) struct Url {
     target: String,
 }
 
-/// The status and the body of a response.
 pub(crate) struct Response {
     pub(crate) status: u16,
     pub(crate) body: Vec<u8>,
@@ -118,12 +116,11 @@ impl Url {
         limit: Limit,
     ) -> Result<Response, HttpError> {
         let mut stream = Stream::open(&self.address, tls).await.map_err(HttpError::Connect)?;
-        stream.write_all(request.as_bytes()).await?;
-        stream.flush().await?;
+        stream.send(request.as_bytes()).await?;
         let mut received = Vec::new();
         while received.len() <= limit.len() {
             received.reserve(16 << 10);
-            let is_closed = match stream.read_buf(&mut received).await {
+            let is_closed = match stream.receive(&mut received).await {
                 Ok(count) => count == 0,
                 // Many servers close without ending the TLS session.
                 Err(error) if error.kind() == ErrorKind::UnexpectedEof => true,

@@ -251,9 +251,7 @@ impl RecordedBroker<'_> {
         let topics = request.topics.iter().map(|wanted| {
             let topic = all.topics.iter().find(|topic| topic.name == wanted.name)?;
             let partitions = wanted.partitions.iter().map(|wanted| {
-                let mut recorded = topic.partitions.iter();
-                let found = recorded.find(|partition| partition.partition_index == wanted.partition_index);
-                found.cloned()
+                topic.partitions.iter().find(|partition| partition.partition_index == wanted.partition_index).cloned()
             });
             let partitions = partitions.collect::<Option<_>>()?;
             Some(topic.clone().with_partitions(partitions))

@@ -5,11 +5,10 @@ use std::fmt;
 /// A password or a key. It has no `Display`, and `Debug` hides it, so it cannot reach a screen, log, panic or audit
 /// entry.
 #[derive(Clone, PartialEq, Eq, Default)]
-pub struct Secret(String);
+pub(crate) struct Secret(String);
 
 impl Secret {
-    /// Returns `text` as a secret.
-    pub fn new(text: impl Into<String>) -> Self {
+    pub(crate) fn new(text: impl Into<String>) -> Self {
         Self(text.into())
     }
 

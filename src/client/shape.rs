@@ -40,7 +40,6 @@ pub(super) enum Kind {
     Array(&'static [ShapeField]),
     /// Like `Array`, for structs with tagged fields that the decoder knows.
     TaggedArray(&'static [ShapeField], &'static [(u32, Kind)]),
-    /// A struct with these fields.
     Struct(&'static [ShapeField]),
     /// A nullable array of values of this many bytes each.
     Numbers(usize),
@@ -63,16 +62,9 @@ pub(super) const fn between(since: i16, until: i16, kind: Kind) -> ShapeField {
 
 impl Shape {
     /// Checks that `message` has exactly the layout of `version`, with no trailing bytes.
-    ///
-    /// # Errors
-    ///
-    /// Returns the first field that does not fit.
     pub fn check(&self, message: &[u8], version: i16) -> Result<(), FormatError> {
         let mut walk = Walk { cursor: Cursor::new(message), version, compact: version >= self.flexible };
-        walk.fields(self.fields)?;
-        if walk.compact {
-            walk.tags(self.tagged)?;
-        }
+        walk.structure(self.fields, self.tagged)?;
         walk.cursor.expect_end()
     }
 }
@@ -91,18 +83,13 @@ struct Walk<'a> {
 }
 
 impl Walk<'_> {
-    fn fields(&mut self, fields: &'static [ShapeField]) -> Result<(), FormatError> {
+    fn structure(&mut self, fields: &'static [ShapeField], tagged: &'static [(u32, Kind)]) -> Result<(), FormatError> {
         for field in fields {
             if (field.since..=field.until).contains(&self.version) {
                 self.kind(field.kind)?;
             }
         }
-        Ok(())
-    }
-
-    fn structure(&mut self, fields: &'static [ShapeField]) -> Result<(), FormatError> {
-        self.fields(fields)?;
-        if self.compact { self.tags(&[]) } else { Ok(()) }
+        if self.compact { self.tags(tagged) } else { Ok(()) }
     }
 
     fn kind(&mut self, kind: Kind) -> Result<(), FormatError> {
@@ -119,25 +106,14 @@ impl Walk<'_> {
             }
             // The decoder treats any value other than 1 as absent.
             Kind::Optional(fields) => match self.cursor.i8()? {
-                1 => self.structure(fields),
+                1 => self.structure(fields, &[]),
                 _ => Ok(()),
             },
-            Kind::Array(fields) => {
-                for _ in 0..self.length(Width::Four)? {
-                    self.structure(fields)?;
-                }
-                Ok(())
-            }
+            Kind::Array(fields) => self.kind(Kind::TaggedArray(fields, &[])),
             Kind::TaggedArray(fields, tagged) => {
-                for _ in 0..self.length(Width::Four)? {
-                    self.fields(fields)?;
-                    if self.compact {
-                        self.tags(tagged)?;
-                    }
-                }
-                Ok(())
+                (0..self.length(Width::Four)?).try_for_each(|_| self.structure(fields, tagged))
             }
-            Kind::Struct(fields) => self.structure(fields),
+            Kind::Struct(fields) => self.structure(fields, &[]),
             Kind::Numbers(len) => {
                 let position = self.cursor.position();
                 let count = self.length(Width::Four)?;

@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::budget::VolumeBudget;
+use super::share_of;
 use super::volumes::{LogDirState, VolumeReport, VolumeRow};
 use crate::log::UsageKind;
 use crate::terms::{Order, TopicPartition};
@@ -78,7 +79,6 @@ pub(crate) struct DirBalance {
     free: Option<u64>,
 }
 
-/// One move of a balance.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PlannedMove {
     pub(crate) partition: TopicPartition,
@@ -142,8 +142,7 @@ impl Balance {
 
     /// Checks whether every dir is within the tolerance after the moves.
     pub(crate) fn ends_even(&self) -> bool {
-        let mut dirs = self.dirs.iter();
-        dirs.all(|dir| dir.bytes_after.abs_diff(dir.share) <= slack(dir.share, self.tolerance))
+        self.dirs.iter().all(|dir| dir.bytes_after.abs_diff(dir.share) <= slack(dir.share, self.tolerance))
     }
 
     pub(crate) fn moved_bytes(&self) -> u64 {
@@ -153,8 +152,7 @@ impl Balance {
 
 /// Checks whether a balance is worth suggesting.
 pub(crate) fn is_uneven(report: &VolumeReport) -> bool {
-    let mut rows = report.rows.iter();
-    rows.any(|row| exceeds_share(report, &row.facts.dir))
+    report.rows.iter().any(|row| exceeds_share(report, &row.facts.dir))
 }
 
 /// Checks whether `dir` exceeds its share, and by at least 5% of its space.
@@ -187,7 +185,7 @@ fn shares(loads: &[DirLoad]) -> Vec<DirBalance> {
     dirs.map(|((load, weight), space)| DirBalance {
         dir: load.dir.clone(),
         bytes: load.bytes,
-        share: part(all_bytes, weight, all_weights),
+        share: share_of(all_bytes, weight, all_weights),
         bytes_after: load.bytes,
         free: space.map(|(free, _)| free),
     })
@@ -195,13 +193,7 @@ fn shares(loads: &[DirLoad]) -> Vec<DirBalance> {
 }
 
 fn slack(share: u64, tolerance: u8) -> u64 {
-    part(share, tolerance.into(), 100)
-}
-
-/// Returns `numerator / denominator` of `whole`.
-fn part(whole: u64, numerator: u64, denominator: u64) -> u64 {
-    let exact = u128::from(whole) * u128::from(numerator) / u128::from(denominator.max(1));
-    u64::try_from(exact).unwrap_or(u64::MAX)
+    share_of(share, tolerance.into(), 100)
 }
 
 /// A log dir that only gives bytes, or only takes them.
@@ -238,7 +230,6 @@ impl Side {
     }
 }
 
-/// A partition that can be moved.
 #[derive(Debug, Clone, Copy)]
 struct MovablePartition {
     /// The index of its source.

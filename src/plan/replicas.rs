@@ -14,7 +14,6 @@ use crate::terms::{CommandLine, Offset, Timestamp};
 pub(super) const UNKNOWN_ISR: &str = "this may be the last copy: the ISR is unknown, because neither a metadata log nor \
      ZooKeeper was read (name a running broker with --bootstrap HOST:PORT, or server.properties with --config FILE)";
 
-/// The source of the evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum EvidenceSource {
@@ -33,9 +32,7 @@ pub enum EvidenceSource {
 pub struct ReplicaEvidence {
     /// This broker's id; `None` if it is not known.
     pub broker: Option<i32>,
-    /// The brokers that are in sync.
     pub isr: Vec<i32>,
-    /// The leader's id, if the partition has one.
     pub leader: Option<i32>,
     /// The time of the last metadata record, or of the cluster's response.
     pub as_of: Timestamp,
@@ -96,8 +93,7 @@ impl ReplicaEvidence {
                 EvidenceSource::Cluster | EvidenceSource::ZooKeeper => "",
             };
             return Some(format!(
-                "this broker is in the ISR {source}, so it could become leader with an empty \
-                 log{ask}"
+                "this broker is in the ISR {source}, so it could become leader with an empty log{ask}"
             ));
         }
         (self.source != EvidenceSource::Disk && self.leader.is_none())
@@ -115,25 +111,16 @@ impl ReplicaEvidence {
     pub fn finding(&self, now: Timestamp) -> Finding {
         let source = self.source(now);
         let Some(others) = self.others_text() else {
-            return Finding::new(
-                FindingCode::LastInSyncCopy,
-                Severity::Loss,
-                format!(
-                    "No other replica is in sync {source}. The truncated records exist nowhere \
-                     else."
-                ),
-            )
-            .next("Keep the quarantine until the partition is healthy again.");
+            let text = format!("No other replica is in sync {source}. The truncated records exist nowhere else.");
+            return Finding::new(FindingCode::LastInSyncCopy, Severity::Loss, text)
+                .next("Keep the quarantine until the partition is healthy again.");
         };
         let leader = self.leader.map_or_else(|| "none".to_owned(), |id| id.to_string());
-        Finding::new(
-            FindingCode::OtherReplicas,
-            Severity::Warning,
-            format!(
-                "In sync {source}: {others}. Leader: {leader}. If this broker becomes leader \
-                 before it catches up, the other replicas are truncated too."
-            ),
-        )
+        let text = format!(
+            "In sync {source}: {others}. Leader: {leader}. If this broker becomes leader before it catches up, the \
+             other replicas are truncated too."
+        );
+        Finding::new(FindingCode::OtherReplicas, Severity::Warning, text)
     }
 }
 

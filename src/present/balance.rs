@@ -32,9 +32,7 @@ impl BalanceReport {
                     .to_owned()
             }
             (false, true) => format!("{moving} brings each log dir {within}."),
-            (false, false) => {
-                format!("{moving} makes the log dirs more even, but does not bring each {within}.")
-            }
+            (false, false) => format!("{moving} makes the log dirs more even, but does not bring each {within}."),
         }
     }
 
@@ -51,20 +49,17 @@ pub(crate) fn rate_limit_notes(planned: &ReplicaMoves) -> Vec<String> {
         planned.at_once()
     );
     let size: u64 = planned.moves.iter().map(|planned_move| planned_move.bytes).sum();
-    let throttle = planned.throttle.map_or_else(
-        || {
-            "This plan sets no throttle. To limit the disk load, add --throttle 50MiB/s, or press t in the dashboard."
-                .to_owned()
-        },
-        |limit| {
-            format!(
-                "Throttle: {}, so the moves take about {}. krescue removes it afterwards, also if it is killed. \
-                 A partition that is written faster than that never finishes moving.",
-                rate(limit),
-                duration(size.div_ceil(limit.max(1)))
-            )
-        },
-    );
+    let throttle = match planned.throttle {
+        Some(limit) => format!(
+            "Throttle: {}, so the moves take about {}. krescue removes it afterwards, also if it is killed. \
+             A partition that is written faster than that never finishes moving.",
+            rate(limit),
+            duration(size.div_ceil(limit.max(1)))
+        ),
+        None => "This plan sets no throttle. To limit the disk load, add --throttle 50MiB/s, or press t in the \
+                 dashboard."
+            .to_owned(),
+    };
     vec![turns, throttle]
 }
 

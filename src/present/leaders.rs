@@ -140,18 +140,15 @@ pub(super) fn change_lines(plan: &AdminTask) -> Vec<PlanLine> {
             let orders = orders.iter().map(|order| {
                 let temporary = ids(&order.temporary);
                 let original = ids(&order.original);
-                let text = format!("{}: {temporary} for the election, then {original} again.", order.partition);
-                row("Order", text)
+                row("Order", format!("{}: {temporary} for the election, then {original} again.", order.partition))
             });
             elected.chain(orders).collect()
         }
         AdminTaskAction::ResetGroups { changes } => {
             let changes = changes.iter().map(|change| {
-                let before = change.before.as_ref().map(|commit| offset(commit.offset));
-                let before = before.unwrap_or_default();
+                let before = change.before.as_ref().map_or_default(|commit| offset(commit.offset));
                 let after = offset(change.to.offset);
-                let text = format!("group {} in {}: {before} → {after}", change.group, change.partition);
-                row("Offset", text)
+                row("Offset", format!("group {} in {}: {before} → {after}", change.group, change.partition))
             });
             changes.collect()
         }
@@ -169,10 +166,8 @@ pub(super) fn change_lines(plan: &AdminTask) -> Vec<PlanLine> {
 /// Names the new leader, says how far each other replica truncates, and lists the replicas that were not compared.
 fn election_text(election: &Election) -> String {
     let log = |replica: &RankedReplica| {
-        let epoch = replica.leader_epoch.map(|epoch| format!(", epoch {epoch}"));
-        let end = offset(replica.log_end_offset);
-        let epoch = epoch.unwrap_or_default();
-        format!("{} (log end {end}{epoch})", replica.broker)
+        let epoch = replica.leader_epoch.map_or_default(|epoch| format!(", epoch {epoch}"));
+        format!("{} (log end {}{epoch})", replica.broker, offset(replica.log_end_offset))
     };
     let is_unknown = election.leader_log().is_none();
     let unknown = is_unknown.then(|| format!("{}: broker {} (log unknown).", election.partition, election.leader));
@@ -295,8 +290,7 @@ pub(crate) fn skipped_notes(skipped: Vec<(String, String)>) -> Vec<String> {
     for (why, partition) in skipped {
         by_reason.entry(why).or_default().push(partition);
     }
-    let notes = by_reason.iter();
-    notes.map(|(why, all)| format!("No election for {}: {why}.", names(all))).collect()
+    by_reason.iter().map(|(why, all)| format!("No election for {}: {why}.", names(all))).collect()
 }
 
 /// Returns the notes on what waiting for a stopped broker would keep.
@@ -383,11 +377,7 @@ pub(crate) fn last_copy(options: &GlobalOptions, partition: &str, first: Offset)
 }
 
 /// Returns the finding and the step for a stopped replica that would lead although a running one is better.
-pub(crate) fn outranked(
-    partition: &TopicPartition,
-    local_end: Offset,
-    (broker, end): (i32, Offset),
-) -> (String, String) {
+pub(crate) fn outranked(partition: &TopicPartition, local_end: Offset, broker: i32, end: Offset) -> (String, String) {
     let text = format!(
         "This broker would become leader with a log that ends at offset {}. Broker {broker} has a better one, which ends \
          at {}, and would truncate it.",

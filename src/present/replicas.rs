@@ -13,7 +13,6 @@ use crate::check::verdict::Urgency;
 use crate::observe::cluster::{BrokerVolume, ClusterSample, HiddenTopics, InSyncIn, LagCause, Quorum, ReplicaRow};
 use crate::plan::{Reassignment, TruncationCause};
 use crate::present::leaders::{brokers, reassignment_text};
-use crate::present::metadata::features;
 use crate::present::text::{bytes, count, duration, offset, plural, rate, sentence};
 use crate::terms::{CommandLine, Order, TopicPartition};
 
@@ -21,7 +20,7 @@ pub use crate::check::cluster_facts as facts;
 
 pub(crate) const UNKNOWN: &str = "unknown";
 
-const COPY_FIRST: &str = "Copy the partition's directory first if you need these records.";
+pub(crate) const COPY_FIRST: &str = "Copy the partition's directory first if you need these records.";
 
 pub(crate) const HIDDEN_TOPICS_REMEDY: &str =
     "Use a login with Describe on the cluster and all topics: --command-config FILE.";
@@ -56,16 +55,6 @@ impl ReplicaReport {
     pub(crate) fn reassignment(&self, row: &ReplicaRow) -> Option<&Reassignment> {
         let found = (self.reassignments).binary_search_by(|reassignment| reassignment.partition.cmp(&row.partition));
         self.reassignments.get(found.ok()?)
-    }
-
-    /// Returns the remedy for a cause of `row`, which differs on the host of its broker.
-    pub(crate) fn remedy(&self, row: &ReplicaRow, cause: &LagCause) -> &'static str {
-        if self.node_id == Some(row.broker)
-            && let Some(remedy) = remedy_here(cause)
-        {
-            return remedy;
-        }
-        remedy_of(row, cause)
     }
 
     /// Describes a cluster whose only running broker has no replicas, as after a change of its id.
@@ -118,9 +107,7 @@ impl ReplicaReport {
     pub(crate) fn problems(&self) -> Vec<ReplicaProblem> {
         let totals = self.totals();
         let mut problems = Vec::new();
-        let mut add = |urgency, label, text: String| {
-            problems.push(ReplicaProblem { urgency, label, text });
-        };
+        let mut add = |urgency, label, text: String| problems.push(ReplicaProblem { urgency, label, text });
         if let Some(lost) = self.lost_quorum() {
             add(Urgency::Danger, "NO QUORUM", lost.reason.clone());
         }
@@ -130,8 +117,7 @@ impl ReplicaReport {
         }
         if totals.under_min_isr > 0 {
             let subject = plural(totals.under_min_isr, "partition is", "partitions are");
-            let text = format!("{subject} below min ISR, so writes with acks=all fail.");
-            add(Urgency::Danger, "WRITES FAIL", text);
+            add(Urgency::Danger, "WRITES FAIL", format!("{subject} below min ISR, so writes with acks=all fail."));
         }
         if totals.out_of_sync > 0 {
             let verb = if totals.out_of_sync == 1 { "is" } else { "are" };
@@ -155,8 +141,7 @@ impl ReplicaReport {
         }
         if totals.only_one_in_sync > 0 {
             let subject = plural(totals.only_one_in_sync, "partition has", "partitions have");
-            let text = format!("{subject} only one in-sync replica.");
-            add(Urgency::Work, "AT RISK", text);
+            add(Urgency::Work, "AT RISK", format!("{subject} only one in-sync replica."));
         }
         if let Some(found) = &self.local_cause
             && self.lost_quorum().is_none()
@@ -165,8 +150,7 @@ impl ReplicaReport {
         }
         for (id, broker) in &self.sample.brokers {
             if let Some(failure) = &broker.failure {
-                let text = sentence(&format!("broker {id} does not answer: {failure}"));
-                add(Urgency::Work, "UNKNOWN", text);
+                add(Urgency::Work, "UNKNOWN", sentence(&format!("broker {id} does not answer: {failure}")));
             }
         }
         if let Some(hidden) = hidden_cause(&self.hidden) {
@@ -191,7 +175,7 @@ impl ReplicaReport {
 
     /// Returns why a replica lags, what it will truncate, and the state of its partition.
     pub(crate) fn notes(&self, row: &ReplicaRow) -> Vec<ReplicaNote> {
-        let causes = row.causes.iter().map(|row_cause| (cause(row_cause), Some(self.remedy(row, row_cause))));
+        let causes = row.causes.iter().map(|row_cause| (cause(row_cause), Some(replica_remedy(row, row_cause, self.node_id))));
         let unexplained = missing_fact(row).map(|text| (text.to_owned(), None));
         let truncation = self.forecast(row).and_then(truncation_note);
         let truncation = truncation.map(|text| (format!("at startup Kafka {text}"), Some(COPY_FIRST)));
@@ -258,51 +242,6 @@ pub(crate) struct ReplicaProblem {
 pub(crate) struct ReplicaNote {
     pub(crate) text: String,
     pub(crate) remedy: Option<&'static str>,
-}
-
-/// The progress of replicas that are catching up.
-pub(crate) struct CatchUpProgress {
-    pub(crate) replicas: u64,
-    pub(crate) in_sync: u64,
-    /// The total lag of the replicas that are not in sync, or `None` if one lag is unknown.
-    pub(crate) lag_records: Option<u64>,
-    /// The seconds until the last replica is in sync, or `None` if one of them has no estimate.
-    pub(crate) seconds_left: Option<u64>,
-    pub(crate) text: String,
-}
-
-impl CatchUpProgress {
-    pub(crate) fn of(rows: &[ReplicaRow]) -> Self {
-        let lagging: Vec<_> = rows.iter().filter(|row| !row.is_in_sync()).collect();
-        let replicas = rows.len() as u64;
-        let in_sync = replicas - lagging.len() as u64;
-        let lag_records: Option<u64> = lagging.iter().map(|row| row.lag_records).sum();
-        let estimate = InSyncIn::of_all(rows);
-        let seconds_left = if lagging.is_empty() { None } else { estimate.seconds() };
-        let all = plural(replicas, "replica", "replicas");
-        let mut parts = vec![format!("{} of {all} in sync", count(in_sync))];
-        if let Some(lag) = lag_records {
-            let worst = if lagging.len() > 1 { lagging.iter().max_by_key(|row| row.lag_records) } else { None };
-            let worst = worst.map(|row| format!(" (most in {})", row.partition));
-            let lag = plural(lag, "record", "records");
-            parts.push(format!("{lag} behind{}", worst.unwrap_or_default()));
-        }
-        if let Some(seconds) = seconds_left {
-            parts.push(format!("about {} left", duration(seconds)));
-        } else if estimate == InSyncIn::Never {
-            parts.push("not catching up".to_owned());
-        }
-        Self { replicas, in_sync, lag_records, seconds_left, text: parts.join(", ") }
-    }
-}
-
-/// The kind of a line of advice.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ReplicaAdviceKind {
-    /// The line states a fact.
-    Says,
-    /// The line says what to do.
-    Next,
 }
 
 /// Returns the lag in records: `0`, `1,204,331` or `unknown`.
@@ -382,7 +321,7 @@ pub(crate) fn missing_fact(row: &ReplicaRow) -> Option<&'static str> {
 }
 
 /// Returns the facts about a replica and its partition that are not causes of lag.
-fn partition_notes(row: &ReplicaRow) -> Vec<String> {
+pub(crate) fn partition_notes(row: &ReplicaRow) -> Vec<String> {
     let mut notes = Vec::new();
     if let ([only], true) = (row.isr.as_slice(), row.replicas.len() > 1) {
         notes.push(format!("broker {only} has the only in-sync replica"));
@@ -403,8 +342,8 @@ fn partition_notes(row: &ReplicaRow) -> Vec<String> {
 /// Returns what is left of a move to another log dir: `1,200 records left, ~3 s`.
 pub(crate) fn move_left(records: i64, seconds: Option<u64>) -> String {
     let left = count(u64::try_from(records).unwrap_or(0));
-    let until = seconds.map(|seconds| format!(", ~{}", duration(seconds)));
-    format!("{left} records left{}", until.unwrap_or_default())
+    let until = seconds.map_or_default(|seconds| format!(", ~{}", duration(seconds)));
+    format!("{left} records left{until}")
 }
 
 /// Returns what a replica will truncate when it starts to follow its leader, or `None` if it truncates nothing.
@@ -436,24 +375,6 @@ pub(crate) fn truncation_note(forecast: &ReplicaForecast) -> Option<String> {
         number => format!(" ({} ACKNOWLEDGED)", count(number)),
     };
     Some(format!("will truncate {records}{acknowledged}: {reason}"))
-}
-
-fn truncation_advice(forecast: &ReplicaForecast) -> Vec<(String, ReplicaAdviceKind)> {
-    let mut lines = match truncation_note(forecast) {
-        Some(text) if forecast.forecast.is_expired() => {
-            vec![(format!("At startup Kafka {text}."), ReplicaAdviceKind::Says)]
-        }
-        Some(text) => vec![
-            (format!("At startup Kafka {text}."), ReplicaAdviceKind::Says),
-            (COPY_FIRST.to_owned(), ReplicaAdviceKind::Next),
-        ],
-        None => vec![("The log does not diverge from the leader's.".to_owned(), ReplicaAdviceKind::Says)],
-    };
-    if forecast.is_recovered {
-        let text = "Log recovery at startup may truncate a damaged tail.";
-        lines.push((text.to_owned(), ReplicaAdviceKind::Says));
-    }
-    lines
 }
 
 /// Returns why a replica is behind, as a phrase.
@@ -527,20 +448,14 @@ pub(crate) fn remedy(cause: &LagCause) -> &'static str {
     }
 }
 
-/// Returns the remedy on the host of the affected broker, if it differs.
-pub(crate) fn remedy_here(cause: &LagCause) -> Option<&'static str> {
+/// Returns the remedy for a cause of `row`. It differs on the host of the replica's broker, and for a sole replica.
+pub(crate) fn replica_remedy(row: &ReplicaRow, cause: &LagCause, node_id: Option<i32>) -> &'static str {
+    let is_here = node_id == Some(row.broker);
     match cause {
-        LagCause::BrokerGone => Some("This is this host's broker. Run krescue preflight before you start it."),
-        LagCause::DirOffline { .. } => {
-            Some("Run krescue status on this host. The dir stays offline until the broker restarts.")
+        LagCause::BrokerGone if is_here => "This is this host's broker. Run krescue preflight before you start it.",
+        LagCause::DirOffline { .. } if is_here => {
+            "Run krescue status on this host. The dir stays offline until the broker restarts."
         }
-        _ => None,
-    }
-}
-
-/// Returns the remedy for a cause of `row`. A sole replica has no other broker to turn to.
-fn remedy_of(row: &ReplicaRow, cause: &LagCause) -> &'static str {
-    match cause {
         LagCause::NoLeader if row.replicas.len() == 1 => {
             "This is the only replica, so keep its files. The partition is offline until its broker serves it again."
         }
@@ -577,21 +492,6 @@ pub(crate) fn log_text(row: &ReplicaRow) -> String {
         text = format!("{text} Behind by {}.", lag_time(row));
     }
     text
-}
-
-/// Returns the state of a replica's partition, its truncation, and each cause of its lag with the remedy.
-pub(crate) fn advice(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> Vec<(String, ReplicaAdviceKind)> {
-    let fact = |phrase: &str| (sentence(phrase), ReplicaAdviceKind::Says);
-    let notes = partition_notes(row).into_iter().map(|note| fact(&note));
-    let truncation = forecast.map_or_default(truncation_advice);
-    let causes = row.causes.iter();
-    let causes = causes.flat_map(|row_cause| {
-        [fact(&cause(row_cause)), (remedy_of(row, row_cause).to_owned(), ReplicaAdviceKind::Next)]
-    });
-    let commands = leader_repair(row).into_iter().flatten();
-    let commands = commands.map(|command| (command, ReplicaAdviceKind::Next));
-    let all = notes.chain(truncation).chain(causes).chain(commands);
-    all.chain(missing_fact(row).map(fact)).collect()
 }
 
 /// Returns the commands that verify and repair the leader, if a replica is stuck on a corrupt batch there.
@@ -631,8 +531,7 @@ pub(crate) fn hidden_text(hidden: &HiddenTopics) -> Option<String> {
 /// Returns [`hidden_text`] without its label.
 fn hidden_cause(hidden: &HiddenTopics) -> Option<String> {
     let Some(first) = hidden.topics.first() else {
-        let text = "ACLs may hide topics from this client";
-        return hidden.may_be_more.then(|| text.to_owned());
+        return hidden.may_be_more.then(|| "ACLs may hide topics from this client".to_owned());
     };
     let at_least = if hidden.may_be_more { "at least " } else { "" };
     let others = match hidden.topics.len() - 1 {
@@ -663,10 +562,6 @@ pub(crate) fn quorum(quorum: &Quorum) -> String {
         0 => format!("{text} If one more fails, no controller can be elected."),
         more => format!("{text} {} may fail.", plural(more as u64, "voter", "voters")),
     }
-}
-
-pub(crate) fn features_text(facts: &ClusterFacts) -> Option<String> {
-    (!facts.features.is_empty()).then(|| format!("Features: {}.", features(&facts.features)))
 }
 
 /// Returns what this host's replicas will truncate in total, or `None` if they truncate nothing.

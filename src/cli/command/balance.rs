@@ -79,8 +79,7 @@ pub(crate) struct BalanceArgs {
 /// Parses a rate that fits into Kafka's setting.
 fn parse_throttle(text: &str) -> Result<u64, String> {
     let rate = parse_rate(text)?;
-    let fits = i64::try_from(rate).is_ok();
-    fits.then_some(rate).ok_or_else(|| "the rate is too large".to_owned())
+    if i64::try_from(rate).is_ok() { Ok(rate) } else { Err("the rate is too large".to_owned()) }
 }
 
 /// How long the guard of a throttle waits for a broker that is down, and the time between its attempts.
@@ -91,13 +90,13 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
     if args.remove_throttle {
         return remove_throttle(context, args, out);
     }
-    let pace = MoveLimits { at_once: args.at_once, throttle: args.throttle };
+    let limits = MoveLimits { at_once: args.at_once, throttle: args.throttle };
     // Only a running broker can be addressed by its id.
     if args.broker.is_none()
         && let Some(local) = inspect_local_broker(context)?
         && local.broker_state == HostBrokerState::Down
     {
-        if pace != MoveLimits::default() {
+        if limits != MoveLimits::default() {
             let text = "--throttle and --at-once need a running broker, but this one is stopped";
             return Err(OpError::usage(text).hint("Leave them out. krescue then copies the files itself."));
         }
@@ -109,32 +108,30 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
     let tolerance = args.tolerance;
     let request = AdminRequest::Balance { broker, tolerance };
     let mut arguments = request.arguments();
-    arguments.extend(pace.at_once.iter().flat_map(|count| shell::option("--at-once", count)));
-    arguments.extend(pace.throttle.iter().flat_map(|rate| shell::option("--throttle", rate)));
+    arguments.extend(limits.at_once.iter().flat_map(|count| shell::option("--at-once", count)));
+    arguments.extend(limits.throttle.iter().flat_map(|rate| shell::option("--throttle", rate)));
     apply_balance::reminders(context).into_iter().for_each(output::warn);
     let mut run = AdminRun::new(context, &live, arguments, &args.answers, args.json, out);
     run.retried = Some(&request);
-    let has_pace = |act: &AdminAction| {
+    let has_limits = |act: &AdminAction| {
         matches!(act, AdminAction::Balance(balance)
-            if pace.at_once.is_none_or(|count| balance.at_once() == usize::from(count))
-                && pace.throttle.is_none_or(|rate| balance.throttle == Some(rate)))
+            if limits.at_once.is_none_or(|count| balance.at_once() == usize::from(count))
+                && limits.throttle.is_none_or(|rate| balance.throttle == Some(rate)))
     };
     let is_requested =
-        |plan: &AdminPlan| request.is_met_by(plan) && plan.single_change().is_some_and(|change| has_pace(&change.act));
+        |plan: &AdminPlan| request.is_met_by(plan) && plan.single_change().is_some_and(|change| has_limits(&change.act));
     if let Some(exit) = run.apply_stored(AdminFolder::Changes, is_requested)? {
         return Ok(exit);
     }
-    let (report, plan) = live.run(survey_and_plan_balance(&live.client, broker, tolerance, pace))?;
+    let (report, plan) = live.run(survey_and_plan_balance(&live.client, broker, tolerance, limits))?;
     write_balance(run.out, &report, args.json)?;
-    match plan {
-        Some(plan) => {
-            if !args.json {
-                writeln!(run.out)?;
-            }
-            run.show(&plan.into())
-        }
-        None => Ok(end_without_moves(run.out, &report, args.json)?),
+    let Some(plan) = plan else {
+        return Ok(end_without_moves(run.out, &report, args.json)?);
+    };
+    if !args.json {
+        writeln!(run.out)?;
     }
+    run.show(&plan.into())
 }
 
 /// Removes the throttle that a balance has left. With `--as-guard`, this process is the *guard* that a throttled

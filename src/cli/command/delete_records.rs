@@ -98,12 +98,10 @@ pub(in crate::cli) fn delete_records(
     let (Some(seconds), Some(change), Exit::Ok) = (args.wait_freed, run.applied, exit) else {
         return Ok(exit);
     };
-    let watch = live.run(FreedWatch::begin(&live.client, &change))?;
-    let Some(watch) = watch else {
-        return Ok(exit);
-    };
-    let report = FreedReport { context, live: &live, watch: &watch, json: args.json };
-    report.write(Some(Duration::from_secs(seconds)), out)?;
+    if let Some(watch) = live.run(FreedWatch::begin(&live.client, &change))? {
+        let report = FreedReport { context, live: &live, watch: &watch, json: args.json };
+        report.write(Some(Duration::from_secs(seconds)), out)?;
+    }
     Ok(exit)
 }
 

@@ -7,6 +7,7 @@ use std::io::{self, Write};
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
+use super::replicas::write_omitted;
 use crate::cli::admin_run::run_request;
 use crate::cli::args::ApplyArgs;
 use crate::cli::output::{self, Align, Style, Table};
@@ -23,9 +24,8 @@ use crate::plan::AdminRequest;
 use crate::present::groups::{CommitState, CutSource, GroupReport, GroupRow};
 use crate::present::text::{count, offset, sentence};
 use crate::route::next_step::{NextStep, StepKind};
-use crate::terms::broker_login;
 use crate::terms::command_line::Subcommand;
-use crate::terms::{LeaderEpoch, Offset, Order};
+use crate::terms::{LeaderEpoch, Offset, Order, broker_login};
 
 pub(super) const HELP: &str = "\
 == groups
@@ -87,8 +87,7 @@ pub(in crate::cli) fn groups(context: &Context, args: &GroupsArgs, out: &mut dyn
             json.line_of("commit", &GroupLine::of(row, report.is_from_disk))?;
         }
         for (severity, text) in unknown {
-            let finding = Finding::new(FindingCode::ClusterNotAsked, severity, text);
-            json.finding(None, None, &finding)?;
+            json.finding(None, None, &Finding::new(FindingCode::ClusterNotAsked, severity, text))?;
         }
         json.end(&Summary { exit, advice: SummaryAdvice::of(&next, None), ..Summary::empty() })?;
     } else {
@@ -181,11 +180,7 @@ fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out)?;
         table.write(out)?;
     }
-    if rows.len() > shown {
-        let more = count((rows.len() - shown) as u64);
-        writeln!(out, "{}", output::dim(format!("{more} more. Show them with --verbose.")))?;
-    }
-    Ok(())
+    write_omitted(rows.len().saturating_sub(shown), out)
 }
 
 /// One committed offset of one group, from `groups`.

@@ -53,17 +53,12 @@ pub(crate) struct QuotaArgs {
 
 pub(in crate::cli) fn quota(context: &Context, args: &QuotaArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let live = BlockingClient::new(context)?;
-    if args.keep {
-        let request = AdminRequest::KeepQuota(args.client_id.clone());
-        return run_request(context, &live, &request, &args.answers, args.json, out);
-    }
-    let request = AdminRequest::Quota {
-        client_id: args.client_id.clone(),
-        cap: match (args.producer_rate, args.restore) {
-            (Some(rate), _) => QuotaLimit::Rate(rate),
-            (None, true) => QuotaLimit::Restore,
-            (None, false) => QuotaLimit::None,
-        },
+    let client_id = args.client_id.clone();
+    let request = match args.producer_rate {
+        Some(rate) => AdminRequest::Quota { client_id, cap: QuotaLimit::Rate(rate) },
+        None if args.keep => AdminRequest::KeepQuota(client_id),
+        None if args.restore => AdminRequest::Quota { client_id, cap: QuotaLimit::Restore },
+        None => AdminRequest::Quota { client_id, cap: QuotaLimit::None },
     };
     run_request(context, &live, &request, &args.answers, args.json, out)
 }

@@ -18,6 +18,7 @@ use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::JsonReport;
 use crate::cli::report::findings::write_next_step;
 use crate::client::Quorum;
+use crate::client::cluster::BrokerNode;
 use crate::context::clock;
 use crate::format::argument::parse_partition;
 use crate::observe::cluster::{ClusterSample, InSyncIn, LagCause, ReplicaRow};
@@ -30,7 +31,7 @@ use crate::ops::{Context, Exit, OpError};
 use crate::plan::{AdminRequest, TruncationCause};
 use crate::present::next_step::NextFields;
 use crate::present::replicas::facts::ReplicaForecast;
-use crate::present::replicas::{self, CatchUpProgress, ReplicaReport, ReplicaTotals, UNKNOWN, ids, state_text};
+use crate::present::replicas::{self, ReplicaReport, ReplicaTotals, UNKNOWN, ids, state_text};
 use crate::present::text::{count, duration, offset, plural, recent_age, sentence};
 use crate::route::next_step::NextStep;
 use crate::terms::{Order, Timestamp, TopicPartition};
@@ -137,14 +138,11 @@ pub(in crate::cli) fn replicas(context: &Context, args: &ReplicasArgs, out: &mut
     };
     report.local_cause = cause_in_sample(context, &report);
     // A wait has succeeded once the replicas are in sync.
-    let exit = if report.has_findings() || report.local_cause.is_some() && args.wait_in_sync.is_none() {
-        Exit::Findings
-    } else {
-        Exit::Ok
-    };
+    let has_findings = report.has_findings() || report.local_cause.is_some() && args.wait_in_sync.is_none();
+    let exit = if has_findings { Exit::Findings } else { Exit::Ok };
     let next = live.run(after_sample(live.admin(context), &report, &scope));
     if args.json {
-        write_json(context, &live, &report, (exit, &next), out)?;
+        write_json(context, &live, &report, exit, &next, out)?;
     } else {
         write_report(&report, &next, args.all, out)?;
     }
@@ -166,11 +164,11 @@ fn wait(
             return Ok(());
         }
         last_line = Some(Instant::now());
-        let progress = CatchUpProgress::of(&report.rows);
+        let progress = CatchUpLine::of(&report.rows);
         if json {
-            JsonReport::new(out).line_of("progress", &CatchUpLine::of(progress))?;
+            JsonReport::new(out).line_of("progress", &progress)?;
         } else {
-            let bar = output::bar(progress.in_sync, progress.replicas, BAR_CELLS);
+            let bar = output::bar(progress.replicas_in_sync, progress.replicas_total, BAR_CELLS);
             writeln!(out, "{bar} {}", progress.text)?;
         }
         Ok(out.flush()?)
@@ -280,10 +278,7 @@ fn write_table(rows: &[&ReplicaRow], limit: usize, out: &mut dyn Write) -> io::R
 
 /// Writes each cause once for each broker, with the partitions that it affects. A remedy is written only once.
 fn write_causes(report: &ReplicaReport, rows: &[&ReplicaRow], limit: usize, out: &mut dyn Write) -> io::Result<()> {
-    let notes = rows.iter().flat_map(|row| {
-        let notes = report.notes(row).into_iter();
-        notes.map(move |note| (*row, note))
-    });
+    let notes = rows.iter().flat_map(|row| report.notes(row).into_iter().map(move |note| (*row, note)));
     let groups = output::group_by(notes, |(row, note)| (row.broker, note.clone()));
     let mut remedies = Vec::new();
     let mut last_heading = String::new();
@@ -304,7 +299,7 @@ fn write_causes(report: &ReplicaReport, rows: &[&ReplicaRow], limit: usize, out:
     write_omitted(groups.len().saturating_sub(limit), out)
 }
 
-fn write_omitted(omitted: usize, out: &mut dyn Write) -> io::Result<()> {
+pub(super) fn write_omitted(omitted: usize, out: &mut dyn Write) -> io::Result<()> {
     if omitted == 0 {
         return Ok(());
     }
@@ -398,7 +393,8 @@ fn write_json(
     context: &Context,
     live: &BlockingClient,
     report: &ReplicaReport,
-    (exit, next): (Exit, &NextStep),
+    exit: Exit,
+    next: &NextStep,
     out: &mut dyn Write,
 ) -> Result<(), OpError> {
     let sample = &report.sample;
@@ -422,8 +418,8 @@ fn write_json(
             took_ms: sample.took_ms,
         },
     )?;
-    for broker in BrokerLine::all_of(sample) {
-        json.line_of("broker", &broker)?;
+    for broker in &sample.metadata.brokers {
+        json.line_of("broker", &BrokerLine::of(broker, sample))?;
     }
     if let Some(quorum) = &report.quorum {
         json.line_of("quorum", &QuorumLine::of(quorum))?;
@@ -432,11 +428,9 @@ fn write_json(
         json.line_of("reassignment", reassignment)?;
     }
     for row in &report.rows {
-        let replica = ReplicaLine::of(row, report.forecast(row), now);
-        json.line_of("replica", &replica)?;
+        json.line_of("replica", &ReplicaLine::of(row, report.forecast(row), now))?;
     }
-    let summary = ReplicasSummaryLine::of(report, exit, next);
-    Ok(json.line_of("summary", &summary)?)
+    Ok(json.line_of("summary", &ReplicasSummaryLine::of(report, exit, next))?)
 }
 
 /// The first line of `replicas`.
@@ -593,24 +587,19 @@ pub(in crate::cli) struct BrokerLine {
 }
 
 impl BrokerLine {
-    /// Returns a line for each broker that the cluster lists.
-    fn all_of(sample: &ClusterSample) -> Vec<Self> {
-        let brokers = sample.metadata.brokers.iter().map(|broker| {
-            let told = sample.brokers.get(&broker.id);
-            let dirs = told.and_then(|told| told.log_dirs.as_ref());
-            let offline = dirs.map(|dirs| {
-                let gone = dirs.iter().filter(|dir| dir.error.is_some());
-                gone.map(|dir| dir.path.display().to_string()).collect()
-            });
-            Self {
-                broker: broker.id,
-                address: broker.address.to_string(),
-                rack: broker.rack.clone(),
-                failure: told.and_then(|told| told.failure.clone()),
-                offline_dirs: offline,
-            }
+    fn of(broker: &BrokerNode, sample: &ClusterSample) -> Self {
+        let answer = sample.brokers.get(&broker.id);
+        let offline_dirs = answer.and_then(|answer| answer.log_dirs.as_ref()).map(|dirs| {
+            let offline = dirs.iter().filter(|dir| dir.error.is_some());
+            offline.map(|dir| dir.path.display().to_string()).collect()
         });
-        brokers.collect()
+        Self {
+            broker: broker.id,
+            address: broker.address.to_string(),
+            rack: broker.rack.clone(),
+            failure: answer.and_then(|answer| answer.failure.clone()),
+            offline_dirs,
+        }
     }
 }
 
@@ -656,14 +645,26 @@ pub(in crate::cli) struct CatchUpLine {
 }
 
 impl CatchUpLine {
-    fn of(progress: CatchUpProgress) -> Self {
-        Self {
-            replicas_total: progress.replicas,
-            replicas_in_sync: progress.in_sync,
-            lag_records: progress.lag_records,
-            in_sync_in_s: progress.seconds_left,
-            text: progress.text,
+    fn of(rows: &[ReplicaRow]) -> Self {
+        let lagging: Vec<_> = rows.iter().filter(|row| !row.is_in_sync()).collect();
+        let replicas_total = rows.len() as u64;
+        let replicas_in_sync = replicas_total - lagging.len() as u64;
+        let lag_records: Option<u64> = lagging.iter().map(|row| row.lag_records).sum();
+        let estimate = InSyncIn::of_all(rows);
+        let in_sync_in_s = if lagging.is_empty() { None } else { estimate.seconds() };
+        let all = plural(replicas_total, "replica", "replicas");
+        let mut parts = vec![format!("{} of {all} in sync", count(replicas_in_sync))];
+        if let Some(lag) = lag_records {
+            let worst = if lagging.len() > 1 { lagging.iter().max_by_key(|row| row.lag_records) } else { None };
+            let worst = worst.map_or_default(|row| format!(" (most in {})", row.partition));
+            parts.push(format!("{} behind{worst}", plural(lag, "record", "records")));
         }
+        if let Some(seconds) = in_sync_in_s {
+            parts.push(format!("about {} left", duration(seconds)));
+        } else if estimate == InSyncIn::Never {
+            parts.push("not catching up".to_owned());
+        }
+        Self { replicas_total, replicas_in_sync, lag_records, in_sync_in_s, text: parts.join(", ") }
     }
 }
 

@@ -204,15 +204,9 @@ fn write_configs(live: &BlockingClient, topic: &str, json: bool, out: &mut dyn W
     let configs = live.run(retention_configs(&live.client, topic))?;
     if json {
         for config in configs {
-            JsonReport::new(out).line_of(
-                "config",
-                &ConfigLine {
-                    topic: topic.to_owned(),
-                    key: config.key.to_owned(),
-                    value: config.value,
-                    source: config.source.to_owned(),
-                },
-            )?;
+            let entry =
+                ConfigLine { topic: topic.to_owned(), key: config.key, value: config.value, source: config.source };
+            JsonReport::new(out).line_of("config", &entry)?;
         }
         return Ok(());
     }
@@ -300,8 +294,8 @@ fn checked_limits(host: &Host, request: &AdminRequest) -> Result<Vec<PendingLimi
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(in crate::cli) struct ConfigLine {
     topic: String,
-    key: String,
+    key: &'static str,
     value: String,
     /// Where the value is set: `topic`, `broker`, `all brokers`, `broker's file` or `default`.
-    source: String,
+    source: &'static str,
 }

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use clap::Args as ClapArgs;
 use serde::Serialize;
 
+use super::replicas::write_omitted;
 use crate::cli::admin_run::run_request;
 use crate::cli::args::ApplyArgs;
 use crate::cli::args::value::{parse_partition, parse_topic};
@@ -17,7 +18,7 @@ use crate::ops::cluster::transactions::inspect_transactions;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{AdminRequest, abort_command};
-use crate::present::text::{count, offset, sentence};
+use crate::present::text::{offset, sentence};
 use crate::present::transactions::{TransactionReport, TransactionRow, TransactionState, idle_time};
 use crate::terms::{Offset, TopicPartition, broker_login};
 
@@ -155,8 +156,7 @@ pub(crate) fn write_json(
         )?;
     }
     for text in unchecked(report) {
-        let finding = Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text);
-        json.finding(None, None, &finding)?;
+        json.finding(None, None, &Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text))?;
     }
     json.end(&Summary { exit, ..Summary::empty() })
 }
@@ -192,10 +192,7 @@ pub(crate) fn write_text(out: &mut dyn Write, context: &Context, report: &Transa
         writeln!(out)?;
         table.write(out)?;
     }
-    if report.rows.len() > limit {
-        let more = count((report.rows.len() - limit) as u64);
-        writeln!(out, "{}", output::dim(format!("{more} more. Show them with --verbose.")))?;
-    }
+    write_omitted(report.rows.len() - shown.len(), out)?;
     for text in unchecked(report) {
         output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
     }

@@ -8,8 +8,9 @@ use super::{JsonReport, Report as _, Summary};
 use crate::cli::output::{self, Align, Foldable, Style, Table};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Exit;
+use crate::plan::balance::DirBalance;
 use crate::present::balance::BalanceReport;
-use crate::present::text::bytes;
+use crate::present::text;
 
 /// A log dir, from `balance`. The plan with the moves follows these lines.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -29,19 +30,11 @@ pub(crate) fn write_balance(out: &mut dyn Write, report: &BalanceReport, json: b
     if json {
         let mut json = JsonReport::new(out);
         for dir in dirs {
-            json.line_of(
-                "balance",
-                &BalanceLine {
-                    dir: dir.dir.display().to_string(),
-                    bytes: dir.bytes,
-                    share: dir.share,
-                    bytes_after: dir.bytes_after,
-                },
-            )?;
+            let DirBalance { bytes, share, bytes_after, .. } = *dir;
+            json.line_of("balance", &BalanceLine { dir: dir.dir.display().to_string(), bytes, share, bytes_after })?;
         }
         return report.left_out.iter().try_for_each(|text| {
-            let finding = Finding::new(FindingCode::Volume, Severity::Warning, text);
-            json.finding(None, None, &finding)
+            json.finding(None, None, &Finding::new(FindingCode::Volume, Severity::Warning, text))
         });
     }
     output::verdict::write(out, Style::Heading, report.headline())?;
@@ -52,7 +45,7 @@ pub(crate) fn write_balance(out: &mut dyn Write, report: &BalanceReport, json: b
         ("SHARE", Align::Right),
     ]);
     for dir in dirs {
-        let [now, after, share] = [dir.bytes, dir.bytes_after, dir.share].map(bytes);
+        let [now, after, share] = [dir.bytes, dir.bytes_after, dir.share].map(text::bytes);
         table.row(vec![dir.dir.display().to_string(), now, after, share]);
         table.fold(Foldable::Item(1));
     }

@@ -14,6 +14,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
+use super::text;
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::format::metadata_record::QuotaEntity;
@@ -21,7 +22,6 @@ use crate::format::metadata_record::QuotaEntity;
 /// How long a change is retried, for example during a controller failover.
 const RETRY_LIMIT: Duration = Duration::from_secs(15);
 
-const CLIENT_ID: &str = "client-id";
 const PRODUCER_RATE: &str = "producer_byte_rate";
 
 /// The topic or broker that a setting belongs to.
@@ -103,17 +103,13 @@ pub struct ConfigEntry {
     /// The value, or `None` if it is sensitive or not set.
     pub value: Option<String>,
     pub origin: ConfigOrigin,
-    /// Whether changing the value requires a broker restart.
-    pub read_only: bool,
     /// The value that would apply without the topic's override. It is only requested together with all keys, and is
     /// `None` otherwise.
     pub weaker: Option<String>,
 }
 
-/// A change of one key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ConfigChange {
-    /// The name of the setting, such as `retention.ms`.
     pub key: String,
     /// The new value. `None` deletes the override, so that the next source in order of precedence applies.
     pub value: Option<String>,
@@ -122,9 +118,7 @@ pub(crate) struct ConfigChange {
 /// Whether the broker applies a change or only validates it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Alter {
-    /// The broker validates the change without applying it.
     Validate,
-    /// The broker applies the change.
     Commit,
 }
 
@@ -133,10 +127,7 @@ pub(crate) type ResourceConfigs = Result<BTreeMap<String, ConfigEntry>, KafkaErr
 
 impl Client {
     /// Asks `whom` for the settings `keys` of `resources`. An empty `keys` requests all settings.
-    ///
-    /// # Errors
-    ///
-    /// Fails if no broker responds. Errors for single resources are returned in the map.
+    /// An error for a single resource is in the map.
     pub async fn configs(
         &self,
         whom: Recipient,
@@ -144,10 +135,7 @@ impl Client {
         keys: &[&str],
     ) -> Result<BTreeMap<ConfigResource, ResourceConfigs>, ClientError> {
         let build = |_| {
-            let names = (!keys.is_empty()).then(|| {
-                let name = |key: &&str| StrBytes::from_string((*key).to_owned());
-                keys.iter().map(name).collect::<Vec<_>>()
-            });
+            let names = (!keys.is_empty()).then(|| keys.iter().copied().map(text).collect::<Vec<_>>());
             let resource = |resource: &ConfigResource| {
                 DescribeConfigsResource::default()
                     .with_resource_type(resource.code())
@@ -169,24 +157,28 @@ impl Client {
                     weaker: fallback_value(&config.synonyms),
                     value: config.value.map(|value| value.to_string()),
                     origin: ConfigOrigin::of(config.config_source),
-                    read_only: config.read_only,
                 };
                 (config.name.to_string(), entry)
             });
-            let answer = match KafkaError::of(result.error_code) {
-                Some(error) => Err(error),
-                None => Ok(entries.collect()),
-            };
-            found.insert(resource, answer);
+            found.insert(resource, KafkaError::check(result.error_code).map(|()| entries.collect()));
         }
         Ok(found)
     }
 
+    /// Works like [`Self::configs`] for one resource, and fails if the broker refuses that resource.
+    pub(crate) async fn configs_of(
+        &self,
+        resource: ConfigResource,
+        keys: &[&str],
+    ) -> Result<BTreeMap<String, ConfigEntry>, ClientError> {
+        // Only a broker knows its own settings.
+        let whom = if let ConfigResource::Broker(id) = resource { Recipient::Broker(id) } else { Recipient::Any };
+        let mut found = self.configs(whom, std::slice::from_ref(&resource), keys).await?;
+        let entries = found.remove(&resource).unwrap_or(Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION));
+        entries.map_err(|code| code.refusing(format!("the settings of {resource}")))
+    }
+
     /// Changes settings of a resource atomically.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker rejects the change or the request times out.
     pub(crate) async fn alter_configs(
         &self,
         resource: &ConfigResource,
@@ -210,7 +202,6 @@ impl Client {
                 .with_resources(vec![resource])
                 .with_validate_only(alter == Alter::Validate)
         };
-        // Only a broker knows its own settings.
         let whom = match resource {
             ConfigResource::Broker(id) => Recipient::Broker(*id),
             ConfigResource::Topic(_) | ConfigResource::ClusterDefault => Recipient::Controller,
@@ -224,18 +215,7 @@ impl Client {
         self.ask_with_retries(whom, RETRY_LIMIT, build, check).await.map(|_| ())
     }
 
-    /// Returns the producer quota of `client_id` in bytes per second per broker, or `None` if none is set. Without a
-    /// `client_id`, returns the default for clients that have no quota of their own.
-    ///
-    /// # Errors
-    ///
-    /// Fails if no broker responds or the client is not authorized.
-    pub(crate) async fn producer_quota(&self, client_id: Option<&str>) -> Result<Option<u64>, ClientError> {
-        let entity = client_entity(client_id);
-        Ok(self.producer_quotas().await?.into_iter().find(|quota| quota.0 == entity).map(|quota| quota.1))
-    }
-
-    /// Returns the producer quotas of all users and client ids.
+    /// Returns the producer quotas of all users and client ids, in bytes per second on each broker.
     pub(crate) async fn producer_quotas(&self) -> Result<Vec<(QuotaEntity, u64)>, ClientError> {
         let build = |_| DescribeClientQuotasRequest::default().with_strict(false);
         let (response, _) = self.ask(Recipient::Any, build).await?;
@@ -258,21 +238,8 @@ impl Client {
         Ok(quotas.collect())
     }
 
-    /// Sets the producer quota of `client_id`, or removes it if `bytes_per_s` is `None`.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker rejects the change or does not respond.
+    /// Sets the producer quota of `entity`, or removes it if `bytes_per_s` is `None`.
     pub(crate) async fn set_producer_quota(
-        &self,
-        client_id: Option<&str>,
-        bytes_per_s: Option<u64>,
-    ) -> Result<(), ClientError> {
-        self.set_quota_of(&client_entity(client_id), bytes_per_s).await
-    }
-
-    /// Like [`Self::set_producer_quota`], for any level.
-    pub(crate) async fn set_quota_of(
         &self,
         entity: &[(String, Option<String>)],
         bytes_per_s: Option<u64>,
@@ -319,8 +286,4 @@ fn fallback_value(synonyms: &[DescribeConfigsSynonym]) -> Option<String> {
     // A negative value means unlimited, in any unit.
     let ms = if number < 0 { -1 } else { number.checked_mul(unit)? };
     Some(ms.to_string())
-}
-
-fn client_entity(client_id: Option<&str>) -> QuotaEntity {
-    vec![(CLIENT_ID.to_owned(), client_id.map(str::to_owned))]
 }

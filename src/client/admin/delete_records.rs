@@ -85,8 +85,7 @@ impl Client {
                 Some(None) => KafkaError::LEADER_NOT_AVAILABLE,
                 None => KafkaError::UNKNOWN_TOPIC_OR_PARTITION,
             };
-            let what = format!("finding the leader of {partition}");
-            progress.note_error(ClientError::Refused { what, code, message: None });
+            progress.note_error(code.refusing(format!("finding the leader of {partition}")));
         }
         for (leader, partitions) in by_leader {
             if let Err(error) = self.delete_on(leader, &partitions, cuts, progress).await {
@@ -126,7 +125,7 @@ impl Client {
         for partition in partitions {
             let what = format!("deleting records of {partition}");
             let Some(answer) = answers.get(partition) else {
-                return Err(ClientError::Refused { what, code: KafkaError::UNKNOWN_SERVER_ERROR, message: None });
+                return Err(KafkaError::UNKNOWN_SERVER_ERROR.refusing(what));
             };
             if let Err(error) = check_error_code(answer.error_code, None, || what) {
                 progress.note_error(error);

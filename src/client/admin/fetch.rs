@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::{BrokerId, FetchRequest};
 
 use super::{EpochEnd, EpochRequest, topic_name};
@@ -20,7 +19,6 @@ const NO_SESSION: i32 = -1;
 /// An offset after the end of every log.
 const FAR_OFFSET: i64 = 1 << 62;
 
-/// The response to one fetch.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Fetched {
     /// Raw batches. The first may start before the requested offset, and the last may be incomplete.
@@ -31,10 +29,6 @@ pub(crate) struct Fetched {
 
 impl Client {
     /// Fetches about `max_bytes` of records from the leader `id`, from offset `from` up to the last stable offset.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker does not respond, is no longer the leader, or the offset is out of range.
     pub(crate) async fn fetch(
         &self,
         id: i32,
@@ -129,17 +123,8 @@ impl Client {
             return Ok(Fetched::default());
         };
         check_error_code(answer.error_code, None, what)?;
-        Ok(convert(answer))
-    }
-}
-
-fn convert(answer: PartitionData) -> Fetched {
-    let aborted = answer.aborted_transactions.unwrap_or_default();
-    Fetched {
-        records: answer.records.unwrap_or_default(),
-        aborted: aborted
-            .iter()
-            .map(|transaction| (ProducerId(transaction.producer_id.0), Offset(transaction.first_offset)))
-            .collect(),
+        let aborted = answer.aborted_transactions.into_iter().flatten();
+        let aborted = aborted.map(|aborted| (ProducerId(aborted.producer_id.0), Offset(aborted.first_offset)));
+        Ok(Fetched { records: answer.records.unwrap_or_default(), aborted: aborted.collect() })
     }
 }

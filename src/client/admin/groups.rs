@@ -14,9 +14,8 @@ use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, DescribeGroupsRequest, FindCoordinatorRequest, FindCoordinatorResponse, GroupId,
     ListGroupsRequest, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest,
 };
-use kafka_protocol::protocol::StrBytes;
 
-use super::{by_topic, topic_name};
+use super::{by_topic, text, topic_name};
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::format::Cursor;
@@ -32,7 +31,6 @@ const RETRY_LIMIT: Duration = Duration::from_secs(15);
 /// A group that a broker coordinates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListedGroup {
-    /// The group's `group.id`.
     pub id: String,
     /// `consumer` or `connect`. Empty for a group that only commits offsets.
     pub protocol_type: String,
@@ -75,22 +73,15 @@ pub struct Committed {
 
 impl Client {
     /// Returns the groups that broker `id` coordinates.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker does not respond or the client is not authorized.
     pub async fn groups(&self, id: i32) -> Result<Vec<ListedGroup>, ClientError> {
         let (response, version) = self.ask(Recipient::Broker(id), |_| ListGroupsRequest::default()).await?;
         check_error_code(response.error_code, None, || format!("listing the groups of broker {id}"))?;
-        Ok(response
-            .groups
-            .into_iter()
-            .map(|group| ListedGroup {
-                id: group.group_id.to_string(),
-                protocol_type: group.protocol_type.to_string(),
-                state: (version >= 4).then(|| group.group_state.to_string()),
-            })
-            .collect())
+        let groups = response.groups.into_iter().map(|group| ListedGroup {
+            id: group.group_id.to_string(),
+            protocol_type: group.protocol_type.to_string(),
+            state: (version >= 4).then(|| group.group_state.to_string()),
+        });
+        Ok(groups.collect())
     }
 
     /// Lists the groups of all known brokers.
@@ -115,10 +106,6 @@ impl Client {
     }
 
     /// Returns the subscriptions of the groups that have members and consume records.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a broker does not list its groups.
     pub(crate) async fn subscriptions(&self) -> Result<Subscriptions, ClientError> {
         let mut all = Subscriptions::new();
         for broker in self.brokers() {
@@ -175,10 +162,7 @@ impl Client {
     }
 
     /// Returns the client ids of a classic group's members, from its coordinator `id`.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker does not respond, the client is not authorized, or the group uses another protocol.
+    /// It fails for a group of another protocol.
     pub(crate) async fn members(&self, id: i32, group: &str) -> Result<Vec<String>, ClientError> {
         let build = |_| DescribeGroupsRequest::default().with_groups(vec![GroupId(text(group))]);
         let (response, _) = self.ask(Recipient::Broker(id), build).await?;
@@ -186,17 +170,12 @@ impl Client {
         for described in response.groups {
             let message = described.error_message.as_deref();
             check_error_code(described.error_code, message, || format!("listing the members of group {group}"))?;
-            let here = described.members.iter();
-            members.extend(here.map(|member| member.client_id.to_string()));
+            members.extend(described.members.iter().map(|member| member.client_id.to_string()));
         }
         Ok(members)
     }
 
     /// Returns the id of the group's coordinator. The group does not have to exist.
-    ///
-    /// # Errors
-    ///
-    /// Fails if no broker responds or no coordinator is available.
     pub(crate) async fn coordinator(&self, group: &str) -> Result<i32, ClientError> {
         let build = |version| {
             if version < BATCHED_LOOKUP_VERSION {
@@ -216,12 +195,7 @@ impl Client {
     }
 
     /// Returns a group's committed offsets for `partitions`, or for all partitions, from its coordinator `id`.
-    /// Partitions without a commit are omitted.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker does not respond, or the client is not authorized for the group or for a requested
-    /// partition.
+    /// Partitions without a commit are omitted. It fails if ACLs deny a requested partition.
     pub async fn commits(
         &self,
         id: i32,
@@ -248,44 +222,39 @@ impl Client {
             let group = OffsetFetchRequestGroup::default().with_group_id(GroupId(text(group))).with_topics(topics);
             OffsetFetchRequest::default().with_groups(vec![group])
         };
-        let (response, version) = self.ask(Recipient::Broker(id), build).await?;
-        let group_id = group;
+        let (response, _) = self.ask(Recipient::Broker(id), build).await?;
         let what = || format!("reading the committed offsets of group {group}");
         let mut found = Vec::new();
-        let mut add = |topic: &str, partition: i32, offset: i64, epoch: i32, metadata: &str| {
+        let mut add = |partition: TopicPartition, code: i16, offset: i64, epoch: i32, metadata: Option<&str>| {
+            // A deleted partition has no commit, and is not an error. A missing ACL is one.
+            if code != KafkaError::UNKNOWN_TOPIC_OR_PARTITION.0 {
+                let what = || format!("reading the committed offset of group {group} on {partition}");
+                check_error_code(code, None, what)?;
+            }
             if offset >= 0 {
-                found.push(Committed {
-                    partition: TopicPartition::new(topic, partition),
-                    offset: Offset(offset),
-                    leader_epoch: Some(LeaderEpoch(epoch)).filter(|epoch| epoch.0 >= 0),
-                    metadata: metadata.to_owned(),
-                });
+                let leader_epoch = (epoch >= 0).then_some(LeaderEpoch(epoch));
+                let metadata = metadata.unwrap_or_default().to_owned();
+                found.push(Committed { partition, offset: Offset(offset), leader_epoch, metadata });
             }
+            Ok::<_, ClientError>(())
         };
-        if version < BATCHED_FETCH_VERSION {
-            check_error_code(response.error_code, None, what)?;
-            for topic in &response.topics {
-                for partition in &topic.partitions {
-                    check_partition_error(partition.error_code, group_id, &topic.name, partition.partition_index)?;
-                    let metadata = partition.metadata.as_deref().unwrap_or_default();
-                    let epoch = partition.committed_leader_epoch;
-                    add(&topic.name, partition.partition_index, partition.committed_offset, epoch, metadata);
-                }
+        // A response has either `topics` or `groups`, depending on its version.
+        check_error_code(response.error_code, None, what)?;
+        for topic in &response.topics {
+            for answer in &topic.partitions {
+                let partition = TopicPartition::new(topic.name.to_string(), answer.partition_index);
+                let epoch = answer.committed_leader_epoch;
+                add(partition, answer.error_code, answer.committed_offset, epoch, answer.metadata.as_deref())?;
             }
-            return Ok(found);
         }
-        for group in &response.groups {
-            // From Kafka 4.0, a group that does not exist is an error. Such a group has no commits.
-            if KafkaError::of(group.error_code) == Some(KafkaError::GROUP_ID_NOT_FOUND) {
-                continue;
-            }
-            check_error_code(group.error_code, None, what)?;
-            for topic in &group.topics {
-                for partition in &topic.partitions {
-                    check_partition_error(partition.error_code, group_id, &topic.name, partition.partition_index)?;
-                    let metadata = partition.metadata.as_deref().unwrap_or_default();
-                    let epoch = partition.committed_leader_epoch;
-                    add(&topic.name, partition.partition_index, partition.committed_offset, epoch, metadata);
+        // From Kafka 4.0, a group that does not exist is an error. Such a group has no commits.
+        for of_group in response.groups.iter().filter(|group| group.error_code != KafkaError::GROUP_ID_NOT_FOUND.0) {
+            check_error_code(of_group.error_code, None, what)?;
+            for topic in &of_group.topics {
+                for answer in &topic.partitions {
+                    let partition = TopicPartition::new(topic.name.to_string(), answer.partition_index);
+                    let epoch = answer.committed_leader_epoch;
+                    add(partition, answer.error_code, answer.committed_offset, epoch, answer.metadata.as_deref())?;
                 }
             }
         }
@@ -293,10 +262,7 @@ impl Client {
     }
 
     /// Commits offsets for a group at its coordinator `id`. The broker creates the group if it does not exist.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the group has members, a partition is unknown, or the client is not authorized.
+    /// It refuses if the group has members.
     pub(crate) async fn commit(&self, id: i32, group: &str, commits: &[Committed]) -> Result<(), ClientError> {
         let mut topics: BTreeMap<&str, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
         for commit in commits {
@@ -323,26 +289,13 @@ impl Client {
                 topic.partitions.iter().try_for_each(|answer| {
                     check_error_code(answer.error_code, None, || {
                         let topic = topic.name.as_str();
-                        let partition = answer.partition_index;
-                        format!("committing an offset for group {group} on {topic}-{partition}")
+                        format!("committing an offset for group {group} on {topic}-{}", answer.partition_index)
                     })
                 })
             })
         };
         self.ask_with_retries(Recipient::Broker(id), RETRY_LIMIT, build, check).await.map(|_| ())
     }
-}
-
-/// Fails on a partition-level error, such as a missing ACL. A deleted partition has no commit and is not an error.
-fn check_partition_error(code: i16, group: &str, topic: &str, partition: i32) -> Result<(), ClientError> {
-    if KafkaError::of(code) == Some(KafkaError::UNKNOWN_TOPIC_OR_PARTITION) {
-        return Ok(());
-    }
-    check_error_code(code, None, || format!("reading the committed offset of group {group} on {topic}-{partition}"))
-}
-
-fn text(text: &str) -> StrBytes {
-    StrBytes::from_string(text.to_owned())
 }
 
 /// Reads the topics from the metadata of a classic consumer: a version, a count, and that many strings.

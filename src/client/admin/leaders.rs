@@ -53,61 +53,50 @@ impl Client {
     ) -> Result<Refusals, ClientError> {
         let mut refusals = Refusals::new();
         for some in Vec::from_iter(targets).chunks(PARTITIONS_PER_REQUEST) {
-            refusals.extend(self.send_reassignments(some).await?);
+            let mut topics: BTreeMap<&str, Vec<ReassignablePartition>> = BTreeMap::new();
+            for (partition, brokers) in some {
+                let replicas = brokers.as_ref().map(|ids| ids.iter().copied().map(BrokerId).collect());
+                let target =
+                    ReassignablePartition::default().with_partition_index(partition.partition).with_replicas(replicas);
+                topics.entry(&partition.topic).or_default().push(target);
+            }
+            let build = |_| {
+                let topics = topics.iter().map(|(name, partitions)| {
+                    ReassignableTopic::default().with_name(topic_name(name)).with_partitions(partitions.clone())
+                });
+                AlterPartitionReassignmentsRequest::default().with_topics(topics.collect())
+            };
+            let (response, _) = self.ask(Recipient::Controller, build).await?;
+            let message = response.error_message.as_deref();
+            check_error_code(response.error_code, message, || "reassigning partitions".to_owned())?;
+            for topic in &response.responses {
+                for answer in &topic.partitions {
+                    refusals.extend(refusal(&topic.name, answer.partition_index, answer.error_code));
+                }
+            }
         }
         Ok(refusals)
-    }
-
-    async fn send_reassignments(
-        &self,
-        targets: &[(&TopicPartition, &Option<Vec<i32>>)],
-    ) -> Result<Refusals, ClientError> {
-        let mut topics: BTreeMap<&str, Vec<ReassignablePartition>> = BTreeMap::new();
-        for (partition, brokers) in targets {
-            let replicas = (brokers.as_ref()).map(|ids| ids.iter().copied().map(BrokerId).collect());
-            let target =
-                ReassignablePartition::default().with_partition_index(partition.partition).with_replicas(replicas);
-            topics.entry(&partition.topic).or_default().push(target);
-        }
-        let build = |_| {
-            let topics = topics.iter().map(|(name, partitions)| {
-                ReassignableTopic::default().with_name(topic_name(name)).with_partitions(partitions.clone())
-            });
-            AlterPartitionReassignmentsRequest::default().with_topics(topics.collect())
-        };
-        let (response, _) = self.ask(Recipient::Controller, build).await?;
-        let message = response.error_message.as_deref();
-        check_error_code(response.error_code, message, || "reassigning partitions".to_owned())?;
-        let refusals = response.responses.iter().flat_map(|topic| {
-            let answers = topic.partitions.iter();
-            answers.filter_map(|answer| refusal(&topic.name, answer.partition_index, answer.error_code))
-        });
-        Ok(refusals.collect())
     }
 
     /// Makes the first running replica of each partition its leader, whether or not that replica is in sync.
     pub(crate) async fn elect_unclean(&self, partitions: &[TopicPartition]) -> Result<Refusals, ClientError> {
         let mut refusals = Refusals::new();
         for some in partitions.chunks(PARTITIONS_PER_REQUEST) {
-            refusals.extend(self.send_elections(some).await?);
+            let build = |_| {
+                let topics = by_topic(some).into_iter().map(|(name, numbers)| {
+                    TopicPartitions::default().with_topic(topic_name(name)).with_partitions(numbers)
+                });
+                ElectLeadersRequest::default().with_election_type(UNCLEAN).with_topic_partitions(Some(topics.collect()))
+            };
+            let (response, _) = self.ask(Recipient::Controller, build).await?;
+            check_error_code(response.error_code, None, || "electing leaders".to_owned())?;
+            for topic in &response.replica_election_results {
+                for answer in &topic.partition_result {
+                    refusals.extend(refusal(&topic.topic, answer.partition_id, answer.error_code));
+                }
+            }
         }
         Ok(refusals)
-    }
-
-    async fn send_elections(&self, partitions: &[TopicPartition]) -> Result<Refusals, ClientError> {
-        let build = |_| {
-            let topics = by_topic(partitions).into_iter().map(|(name, numbers)| {
-                TopicPartitions::default().with_topic(topic_name(name)).with_partitions(numbers)
-            });
-            ElectLeadersRequest::default().with_election_type(UNCLEAN).with_topic_partitions(Some(topics.collect()))
-        };
-        let (response, _) = self.ask(Recipient::Controller, build).await?;
-        check_error_code(response.error_code, None, || "electing leaders".to_owned())?;
-        let refusals = response.replica_election_results.iter().flat_map(|topic| {
-            let answers = topic.partition_result.iter();
-            answers.filter_map(|answer| refusal(&topic.topic, answer.partition_id, answer.error_code))
-        });
-        Ok(refusals.collect())
     }
 }
 

@@ -13,7 +13,6 @@ use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::terms::TopicPartition;
 
-/// A log dir of a broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogDirReport {
     /// The path on the broker's host.
@@ -27,7 +26,6 @@ pub struct LogDirReport {
     pub replicas: Vec<DirReplica>,
 }
 
-/// A replica in a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DirReplica {
     pub partition: TopicPartition,
@@ -41,10 +39,6 @@ pub struct DirReplica {
 
 impl Client {
     /// Asks broker `id` for its log dirs and all replicas in them.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker does not respond or the client is not authorized.
     pub async fn log_dirs(&self, id: i32) -> Result<Vec<LogDirReport>, ClientError> {
         self.log_dirs_with(id, None).await
     }
@@ -88,10 +82,6 @@ impl Client {
 
     /// Asks broker `id` to start moving its replica of `partition` to the log dir `to`, spelled as in the broker's
     /// config. Passing the replica's current dir cancels a running move.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker rejects the move or does not respond.
     pub async fn move_replica(&self, id: i32, partition: &TopicPartition, to: &Path) -> Result<(), ClientError> {
         let path = to.display().to_string();
         let build = |_| {

@@ -20,13 +20,11 @@ const PROBE_TOPIC: &str = "krescue.describe-permission-probe";
 /// The cluster as a `Metadata` response describes it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ClusterMetadata {
-    /// The cluster id, if the broker reports one.
     pub cluster_id: Option<String>,
     /// The brokers that are online.
     pub brokers: Vec<BrokerNode>,
     /// The controller's id. A `KRaft` cluster reports an arbitrary broker.
     pub controller: Option<i32>,
-    /// The partitions of all described topics.
     pub partitions: BTreeMap<TopicPartition, PartitionMetadata>,
     /// Topic ids by name, empty before Kafka 2.8. A recreated topic has a new id.
     pub topic_ids: BTreeMap<String, Uuid>,
@@ -35,6 +33,14 @@ pub struct ClusterMetadata {
 }
 
 impl ClusterMetadata {
+    pub(crate) fn leader_of(&self, partition: &TopicPartition) -> Option<i32> {
+        self.partitions.get(partition)?.leader
+    }
+
+    pub(crate) fn is_online(&self, broker: i32) -> bool {
+        self.brokers.iter().any(|online| online.id == broker)
+    }
+
     /// Returns the partitions that each broker leads.
     pub(crate) fn by_leader(&self) -> BTreeMap<i32, Vec<TopicPartition>> {
         let mut leaders: BTreeMap<i32, Vec<_>> = BTreeMap::new();
@@ -50,13 +56,11 @@ impl ClusterMetadata {
 /// A partition as a `Metadata` response describes it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PartitionMetadata {
-    /// The leader; `None` if there is none.
     pub leader: Option<i32>,
     /// The leader epoch. `None` before Kafka 2.1.
     pub leader_epoch: Option<LeaderEpoch>,
     /// The assigned replicas, with the preferred leader first.
     pub replicas: Vec<i32>,
-    /// The broker ids of the in-sync replicas.
     pub isr: Vec<i32>,
     /// The eligible leader replicas (KIP-966), or `None` if the brokers do not report them.
     pub eligible: Option<Vec<i32>>,
@@ -66,12 +70,8 @@ pub struct PartitionMetadata {
 }
 
 impl Client {
-    /// Returns the metadata of `topics`, or of all topics. [`Client::eligible_replicas`] requests the eligible leader
+    /// Returns the metadata of `topics`, or of all topics. [`Client::elr_lists`] requests the eligible leader
     /// replicas separately.
-    ///
-    /// # Errors
-    ///
-    /// Fails if no broker responds.
     pub async fn metadata(&self, topics: Option<&[String]>) -> Result<ClusterMetadata, ClientError> {
         let build = |version: i16| {
             let topics = topics.map(|topics| {
@@ -114,25 +114,8 @@ impl Client {
         Ok(denied.map(|(topic, _)| topic).collect())
     }
 
-    /// Refreshes the known brokers and the controller, without requesting any topic.
-    pub(in crate::client) async fn refresh(&self) -> Result<(), ClientError> {
-        self.metadata(Some(&[])).await.map(|_| ())
-    }
-
-    /// Returns the eligible leader replicas of `topics`, or of all topics, following pagination.
-    ///
-    /// # Errors
-    ///
-    /// Fails if no broker responds or the brokers are older than 3.8.
-    pub(crate) async fn eligible_replicas(
-        &self,
-        topics: Option<&[String]>,
-    ) -> Result<BTreeMap<TopicPartition, Vec<i32>>, ClientError> {
-        let lists = self.elr_lists(topics).await?.into_iter();
-        Ok(lists.map(|(key, (elr, _))| (key, elr)).collect())
-    }
-
-    /// Like [`Client::eligible_replicas`], with the last known ELR of each partition as well.
+    /// Returns the eligible leader replicas (ELR) and the last known ELR of the partitions of `topics`, or of all.
+    /// This needs Kafka 3.8.
     pub(crate) async fn elr_lists(
         &self,
         topics: Option<&[String]>,

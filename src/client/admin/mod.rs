@@ -12,7 +12,7 @@ mod producers;
 pub(crate) mod quorum;
 mod topics;
 
-use topics::{by_topic, topic_name};
+use topics::{by_topic, text, topic_name};
 
 pub(crate) use configs::{Alter, ConfigChange, ConfigEntry, ConfigOrigin, ConfigResource, ResourceConfigs};
 pub(crate) use delete_records::{Deleted, Deletions};

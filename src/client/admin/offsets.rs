@@ -115,7 +115,6 @@ impl Bisection {
 pub(crate) struct EpochRequest {
     /// The partition, which the queried broker must lead.
     pub partition: TopicPartition,
-    /// The epoch whose end offset is requested.
     pub epoch: LeaderEpoch,
 }
 
@@ -142,10 +141,6 @@ impl Client {
     /// Kafka searches only the first segment whose largest timestamp is new enough. It finds nothing if that segment is
     /// below the log start offset, or if compaction has removed its newer records. So an empty answer counts only if the
     /// log is empty or its largest timestamp is older. Otherwise, searches for later times bound the offset.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker does not respond.
     pub(crate) async fn first_since(
         &self,
         id: i32,
@@ -214,21 +209,17 @@ impl Client {
         Ok(found)
     }
 
-    /// Asks broker `id` for one offset of each of `partitions`.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker does not respond. Errors for single partitions are returned in the map.
+    /// Asks broker `id` for one offset of each of `partitions`. An error for a single partition is in the map.
     pub async fn offsets(
         &self,
         id: i32,
-        special: OffsetSpec,
+        spec: OffsetSpec,
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, OffsetResult>, ClientError> {
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }
-        self.list(id, special, READ_UNCOMMITTED, partitions).await.map(offsets_by_partition)
+        self.list(id, spec, READ_UNCOMMITTED, partitions).await.map(offsets_by_partition)
     }
 
     /// Asks the leader `id` for the offset up to which a `read_committed` consumer can read each of `partitions`.
@@ -241,11 +232,7 @@ impl Client {
     }
 
     /// Returns the largest timestamp of each of `partitions`, from their leader `id`. Empty partitions and partitions
-    /// with an error are omitted.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker does not respond or is older than 3.0.
+    /// with an error are omitted. This needs Kafka 3.0.
     pub async fn newest(
         &self,
         id: i32,
@@ -254,17 +241,17 @@ impl Client {
         self.timestamps(id, OffsetSpec::Newest, partitions).await
     }
 
-    /// Like [`Self::newest`], for the record that `special` finds.
+    /// Like [`Self::newest`], for the record that `spec` finds.
     pub(crate) async fn timestamps(
         &self,
         id: i32,
-        special: OffsetSpec,
+        spec: OffsetSpec,
         partitions: &[TopicPartition],
     ) -> Result<BTreeMap<TopicPartition, Timestamp>, ClientError> {
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let response = self.list(id, special, READ_UNCOMMITTED, partitions).await?;
+        let response = self.list(id, spec, READ_UNCOMMITTED, partitions).await?;
         let mut found = BTreeMap::new();
         for topic in response.topics {
             for partition in topic.partitions {
@@ -280,11 +267,11 @@ impl Client {
     async fn list(
         &self,
         id: i32,
-        special: OffsetSpec,
+        spec: OffsetSpec,
         isolation_level: i8,
         partitions: &[TopicPartition],
     ) -> Result<ListOffsetsResponse, ClientError> {
-        if special == OffsetSpec::Newest
+        if spec == OffsetSpec::Newest
             && let Some((min, max)) = self.versions(id).await?.of_api::<ListOffsetsRequest>()
             && max < NEWEST_SINCE
         {
@@ -295,7 +282,7 @@ impl Client {
                 ours: format!("{NEWEST_SINCE} and later"),
             });
         }
-        self.list_each(id, special.replica(), isolation_level, partitions, |_| special).await
+        self.list_each(id, spec.replica(), isolation_level, partitions, |_| spec).await
     }
 
     async fn list_each(
@@ -304,24 +291,13 @@ impl Client {
         replica: i32,
         isolation_level: i8,
         partitions: &[TopicPartition],
-        special: impl Fn(&TopicPartition) -> OffsetSpec,
+        spec: impl Fn(&TopicPartition) -> OffsetSpec,
     ) -> Result<ListOffsetsResponse, ClientError> {
         let build = |version| {
-            let topics = by_topic(partitions).into_iter().map(|(name, partitions)| {
-                let partition = |number: &i32| {
-                    ListOffsetsPartition::default()
-                        .with_partition_index(*number)
-                        .with_current_leader_epoch(-1)
-                        .with_timestamp(special(&TopicPartition::new(name, *number)).timestamp(version))
-                };
-                ListOffsetsTopic::default()
-                    .with_name(topic_name(name))
-                    .with_partitions(partitions.iter().map(partition).collect())
-            });
             ListOffsetsRequest::default()
                 .with_replica_id(BrokerId(replica))
                 .with_isolation_level(isolation_level)
-                .with_topics(topics.collect())
+                .with_topics(request_topics(partitions, |partition| spec(partition).timestamp(version)))
         };
         let (response, _) = self.ask(Recipient::Broker(id), build).await?;
         Ok(response)
@@ -336,35 +312,16 @@ impl Client {
     ) -> Result<BTreeMap<TopicPartition, Offset>, ClientError> {
         let build = |version| {
             let supported = if version >= LATEST_TIERED_SINCE { partitions } else { &[] };
-            let mut request = ListOffsetsRequest::default().with_replica_id(BrokerId(CONSUMER));
-            for (name, numbers) in by_topic(supported) {
-                let mut topic = ListOffsetsTopic::default();
-                topic.name = topic_name(name);
-                topic.partitions.extend(numbers.into_iter().map(|number| {
-                    let partition = ListOffsetsPartition::default().with_partition_index(number);
-                    partition.with_timestamp(LATEST_TIERED)
-                }));
-                request.topics.push(topic);
-            }
-            request
+            ListOffsetsRequest::default()
+                .with_replica_id(BrokerId(CONSUMER))
+                .with_topics(request_topics(supported, |_| LATEST_TIERED))
         };
         let (response, _) = self.ask(Recipient::Broker(id), build).await?;
-        let mut found = BTreeMap::new();
-        for topic in response.topics {
-            let answers = topic.partitions.iter();
-            for answer in answers.filter(|answer| answer.error_code == 0 && answer.offset >= 0) {
-                let key = TopicPartition::new(topic.name.to_string(), answer.partition_index);
-                found.insert(key, Offset(answer.offset));
-            }
-        }
-        Ok(found)
+        let answers = offsets_by_partition(response).into_iter();
+        Ok(answers.filter_map(|(partition, answer)| Some((partition, answer.ok()??))).collect())
     }
 
-    /// Asks the leader `id` for the end offsets of epochs.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker does not respond. Errors for single partitions are returned in the map.
+    /// Asks the leader `id` for the end offsets of epochs. An error for a single partition is in the map.
     pub(crate) async fn epoch_ends(
         &self,
         id: i32,
@@ -397,11 +354,8 @@ impl Client {
         for topic in response.topics {
             for partition in topic.partitions {
                 let key = TopicPartition::new(topic.topic.to_string(), partition.partition);
-                let answer = match KafkaError::of(partition.error_code) {
-                    Some(error) => Err(error),
-                    None => Ok(EpochEnd::of_response(partition.leader_epoch, partition.end_offset)),
-                };
-                ends.insert(key, answer);
+                let end = EpochEnd::of_response(partition.leader_epoch, partition.end_offset);
+                ends.insert(key, KafkaError::check(partition.error_code).map(|()| end));
             }
         }
         Ok(ends)
@@ -412,16 +366,24 @@ fn unknown_partitions(found: &BTreeMap<TopicPartition, FirstSince>) -> Vec<Topic
     found.iter().filter(|answer| *answer.1 == FirstSince::Unknown).map(|answer| answer.0.clone()).collect()
 }
 
+fn request_topics(partitions: &[TopicPartition], timestamp: impl Fn(&TopicPartition) -> i64) -> Vec<ListOffsetsTopic> {
+    let topics = by_topic(partitions).into_iter().map(|(name, numbers)| {
+        let partitions = numbers.into_iter().map(|number| {
+            let timestamp = timestamp(&TopicPartition::new(name, number));
+            ListOffsetsPartition::default().with_partition_index(number).with_timestamp(timestamp)
+        });
+        ListOffsetsTopic::default().with_name(topic_name(name)).with_partitions(partitions.collect())
+    });
+    topics.collect()
+}
+
 fn offsets_by_partition(response: ListOffsetsResponse) -> BTreeMap<TopicPartition, OffsetResult> {
     let mut offsets = BTreeMap::new();
     for topic in response.topics {
         for partition in topic.partitions {
             let key = TopicPartition::new(topic.name.to_string(), partition.partition_index);
-            let answer = match KafkaError::of(partition.error_code) {
-                None => Ok(Some(Offset(partition.offset)).filter(|offset| offset.0 >= 0)),
-                Some(error) => Err(error),
-            };
-            offsets.insert(key, answer);
+            let offset = (partition.offset >= 0).then_some(Offset(partition.offset));
+            offsets.insert(key, KafkaError::check(partition.error_code).map(|()| offset));
         }
     }
     offsets

@@ -80,13 +80,8 @@ type OpenByPartition = BTreeMap<TopicPartition, Result<Vec<ProducerTransaction>,
 
 impl Client {
     /// Returns the topic ACLs, or `None` if the cluster has no authorizer.
-    ///
-    /// # Errors
-    ///
-    /// Fails if no broker responds or the client is not authorized.
     pub(crate) async fn topic_acls(&self) -> Result<Option<Vec<TopicAcl>>, ClientError> {
-        let build = |_| acls_of(TOPIC);
-        let (response, _) = self.ask(Recipient::Any, build).await?;
+        let (response, _) = self.ask(Recipient::Any, |_| acls_of(TOPIC)).await?;
         if KafkaError::of(response.error_code) == Some(KafkaError::SECURITY_DISABLED) {
             return Ok(None);
         }
@@ -110,8 +105,7 @@ impl Client {
     /// `ListGroups` silently leaves out groups unless the client has Describe on the cluster. `DescribeAcls` needs the same
     /// permission and reports a refusal.
     pub(crate) async fn groups_may_be_hidden(&self) -> Option<String> {
-        let build = |_| acls_of(CLUSTER);
-        let answer = self.ask(Recipient::Any, build).await;
+        let answer = self.ask(Recipient::Any, |_| acls_of(CLUSTER)).await;
         let cause = match answer.map(|(response, _)| KafkaError::of(response.error_code)) {
             Ok(None | Some(KafkaError::SECURITY_DISABLED)) => return None,
             Ok(Some(KafkaError::CLUSTER_AUTHORIZATION_FAILED)) => {
@@ -163,10 +157,7 @@ impl Client {
     }
 
     /// Returns the active producers of `partitions` from their leader `id`. Partitions with an error are omitted.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the broker does not respond or is older than 2.8.
+    /// This needs Kafka 2.8.
     pub(crate) async fn producers(
         &self,
         id: i32,
@@ -227,7 +218,7 @@ impl Client {
                         last_timestamp: Timestamp(state.last_timestamp),
                     })
                 });
-                let result = KafkaError::of(answer.error_code).map_or_else(|| Ok(open.collect()), Err);
+                let result = KafkaError::check(answer.error_code).map(|()| open.collect());
                 let key = TopicPartition::new(topic.name.to_string(), answer.partition_index);
                 found.insert(key, result);
             }
@@ -269,16 +260,14 @@ impl Client {
             return Ok(found);
         }
         let describe = |_| {
-            let ids = listed.transaction_states.iter();
-            let ids = ids.map(|state| state.transactional_id.clone());
+            let ids = listed.transaction_states.iter().map(|state| state.transactional_id.clone());
             DescribeTransactionsRequest::default().with_transactional_ids(ids.collect())
         };
         let (described, _) = self.ask(Recipient::Broker(id), describe).await?;
         for state in described.transaction_states {
             check_error_code(state.error_code, None, what)?;
             let partitions = state.topics.iter().flat_map(|topic| {
-                let numbers = topic.partitions.iter();
-                numbers.map(|number| TopicPartition::new(topic.topic.to_string(), *number))
+                topic.partitions.iter().map(|number| TopicPartition::new(topic.topic.to_string(), *number))
             });
             let due = Timestamp(state.transaction_start_time_ms.saturating_add(state.transaction_timeout_ms.into()));
             let producer = CoordinatedProducer {

@@ -46,7 +46,6 @@ pub struct Quorum {
 /// A replica of the metadata log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuorumReplica {
-    /// The replica's `node.id`.
     pub id: i32,
     /// The exclusive end of the replica's metadata log.
     pub log_end_offset: Offset,
@@ -88,11 +87,7 @@ impl Quorum {
 }
 
 impl Client {
-    /// Returns the state of the controller quorum.
-    ///
-    /// # Errors
-    ///
-    /// Fails if no broker responds, the cluster uses `ZooKeeper`, or the client is not authorized.
+    /// Returns the state of the controller quorum. A cluster in `ZooKeeper` mode has none.
     pub(crate) async fn quorum(&self) -> Result<Quorum, ClientError> {
         let build = |_| {
             let topic = TopicData::default()

@@ -7,9 +7,12 @@ use kafka_protocol::protocol::StrBytes;
 
 use crate::terms::TopicPartition;
 
-/// Returns `name` as the type that requests take.
+pub(super) fn text(text: &str) -> StrBytes {
+    StrBytes::from_string(text.to_owned())
+}
+
 pub(super) fn topic_name(name: &str) -> TopicName {
-    TopicName(StrBytes::from_string(name.to_owned()))
+    TopicName(text(name))
 }
 
 /// Returns the partition numbers of each topic.

@@ -122,8 +122,7 @@ impl Name {
     pub(in crate::client) fn starts_with(&self, base: &Self) -> bool {
         let normal = |part: &[(String, String)]| -> BTreeSet<_> {
             let words = |value: &str| value.split_whitespace().collect::<Vec<_>>().join(" ");
-            let attributes = part.iter();
-            attributes.map(|(id, value)| (id.clone(), words(value).to_lowercase())).collect()
+            part.iter().map(|(id, value)| (id.clone(), words(value).to_lowercase())).collect()
         };
         let mut pairs = self.0.iter().zip(&base.0);
         self.0.len() >= base.0.len() && pairs.all(|(one, two)| normal(one) == normal(two))

@@ -73,8 +73,7 @@ impl Store {
 
     /// Returns the certificates that a trust store vouches for. As in Java, they include those of its own keys.
     pub(super) fn into_trusted(self) -> Vec<Vec<u8>> {
-        let keys = self.keys.into_iter();
-        let own = keys.filter_map(|entry| entry.chain.into_iter().next());
+        let own = self.keys.into_iter().filter_map(|entry| entry.chain.into_iter().next());
         self.trusted.into_iter().chain(own).collect()
     }
 }

@@ -61,9 +61,7 @@ impl Kerberos {
             }
             let keytab = file("keyTab").unwrap_or_else(|| "/etc/krb5.keytab".to_owned());
             let held = match keys.1.open_file(Path::new(&keytab)) {
-                Err(cause) if sources.is_empty() => {
-                    return Err(jaas.invalid(&format!("keyTab: {cause}")));
-                }
+                Err(cause) if sources.is_empty() => return Err(jaas.invalid(&format!("keyTab: {cause}"))),
                 Ok(file) if keys.1.is_broker() => Some(Arc::new(file)),
                 _ => None,
             };
@@ -83,8 +81,8 @@ impl Kerberos {
     }
 
     pub(super) async fn log_in(&self, exchange: &mut Exchange<'_>) -> Result<(), ClientError> {
-        let host = exchange.connection.address().host.clone();
-        let limit = exchange.connection.timeout().max(MIN_KDC_TIMEOUT);
+        let host = exchange.connection.address.host.clone();
+        let limit = exchange.connection.timeout.max(MIN_KDC_TIMEOUT);
         let started = self.clone().start_in_thread(host, limit).await;
         let (mut context, mut token) = started.map_err(|cause| exchange.failed(cause))?;
         while !context.is_established() {

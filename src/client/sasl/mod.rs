@@ -78,15 +78,12 @@ impl Authenticator {
         Ok(exchange.lifetime)
     }
 
-    /// Reads the SASL settings among `keys`.
     pub(super) fn read(keys: Keys<'_>) -> Result<Self, ClientError> {
         let (mechanism, class) = match keys.text(MECHANISM_KEY).unwrap_or("GSSAPI") {
             "PLAIN" => (Mechanism::Plain, "Plain"),
             "SCRAM-SHA-256" => (Mechanism::ScramSha256, "Scram"),
             "SCRAM-SHA-512" => (Mechanism::ScramSha512, "Scram"),
-            "GSSAPI" => {
-                return Kerberos::read(keys, &Jaas::find(keys, "Krb5")?).map(Self::Kerberos);
-            }
+            "GSSAPI" => return Kerberos::read(keys, &Jaas::find(keys, "Krb5")?).map(Self::Kerberos),
             "OAUTHBEARER" => {
                 let oauth = OAuth::read(keys, &Jaas::find(keys, "OAuth")?)?;
                 return Ok(Self::OAuth(Box::new(oauth)));
@@ -114,7 +111,7 @@ struct Exchange<'a> {
 impl Exchange<'_> {
     fn failed(&self, cause: impl Into<String>) -> ClientError {
         ClientError::Login {
-            address: self.connection.address().to_string(),
+            address: self.connection.address.to_string(),
             mechanism: self.mechanism.to_owned(),
             cause: cause.into(),
         }
@@ -153,8 +150,8 @@ async fn send_password(exchange: &mut Exchange<'_>, sasl: &Sasl) -> Result<(), C
             let fields = ["", &login.username, login.password.expose()];
             return exchange.send(fields.join("\0").into_bytes()).await.map(drop);
         }
-        Mechanism::ScramSha256 => Hash::Sha256,
-        Mechanism::ScramSha512 => Hash::Sha512,
+        Mechanism::ScramSha256 => Hash::SHA256,
+        Mechanism::ScramSha512 => Hash::SHA512,
     };
     let mut nonce = [0; NONCE_LEN];
     SystemRandom::new().fill(&mut nonce).map_err(|_| exchange.failed("the system's random number generator failed"))?;
@@ -179,8 +176,7 @@ impl<'a> Jaas<'a> {
     fn find(keys: Keys<'a>, class: &str) -> Result<Self, ClientError> {
         if let Some(text) = keys.text(INLINE_JAAS) {
             let module = LoginModule::parse(text).map_err(|cause| keys.invalid(INLINE_JAAS, cause))?;
-            let file = None;
-            return Ok(Self { module, keys, file });
+            return Ok(Self { module, keys, file: None });
         }
         let Some(file) = keys.text(JAAS_FILE) else {
             let missing = if keys.1.is_broker() {

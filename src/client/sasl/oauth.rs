@@ -19,7 +19,7 @@ use crate::client::error::ClientError;
 use crate::client::http::{Url, form_encoded};
 use crate::client::keys::{Keys, SettingsOwner, shown};
 use crate::client::secret::Secret;
-use crate::client::tls::{read_settings, rustls_config};
+use crate::client::tls::{TlsConfig, rustls_config};
 use crate::format::properties::{Properties, Property};
 
 const ENDPOINT: &str = "sasl.oauthbearer.token.endpoint.url";
@@ -140,10 +140,7 @@ impl OAuth {
         }
         let (result, reuse) = match endpoint.retry.run(|| endpoint.fetch()).await {
             Ok((token, lifetime)) => (Ok(token), (lifetime / 2).min(MAX_REUSE)),
-            Err(cause) => {
-                let cause = format!("cannot get a token from {}: {cause}", endpoint.url);
-                (Err(cause), Duration::ZERO)
-            }
+            Err(cause) => (Err(format!("cannot get a token from {}: {cause}", endpoint.url)), Duration::ZERO),
         };
         *cached = Some((result.clone(), Instant::now() + reuse));
         result
@@ -241,8 +238,8 @@ fn endpoint_tls(keys: Keys<'_>, jaas: &Jaas<'_>) -> Result<Arc<rustls::ClientCon
         ..entry.clone()
     });
     let properties = Properties { entries: entries.collect() };
-    read_settings(Keys(&properties, keys.1))
-        .and_then(|(config, options)| Ok(rustls_config(&config, &options)?.0))
+    TlsConfig::read(Keys(&properties, keys.1))
+        .and_then(|config| Ok(rustls_config(&config)?.0))
         .map_err(|error| jaas.invalid(&error.to_string()))
 }
 

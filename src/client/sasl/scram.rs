@@ -14,34 +14,15 @@ const MIN_ITERATIONS: u32 = 4096;
 /// A higher count is implausible and could keep this host busy for minutes.
 const MAX_ITERATIONS: u32 = 10_000_000;
 
-/// The hash of the mechanism.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Hash {
-    Sha256,
-    Sha512,
+/// The algorithms of one hash function.
+pub(super) struct Hash {
+    hmac: hmac::Algorithm,
+    pbkdf2: pbkdf2::Algorithm,
 }
 
 impl Hash {
-    fn digest(self) -> &'static digest::Algorithm {
-        match self {
-            Self::Sha256 => &digest::SHA256,
-            Self::Sha512 => &digest::SHA512,
-        }
-    }
-
-    fn hmac(self) -> hmac::Algorithm {
-        match self {
-            Self::Sha256 => hmac::HMAC_SHA256,
-            Self::Sha512 => hmac::HMAC_SHA512,
-        }
-    }
-
-    fn pbkdf2(self) -> pbkdf2::Algorithm {
-        match self {
-            Self::Sha256 => pbkdf2::PBKDF2_HMAC_SHA256,
-            Self::Sha512 => pbkdf2::PBKDF2_HMAC_SHA512,
-        }
-    }
+    pub(super) const SHA256: Self = Self { hmac: hmac::HMAC_SHA256, pbkdf2: pbkdf2::PBKDF2_HMAC_SHA256 };
+    pub(super) const SHA512: Self = Self { hmac: hmac::HMAC_SHA512, pbkdf2: pbkdf2::PBKDF2_HMAC_SHA512 };
 }
 
 /// The client's side of one exchange, before the server has answered.
@@ -75,10 +56,6 @@ impl<'a> Scram<'a> {
     }
 
     /// Returns the client's final message and the proof expected from the server.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the server's first message is invalid or reports an error.
     pub(super) fn last(&self, server_first: &str) -> Result<(String, ServerProof), String> {
         let field = |name: &str| {
             let mut fields = server_first.split(',');
@@ -101,29 +78,25 @@ impl<'a> Scram<'a> {
             ));
         }
         let iterations = NonZeroU32::new(iterations).unwrap_or(NonZeroU32::MIN);
-        let mut salted = vec![0; self.hash.digest().output_len()];
+        let mut salted = vec![0; self.hash.hmac.digest_algorithm().output_len()];
         let password = self.login.password.expose().as_bytes();
-        pbkdf2::derive(self.hash.pbkdf2(), iterations, &salt, password, &mut salted);
-        let sign = |key: &[u8], text: &[u8]| hmac::sign(&hmac::Key::new(self.hash.hmac(), key), text);
+        pbkdf2::derive(self.hash.pbkdf2, iterations, &salt, password, &mut salted);
+        let sign = |key: &[u8], text: &[u8]| hmac::sign(&hmac::Key::new(self.hash.hmac, key), text);
         let client_key = sign(&salted, b"Client Key");
-        let stored_key = digest::digest(self.hash.digest(), client_key.as_ref());
+        let stored_key = digest::digest(self.hash.hmac.digest_algorithm(), client_key.as_ref());
         let without_proof = format!("c=biws,r={nonce}");
         let message = format!("{},{server_first},{without_proof}", self.bare());
         let signature = sign(stored_key.as_ref(), message.as_bytes());
         let pairs = client_key.as_ref().iter().zip(signature.as_ref());
         let proof: Vec<u8> = pairs.map(|(key, signature)| key ^ signature).collect();
         let server_key = sign(&salted, b"Server Key");
-        let key = hmac::Key::new(self.hash.hmac(), server_key.as_ref());
+        let key = hmac::Key::new(self.hash.hmac, server_key.as_ref());
         Ok((format!("{without_proof},p={}", STANDARD.encode(proof)), ServerProof { key, message }))
     }
 }
 
 impl ServerProof {
     /// Verifies the server's final message, which proves that the server knows the credentials.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the server reports an error or its signature is wrong.
     pub(super) fn check(&self, server_last: &str) -> Result<(), String> {
         let first = server_last.split(',').next().unwrap_or_default();
         if let Some(error) = first.strip_prefix("e=") {
@@ -149,7 +122,7 @@ mod tests {
     #[test]
     fn the_exchange_matches_the_rfc() {
         let login = login();
-        let scram = Scram::new(Hash::Sha256, &login, "rOprNGfwEbeRWgbNEkqO".to_owned());
+        let scram = Scram::new(Hash::SHA256, &login, "rOprNGfwEbeRWgbNEkqO".to_owned());
         assert_eq!(scram.first(), "n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
         let server = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096";
         let (last, proof) = scram.last(server).unwrap();
@@ -165,7 +138,7 @@ mod tests {
     #[test]
     fn an_invalid_server_message_is_rejected() {
         let login = login();
-        let scram = Scram::new(Hash::Sha512, &login, "abc".to_owned());
+        let scram = Scram::new(Hash::SHA512, &login, "abc".to_owned());
         for server in [
             "",
             "r=abc,s=AAAA,i=4096",
@@ -182,7 +155,7 @@ mod tests {
     #[test]
     fn separators_in_a_name_are_escaped() {
         let login = SaslLogin { username: "a=b,c".to_owned(), token: true, ..login() };
-        let scram = Scram::new(Hash::Sha256, &login, "n".to_owned());
+        let scram = Scram::new(Hash::SHA256, &login, "n".to_owned());
         assert_eq!(scram.first(), "n,,n=a=3Db=2Cc,r=n,tokenauth=true");
     }
 }

@@ -14,7 +14,6 @@ use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::{self, AlertDescription, CertificateError, SignatureScheme, SupportedProtocolVersion};
 
 use self::verify::Verifier;
-use super::config::{Pem, TlsConfig};
 use super::error::ClientError;
 use super::keys::{Keys, SettingsOwner, shown};
 use super::keystore::certificate::{Certificate, Name};
@@ -27,10 +26,24 @@ pub(super) use verify::{check_chain, check_dates};
 const TRUST_STORE: &str = "ssl.truststore";
 const KEY_STORE: &str = "ssl.keystore";
 
-/// The TLS settings that [`TlsConfig`] has no field for.
-#[derive(Clone, Default)]
-pub(super) struct TlsOptions {
-    pub(super) owner: SettingsOwner,
+/// PEM text, or the file of a store.
+#[derive(Clone)]
+pub(super) enum Pem {
+    Text(Secret),
+    /// The path of a PEM, JKS or PKCS12 file.
+    File(PathBuf),
+}
+
+/// The certificates and checks of a TLS connection.
+#[derive(Clone)]
+pub(super) struct TlsConfig {
+    /// The trusted certificates, or `None` to use those of the system.
+    pub(super) trust: Option<Pem>,
+    /// The client's certificate chain and private key, for mutual TLS.
+    pub(super) identity: Option<(Pem, Pem)>,
+    /// Whether the broker's host name must match its certificate (`ssl.endpoint.identification.algorithm=https`).
+    pub(super) check_name: bool,
+    owner: SettingsOwner,
     trust_store_password: Option<Secret>,
     key_store_password: Option<Secret>,
     key_password: Option<Secret>,
@@ -44,26 +57,16 @@ pub(super) fn crypto_provider() -> rustls::crypto::CryptoProvider {
 }
 
 /// Builds the rustls configuration. Returns the subject of the client's certificate too, if there is one.
-///
-/// # Errors
-///
-/// Fails if a store cannot be opened, or has no usable certificate or key.
-pub(super) fn rustls_config(
-    config: &TlsConfig,
-    options: &TlsOptions,
-) -> Result<(Arc<rustls::ClientConfig>, Option<String>), ClientError> {
+pub(super) fn rustls_config(config: &TlsConfig) -> Result<(Arc<rustls::ClientConfig>, Option<String>), ClientError> {
     let provider = Arc::new(crypto_provider());
     let source = config.trust.as_ref().map(|content| StoreSource {
         prefix: TRUST_STORE,
         content,
-        password: options.trust_store_password.as_ref(),
-        owner: &options.owner,
+        password: config.trust_store_password.as_ref(),
+        owner: &config.owner,
     });
     let trusted = match source {
-        Some(source) => {
-            let certificates = source.open()?.into_trusted().into_iter();
-            certificates.map(CertificateDer::from).collect()
-        }
+        Some(source) => source.open()?.into_trusted().into_iter().map(CertificateDer::from).collect(),
         None => rustls_native_certs::load_native_certs().certs,
     };
     tracing::debug!(
@@ -82,14 +85,14 @@ pub(super) fn rustls_config(
         },
     })?;
     let builder = rustls::ClientConfig::builder_with_provider(provider)
-        .with_protocol_versions(options.versions.as_deref().unwrap_or(rustls::DEFAULT_VERSIONS))
+        .with_protocol_versions(config.versions.as_deref().unwrap_or(rustls::DEFAULT_VERSIONS))
         .map_err(|error| ClientError::Config { key: "ssl.enabled.protocols".to_owned(), cause: error.to_string() })?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
     let Some((chain, key)) = &config.identity else {
         return Ok((Arc::new(builder.with_no_client_auth()), None));
     };
-    let identities = Identities::load(chain, key, options)?;
+    let identities = Identities::load(chain, key, config)?;
     let subject = identities.subject();
     Ok((Arc::new(builder.with_client_cert_resolver(Arc::new(identities))), subject))
 }
@@ -116,34 +119,36 @@ pub(super) fn explain(error: io::Error) -> io::Error {
     io::Error::new(error.kind(), text)
 }
 
-/// Reads the TLS settings among `keys`.
-pub(super) fn read_settings(keys: Keys<'_>) -> Result<(TlsConfig, TlsOptions), ClientError> {
-    let inline = |key| keys.text(key).map(|text| Pem::Text(Secret::new(text)));
-    let file = |key| keys.text(key).map(|path| Pem::File(PathBuf::from(path)));
-    let mut trust = inline("ssl.truststore.certificates").or_else(|| file("ssl.truststore.location"));
-    let mut trust_store_password = keys.secret("ssl.truststore.password");
-    if trust.is_none() {
-        trust = file("-Djavax.net.ssl.trustStore");
-        trust_store_password = keys.secret("-Djavax.net.ssl.trustStorePassword");
+impl TlsConfig {
+    pub(super) fn read(keys: Keys<'_>) -> Result<Self, ClientError> {
+        let inline = |key| keys.text(key).map(|text| Pem::Text(Secret::new(text)));
+        let file = |key| keys.text(key).map(|path| Pem::File(PathBuf::from(path)));
+        let mut trust = inline("ssl.truststore.certificates").or_else(|| file("ssl.truststore.location"));
+        let mut trust_store_password = keys.secret("ssl.truststore.password");
+        if trust.is_none() {
+            trust = file("-Djavax.net.ssl.trustStore");
+            trust_store_password = keys.secret("-Djavax.net.ssl.trustStorePassword");
+        }
+        let chain = "ssl.keystore.certificate.chain";
+        let key = "ssl.keystore.key";
+        let unpaired = |missing, set| keys.invalid(missing, format!("must be set together with {set}"));
+        let identity = match (inline(chain), inline(key)) {
+            (Some(chain), Some(key)) => Some((chain, key)),
+            (None, None) => file("ssl.keystore.location").map(|file| (file.clone(), file)),
+            (Some(_), None) => return Err(unpaired(key, chain)),
+            (None, Some(_)) => return Err(unpaired(chain, key)),
+        };
+        Ok(Self {
+            trust,
+            identity,
+            check_name: checks_name(keys)?,
+            owner: keys.1.clone(),
+            trust_store_password,
+            key_store_password: keys.secret("ssl.keystore.password"),
+            key_password: keys.secret("ssl.key.password"),
+            versions: versions(keys)?,
+        })
     }
-    let chain = "ssl.keystore.certificate.chain";
-    let key = "ssl.keystore.key";
-    let unpaired = |missing, set| keys.invalid(missing, format!("must be set together with {set}"));
-    let identity = match (inline(chain), inline(key)) {
-        (Some(chain), Some(key)) => Some((chain, key)),
-        (None, None) => file("ssl.keystore.location").map(|file| (file.clone(), file)),
-        (Some(_), None) => return Err(unpaired(key, chain)),
-        (None, Some(_)) => return Err(unpaired(chain, key)),
-    };
-    let config = TlsConfig { trust, identity, check_name: checks_name(keys)? };
-    let options = TlsOptions {
-        owner: keys.1.clone(),
-        trust_store_password,
-        key_store_password: keys.secret("ssl.keystore.password"),
-        key_password: keys.secret("ssl.key.password"),
-        versions: versions(keys)?,
-    };
-    Ok((config, options))
 }
 
 /// Returns whether the host name is checked. An empty value disables the check, and the default is https.
@@ -225,12 +230,8 @@ impl StoreSource<'_> {
                 "ssl.key.password".to_owned(),
                 format!("the password of the private key in {name} is wrong or not set"),
             ),
-            StoreError::UnknownFormat => {
-                return self.invalid("is not in JKS, PKCS12 or PEM format");
-            }
-            StoreError::Damaged => {
-                return self.invalid("is damaged or incomplete. Copy it again from its source");
-            }
+            StoreError::UnknownFormat => return self.invalid("is not in JKS, PKCS12 or PEM format"),
+            StoreError::Damaged => return self.invalid("is damaged or incomplete. Copy it again from its source"),
             StoreError::Unsupported(feature) => {
                 return self.invalid(&format!(
                     "uses {feature}, which krescue cannot read. Convert a Java store with: \
@@ -257,12 +258,12 @@ struct Identity {
 
 impl Identities {
     /// Loads the keys of `key`. Inline text takes its certificates from `chain`, and so does a second file.
-    fn load(chain: &Pem, key: &Pem, options: &TlsOptions) -> Result<Self, ClientError> {
+    fn load(chain: &Pem, key: &Pem, config: &TlsConfig) -> Result<Self, ClientError> {
         let source = |content| StoreSource {
             prefix: KEY_STORE,
             content,
-            password: options.key_store_password.as_ref(),
-            owner: &options.owner,
+            password: config.key_store_password.as_ref(),
+            owner: &config.owner,
         };
         let mut entries = source(key).open()?.keys;
         if !matches!((chain, key), (Pem::File(one), Pem::File(other)) if one == other) {
@@ -271,7 +272,7 @@ impl Identities {
                 entry.chain.clone_from(&certificates);
             }
         }
-        let password = options.key_password.as_ref().or(source(key).password);
+        let password = config.key_password.as_ref().or(source(key).password);
         let mut usable = Vec::new();
         let mut first_error = None;
         for entry in entries {
@@ -284,9 +285,7 @@ impl Identities {
             Some(error) if usable.is_empty() => return Err(error),
             Some(error) => tracing::warn!("Skipped a key of the key store: {error}"),
             // Kafka's clients accept such a store too, and connect without a certificate.
-            None if usable.is_empty() => {
-                tracing::warn!("The key store {} has no private key.", source(key).name());
-            }
+            None if usable.is_empty() => tracing::warn!("The key store {} has no private key.", source(key).name()),
             None => {}
         }
         Ok(Self(usable))
@@ -311,8 +310,7 @@ impl Identity {
         })?;
         let chain: Option<Vec<_>> = entry.chain.iter().map(|bytes| Certificate::parse(bytes)).collect();
         let chain = chain.ok_or_else(|| source.invalid("has a certificate that cannot be read"))?;
-        let own = chain.first();
-        let own = own.ok_or_else(|| source.invalid("has a private key, but no certificate"))?;
+        let own = chain.first().ok_or_else(|| source.invalid("has a private key, but no certificate"))?;
         if key.public_key().is_some_and(|public| public.as_ref() != own.key_info) {
             return Err(source.invalid(&format!(
                 "has a private key that does not belong to its first certificate ({})",

@@ -150,10 +150,6 @@ impl AdminStore {
     }
 
     /// Returns the full hash and the single change whose hash starts with `prefix`.
-    ///
-    /// # Errors
-    ///
-    /// No plan or several plans match, or the plan is damaged.
     pub fn find_change(&self, prefix: &str) -> Result<(String, AdminChange), EngineError> {
         let hash = find_hash(&self.dir.join(PLANS), prefix)?;
         let plan: AdminChange = read(&self.file(PLANS, &hash))?;
@@ -211,20 +207,12 @@ impl AdminStore {
     }
 
     /// Deletes the old values of a change that is not active.
-    ///
-    /// # Errors
-    ///
-    /// The state dir cannot be written.
     pub(crate) fn drop_old_values(&self, hash: &str) -> Result<(), EngineError> {
         remove(&self.file(ACTIVE, hash))
     }
 
     /// Records that a plan was applied at `at`, so that it cannot be applied again. If it is a restore, the change that
     /// it restores is no longer active.
-    ///
-    /// # Errors
-    ///
-    /// The state dir cannot be written.
     pub(crate) fn mark_applied(
         &self,
         plan: &AdminPlan,
@@ -285,16 +273,15 @@ impl AdminStore {
         }
         let mut hashes = names(&dir);
         hashes.sort();
-        let message = |hash: &String| match read::<ActiveChange>(&self.file(ACTIVE, hash)) {
-            Ok(_) => None,
-            // Another process restored the change after the directory was listed.
-            Err(EngineError::Disk(error)) if error.is_not_found() => None,
-            Err(error) => Some(format!(
+        let message = |hash: &String| {
+            // Another process may have restored the change after the directory was listed.
+            let error = read_if_there::<ActiveChange>(&self.file(ACTIVE, hash)).err()?;
+            Some(format!(
                 "a change to a running cluster may still be active, but its saved values cannot be read: {}. \
                  Find the change with {}, restore it by hand, then delete that file",
                 error.sentence(),
                 CommandLine::audit()
-            )),
+            ))
         };
         hashes.iter().filter_map(message).collect()
     }
@@ -328,10 +315,7 @@ impl AdminStore {
     }
 
     fn list<T: DeserializeOwned>(&self, folder: &str, cluster: Option<&str>) -> Result<Vec<T>, EngineError> {
-        match read(&self.file(folder, &cluster_key(cluster))) {
-            Err(EngineError::Disk(error)) if error.is_not_found() => Ok(Vec::new()),
-            other => other,
-        }
+        Ok(read_if_there(&self.file(folder, &cluster_key(cluster)))?.unwrap_or_default())
     }
 
     fn file(&self, folder: &str, name: &str) -> PathBuf {
@@ -388,6 +372,13 @@ pub(super) fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, Engin
     serde_json::from_slice(&bytes).map_err(|error| EngineError::damaged(path, &error))
 }
 
+fn read_if_there<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, EngineError> {
+    match read(path) {
+        Err(EngineError::Disk(error)) if error.is_not_found() => Ok(None),
+        other => other.map(Some),
+    }
+}
+
 pub(super) fn remove(path: &Path) -> Result<(), EngineError> {
     Ok(remove_if_there(path)?)
 }
@@ -433,10 +424,7 @@ impl BalanceLock {
     }
 
     pub(crate) fn saved(&self) -> Result<Option<SavedThrottle>, EngineError> {
-        match read(&self.path()) {
-            Err(EngineError::Disk(error)) if error.is_not_found() => Ok(None),
-            other => other.map(Some),
-        }
+        read_if_there(&self.path())
     }
 
     pub(crate) fn save(&self, throttle: &SavedThrottle) -> Result<(), EngineError> {

@@ -94,15 +94,10 @@ impl ClusterChanges {
     /// Only the start and the end of a problem are reported, because the counts change with every sample in between.
     /// ACLs may hide topics, so the texts speak only of the partitions that krescue sees.
     fn compare_partitions(&mut self, sample: &ClusterSample, notices: &mut Vec<ChangeNotice>) {
-        let partitions = || {
-            sample
-                .metadata
-                .partitions
-                .values()
-                .filter(|partition| concerns(self.focus, &partition.replicas, partition.leader))
-        };
-        let leaderless = partitions().filter(|partition| partition.leader.is_none()).count();
-        let under_replicated = partitions().filter(|partition| partition.isr.len() < partition.replicas.len()).count();
+        let all = sample.metadata.partitions.values();
+        let partitions = all.filter(|partition| concerns(self.focus, &partition.replicas, partition.leader));
+        let leaderless = partitions.clone().filter(|partition| partition.leader.is_none()).count();
+        let under_replicated = partitions.filter(|partition| partition.isr.len() < partition.replicas.len()).count();
         for (before, now, problem) in [
             (&mut self.leaderless, leaderless, "leaderless partition"),
             (&mut self.under_replicated, under_replicated, "under-replicated partition"),

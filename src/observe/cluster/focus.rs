@@ -30,7 +30,7 @@ pub(crate) fn concerns(broker: Option<i32>, replicas: &[i32], leader: Option<i32
 }
 
 /// The metadata of the partitions that concern a broker.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct BrokerFocus {
     pub(crate) broker: i32,
     metadata: ClusterMetadata,
@@ -50,13 +50,7 @@ struct DescribedTopic {
 
 impl BrokerFocus {
     pub(crate) fn new(broker: i32) -> Self {
-        Self {
-            broker,
-            metadata: ClusterMetadata::default(),
-            topics: BTreeMap::new(),
-            surveyed_at: None,
-            suspects: BTreeSet::new(),
-        }
+        Self { broker, ..Self::default() }
     }
 
     /// Makes the next sample describe all topics.

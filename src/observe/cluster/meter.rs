@@ -46,7 +46,6 @@ struct Track {
 }
 
 impl ReplicaMeter {
-    /// Creates a meter without samples.
     pub fn new() -> Self {
         Self::default()
     }
@@ -77,11 +76,7 @@ impl ReplicaMeter {
         for (row, appended) in rows.iter_mut().zip(appended) {
             let key = (row.partition.clone(), row.broker);
             if let Some(track) = self.tracks.get_mut(&key) {
-                let whole = row.lag_records == Some(0);
-                track.no_lag_since = match track.no_lag_since {
-                    Some(since) if whole => Some(since),
-                    _ => whole.then_some(sample.at),
-                };
+                track.no_lag_since = (row.lag_records == Some(0)).then(|| track.no_lag_since.unwrap_or(sample.at));
                 row.causes = causes(row, track, sample);
                 row.in_sync_in = in_sync_in(row, track, appended);
             }
@@ -122,7 +117,7 @@ impl ReplicaMeter {
         let (lag_ms, lag_ms_exact) =
             lag_ms(leader_track.map(|track| &track.history), replica.log_end, lag_records, leader_records_per_s);
         let min_isr = sample.configs.min_isr.get(&partition.topic);
-        let min_isr = min_isr.and_then(|least| usize::try_from(*least).ok());
+        let min_isr = min_isr.and_then(|minimum| usize::try_from(*minimum).ok());
         Some(ReplicaRow {
             partition: partition.clone(),
             broker: *broker,
@@ -131,7 +126,7 @@ impl ReplicaMeter {
             replicas: known.replicas.clone(),
             isr: known.isr.clone(),
             eligible: known.eligible.clone(),
-            min_isr: min_isr.map(|least| least.min(known.replicas.len())),
+            min_isr: min_isr.map(|minimum| minimum.min(known.replicas.len())),
             offline: known.offline.contains(broker),
             log_end: replica.log_end.map(|(end, _)| end),
             log_end_at: replica.log_end.map(|(_, at)| at),
@@ -302,7 +297,7 @@ fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<LagCau
     if row.leader.is_none() {
         causes.push(LagCause::NoLeader);
     }
-    let is_listed = sample.metadata.brokers.iter().any(|broker| broker.id == row.broker);
+    let is_listed = sample.metadata.is_online(row.broker);
     let itself = sample.brokers.get(&row.broker);
     if !is_listed {
         causes.push(LagCause::BrokerGone);

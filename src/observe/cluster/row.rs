@@ -14,12 +14,10 @@ use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 pub struct ReplicaRow {
     pub partition: TopicPartition,
     pub broker: i32,
-    /// The partition's leader; `None` if it has none.
     pub leader: Option<i32>,
     pub leader_epoch: Option<LeaderEpoch>,
     /// All replicas, the preferred leader first.
     pub replicas: Vec<i32>,
-    /// The broker ids of the in-sync replicas.
     pub isr: Vec<i32>,
     /// The eligible leader replicas (ELR), or `None` if the brokers do not report them.
     pub eligible: Option<Vec<i32>>,
@@ -114,16 +112,13 @@ pub enum LagCause {
     BrokerGone,
     /// The cluster lists its broker, but the broker does not answer.
     NoAnswer {
-        /// Why the request to the broker failed.
         failure: String,
     },
     DirOffline {
         /// The dir, if the broker names just one.
         dir: Option<PathBuf>,
     },
-    /// Its leader does not answer.
     LeaderSilent,
-    /// There is no leader.
     NoLeader,
     /// It may be elected although it lacks records, if the only in-sync replica fails.
     UncleanElection,
@@ -140,7 +135,6 @@ pub enum LagCause {
     },
     /// It lags and fetches nothing: its fetcher has failed, or a batch is too large.
     StandsStill {
-        /// The duration in seconds.
         seconds: u64,
     },
     /// It cannot fetch past a corrupt batch in the leader's log.
@@ -151,12 +145,10 @@ pub enum LagCause {
     },
     /// Its log end offset is greater than the leader's, so it will truncate.
     AheadOfLeader {
-        /// The number of records that it will truncate.
         records: u64,
     },
     /// It has all records, but the leader does not add it to the ISR.
     NotTakenIn {
-        /// The duration in seconds.
         seconds: u64,
     },
     /// The broker answers with a Kafka error code.
@@ -186,7 +178,6 @@ impl ReplicaRow {
         self.leader == Some(self.broker)
     }
 
-    /// Returns whether it is in the ISR.
     pub fn is_in_sync(&self) -> bool {
         self.isr.contains(&self.broker)
     }
@@ -202,7 +193,7 @@ impl ReplicaRow {
 
     /// Returns whether the partition has fewer in-sync replicas than `min.insync.replicas`; `None` if that is unknown.
     pub(crate) fn is_under_min_isr(&self) -> Option<bool> {
-        self.min_isr.map(|least| self.isr.len() < least)
+        self.min_isr.map(|minimum| self.isr.len() < minimum)
     }
 
     /// Returns whether this is the only in-sync replica of a partition that has others.

@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 
 use crate::client::{
     Client, ClientError, ClusterMetadata, ConfigResource, KafkaError, LogDirReport, OffsetResult, OffsetSpec,
-    Recipient, ResourceConfigs,
+    PartitionMetadata, Recipient, ResourceConfigs, topic_names,
 };
 use crate::terms::{Offset, Order, Timestamp, TopicPartition};
 
@@ -36,21 +36,17 @@ pub struct ClusterSample {
     pub at: Timestamp,
     pub took_ms: u64,
     pub requests: u64,
-    /// Brokers, leaders, in-sync replicas.
     pub metadata: ClusterMetadata,
-    /// The answer of each broker.
     pub brokers: BTreeMap<i32, BrokerSample>,
-    /// The answer of each replica.
     pub replicas: BTreeMap<(TopicPartition, i32), ReplicaSample>,
     /// The leader's high watermark.
     pub high_watermarks: BTreeMap<TopicPartition, Offset>,
-    /// Settings, with their own age.
+    /// The settings, which may be from an earlier sample.
     pub configs: Configs,
 }
 
 impl ClusterSample {
     /// Returns an empty sample that begins at `at`.
-    #[cfg(feature = "testing")]
     pub fn new(at: Timestamp) -> Self {
         Self {
             at,
@@ -95,9 +91,6 @@ pub struct ReplicaSample {
 /// Settings of topics and brokers that affect replication.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Configs {
-    /// The time at which they were read, or `None` if they never were.
-    pub at: Option<Timestamp>,
-    /// `min.insync.replicas` by topic.
     pub min_isr: BTreeMap<String, i32>,
     /// Topics that allow an unclean election.
     pub unclean: BTreeSet<String>,
@@ -110,20 +103,14 @@ pub struct Configs {
 /// A broker's replication throttles, in bytes per second.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Throttle {
-    /// The broker's `leader.replication.throttled.rate`, in bytes per second.
     pub leader: Option<u64>,
-    /// The broker's `follower.replication.throttled.rate`, in bytes per second.
     pub follower: Option<u64>,
 }
 
 type OffsetAnswers = BTreeMap<TopicPartition, OffsetResult>;
 
 /// Samples all topics, or those of `topics`. The leaders are asked before and after their followers, so that a lag
-/// has a lower and an upper bound. `clock` dates the answers.
-///
-/// # Errors
-///
-/// No broker answers at all. The failure of a single broker is part of the sample.
+/// has a lower and an upper bound. `clock` dates the answers. The failure of a single broker is part of the sample.
 pub(crate) async fn sample_cluster(
     client: &Arc<Client>,
     topics: Option<&[String]>,
@@ -160,35 +147,23 @@ pub(super) async fn measure(
     let requests = client.requests();
     let at = clock();
     let (metadata, coverage) = described.await?;
-    let mut sampling = Sampling {
-        client,
-        clock,
-        brokers: metadata.brokers.iter().map(|broker| (broker.id, BrokerSample::default())).collect(),
-        replicas: BTreeMap::new(),
-    };
-    let led = by_broker(&metadata, ReplicaRole::Leader);
-    let followed = by_broker(&metadata, ReplicaRole::Follower);
-    let held = by_broker(&metadata, ReplicaRole::Any);
+    let led = by_broker(&metadata, |known, broker| known.leader == Some(broker));
+    let followed = by_broker(&metadata, |known, broker| known.leader != Some(broker));
+    let held = by_broker(&metadata, |_, _| true);
+    let brokers = metadata.brokers.iter().map(|broker| (broker.id, BrokerSample::default())).collect();
+    let sample = ClusterSample { metadata, brokers, configs: configs.clone(), ..ClusterSample::new(at) };
+    let mut sampling = Sampling { client, clock, sample };
     sampling.record(&led, OffsetSpec::LogEnd, |replica, end, at| replica.log_end = Some((end, at))).await;
     sampling.record(&followed, OffsetSpec::LogEnd, |replica, end, at| replica.log_end = Some((end, at))).await;
     sampling.record(&led, OffsetSpec::LogEnd, |replica, end, at| replica.log_end_after = Some((end, at))).await;
     sampling.record(&held, OffsetSpec::LocalLogStart, |replica, start, _| replica.log_start = Some(start)).await;
-    let mut high_watermarks = BTreeMap::new();
     for (_, _, answers) in sampling.ask(&led, OffsetSpec::HighWatermark).await {
         let known = answers.into_iter().filter_map(|(key, answer)| Some((key, answer.ok()??)));
-        high_watermarks.extend(known);
+        sampling.sample.high_watermarks.extend(known);
     }
     sampling.log_dirs(held, coverage).await;
-    Ok(ClusterSample {
-        at,
-        took_ms: u64::try_from(begin.elapsed().as_millis()).unwrap_or(u64::MAX),
-        requests: client.requests() - requests,
-        brokers: sampling.brokers,
-        replicas: sampling.replicas,
-        metadata,
-        high_watermarks,
-        configs: configs.clone(),
-    })
+    let took_ms = u64::try_from(begin.elapsed().as_millis()).unwrap_or(u64::MAX);
+    Ok(ClusterSample { took_ms, requests: client.requests() - requests, ..sampling.sample })
 }
 
 /// Adds the eligible leader replicas, where the brokers know them.
@@ -197,13 +172,13 @@ pub(super) async fn add_eligible(
     metadata: &mut ClusterMetadata,
     topics: Option<&[String]>,
 ) -> Result<(), ClientError> {
-    let eligible = match client.eligible_replicas(topics).await {
+    let eligible = match client.elr_lists(topics).await {
         Ok(eligible) => eligible,
         Err(ClientError::Unsupported { .. } | ClientError::Refused { .. }) => return Ok(()),
         Err(error) if error.is_retriable() => return Ok(()),
         Err(error) => return Err(error),
     };
-    for (partition, list) in eligible {
+    for (partition, (list, _)) in eligible {
         if let Some(known) = metadata.partitions.get_mut(&partition) {
             known.eligible = Some(list);
         }
@@ -211,25 +186,15 @@ pub(super) async fn add_eligible(
     Ok(())
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum ReplicaRole {
-    Leader,
-    Follower,
-    Any,
-}
-
-/// Returns the partitions of each listed broker, in a role.
-fn by_broker(metadata: &ClusterMetadata, role: ReplicaRole) -> BTreeMap<i32, Vec<TopicPartition>> {
+/// Returns for each listed broker the partitions whose replica on it `is_wanted`.
+fn by_broker(
+    metadata: &ClusterMetadata,
+    is_wanted: fn(&PartitionMetadata, i32) -> bool,
+) -> BTreeMap<i32, Vec<TopicPartition>> {
     let mut brokers: BTreeMap<i32, Vec<_>> = metadata.brokers.iter().map(|broker| (broker.id, Vec::new())).collect();
     for (partition, known) in &metadata.partitions {
-        for broker in &known.replicas {
-            let leads = known.leader == Some(*broker);
-            let wanted = match role {
-                ReplicaRole::Leader => leads,
-                ReplicaRole::Follower => !leads,
-                ReplicaRole::Any => true,
-            };
-            if let (true, Some(list)) = (wanted, brokers.get_mut(broker)) {
+        for broker in known.replicas.iter().filter(|broker| is_wanted(known, **broker)) {
+            if let Some(list) = brokers.get_mut(broker) {
                 list.push(partition.clone());
             }
         }
@@ -240,8 +205,7 @@ fn by_broker(metadata: &ClusterMetadata, role: ReplicaRole) -> BTreeMap<i32, Vec
 struct Sampling<'a> {
     client: &'a Arc<Client>,
     clock: fn() -> Timestamp,
-    brokers: BTreeMap<i32, BrokerSample>,
-    replicas: BTreeMap<(TopicPartition, i32), ReplicaSample>,
+    sample: ClusterSample,
 }
 
 impl Sampling<'_> {
@@ -272,11 +236,11 @@ impl Sampling<'_> {
     }
 
     fn has_failed(&self, broker: i32) -> bool {
-        self.brokers.get(&broker).is_some_and(|broker| broker.failure.is_some())
+        self.sample.brokers.get(&broker).is_some_and(|broker| broker.failure.is_some())
     }
 
     fn fail(&mut self, broker: i32, error: &ClientError) {
-        let broker = self.brokers.entry(broker).or_default();
+        let broker = self.sample.brokers.entry(broker).or_default();
         broker.failure.get_or_insert_with(|| error.in_one_line());
     }
 
@@ -289,7 +253,7 @@ impl Sampling<'_> {
     ) {
         for (broker, at, answers) in self.ask(partitions, spec).await {
             for (partition, answer) in answers {
-                let replica = self.replicas.entry((partition, broker)).or_default();
+                let replica = self.sample.replicas.entry((partition, broker)).or_default();
                 match answer {
                     Ok(Some(offset)) => store(replica, offset, at),
                     Ok(None) => {}
@@ -321,7 +285,7 @@ impl Sampling<'_> {
             for dir in &dirs {
                 for found in &dir.replicas {
                     let key = (found.partition.clone(), broker);
-                    let Some(replica) = self.replicas.get_mut(&key) else {
+                    let Some(replica) = self.sample.replicas.get_mut(&key) else {
                         continue;
                     };
                     if found.is_future {
@@ -332,24 +296,15 @@ impl Sampling<'_> {
                     }
                 }
             }
-            self.brokers.entry(broker).or_default().log_dirs = Some(dirs);
+            self.sample.brokers.entry(broker).or_default().log_dirs = Some(dirs);
         }
     }
 }
 
 /// Reads the settings of the topics and brokers of `metadata`. Settings that ACLs hide stay unknown.
-///
-/// # Errors
-///
-/// No broker answers.
-pub(crate) async fn read_configs(
-    client: &Arc<Client>,
-    metadata: &ClusterMetadata,
-    at: Timestamp,
-) -> Result<Configs, ClientError> {
-    let mut configs = Configs { at: Some(at), ..Configs::default() };
-    let mut topics: Vec<_> = metadata.partitions.keys().map(|key| key.topic.clone()).collect();
-    topics.dedup();
+pub(crate) async fn read_configs(client: &Client, metadata: &ClusterMetadata) -> Result<Configs, ClientError> {
+    let mut configs = Configs::default();
+    let topics = topic_names(metadata.partitions.keys());
     if !topics.is_empty() {
         let resources: Vec<_> = topics.into_iter().map(ConfigResource::Topic).collect();
         let keys = [MIN_ISR, UNCLEAN, THROTTLED_LEADERS, THROTTLED_FOLLOWERS];
@@ -363,11 +318,9 @@ pub(crate) async fn read_configs(
     if !configs.throttled.is_empty() {
         let holders: BTreeSet<_> = metadata.partitions.values().flat_map(|partition| &partition.replicas).collect();
         for broker in metadata.brokers.iter().filter(|broker| holders.contains(&broker.id)) {
-            let resource = ConfigResource::Broker(broker.id);
-            let keys = [LEADER_RATE, FOLLOWER_RATE];
-            let found = client.configs(Recipient::Broker(broker.id), std::slice::from_ref(&resource), &keys).await;
             // The sample already reports a broker that does not answer.
-            let Some(Ok(found)) = found.ok().and_then(|mut found| found.remove(&resource)) else {
+            let resource = ConfigResource::Broker(broker.id);
+            let Ok(found) = client.configs_of(resource, &[LEADER_RATE, FOLLOWER_RATE]).await else {
                 continue;
             };
             let rate = |key| {
@@ -385,15 +338,13 @@ pub(crate) async fn read_configs(
 fn note_topic(configs: &mut Configs, topic: String, found: &ResourceConfigs) {
     let Ok(found) = found else { return };
     let text = |key: &str| found.get(key).and_then(|entry| entry.value.clone());
-    let least = text(MIN_ISR).and_then(|text| text.parse().ok());
-    if let Some(least) = least {
-        configs.min_isr.insert(topic.clone(), least);
+    if let Some(min_isr) = text(MIN_ISR).and_then(|text| text.parse().ok()) {
+        configs.min_isr.insert(topic.clone(), min_isr);
     }
     if text(UNCLEAN).as_deref() == Some("true") {
         configs.unclean.insert(topic.clone());
     }
-    let lists = [THROTTLED_LEADERS, THROTTLED_FOLLOWERS].map(|key| text(key).unwrap_or_default());
-    let [leaders, followers] = lists;
+    let [leaders, followers] = [THROTTLED_LEADERS, THROTTLED_FOLLOWERS].map(|key| text(key).unwrap_or_default());
     if !(leaders.is_empty() && followers.is_empty()) {
         configs.throttled.insert(topic, (leaders, followers));
     }
@@ -435,7 +386,6 @@ impl HiddenTopics {
 
 /// The partitions on this host's disks.
 pub(crate) struct LocalPartitions {
-    /// The id of this host's broker.
     pub(crate) broker: i32,
     /// The partitions of each log dir; `None` for a dir that cannot be listed.
     pub(crate) log_dirs: Vec<Option<BTreeSet<TopicPartition>>>,
@@ -468,8 +418,7 @@ pub(crate) async fn find_hidden_topics(
         on_disk.extend(partitions);
     }
     on_disk.retain(|partition| !sample.metadata.partitions.contains_key(partition));
-    let mut names: Vec<String> = on_disk.iter().map(|partition| partition.topic.clone()).collect();
-    names.dedup();
+    let names = topic_names(on_disk.iter().copied());
     // A topic that was deleted while its files stayed is unknown to the brokers, not denied.
     let denied = client.denied_topics(&names).await?;
     // The cluster does not list a broker that is down, and a partition without a leader may be on no other disk.
@@ -528,10 +477,7 @@ impl BrokerVolume {
         Self {
             broker,
             dir: dir.path.display().to_string(),
-            state: match dir.error {
-                Some(_) => BrokerDirState::Offline,
-                None => BrokerDirState::Online,
-            },
+            state: if dir.error.is_some() { BrokerDirState::Offline } else { BrokerDirState::Online },
             total: dir.total,
             free: dir.usable,
             used_percent: used.map(|(total, free)| {

@@ -5,7 +5,6 @@
 
 use super::apply::ApplyResult;
 use super::facts::unknown_partition;
-use super::plan::lossless_plan;
 use crate::client::{Client, ClientError, KafkaError};
 use crate::ops::cluster::transactions::transactions_of;
 use crate::ops::offline::planning_options;
@@ -39,7 +38,7 @@ pub(super) async fn plan(
         producer_id: row.producer_id,
         producer_epoch: row.producer_epoch,
     };
-    let mut plan = lossless_plan(cluster_id, AdminAction::AbortTransaction(abort), None);
+    let mut plan = AdminChange::lossless(cluster_id, AdminAction::AbortTransaction(abort));
     plan.loss = AdminLoss::default();
     let age = idle_time(row.last_timestamp, clock::now());
     plan.notes = vec![
@@ -68,8 +67,7 @@ async fn hanging(
     partition: &TopicPartition,
     start_offset: Offset,
 ) -> Result<(Option<String>, TransactionRow), OpError> {
-    let topic = std::slice::from_ref(&partition.topic);
-    let metadata = client.metadata(Some(topic)).await?;
+    let metadata = client.metadata(Some(std::slice::from_ref(&partition.topic))).await?;
     if !metadata.partitions.contains_key(partition) {
         return Err(unknown_partition(partition));
     }
@@ -97,15 +95,11 @@ async fn hanging(
 /// Writes the abort marker, and reads back that the transaction has ended.
 pub(super) async fn send(client: &Client, abort: &TransactionAbort) -> Result<ApplyResult, ClientError> {
     let partition = &abort.partition;
-    let refused =
-        |code| ClientError::Refused { what: format!("reading the transactions of {partition}"), code, message: None };
-    let topic = std::slice::from_ref(&partition.topic);
-    let metadata = client.metadata(Some(topic)).await?;
-    let leader = metadata.partitions.get(partition).and_then(|known| known.leader);
-    let leader = leader.ok_or_else(|| refused(KafkaError::LEADER_NOT_AVAILABLE))?;
+    let refused = |code: KafkaError| code.refusing(format!("reading the transactions of {partition}"));
+    let metadata = client.metadata(Some(std::slice::from_ref(&partition.topic))).await?;
+    let leader = metadata.leader_of(partition).ok_or_else(|| refused(KafkaError::LEADER_NOT_AVAILABLE))?;
     let still_open = || async {
-        let found = client.open_transactions(leader, std::slice::from_ref(partition));
-        let all = found.await?.remove(partition);
+        let all = client.open_transactions(leader, std::slice::from_ref(partition)).await?.remove(partition);
         let all = all.unwrap_or(Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION));
         Ok::<_, ClientError>(all.map_err(refused)?.into_iter().find(|transaction| {
             (transaction.producer_id, transaction.producer_epoch, transaction.start_offset)
@@ -115,12 +109,10 @@ pub(super) async fn send(client: &Client, abort: &TransactionAbort) -> Result<Ap
     if let Some(open) = still_open().await? {
         client.abort_transaction(leader, partition, &open).await?;
     }
-    Ok(if still_open().await?.is_some() {
+    if still_open().await?.is_some() {
         let left = format!("broker {leader} accepted the marker, but the transaction is still open");
-        ApplyResult::new(Vec::new(), vec![left])
-    } else {
-        let done =
-            format!("the transaction has ended, so consumers of {partition} read past offset {}", abort.start_offset);
-        ApplyResult::new(vec![done], Vec::new())
-    })
+        return Ok(ApplyResult::new(Vec::new(), vec![left]));
+    }
+    let done = format!("the transaction has ended, so consumers of {partition} read past offset {}", abort.start_offset);
+    Ok(ApplyResult::complete(vec![done]))
 }

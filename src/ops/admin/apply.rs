@@ -8,11 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::apply_balance::Balancing;
+use super::apply_balance::{Balancing, follow_move};
 use super::cluster_admin::ClusterAdmin;
-use super::facts::{
-    MoveOutcome, follow_move, producer_quotas, quota_enforcer, replica_sizes, retention_check_interval,
-};
+use super::facts::{producer_quotas, quota_enforcer, replica_sizes, retention_check_interval};
 use super::freed::AppliedChange;
 use super::gate::Gate;
 use super::{abort, pending_limits};
@@ -29,7 +27,7 @@ use crate::ops::{Context, OpError, clock};
 use crate::plan::loss::LossAccount;
 use crate::plan::{
     AdminAction, AdminChange, AdminPlan, AdminPlanKind, AdminRequest, AdminTask, AdminTaskAction, CORDONED_LOG_DIRS,
-    GroupPosition, KeyChange, QuotaChange, ReplicaSize, SavedCommit,
+    GroupPosition, KeyChange, QuotaChange, QuotaLevel, ReplicaSize, SavedCommit,
 };
 use crate::present::admin::{self, ResultLine};
 use crate::present::leaders::ClientReport;
@@ -66,7 +64,7 @@ pub(crate) struct ApplyResult {
 }
 
 impl ApplyResult {
-    fn all(lines: Vec<String>) -> Self {
+    pub(super) fn complete(lines: Vec<String>) -> Self {
         Self::new(lines, Vec::new())
     }
 
@@ -169,13 +167,14 @@ impl Apply<'_> {
         let mut loss = self.gate.plan.loss.clone();
         // krescue may be killed, and the account is the only record of where the logs were cut.
         self.audit("begun".to_owned(), Some(&loss).filter(|loss| !loss.is_empty()))?;
-        let saved = (&self.store, task.cluster_id.as_deref());
+        let cluster_id = task.cluster_id.as_deref();
         let sent = match &task.action {
             AdminTaskAction::Elect { elections, orders } => {
-                elect::apply(ClusterAdmin::new(self.gate.context, client), saved, (elections, orders), &mut loss).await
+                let admin = ClusterAdmin::new(self.gate.context, client);
+                elect::apply(admin, &self.store, cluster_id, elections, orders, &mut loss).await
             }
-            AdminTaskAction::ResetGroups { changes } => Ok(reset::apply(client, saved, changes).await),
-            AdminTaskAction::Keep { plans, settings } => keep::apply(self.state_dir, plans, settings),
+            AdminTaskAction::ResetGroups { changes } => Ok(reset::apply(client, &self.store, cluster_id, changes).await),
+            AdminTaskAction::Keep { plans, settings } => keep::apply(&self.store, plans, settings),
             AdminTaskAction::CancelReassignments { reassignments } => {
                 reassignments::cancel(client, reassignments).await
             }
@@ -210,7 +209,7 @@ impl Apply<'_> {
             Ok(done) => ApplyResult { before, ..done },
             Err(error) => return Err(self.handle_failure(plan, error).await),
         };
-        let change = Some(AppliedChange::of(plan, &result));
+        let change = Some(AppliedChange { plan: plan.clone(), at: result.at, before: result.before.clone() });
         Ok(AppliedPlan { result, loss: loss.clone(), change, reports: Vec::new() })
     }
 
@@ -257,7 +256,7 @@ impl Apply<'_> {
             lines.extend(read_back(client, &configs).await);
             next_check = Some(next_check_line(client).await);
         }
-        let mut result = ApplyResult::all(lines);
+        let mut result = ApplyResult::complete(lines);
         result.lines.extend(next_check);
         Ok(AppliedPlan { result, loss: plan.loss.clone(), change: None, reports: Vec::new() })
     }
@@ -342,9 +341,9 @@ async fn send_quota(client: &Client, act: &AdminAction, others: &[QuotaChange]) 
     let AdminAction::ProducerQuota { client_id, bytes_per_s, .. } = act else {
         return Ok(None);
     };
-    client.set_producer_quota(client_id.as_deref(), *bytes_per_s).await?;
+    client.set_producer_quota(&QuotaLevel::of_client(client_id.as_deref()).entity(), *bytes_per_s).await?;
     for change in others {
-        client.set_quota_of(&change.level.entity(), change.bytes_per_s).await?;
+        client.set_producer_quota(&change.level.entity(), change.bytes_per_s).await?;
     }
     let mut quotas = producer_quotas(client).await.ok();
     if let Some(quotas) = &mut quotas {
@@ -362,7 +361,7 @@ async fn next_check_line(client: &Client) -> ResultLine {
 async fn send_change(client: &Client, act: &AdminAction, end: MoveEnd<'_>) -> Result<ApplyResult, ClientError> {
     if let Some((resource, changes)) = config_changes_of(act) {
         client.alter_configs(&resource, &changes, Alter::Commit).await?;
-        let mut result = ApplyResult::all(read_back(client, &[(resource, changes)]).await);
+        let mut result = ApplyResult::complete(read_back(client, &[(resource, changes)]).await);
         if matches!(act, AdminAction::TopicConfigs { .. }) && act.cleaner_wait_ms().is_none() {
             result.lines.push(next_check_line(client).await);
         }
@@ -377,26 +376,18 @@ async fn send_change(client: &Client, act: &AdminAction, end: MoveEnd<'_>) -> Re
             client.move_replica(*broker, partition, Path::new(to)).await?;
             match end {
                 _ if from == to => "the move was canceled".to_owned(),
-                MoveEnd::Follow(on_progress) => match follow_move(client, *broker, partition, to, on_progress).await? {
-                    MoveOutcome::Moved(text) => text,
-                    MoveOutcome::Abandoned(left) => {
-                        return Ok(ApplyResult::new(Vec::new(), vec![left]));
-                    }
-                },
-                MoveEnd::LeaveRunning => format!(
-                    "broker {broker} is copying {partition} to {to}; the Replicas pane shows \
-                         the progress"
-                ),
+                MoveEnd::Follow(on_progress) => return follow_move(client, *broker, partition, to, on_progress).await,
+                MoveEnd::LeaveRunning => {
+                    format!("broker {broker} is copying {partition} to {to}; the Replicas pane shows the progress")
+                }
             }
         }
         AdminAction::ProducerQuota { .. } => send_quota(client, act, &[]).await?.unwrap_or_default(),
-        AdminAction::GroupPositions(positions) => {
-            return Ok(set_group_offsets(client, &positions.changes).await.0);
-        }
+        AdminAction::GroupPositions(positions) => return Ok(set_group_offsets(client, &positions.changes).await.0),
         AdminAction::AbortTransaction(abort) => return abort::send(client, abort).await,
         AdminAction::TopicConfigs { .. } | AdminAction::Cordon { .. } | AdminAction::Balance(_) => String::new(),
     };
-    Ok(ApplyResult::all(vec![text]))
+    Ok(ApplyResult::complete(vec![text]))
 }
 
 fn deletion_result(done: &BTreeMap<TopicPartition, Deleted>) -> ApplyResult {
@@ -421,8 +412,7 @@ pub(crate) fn config_changes_of(act: &AdminAction) -> Option<(ConfigResource, Ve
     match act {
         AdminAction::TopicConfigs { topic, changes } => {
             let change = |change: &KeyChange| ConfigChange { key: change.key.clone(), value: change.value.clone() };
-            let changes = changes.iter().map(change).collect();
-            Some((ConfigResource::Topic(topic.clone()), changes))
+            Some((ConfigResource::Topic(topic.clone()), changes.iter().map(change).collect()))
         }
         AdminAction::Cordon { broker, value, .. } => {
             let change = ConfigChange { key: CORDONED_LOG_DIRS.to_owned(), value: value.clone() };
@@ -552,9 +542,10 @@ async fn commits_of_group(
     Ok(there.into_iter().map(saved_commit).collect())
 }
 
-fn saved_commit(commit: Committed) -> (TopicPartition, SavedCommit) {
-    let kept = SavedCommit { offset: commit.offset, leader_epoch: commit.leader_epoch, metadata: commit.metadata };
-    (commit.partition, kept)
+/// Returns the partition of a commit, and the rest of it as plans have it.
+pub(crate) fn saved_commit(commit: Committed) -> (TopicPartition, SavedCommit) {
+    let Committed { partition, offset, leader_epoch, metadata } = commit;
+    (partition, SavedCommit { offset, leader_epoch, metadata })
 }
 
 fn by_group(positions: &[GroupPosition]) -> BTreeMap<&str, Vec<&GroupPosition>> {

@@ -6,6 +6,8 @@
 //! Kafka keeps the throttle across restarts, and it would slow every later move. So the balance removes it when it ends
 //! or fails. A *guard* process waits on a pipe from the balance, and so removes it even after SIGKILL. If the host went
 //! down, `status` asks for `balance --remove-throttle` while the saved throttle exists.
+//!
+//! A single move is followed here too.
 
 use std::collections::VecDeque;
 use std::os::unix::process::CommandExt as _;
@@ -14,11 +16,8 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use super::apply::{ApplyResult, MoveEnd};
-use super::facts::{MAX_MISSING_POLLS, POLL_INTERVAL};
 use super::plan::log_dirs::replicas_by_dir;
-use crate::client::{
-    Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, KafkaError, LogDirReport, Recipient,
-};
+use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, LogDirReport};
 use crate::context::clock;
 use crate::engine::{AdminStore, AuditAction, BalanceLock, Confirmed, SavedThrottle, audit_change};
 use crate::host::chosen_node;
@@ -29,7 +28,12 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::{AdminChange, MOVE_THROTTLE, ReplicaMove, ReplicaMoves};
 use crate::present::admin::ResultLine;
 use crate::present::text::{plural, rate};
-use crate::terms::CommandLine;
+use crate::terms::{CommandLine, TopicPartition};
+
+/// The time between two polls of a move.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// A move counts as abandoned after this many consecutive polls that show neither the copy nor the moved replica.
+const MAX_MISSING_POLLS: u32 = 5;
 
 /// How long the broker may take to apply the throttle, and the time between two checks.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(15);
@@ -79,7 +83,7 @@ impl Balancing {
         let Some((saved, mut guard)) = throttle else {
             return make_moves(client, planned, end).await;
         };
-        let moved = match set_throttle(client, &saved).await {
+        let moved = match alter_throttle(client, saved.broker, Some(saved.bytes_per_s.to_string())).await {
             Ok(()) => make_moves(client, planned, end).await,
             Err(error) => Err(error),
         };
@@ -132,8 +136,7 @@ pub(crate) async fn remove_saved(context: &Context, client: &Client, broker: i32
 
 /// Returns a sentence for each throttle that a balance from this host has set and not removed.
 pub(crate) fn reminders(context: &Context) -> Vec<String> {
-    let dirs = context.settings.state_dir.iter();
-    let saved = dirs.flat_map(|dir| AdminStore::new(&dir.value).saved_throttles());
+    let saved = context.settings.state_dir.iter().flat_map(|dir| AdminStore::new(&dir.value).saved_throttles());
     let reminder = saved.map(|saved| match saved {
         Ok(saved) => format!(
             "A balance has throttled the moves on broker {} to {}. If it no longer runs: {}",
@@ -193,15 +196,7 @@ fn start_guard(context: &Context, client: &Client, broker: i32) -> Result<Child,
 
 /// Returns the throttle that is set on the broker itself.
 async fn own_throttle(client: &Client, broker: i32) -> Result<Option<String>, ClientError> {
-    let resource = ConfigResource::Broker(broker);
-    let one = std::slice::from_ref(&resource);
-    let mut found = client.configs(Recipient::Broker(broker), one, &[MOVE_THROTTLE]).await?;
-    let entries = found.remove(&resource).unwrap_or(Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION));
-    let mut entries = entries.map_err(|code| ClientError::Refused {
-        what: format!("the settings of {resource}"),
-        code,
-        message: None,
-    })?;
+    let mut entries = client.configs_of(ConfigResource::Broker(broker), &[MOVE_THROTTLE]).await?;
     let own = entries.remove(MOVE_THROTTLE).filter(|setting| setting.origin == ConfigOrigin::Broker);
     Ok(own.and_then(|entry| entry.value))
 }
@@ -209,18 +204,12 @@ async fn own_throttle(client: &Client, broker: i32) -> Result<Option<String>, Cl
 /// Changes the throttle, and waits until the broker reports it. The controller has stored it even if that times out.
 async fn alter_throttle(client: &Client, broker: i32, value: Option<String>) -> Result<(), ClientError> {
     let change = ConfigChange { key: MOVE_THROTTLE.to_owned(), value };
-    let resource = ConfigResource::Broker(broker);
-    let changes = std::slice::from_ref(&change);
-    client.alter_configs(&resource, changes, Alter::Commit).await?;
+    client.alter_configs(&ConfigResource::Broker(broker), std::slice::from_ref(&change), Alter::Commit).await?;
     let begin = Instant::now();
     while own_throttle(client, broker).await? != change.value && begin.elapsed() < APPLY_TIMEOUT {
         tokio::time::sleep(APPLY_POLL).await;
     }
     Ok(())
-}
-
-async fn set_throttle(client: &Client, saved: &SavedThrottle) -> Result<(), ClientError> {
-    alter_throttle(client, saved.broker, Some(saved.bytes_per_s.to_string())).await
 }
 
 /// Sets the earlier value again, unless someone has set a third one, and forgets the throttle.
@@ -240,6 +229,45 @@ async fn remove_throttle(client: &Client, lock: &BalanceLock, saved: &SavedThrot
     };
     lock.forget()?;
     Ok(text)
+}
+
+/// Polls until the replica is in `to`, or the move is abandoned.
+pub(super) async fn follow_move(
+    client: &Client,
+    broker: i32,
+    partition: &TopicPartition,
+    to: &str,
+    on_progress: &mut dyn FnMut(i64, Option<u64>),
+) -> Result<ApplyResult, ClientError> {
+    let mut reported = None;
+    let mut missing = 0;
+    let mut meter = MoveMeter::default();
+    loop {
+        let dirs = client.log_dirs_with(broker, Some(std::slice::from_ref(partition))).await?;
+        let replicas = dirs.iter().filter(|dir| dir.path == Path::new(to)).flat_map(|dir| &dir.replicas);
+        let copies: Vec<_> = replicas.filter(|replica| replica.partition == *partition).collect();
+        if copies.iter().any(|copy| !copy.is_future) {
+            let done = format!("{partition} is now in {to}; Kafka deletes the old copy after 60 s");
+            return Ok(ApplyResult::complete(vec![done]));
+        }
+        let left = copies.first().map(|copy| copy.offset_lag);
+        // While the copy replaces the replica, the broker may briefly report neither.
+        missing = if left.is_some() { 0 } else { missing + 1 };
+        if missing == MAX_MISSING_POLLS {
+            let text = format!(
+                "{partition} was not moved to {to}: broker {broker} stopped copying it because the move was canceled \
+                 or the log dir failed"
+            );
+            return Ok(ApplyResult::new(Vec::new(), vec![text]));
+        }
+        if let Some(left) = left {
+            meter.note(clock::now(), left);
+            if reported.replace(left) != Some(left) {
+                on_progress(left, meter.moved_in());
+            }
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
 }
 
 /// Makes all moves, and returns when the last one has ended.
@@ -330,13 +358,11 @@ impl<'a> Turns<'a> {
             return Ok(());
         }
         let size = |copy: &ReplicaMove, dir: &str| {
-            let replica = places.get(&(Path::new(dir), &copy.partition));
-            replica.map_or(0, |replica| replica.bytes)
+            places.get(&(Path::new(dir), &copy.partition)).map_or(0, |replica| replica.bytes)
         };
         let arriving = self.copying.iter().map(|(other, _)| *other).chain([replica_move]);
         let arriving = arriving.filter(|other| other.to == replica_move.to);
-        let needed = arriving.map(|copy| size(copy, &copy.from).saturating_sub(size(copy, &copy.to)));
-        let needed: u64 = needed.sum();
+        let needed: u64 = arriving.map(|copy| size(copy, &copy.from).saturating_sub(size(copy, &copy.to))).sum();
         let free = dirs.iter().find(|dir| dir.path == to).and_then(|dir| dir.usable);
         if free.is_some_and(|free| free < needed) {
             self.give_up(replica_move, "it no longer fits");

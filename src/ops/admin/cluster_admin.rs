@@ -25,8 +25,7 @@ use crate::ops::cluster::HostBroker;
 use crate::ops::cluster::connection::{BlockingClient, LiveClient};
 use crate::ops::offline::{planning_options, writable_state_dir};
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::{AdminAction, AdminPlan, AdminRequest, PendingLimit};
-use crate::plan::{AdminFolder, PlanCommand};
+use crate::plan::{AdminAction, AdminFolder, AdminPlan, AdminRequest, PendingLimit, PlanCommand};
 use crate::present::admin::review::action_text;
 use crate::present::command_line::short_hash;
 use crate::route::next_step::{NextStep, StepKind};
@@ -85,9 +84,7 @@ impl<'a> ClusterAdmin<'a> {
     /// Returns this host's broker if it belongs to the cluster and is not running.
     pub(crate) fn stopped_host(&self, metadata: &ClusterMetadata) -> Option<&HostBroker> {
         self.host.filter(|host| {
-            host.cluster_id.is_some()
-                && host.cluster_id == metadata.cluster_id
-                && metadata.brokers.iter().all(|broker| broker.id != host.node_id)
+            host.cluster_id.is_some() && host.cluster_id == metadata.cluster_id && !metadata.is_online(host.node_id)
         })
     }
 

@@ -27,5 +27,5 @@ pub(crate) fn krescue_command(context: &Context, arguments: &str) -> String {
 /// Returns the `--command-config` option with a leading space, or nothing if it was not given.
 pub(in crate::ops) fn command_config_option(context: &Context) -> String {
     let file = context.command_config.as_ref();
-    file.map_or_else(String::new, |file| format!(" --command-config {}", shell::quote(file.as_os_str())))
+    file.map_or_default(|file| format!(" --command-config {}", shell::quote(file.as_os_str())))
 }

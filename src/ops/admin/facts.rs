@@ -1,30 +1,15 @@
-//! The queries that plans for the running cluster share: configs, quotas, replica sizes and the progress of a move.
+//! The queries that plans for the running cluster share: configs, quotas and replica sizes.
 
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::time::Duration;
 
-use crate::client::{
-    Client, ClientError, ConfigEntry, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec, Recipient,
-};
-use crate::observe::cluster::MoveMeter;
-use crate::ops::{ErrorCode, OpError, clock};
+use crate::client::{Client, ClientError, ConfigEntry, ConfigOrigin, ConfigResource, OffsetSpec};
+use crate::ops::{ErrorCode, OpError};
 use crate::plan::{KeyChange, ProducerQuotas, QUOTA_PLUGIN, QuotaEnforcer, ReplicaSize};
 use crate::present::admin::TopicConfigValue;
 use crate::terms::{CommandLine, TopicPartition, broker_login};
 
-/// The time between two polls of a move.
-pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// A move counts as abandoned after this many consecutive polls that show neither the copy nor the moved replica.
-pub(super) const MAX_MISSING_POLLS: u32 = 5;
-
 pub(crate) async fn topic_values(client: &Client, topic: &str) -> Result<BTreeMap<String, ConfigEntry>, ClientError> {
-    let resource = ConfigResource::Topic(topic.to_owned());
-    let mut found = client.configs(Recipient::Any, std::slice::from_ref(&resource), &[]).await?;
-    let refused =
-        |code: KafkaError| ClientError::Refused { what: format!("the settings of topic {topic}"), code, message: None };
-    let missing = || Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION);
-    found.remove(&resource).unwrap_or_else(missing).map_err(refused)
+    client.configs_of(ConfigResource::Topic(topic.to_owned()), &[]).await
 }
 
 /// Returns the configs in effect that decide how much a topic retains.
@@ -96,9 +81,7 @@ pub(crate) async fn quota_enforcer(client: &Client) -> QuotaEnforcer {
         return enforcer;
     };
     for broker in metadata.brokers.iter().map(|broker| broker.id) {
-        let resource = ConfigResource::Broker(broker);
-        let answer = client.configs(Recipient::Broker(broker), std::slice::from_ref(&resource), &[QUOTA_PLUGIN]).await;
-        let Some(Ok(mut values)) = answer.ok().and_then(|mut all| all.remove(&resource)) else {
+        let Ok(mut values) = client.configs_of(ConfigResource::Broker(broker), &[QUOTA_PLUGIN]).await else {
             continue;
         };
         match values.remove(QUOTA_PLUGIN).and_then(|entry| entry.value) {
@@ -121,12 +104,10 @@ pub(crate) async fn sizes(client: &Client, broker: i32) -> Result<BTreeMap<Topic
 pub(crate) async fn replica_sizes(client: &Client, topic: &str) -> Vec<ReplicaSize> {
     let mut found = Vec::new();
     for broker in client.brokers() {
-        let sizes = sizes(client, broker).await.unwrap_or_default();
-        let of_topic = sizes.into_iter().filter(|(key, _)| key.topic == topic);
-        let of_topic: BTreeMap<_, _> = of_topic.collect();
+        let mut of_topic = sizes(client, broker).await.unwrap_or_default();
+        of_topic.retain(|key, _| key.topic == topic);
         let keys: Vec<_> = of_topic.keys().cloned().collect();
-        let starts = client.offsets(broker, OffsetSpec::LocalLogStart, &keys).await;
-        let starts = starts.unwrap_or_default();
+        let starts = client.offsets(broker, OffsetSpec::LocalLogStart, &keys).await.unwrap_or_default();
         found.extend(of_topic.into_iter().map(|(key, bytes)| ReplicaSize {
             broker,
             partition: key.partition,
@@ -155,63 +136,8 @@ pub(crate) async fn retention_check_interval(client: &Client) -> Option<u64> {
     // default.
     let mut longest = Some(30_000);
     for broker in client.brokers() {
-        let resource = ConfigResource::Broker(broker);
-        let found = client.configs(Recipient::Broker(broker), std::slice::from_ref(&resource), &[KEY]).await;
-        let entries = found.ok()?.remove(&resource)?.ok()?;
+        let entries = client.configs_of(ConfigResource::Broker(broker), &[KEY]).await.ok()?;
         longest = longest.max(entries.get(KEY)?.value.as_ref()?.parse().ok());
     }
     longest
-}
-
-/// How a move to another log dir ended, with a sentence that says so.
-pub(crate) enum MoveOutcome {
-    Moved(String),
-    /// The move was canceled, or the log dir failed.
-    Abandoned(String),
-}
-
-/// Polls until the replica is in `to` or the move is abandoned.
-///
-/// `on_progress` receives the records left to copy and the estimated seconds.
-pub(crate) async fn follow_move(
-    client: &Client,
-    broker: i32,
-    partition: &TopicPartition,
-    to: &str,
-    on_progress: &mut dyn FnMut(i64, Option<u64>),
-) -> Result<MoveOutcome, ClientError> {
-    let mut reported = None;
-    let mut missing = 0;
-    let mut meter = MoveMeter::default();
-    loop {
-        let dirs = client.log_dirs_with(broker, Some(std::slice::from_ref(partition))).await?;
-        let here = |future: bool| {
-            let mut dirs = dirs.iter().filter(|dir| dir.path == Path::new(to));
-            dirs.find_map(|dir| {
-                let mut replicas = dir.replicas.iter();
-                replicas.find(|replica| replica.partition == *partition && replica.is_future == future)
-            })
-        };
-        if here(false).is_some() {
-            return Ok(MoveOutcome::Moved(format!(
-                "{partition} is now in {to}; Kafka deletes the old copy after 60 s"
-            )));
-        }
-        let left = here(true).map(|replica| replica.offset_lag);
-        // While the copy replaces the replica, the broker may briefly report neither.
-        missing = if left.is_some() { 0 } else { missing + 1 };
-        if missing == MAX_MISSING_POLLS {
-            return Ok(MoveOutcome::Abandoned(format!(
-                "{partition} was not moved to {to}: broker {broker} stopped copying it because \
-                 the move was canceled or the log dir failed"
-            )));
-        }
-        if let Some(left) = left {
-            meter.note(clock::now(), left);
-            if reported.replace(left) != Some(left) {
-                on_progress(left, meter.moved_in());
-            }
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
 }

@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::apply::ApplyResult;
 use super::facts::{replica_sizes, retention_check_interval, topic_values};
 use crate::client::Client;
 use crate::engine::ActiveChange;
@@ -13,7 +12,7 @@ use crate::host::Host;
 use crate::ops::cluster::{HostBroker, running_logs};
 use crate::ops::retention::host_logs::{Extent, read_logs};
 use crate::ops::{Context, OpError, clock};
-use crate::plan::retention::{LogRetention, RetainedLog, RetentionReason, RetentionVerdict, WhatIf, WhatIfScope};
+use crate::plan::retention::{LogRetention, RetainedLog, RetentionVerdict, WhatIf, WhatIfScope};
 use crate::plan::{
     AdminChange, BrokerResult, DeletionTimes, FALLBACK_TIMEOUT_MS, FreeingProgress, NothingFreed, ReplicaSize,
     freed_by_broker,
@@ -32,10 +31,6 @@ pub(crate) struct AppliedChange {
 }
 
 impl AppliedChange {
-    pub(crate) fn of(plan: &AdminChange, done: &ApplyResult) -> Self {
-        Self { plan: plan.clone(), at: done.at, before: done.before.clone() }
-    }
-
     /// Returns the topic and the partition whose segments are deleted, or `None` if no freed space can be measured.
     pub(crate) fn measurable(&self) -> Option<(&str, Option<i32>)> {
         if self.before.is_empty() { None } else { self.plan.frees() }
@@ -61,7 +56,7 @@ impl FreedSample {
 /// Measures the space that a change has freed.
 #[derive(Debug, Clone)]
 pub(crate) struct FreedWatch {
-    topic: String,
+    pub(crate) topic: String,
     partition: Option<i32>,
     promised: Option<u64>,
     since: Timestamp,
@@ -73,10 +68,6 @@ pub(crate) struct FreedWatch {
 
 impl FreedWatch {
     /// Starts measuring a change. Returns `None` if it deletes no segments or the earlier sizes are unknown.
-    ///
-    /// # Errors
-    ///
-    /// No broker answers.
     pub(crate) async fn begin(client: &Client, change: &AppliedChange) -> Result<Option<Self>, OpError> {
         const DELAY: &str = "file.delete.delay.ms";
         let Some((topic, partition)) = change.measurable() else {
@@ -129,8 +120,7 @@ impl FreedWatch {
 
     /// Returns every broker that is up or has a replica, with the reason if it cannot delete.
     async fn obstacles(&self, client: &Client) -> BTreeMap<i32, Option<NothingFreed>> {
-        let topics = std::slice::from_ref(&self.topic);
-        let Ok(metadata) = client.metadata(Some(topics)).await else {
+        let Ok(metadata) = client.metadata(Some(std::slice::from_ref(&self.topic))).await else {
             return BTreeMap::new();
         };
         let up: BTreeSet<i32> = metadata.brokers.iter().map(|broker| broker.id).collect();
@@ -157,10 +147,6 @@ impl FreedWatch {
     /// Explains why segments remain in this host's replicas, with one line for each partition and reason.
     ///
     /// If this host has none of the replicas, the result says how to ask on another host.
-    ///
-    /// # Errors
-    ///
-    /// This host's logs cannot be read.
     pub(crate) async fn why_segments_remain(
         &self,
         context: &Context,
@@ -168,17 +154,18 @@ impl FreedWatch {
         broker: Option<&HostBroker>,
         host: Option<&Host>,
     ) -> Result<Vec<String>, OpError> {
-        let partition = self.partition.unwrap_or(0);
-        let mut lines: Vec<String> = self.unknown_timing_warning().into_iter().collect();
-        let elsewhere = || {
-            let topic = &self.topic;
-            format!(
-                "To see why segments remain, run this on a broker's host: {}",
-                CommandLine::segments().partition(format!("{topic}-{partition}"))
-            )
-        };
+        let mut lines = Vec::new();
+        if self.every_ms.is_none() || self.delay_ms.is_none() {
+            lines.push(format!(
+                "A broker did not report its retention check interval or file delete delay. krescue waits at most {} \
+                 min, and more may be deleted later.",
+                FALLBACK_TIMEOUT_MS / 60_000
+            ));
+        }
+        let command = CommandLine::segments().partition(format!("{}-{}", self.topic, self.partition.unwrap_or(0)));
+        let elsewhere = format!("To see why segments remain, run this on a broker's host: {command}");
         let Some(host) = host else {
-            lines.push(elsewhere());
+            lines.push(elsewhere);
             return Ok(lines);
         };
         // If the brokers do not answer, the values in the files are used.
@@ -197,64 +184,29 @@ impl FreedWatch {
             }
         }
         if lines.len() == before {
-            lines.push(elsewhere());
+            lines.push(elsewhere);
         }
         Ok(lines)
     }
-
-    pub(crate) fn topic(&self) -> &str {
-        &self.topic
-    }
-
-    /// Returns a warning if it is unknown when the brokers delete segments.
-    fn unknown_timing_warning(&self) -> Option<String> {
-        let is_known = self.every_ms.is_some() && self.delay_ms.is_some();
-        let minutes = FALLBACK_TIMEOUT_MS / 60_000;
-        (!is_known).then(|| {
-            format!(
-                "A broker did not report its retention check interval or file delete delay. \
-                 krescue waits at most {minutes} min, and more may be deleted later."
-            )
-        })
-    }
-}
-
-/// Adjacent segments that remain for the same reason.
-struct RemainingRun {
-    reason: RetentionReason,
-    segments: u64,
-    bytes: u64,
-    /// The base offset of the first segment and the reason, as text.
-    text: String,
 }
 
 /// Describes the segments of a log that remain. Adjacent segments with the same reason share a line.
 fn remaining_segments(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> Vec<String> {
-    let partition: &TopicPartition = &log.facts.topic_partition;
-    let mut lines: Vec<RemainingRun> = Vec::new();
-    for (index, (segment, verdict)) in log.facts.segments.iter().zip(&judged.segments).enumerate() {
-        if verdict.verdict == RetentionVerdict::Delete {
-            continue;
-        }
-        match lines.last_mut() {
-            Some(run) if run.reason == verdict.reason => {
-                run.segments += 1;
-                run.bytes += segment.bytes;
-            }
-            _ => {
-                let why = retention::segment(log, judged, index, now);
-                lines.push(RemainingRun {
-                    reason: verdict.reason,
-                    segments: 1,
-                    bytes: segment.bytes,
-                    text: format!("from offset {}. {why}", offset(segment.base_offset)),
-                });
-            }
-        }
-    }
-    let line = |run: RemainingRun| {
-        let segments = plural(run.segments, "segment", "segments");
-        format!("{partition}: {segments} ({}) {}", bytes(run.bytes), run.text)
-    };
-    lines.into_iter().map(line).collect()
+    let segments = log.facts.segments.iter().zip(&judged.segments).enumerate();
+    let remaining: Vec<_> = segments
+        .filter(|(_, (_, fate))| fate.verdict != RetentionVerdict::Delete)
+        .map(|(index, (segment, fate))| (index, segment, fate.reason))
+        .collect();
+    let lines = remaining.chunk_by(|(.., a), (.., b)| a == b).filter_map(|run| {
+        let (index, first, _) = run.first()?;
+        Some(format!(
+            "{}: {} ({}) from offset {}. {}",
+            log.facts.topic_partition,
+            plural(run.len() as u64, "segment", "segments"),
+            bytes(run.iter().map(|(_, segment, _)| segment.bytes).sum()),
+            offset(first.base_offset),
+            retention::segment(log, judged, *index, now)
+        ))
+    });
+    lines.collect()
 }

@@ -17,11 +17,11 @@ use super::apply::{FROM_DASHBOARD, first_difference};
 use super::cluster_admin::ClusterAdmin;
 use super::commands::krescue_command;
 use super::facts::{own_value, producer_quotas, topic_values};
-use super::loss::ChangedSettings;
+use super::loss::{ChangedSettings, has_policy};
 use super::plan::log_dirs::check_balance;
 use super::plan::{cordoned, is_recreated, topic_id};
 use super::unread_records::Readers;
-use crate::client::{Client, ConfigResource, Recipient, topic_names};
+use crate::client::{Client, ConfigResource, topic_names};
 use crate::disk::{VolumeSpace, pool_of};
 use crate::engine::{Confirmed, audit_refusal};
 use crate::host::{Host, HostAccess, find_candidates};
@@ -34,7 +34,7 @@ use crate::plan::cleanup::missing_for_begun_runs;
 use crate::plan::retention::RetainedLog;
 use crate::plan::{
     AdminAction, AdminChange, AdminPlan, AdminRequest, AdminTask, AdminTaskAction, CORDONED_LOG_DIRS, KeyChange,
-    RecordsTo, is_cordoned,
+    QuotaLevel, RecordsTo, is_cordoned,
 };
 use crate::present::text::bytes;
 use crate::terms::{CommandLine, Offset, TopicPartition};
@@ -92,11 +92,10 @@ impl Gate<'_> {
     }
 
     fn replan_hint(&self) -> String {
-        let Some(words) = self.words else {
-            return "Nothing was changed. Create the plan again.".to_owned();
-        };
-        let command = krescue_command(self.context, words);
-        format!("Nothing was changed. Create a new plan: {command}")
+        match self.words {
+            Some(words) => format!("Nothing was changed. Create a new plan: {}", krescue_command(self.context, words)),
+            None => "Nothing was changed. Create the plan again.".to_owned(),
+        }
     }
 
     /// Refuses if the cluster, the topic or the values to change differ from those that the plan was made for.
@@ -172,8 +171,7 @@ impl Gate<'_> {
                 }
             }
             AdminAction::ProducerQuota { client_id, before, .. } => {
-                let now = client.producer_quota(client_id.as_deref()).await?;
-                if now != *before {
+                if producer_quotas(client).await?.get(&QuotaLevel::of_client(client_id.as_deref())) != *before {
                     return changed("the quota");
                 }
             }
@@ -307,26 +305,25 @@ pub(super) async fn broken_rules(client: &Client, plan: &AdminChange) -> Vec<Str
 
 fn ignored_by_policy(settings: &ChangedSettings<'_>) -> Option<String> {
     let policy = settings.after("cleanup.policy")?;
-    let lacks = |word: &str| policy.split(',').all(|part| part.trim() != word);
     let keys = settings.changes.iter().filter(|change| change.value.is_some()).map(|change| change.key.as_str());
     let sets_limit = keys.clone().any(|key| key.trim_start_matches("local.").starts_with("retention."));
     let sets_lag = keys.clone().any(|key| key.ends_with(".compaction.lag.ms"));
-    if sets_limit && lacks("delete") {
+    if sets_limit && !has_policy(policy, "delete") {
         return Some(format!(
             "cleanup.policy is \"{policy}\": retention.* deletes nothing unless the policy includes delete"
         ));
     }
-    (sets_lag && lacks("compact")).then(|| {
+    (sets_lag && !has_policy(policy, "compact")).then(|| {
         format!("cleanup.policy is \"{policy}\": a compaction lag has no effect unless the policy includes compact")
     })
 }
 
 fn small_segments(settings: &ChangedSettings<'_>, largest_fetch: Option<u64>) -> Option<String> {
     let number = |key: &str| settings.after(key)?.trim().parse::<u64>().ok();
-    let least = min_segment_bytes(number("max.message.bytes"), largest_fetch);
-    (number("segment.bytes")? < least).then(|| {
+    let minimum = min_segment_bytes(number("max.message.bytes"), largest_fetch);
+    (number("segment.bytes")? < minimum).then(|| {
         format!(
-            "segment.bytes is below {least}, the larger of max.message.bytes and {REPLICA_FETCH_MAX_BYTES}: Kafka \
+            "segment.bytes is below {minimum}, the larger of max.message.bytes and {REPLICA_FETCH_MAX_BYTES}: Kafka \
              refuses a producer's batch or a follower's fetch that is larger than a segment"
         )
     })
@@ -335,11 +332,9 @@ fn small_segments(settings: &ChangedSettings<'_>, largest_fetch: Option<u64>) ->
 pub(crate) async fn largest_fetch(client: &Client) -> Option<u64> {
     let mut largest = None;
     for broker in client.brokers() {
-        let resource = [ConfigResource::Broker(broker)];
-        let found = client.configs(Recipient::Broker(broker), &resource, &[REPLICA_FETCH_MAX_BYTES]).await;
-        let entries = found.unwrap_or_default().into_values().flatten().next().unwrap_or_default();
-        largest =
-            largest.max(entries.get(REPLICA_FETCH_MAX_BYTES).and_then(|setting| setting.value.as_ref()?.parse().ok()));
+        let entries = client.configs_of(ConfigResource::Broker(broker), &[REPLICA_FETCH_MAX_BYTES]).await;
+        let value = entries.ok().and_then(|mut entries| entries.remove(REPLICA_FETCH_MAX_BYTES)?.value);
+        largest = largest.max(value.and_then(|bytes| bytes.parse().ok()));
     }
     largest
 }
@@ -369,7 +364,7 @@ mod tests {
                 .collect()
         };
         let entry =
-            |value| ConfigEntry { value: Some(value), origin: ConfigOrigin::Topic, read_only: false, weaker: None };
+            |value| ConfigEntry { value: Some(value), origin: ConfigOrigin::Topic, weaker: None };
         let values: BTreeMap<_, _> = pairs(has).into_iter().map(|(key, value)| (key, entry(value))).collect();
         let changes: Vec<_> =
             pairs(set).into_iter().map(|(key, value)| key_change(&values, &key, Some(value))).collect();

@@ -4,7 +4,6 @@
 //! the change is to delete those saved values. The cluster is only asked whether the new values still hold.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use crate::client::ClusterMetadata;
 use crate::engine::AdminStore;
@@ -16,8 +15,7 @@ use crate::ops::offline::planning_options;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::loss::LossAccount;
 use crate::plan::{AdminAction, AdminChange, AdminPlan, AdminRequest, AdminTask, AdminTaskAction, Class, QuotaLevel};
-use crate::present::admin::{readable_description, restoring, value_text};
-use crate::present::text::rate;
+use crate::present::admin::{quota_text, readable_description, restoring, value_text};
 use crate::terms::{CommandLine, shell};
 
 /// Plans to keep all saved changes of the topics or the quota, because restoring an older one would undo the newest.
@@ -82,7 +80,7 @@ async fn check_still_set(admin: ClusterAdmin<'_>, plans: &[&AdminChange]) -> Res
                 |quota| (quota.level, quota.bytes_per_s),
             );
             let now = quotas.get(&level);
-            let [set, found] = [planned, now].map(|limit| limit.map_or_else(|| "not set".to_owned(), rate));
+            let [set, found] = [planned, now].map(quota_text);
             (now != planned).then(|| (format!("the quota was {set} and is now {found}"), None))
         }
         _ => None,
@@ -96,11 +94,9 @@ async fn check_still_set(admin: ClusterAdmin<'_>, plans: &[&AdminChange]) -> Res
         .hint(
             "Nothing was changed. If a tool such as Strimzi or Terraform manages this setting, make the change there.",
         );
-    let error = set_again
-        .into_iter()
-        .fold(error, |error, request| error.hint(format!("To set it again: {}", command(request))));
-    let go_back = restoring(newest).map(|request| format!("To go back to the saved values: {}", command(request)));
-    Err(go_back.into_iter().fold(error, OpError::hint))
+    let set_again = set_again.map(|line| format!("To set it again: {}", command(line)));
+    let go_back = restoring(newest).map(|line| format!("To go back to the saved values: {}", command(line)));
+    Err(set_again.into_iter().chain(go_back).fold(error, OpError::hint))
 }
 
 /// Describes the keys that no longer have their value, and returns the arguments that set them again.
@@ -142,13 +138,13 @@ fn normalized(value: &str) -> Vec<String> {
         .collect()
 }
 
-pub(crate) fn apply(state_dir: &Path, plans: &[String], settings: &[String]) -> Result<ApplyResult, OpError> {
+pub(crate) fn apply(store: &AdminStore, plans: &[String], settings: &[String]) -> Result<ApplyResult, OpError> {
     for hash in plans {
-        AdminStore::new(state_dir).drop_old_values(hash)?;
+        store.drop_old_values(hash)?;
     }
     let line = match settings {
         [] => "the old values remain only in the audit log",
         _ => "the change is kept, and its old values remain only in the audit log",
     };
-    Ok(ApplyResult::new(vec![line.to_owned()], Vec::new()))
+    Ok(ApplyResult::complete(vec![line.to_owned()]))
 }

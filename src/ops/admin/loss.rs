@@ -168,7 +168,7 @@ impl ChangedSettings<'_> {
     /// Checks whether the change turns compaction on.
     pub(super) fn starts_compaction(&self) -> bool {
         let (before, after) = self.policies();
-        has(after, "compact") && !has(before, "compact")
+        has_policy(after, "compact") && !has_policy(before, "compact")
     }
 
     /// Checks whether the limit `key` may keep less after the change than before it.
@@ -176,10 +176,10 @@ impl ChangedSettings<'_> {
         let (before, after) = self.policies();
         let new = number(self.after(key));
         // A negative limit means none.
-        if !has(after, "delete") || new.is_some_and(i64::is_negative) {
+        if !has_policy(after, "delete") || new.is_some_and(i64::is_negative) {
             return false;
         }
-        if !has(before, "delete") {
+        if !has_policy(before, "delete") {
             return true;
         }
         self.is_changed(key) && number(self.before(key)).zip(new).is_none_or(|(old, new)| old < 0 || new < old)
@@ -199,7 +199,7 @@ impl ChangedSettings<'_> {
         let mut rolls_sooner = false;
         let mut cleans_sooner = false;
         // Consumers may rely on the old values and the tombstones that the topic has promised to keep.
-        let mut keeps_less = !has(before, "compact");
+        let mut keeps_less = !has_policy(before, "compact");
         for key in self.changes.iter().map(|change| change.key.as_str()) {
             match key {
                 "retention.ms" | "retention.bytes" | POLICY => {}
@@ -210,17 +210,17 @@ impl ChangedSettings<'_> {
                 "delete.retention.ms" | "min.compaction.lag.ms" | DIRTY_RATIO | MAX_LAG => {
                     keeps_less |= key != DIRTY_RATIO && key != MAX_LAG;
                     cleans_sooner |= self.may_fall(key);
-                    rolls_sooner |= key == MAX_LAG && has(after, "compact") && self.may_fall(key);
+                    rolls_sooner |= key == MAX_LAG && has_policy(after, "compact") && self.may_fall(key);
                     limits.is_partial |= self.after(POLICY).is_none();
                 }
                 _ => limits.is_partial |= !HARMLESS.iter().any(|prefix| key.starts_with(prefix)),
             }
         }
-        if has(after, "compact") {
+        if has_policy(after, "compact") {
             limits.is_partial |= keeps_less;
             limits.compacts_sooner = !keeps_less && (cleans_sooner || rolls_sooner);
         }
-        if !has(after, "delete") {
+        if !has_policy(after, "delete") {
             return limits;
         }
         for (key, limit) in [("retention.ms", &mut limits.time), ("retention.bytes", &mut limits.size)] {
@@ -240,10 +240,7 @@ impl ChangedSettings<'_> {
 
     fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
-        let is_changed = |prefix: &str| {
-            let mut changes = self.changes.iter();
-            changes.any(|change| change.key.starts_with(prefix))
-        };
+        let is_changed = |prefix: &str| self.changes.iter().any(|change| change.key.starts_with(prefix));
         if self.limits().compacts_sooner {
             notes.push(
                 "on every replica, the log cleaner needs free space for up to two copies of the records that stay, or \
@@ -265,7 +262,8 @@ impl ChangedSettings<'_> {
     }
 }
 
-fn has(policy: &str, word: &str) -> bool {
+/// Checks whether a value of `cleanup.policy` includes `word`.
+pub(super) fn has_policy(policy: &str, word: &str) -> bool {
     policy.split(',').any(|part| part.trim() == word)
 }
 
@@ -274,10 +272,6 @@ fn number(text: Option<&str>) -> Option<i64> {
 }
 
 /// Returns the most that `changes` delete. `values` is the topic's current config.
-///
-/// # Errors
-///
-/// A leader does not answer.
 pub(crate) async fn loss_of(
     client: &Client,
     metadata: &ClusterMetadata,
@@ -321,8 +315,7 @@ pub(crate) async fn loss_of(
         bytes: deletion.and_then(|deletion| deletion.bytes),
     });
     found.heads = heads.collect();
-    let all = deletions.into_iter();
-    let all: Option<Vec<_>> = all.map(|(of, deletion)| Some((of, deletion?))).collect();
+    let all: Option<Vec<_>> = deletions.into_iter().map(|(of, deletion)| Some((of, deletion?))).collect();
     if is_predicted && let Some(all) = all {
         let add = |sum: u64, more: Option<u64>| Some(sum.saturating_add(more?));
         let each = || all.iter().map(|(_, deletion)| deletion);
@@ -383,8 +376,7 @@ struct LimitDeletion {
 
 impl LimitDeletion {
     fn range(self, records: u64) -> (Offset, Offset) {
-        let end = self.start.0.saturating_add_unsigned(records);
-        (self.start, Offset(end))
+        (self.start, Offset(self.start.0.saturating_add_unsigned(records)))
     }
 
     /// Returns the deleted offsets. Fewer bytes than one average record count as a record.
@@ -395,10 +387,6 @@ impl LimitDeletion {
 
 /// Asks `leader` about its `partitions`, for a time limit that keeps the records from the timestamp `since`. It leaves
 /// out those of which the leader does not report enough.
-///
-/// # Errors
-///
-/// The leader does not answer.
 pub(crate) async fn leader_logs(
     client: &Client,
     leader: i32,
@@ -488,7 +476,6 @@ mod tests {
             let entry = ConfigEntry {
                 value: Some((*value).to_owned()),
                 origin: ConfigOrigin::Topic,
-                read_only: false,
                 weaker: (*key == "retention.ms").then(|| "604800000".to_owned()),
             };
             ((*key).to_owned(), entry)

@@ -1,7 +1,6 @@
 //! Decides who moves a replica to another log dir: a running broker does it itself, and krescue does it for a stopped one.
 
-use crate::host::HostAccess;
-use crate::host::{Host, HostBrokerState, find_candidates, only_candidate};
+use crate::host::{Host, HostAccess, HostBrokerState, find_candidates, only_candidate};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::terms::{CommandLine, GlobalOptions, Placeholder, TopicPartition};
 
@@ -38,15 +37,11 @@ pub(crate) fn no_listener_refusal(
         HostBrokerState::Down => return None,
     };
     let message = format!("cannot move {partition}: {state}, and krescue cannot connect to it");
+    let options = GlobalOptions::default().bootstrap(Placeholder::Address);
+    let command = CommandLine::move_replica().partition(partition).to(to).with(&options);
     let refusal = OpError::refused(message)
         .code(ErrorCode::BrokerRunning)
-        .hint(format!(
-            "Let the broker move the replica: {}",
-            CommandLine::move_replica()
-                .partition(partition)
-                .to(to)
-                .with(&GlobalOptions::default().bootstrap(Placeholder::Address))
-        ))
+        .hint(format!("Let the broker move the replica: {command}"))
         .hint("Or stop the broker, disable its automatic restart, and run this command again.");
     Some(refusal)
 }

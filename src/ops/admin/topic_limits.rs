@@ -8,9 +8,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::facts::{retention_check_interval, sizes, topic_values};
-use super::loss::{ChangedSettings, ConfigChangeLoss};
+use super::loss::{ChangedSettings, ConfigChangeLoss, has_policy};
 use super::unread_records::group_commits;
-use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, ConfigResource, OffsetSpec, Recipient};
+use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, ConfigResource, OffsetSpec};
 use crate::context::clock;
 use crate::metadata::{ConfigKey, ConfigLevels, ConfigPhase, ConfigSource, SettingsTable};
 use crate::plan::cleanup::GroupCommits;
@@ -58,7 +58,7 @@ pub(super) async fn retained(client: &Client, plan: &AdminChange) -> Option<Reta
 }
 
 fn limits([policy, ms, bytes]: [Option<&str>; 3]) -> Option<TopicLimits> {
-    if policy?.split(',').all(|part| part.trim() != "delete") {
+    if !has_policy(policy?, "delete") {
         return Some(TopicLimits { ms: None, bytes: None });
     }
     // A negative limit means none.
@@ -226,12 +226,12 @@ pub(super) async fn resolve_inherited(
     if names.is_empty() {
         return;
     }
-    let mut brokers = Vec::new();
+    let mut brokers: Vec<BTreeMap<String, String>> = Vec::new();
     for id in client.brokers() {
-        match broker_values(client, id, &names).await {
-            Some(properties) => brokers.push(properties),
-            None => return,
-        }
+        let Ok(entries) = client.configs_of(ConfigResource::Broker(id), &names).await else {
+            return;
+        };
+        brokers.push(entries.into_iter().filter_map(|(name, entry)| Some((name, entry.value?))).collect());
     }
     for key in keys {
         let each: Option<Vec<String>> = brokers.iter().map(|properties| inherited_from(properties, key)).collect();
@@ -239,13 +239,6 @@ pub(super) async fn resolve_inherited(
             entry.weaker = strictest(key, each);
         }
     }
-}
-
-async fn broker_values(client: &Client, id: i32, names: &[&str]) -> Option<BTreeMap<String, String>> {
-    let resource = ConfigResource::Broker(id);
-    let found = client.configs(Recipient::Broker(id), std::slice::from_ref(&resource), names).await;
-    let entries = found.ok()?.remove(&resource)?.ok()?;
-    Some(entries.into_iter().filter_map(|(name, entry)| Some((name, entry.value?))).collect())
 }
 
 /// Returns the value of `key` that a broker's reported `properties` give a topic. Kafka's default is no evidence.

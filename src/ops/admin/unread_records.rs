@@ -24,7 +24,6 @@ const SHARE_PROTOCOL: &str = "share";
 /// The groups whose committed offsets are below the new log start offsets.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct GroupsBelow {
-    /// The groups, sorted.
     pub(crate) below: Vec<GroupBelow>,
     /// Why some groups could not be checked, one phrase each.
     pub(crate) unchecked: Vec<String>,
@@ -32,10 +31,6 @@ pub(crate) struct GroupsBelow {
 
 /// Returns the groups with a committed offset below a new log start offset. `cuts` is `None` if those are unknown.
 /// It asks for the commits unless they are `known`.
-///
-/// # Errors
-///
-/// No broker answers.
 pub(crate) async fn groups_below(
     client: &Client,
     cuts: Option<&DeletedRanges>,
@@ -71,10 +66,6 @@ pub(crate) async fn groups_below(
 }
 
 /// Returns what the groups of all brokers have committed in `partitions`. They are all known if `unread` is empty.
-///
-/// # Errors
-///
-/// No broker answers.
 pub(crate) async fn group_commits(client: &Client, partitions: &[TopicPartition]) -> Result<GroupCommits, ClientError> {
     let mut listed = all_commits(client, Some(partitions), &[]).await?;
     listed.unread.append(&mut listed.share_groups);
@@ -163,8 +154,7 @@ pub(crate) async fn all_commits(
         offsets_partitions: metadata.partitions.keys().map(|partition| partition.partition).collect(),
         ..ListedCommits::default()
     };
-    let leaderless = metadata.partitions.iter();
-    let leaderless = leaderless.filter(|(_, known)| known.leader.is_none());
+    let leaderless = metadata.partitions.iter().filter(|(_, known)| known.leader.is_none());
     found.unread.extend(leaderless.map(|(of, _)| format!("{of} has no leader: groups that commit to it are unknown")));
     let mut listing = client.all_groups().await;
     found.unread.extend(listing.hidden);
@@ -179,16 +169,14 @@ pub(crate) async fn all_commits(
     for groups in listing.groups.chunk_by(|a, b| a.0 == b.0) {
         if let Some((broker, _)) = groups.get(MAX_GROUPS) {
             let more = groups.len() - MAX_GROUPS;
-            let text = format!("broker {broker} has {more} more groups that were not checked");
-            found.unread.push(text);
+            found.unread.push(format!("broker {broker} has {more} more groups that were not checked"));
         }
         for (broker, group) in groups.iter().take(MAX_GROUPS) {
             if group.protocol_type == SHARE_PROTOCOL {
-                let text = format!(
+                found.share_groups.push(format!(
                     "the position of share group {} is unknown (kafka-share-groups.sh shows and resets it)",
                     group.id
-                );
-                found.share_groups.push(text);
+                ));
                 continue;
             }
             match client.commits(*broker, &group.id, partitions).await {
@@ -204,10 +192,6 @@ pub(crate) async fn all_commits(
 ///
 /// This includes mirrors that keep their offset syncs on another cluster. `cuts` is `None` if the deleted range is
 /// unknown.
-///
-/// # Errors
-///
-/// No broker answers.
 pub(crate) async fn mirrors_below(
     client: &Client,
     topic: &str,
@@ -282,8 +266,7 @@ fn unreadable_mirrors(facts: &MirrorClusterFacts, topic: &str) -> Vec<String> {
     let missing = unread_syncs(facts).into_iter();
     let missing =
         missing.map(|partition| format!("no leader of {}-{} responded", partition.topic, partition.partition));
-    let findings = facts.findings.iter();
-    let findings = findings.map(|finding| format!("{}: {}", finding.place, finding.text));
+    let findings = facts.findings.iter().map(|finding| format!("{}: {}", finding.place, finding.text));
     let hidden = hidden_mirrors(facts).into_iter();
     let hidden = hidden
         .filter(|mirror| mirror.may_copy(topic))

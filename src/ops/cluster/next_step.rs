@@ -15,7 +15,7 @@ use crate::ops::diagnosis::followers;
 use crate::ops::leaders;
 use crate::ops::offline::planning_options;
 use crate::plan::{AdminRequest, DeletionTimes};
-use crate::present::replicas::{ReplicaReport, leader_repair, missing_fact};
+use crate::present::replicas::{ReplicaReport, leader_repair, missing_fact, replica_remedy};
 use crate::route::next_step::{NextStep, RestoreCondition, StepKind};
 use crate::terms::command_line::Subcommand;
 use crate::terms::{Timestamp, broker_login};
@@ -54,8 +54,7 @@ pub(crate) async fn after_sample(admin: ClusterAdmin<'_>, report: &ReplicaReport
     if !is_whole {
         return NextStep::NOTHING;
     }
-    let restored = for_temporary_change(admin, report).await;
-    restored.unwrap_or(NextStep::NOTHING)
+    for_temporary_change(admin, report).await.unwrap_or(NextStep::NOTHING)
 }
 
 /// Returns the step for the most urgent problem of the replicas. The order of the checks is their priority.
@@ -92,8 +91,7 @@ fn for_problems(report: &ReplicaReport) -> Option<NextStep> {
 fn for_cause(report: &ReplicaReport, row: &ReplicaRow) -> Option<NextStep> {
     let is_sole = row.replicas.len() == 1;
     // A sole replica has no leader because of its other cause.
-    let causes = row.causes.iter();
-    let mut causes = causes.filter(|cause| !(is_sole && **cause == LagCause::NoLeader));
+    let mut causes = row.causes.iter().filter(|cause| !(is_sole && **cause == LagCause::NoLeader));
     let (cause, code) = (causes.find_map(|cause| Some((cause, code_of(cause)?))))
         .or_else(|| (row.leader.is_none()).then_some((&LagCause::NoLeader, "no_leader")))?;
     let is_gone = *cause == LagCause::BrokerGone;
@@ -103,7 +101,7 @@ fn for_cause(report: &ReplicaReport, row: &ReplicaRow) -> Option<NextStep> {
         StepKind::CureReplica {
             partition: row.partition.clone(),
             broker: row.broker,
-            remedy: report.remedy(row, cause),
+            remedy: replica_remedy(row, cause, report.node_id),
             may_be_gone: is_gone && !is_sole,
         }
     };
@@ -167,8 +165,7 @@ async fn for_temporary_change(admin: ClusterAdmin<'_>, report: &ReplicaReport) -
         .is_some_and(|plan| plan.loss.is_empty() && plan.parts().iter().all(|part| !part.made_anew))
     {
         let action = format!("restore the value from before this temporary change: {what}");
-        let code = Some(TEMPORARY_CHANGE);
-        return Some(subcommand_step(context, &action, &request.arguments(), code));
+        return Some(subcommand_step(context, &action, &request.arguments(), Some(TEMPORARY_CHANGE)));
     } else {
         RestoreCondition::PlanWasRead
     };
@@ -221,10 +218,7 @@ fn has_free_space(report: &ReplicaReport) -> bool {
 /// Checks whether the brokers have deleted the segments that `change` was made to delete.
 async fn has_finished(client: &Client, change: ActiveChange) -> bool {
     match FreedWatch::of_newest(client, &[change]).await {
-        Ok(Some(watch)) => {
-            let mut times = DeletionTimes::default();
-            watch.sample(client, &mut times).await.so_far.is_over()
-        }
+        Ok(Some(watch)) => watch.sample(client, &mut DeletionTimes::default()).await.so_far.is_over(),
         Ok(None) => true,
         Err(_) => false,
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::connection::runtime;
 use super::{HostBroker, LiveClient, live_client};
-use crate::client::{Client, ClientError, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec, Recipient};
+use crate::client::{Client, ClientError, ConfigOrigin, ConfigResource, KafkaError, OffsetSpec, Recipient, topic_names};
 use crate::host::topics::topics_on_disk;
 use crate::host::{Host, HostBrokerState};
 use crate::metadata::{ConfigKey, ConfigSource, ReportedConfig};
@@ -51,10 +51,7 @@ impl ReportedLogs {
     }
 
     /// Queries the brokers with an existing client. While this host's broker is down, only topic configs are fetched.
-    ///
-    /// # Errors
-    ///
-    /// No broker answers, or the brokers belong to another cluster.
+    /// It fails for the brokers of another cluster.
     pub(crate) async fn query(live: &LiveClient, host: &Host) -> Result<Self, OpError> {
         ask(&live.client, live.host.as_ref(), host).await
     }
@@ -99,10 +96,6 @@ impl ReportedLogs {
 /// Queries this host's broker, because log start offsets and inherited configs differ between brokers.
 ///
 /// If that broker is down, another one reports the topic configs.
-///
-/// # Errors
-///
-/// As for [`ReportedLogs::query`].
 pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Host) -> Result<ReportedLogs, OpError> {
     let Some(own) = broker else {
         return Err(OpError::failed("the id of this host's broker is unknown")
@@ -136,15 +129,14 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
         uploads: BTreeMap::new(),
         transactions: ReportedTransactions::default(),
     };
-    let brokers = || metadata.brokers.iter().map(|broker| broker.id);
-    if host.broker_state == HostBrokerState::Down || !brokers().any(|broker| broker == id) {
+    if host.broker_state == HostBrokerState::Down || !metadata.is_online(id) {
         if own.cluster_id.is_none() || metadata.cluster_id.is_none() {
             return Err(OpError::failed(
                 "the cluster id of these log dirs or of the cluster is unknown, so the cluster may be a different one",
             )
             .code(ErrorCode::ClusterMismatch));
         }
-        let others = brokers().filter(|broker| *broker != id);
+        let others = metadata.brokers.iter().map(|broker| broker.id).filter(|broker| *broker != id);
         let (other, answer) = settings_from_any(client, others, &topics).await?;
         (logs.settings, logs.refused) = answer;
         // The metadata log and deleted topics have directories but no settings.
@@ -153,27 +145,16 @@ pub(crate) async fn ask(client: &Client, broker: Option<&HostBroker>, host: &Hos
         ask_uploads(client, host, &mut logs).await;
         return Ok(logs);
     }
-    let held = metadata.partitions.iter();
-    let held = held.filter(|(_, known)| known.replicas.contains(&id));
-    let mut leaders: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
-    let mut own = Vec::new();
-    for (partition, known) in held {
-        own.push(partition.clone());
-        if let Some(leader) = known.leader {
-            leaders.entry(leader).or_default().push(partition.clone());
-        }
-    }
-    for (leader, partitions) in leaders {
+    let held = metadata.partitions.iter().filter(|(_, known)| known.replicas.contains(&id));
+    let own: Vec<_> = held.map(|(partition, _)| partition.clone()).collect();
+    for (leader, mut partitions) in metadata.by_leader() {
+        partitions.retain(|partition| own.binary_search(partition).is_ok());
         // If a leader does not answer, the checkpoint files are used for its partitions.
-        let offsets = client.offsets(leader, OffsetSpec::HighWatermark, &partitions);
-        logs.high_watermarks.extend(known(offsets.await));
+        logs.high_watermarks.extend(known(client.offsets(leader, OffsetSpec::HighWatermark, &partitions).await));
     }
-    let starts = client.offsets(id, OffsetSpec::LocalLogStart, &own);
-    logs.log_starts.extend(known(starts.await));
+    logs.log_starts.extend(known(client.offsets(id, OffsetSpec::LocalLogStart, &own).await));
     logs.transactions = ReportedTransactions::ask(client, &metadata, id, &own).await;
-    let mut topics: Vec<_> = own.into_iter().map(|of| of.topic).collect();
-    topics.dedup();
-    (logs.settings, logs.refused) = settings(client, id, &topics).await?;
+    (logs.settings, logs.refused) = settings(client, id, &topic_names(&own)).await?;
     ask_uploads(client, host, &mut logs).await;
     Ok(logs)
 }
@@ -213,8 +194,7 @@ async fn settings(client: &Client, id: i32, topics: &[String]) -> Result<Setting
     for some in topics.chunks(TOPICS_PER_REQUEST) {
         let resources = some.iter().cloned().map(ConfigResource::Topic);
         let resources: Vec<_> = resources.collect();
-        let found = client.configs(Recipient::Broker(id), &resources, &keys).await?;
-        for (resource, entries) in found {
+        for (resource, entries) in client.configs(Recipient::Broker(id), &resources, &keys).await? {
             let ConfigResource::Topic(topic) = resource else {
                 continue;
             };
@@ -226,9 +206,7 @@ async fn settings(client: &Client, id: i32, topics: &[String]) -> Result<Setting
                 }
             };
             let entries = entries.into_iter().filter_map(|(key, entry)| {
-                let source = source(entry.origin)?;
-                let value = entry.value?;
-                Some((key, ReportedConfig { value, source }))
+                Some((key, ReportedConfig { source: source(entry.origin)?, value: entry.value? }))
             });
             reported.insert(topic, entries.collect());
         }

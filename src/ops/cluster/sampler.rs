@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tokio::time::timeout;
+
 use super::HostBroker;
 use super::truncations::forecast_truncations;
 use crate::client::{Client, ClientError, KafkaError};
@@ -51,6 +53,10 @@ pub(crate) struct ReplicaScope {
 }
 
 impl ReplicaScope {
+    pub(crate) fn named_topics(&self) -> Option<&[String]> {
+        (!self.topics.is_empty()).then_some(&self.topics)
+    }
+
     /// Checks whether a partition of the selected topics is selected too.
     pub(crate) fn includes(&self, partition: &TopicPartition) -> bool {
         self.partitions.contains(partition) || self.partitions.iter().all(|other| other.topic != partition.topic)
@@ -58,15 +64,17 @@ impl ReplicaScope {
 }
 
 /// What a sampler does about slow or missing data.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum SampleMode {
     /// Any sample may decide an exit code, so it is complete: it fails without configs and has a new forecast.
+    #[default]
     Report,
     /// Samples are shown continuously, so they must be fast and cheap. Missing configs show as unknown.
     Monitor,
 }
 
 /// The state that is kept from one sample to the next.
+#[derive(Default)]
 pub(crate) struct ClusterSampler {
     scope: ReplicaScope,
     mode: SampleMode,
@@ -89,20 +97,7 @@ pub(crate) struct ClusterSampler {
 
 impl ClusterSampler {
     pub(crate) fn new(scope: ReplicaScope, mode: SampleMode) -> Self {
-        Self {
-            scope,
-            mode,
-            focus: None,
-            is_widened: false,
-            meter: ReplicaMeter::new(),
-            configs: Configs::default(),
-            configs_read: None,
-            partitions_with_configs: 0,
-            forecasts: Forecasts::default(),
-            leader_checks: LeaderChecks::default(),
-            checks_elsewhere: LeaderChecks::default(),
-            snapshot: CachedStorage::default(),
-        }
+        Self { scope, mode, ..Self::default() }
     }
 
     /// Returns a monitor of the partitions that have a replica on `broker` or no leader. Without a broker, it samples all.
@@ -139,12 +134,11 @@ impl ClusterSampler {
         host: Option<&HostBroker>,
     ) -> Result<ReplicaReport, ClientError> {
         let disk = std::mem::take(&mut self.snapshot);
-        let topics = Some(self.scope.topics.as_slice()).filter(|topics| !topics.is_empty());
         let (mut sample, is_partial) = match &mut self.focus {
             Some(focus) if !self.is_widened => {
                 (focus.sample(client, &self.configs, clock::now).await?, focus.is_partial())
             }
-            _ => (sample_cluster(client, topics, &self.configs, clock::now).await?, false),
+            _ => (sample_cluster(client, self.scope.named_topics(), &self.configs, clock::now).await?, false),
         };
         self.refresh_configs(client, &mut sample).await?;
         if self.mode == SampleMode::Report {
@@ -167,10 +161,7 @@ impl ClusterSampler {
         // ZooKeeper-mode brokers have no quorum, and ACLs may deny the request.
         let quorum = match self.mode {
             SampleMode::Report => client.quorum().await.ok(),
-            SampleMode::Monitor => {
-                let answer = tokio::time::timeout(QUORUM_TIMEOUT, client.quorum()).await;
-                answer.ok().and_then(Result::ok)
-            }
+            SampleMode::Monitor => timeout(QUORUM_TIMEOUT, client.quorum()).await.ok().and_then(Result::ok),
         };
         let mut rows = self.meter.take(&sample);
         rows.retain(|row| broker.is_none_or(|broker| row.broker == broker) && self.scope.includes(&row.partition));
@@ -204,14 +195,12 @@ impl ClusterSampler {
         if self.configs_read.is_some_and(|at| at.elapsed() < interval) {
             return Ok(());
         }
-        match read_configs(client, &sample.metadata, sample.at).await {
+        match read_configs(client, &sample.metadata).await {
             Ok(configs) => {
                 sample.configs = configs.clone();
                 self.configs = configs;
             }
-            Err(error) if self.mode == SampleMode::Report && self.configs_read.is_none() => {
-                return Err(error);
-            }
+            Err(error) if self.mode == SampleMode::Report && self.configs_read.is_none() => return Err(error),
             Err(_) => {}
         }
         self.configs_read = Some(Instant::now());
@@ -226,7 +215,7 @@ pub(crate) async fn finalized_features(client: &Client, sample: &ClusterSample) 
     if let Some((id, _)) = brokers.min_by_key(|(_, broker)| broker.log_dirs.is_none())
         && let Ok(versions) = client.versions(*id).await
     {
-        return versions.features().clone();
+        return versions.features;
     }
     BTreeMap::new()
 }
@@ -296,11 +285,11 @@ impl LeaderChecks {
 
 /// Checks whether a follower lags and has fetched nothing since the previous sample, for no known reason.
 fn is_stalled(row: &ReplicaRow) -> bool {
-    let has = |is_it: fn(&LagCause) -> bool| row.causes.iter().any(is_it);
+    let stands_still = row.causes.iter().any(|cause| matches!(cause, LagCause::StandsStill { .. }));
     // A throttled follower pauses between its fetches.
-    let is_idle =
-        row.records_per_s.is_some_and(|rate| rate <= 0.0) && !has(|cause| matches!(cause, LagCause::Throttled { .. }));
-    row.catches_up() && (is_idle || has(|cause| matches!(cause, LagCause::StandsStill { .. })))
+    let is_throttled = row.causes.iter().any(|cause| matches!(cause, LagCause::Throttled { .. }));
+    let is_idle = row.records_per_s.is_some_and(|rate| rate <= 0.0) && !is_throttled;
+    row.catches_up() && (is_idle || stands_still)
 }
 
 /// Returns about the offset of the first batch in a response that a follower would reject.

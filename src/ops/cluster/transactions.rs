@@ -24,7 +24,7 @@ const MARKER_DELAY_MS: i64 = 30_000;
 /// Returns the open transactions of the named topics and partitions, or of all if the list is empty.
 pub(crate) async fn inspect_transactions(client: &Client, selection: &[String]) -> Result<TransactionReport, OpError> {
     let scope = scope_of(client, selection).await;
-    let named = Some(scope.topics.as_slice()).filter(|topics| !topics.is_empty());
+    let named = scope.named_topics();
     let metadata = client.metadata(named).await?;
     if named.is_some()
         && let Some((topic, error)) = metadata.refused.first()
@@ -87,7 +87,7 @@ async fn ask_leaders(
 ) -> Vec<OnLeader> {
     let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
     for partition in partitions {
-        match metadata.partitions.get(partition).and_then(|known| known.leader) {
+        match metadata.leader_of(partition) {
             Some(leader) => by_leader.entry(leader).or_default().push(partition.clone()),
             None => unchecked.push((partition.clone(), "there is no leader".to_owned())),
         }

@@ -2,13 +2,13 @@
 //!
 //! The prediction compares the local files with the leaders' answers to `OffsetForLeaderEpoch`, as a follower does.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::HostBroker;
 use crate::client::{Client, ClusterMetadata, EpochRequest};
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
 use crate::observe::cluster::ClusterSample;
-use crate::plan::{LeaderAnswer, LeaderOffsets, TruncationForecast, TruncationSearch};
+use crate::plan::{LeaderAnswer, LeaderOffsets, TruncationSearch};
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::terms::TopicPartition;
 
@@ -19,6 +19,7 @@ const MAX_ROUNDS: usize = 1000;
 struct PendingSearch {
     leader: i32,
     search: TruncationSearch,
+    is_recovered: bool,
 }
 
 /// Predicts the truncation of each log of `host`. A log whose leader does not answer is left out.
@@ -30,36 +31,37 @@ pub(super) async fn forecast_truncations(
     sample: &ClusterSample,
     host: &HostBroker,
 ) -> BTreeMap<TopicPartition, ReplicaForecast> {
-    let serves = sample.metadata.brokers.iter().any(|broker| broker.id == host.node_id);
+    let serves = sample.metadata.is_online(host.node_id);
     if serves || host.cluster_id.is_none() || host.cluster_id != sample.metadata.cluster_id {
         return BTreeMap::new();
     }
-    let mut recovered = BTreeSet::new();
     let mut open: BTreeMap<TopicPartition, PendingSearch> = BTreeMap::new();
     for (partition, local) in read_follower_logs(disk, &host.log_dirs) {
-        let Some(known) = sample.metadata.partitions.get(&partition) else {
-            continue;
-        };
         if is_stray(&sample.metadata, host.node_id, &partition, &local) {
             continue;
         }
-        let Some(leader) = known.leader else {
+        let Some(leader) = sample.metadata.leader_of(&partition) else {
             continue;
         };
         let replica = sample.replicas.get(&(partition.clone(), leader));
         let log = replica
             .and_then(|replica| Some(LeaderOffsets { log_start: replica.log_start?, log_end: replica.log_end?.0 }));
         let Some(log) = log else { continue };
-        recovered.extend(local.is_recovered.then(|| partition.clone()));
         let search = TruncationSearch::new(local.log, log);
-        open.insert(partition, PendingSearch { leader, search });
+        open.insert(partition, PendingSearch { leader, search, is_recovered: local.is_recovered });
     }
-    let forecasts = finish_searches(client, open).await.into_iter();
-    let forecasts = forecasts.map(|(partition, forecast)| {
-        let forecast = ReplicaForecast { forecast, is_recovered: recovered.contains(&partition) };
-        (partition, forecast)
-    });
-    forecasts.collect()
+    let mut forecasts = BTreeMap::new();
+    for _ in 0..MAX_ROUNDS {
+        for (partition, finished) in open.extract_if(.., |_, pending| pending.search.question().is_none()) {
+            let forecast = finished.search.forecast();
+            forecasts.insert(partition, ReplicaForecast { forecast, is_recovered: finished.is_recovered });
+        }
+        if open.is_empty() {
+            break;
+        }
+        open = ask(client, open).await;
+    }
+    forecasts
 }
 
 /// Checks whether Kafka treats a log as a stray at startup, and so never follows a leader with it: its topic was
@@ -75,26 +77,7 @@ pub(crate) fn is_stray(
     ids.is_some_and(|(ours, theirs)| ours != *theirs) || known.is_some_and(|known| !known.replicas.contains(&node_id))
 }
 
-/// Runs the searches to their end, with one request for each leader and round. One without an answer is left out.
-async fn finish_searches(
-    client: &Client,
-    mut open: BTreeMap<TopicPartition, PendingSearch>,
-) -> BTreeMap<TopicPartition, TruncationForecast> {
-    let mut forecasts = BTreeMap::new();
-    for _ in 0..MAX_ROUNDS {
-        let (asking, done): (BTreeMap<_, _>, BTreeMap<_, _>) =
-            std::mem::take(&mut open).into_iter().partition(|(_, search)| search.search.question().is_some());
-        let done = done.into_iter();
-        forecasts.extend(done.map(|(partition, finished)| (partition, finished.search.forecast())));
-        if asking.is_empty() {
-            break;
-        }
-        open = ask(client, asking).await;
-    }
-    forecasts
-}
-
-/// Sends each search's next request to its leader, and returns the searches that got an answer.
+/// Sends the searches' next questions, in one request for each leader. Returns the searches that got an answer.
 async fn ask(
     client: &Client,
     mut asking: BTreeMap<TopicPartition, PendingSearch>,
@@ -109,10 +92,7 @@ async fn ask(
     for (leader, questions) in questions {
         let answers = client.epoch_ends(leader, &questions).await;
         for (partition, answer) in answers.unwrap_or_default() {
-            let Some(mut search) = asking.remove(&partition) else {
-                continue;
-            };
-            if let Ok(answer) = answer {
+            if let (Some(mut search), Ok(answer)) = (asking.remove(&partition), answer) {
                 search.search.answer(LeaderAnswer { epoch: answer.epoch, end: answer.end });
                 answered.insert(partition, search);
             }

@@ -86,7 +86,7 @@ pub(crate) async fn plan(
             let log = stopped.log_of(metadata, partition)?;
             known.replicas.contains(&stopped.broker).then_some((stopped.broker, log))
         });
-        let made = election(metadata, (partition, known), &replicas, chosen);
+        let made = election(metadata, partition, known, &replicas, chosen);
         let made = made.and_then(|election| match running(metadata, known).next() {
             _ if let Some(other) = awaited.filter(|id| *id != election.leader) => {
                 Err(leaders::awaited_text(other, election.leader))
@@ -150,7 +150,8 @@ async fn require_kraft(client: &Client) -> Result<(), OpError> {
 /// Returns the election of one partition, or why there is none.
 fn election(
     metadata: &ClusterMetadata,
-    (partition, known): (&TopicPartition, &PartitionMetadata),
+    partition: &TopicPartition,
+    known: &PartitionMetadata,
     replicas: &Replicas,
     chosen: Option<i32>,
 ) -> Result<Election, String> {
@@ -171,9 +172,7 @@ fn election(
         }
         (Some(id), _) if !has_answered(&id) => return Err(leaders::not_running_text(id)),
         (Some(id), Some(best)) if id != best => return Err(leaders::not_best_text(id, best)),
-        (None, best) if !unanswered.is_empty() => {
-            return Err(leaders::unanswered_text(&unanswered, best));
-        }
+        (None, best) if !unanswered.is_empty() => return Err(leaders::unanswered_text(&unanswered, best)),
         (_, Some(best)) => best,
         (_, None) => return Err(leaders::no_replica_text(&known.replicas)),
     };
@@ -202,8 +201,7 @@ pub(super) fn running<'a>(
     metadata: &'a ClusterMetadata,
     known: &'a PartitionMetadata,
 ) -> impl Iterator<Item = i32> + 'a {
-    let replicas = known.replicas.iter().copied();
-    replicas.filter(|id| metadata.brokers.iter().any(|broker| broker.id == *id) && !known.offline.contains(id))
+    known.replicas.iter().copied().filter(|id| metadata.is_online(*id) && !known.offline.contains(id))
 }
 
 /// Returns the order that makes Kafka take the planned leader, unless it does so already.
@@ -235,13 +233,15 @@ fn has_order(metadata: &ClusterMetadata, order: &ReplicaOrder, replicas: &[i32])
 /// Elects the leaders, and restores the orders even if that fails.
 pub(crate) async fn apply(
     admin: ClusterAdmin<'_>,
-    (store, cluster): (&AdminStore, Option<&str>),
-    (elections, orders): (&[Election], &[ReplicaOrder]),
+    store: &AdminStore,
+    cluster: Option<&str>,
+    elections: &[Election],
+    orders: &[ReplicaOrder],
     loss: &mut LossAccount,
 ) -> Result<ApplyResult, OpError> {
     let client = admin.client;
     store.set_orders(cluster, orders)?;
-    let elected = elect(client, (elections, orders), loss).await;
+    let elected = elect(client, elections, orders, loss).await;
     let unrestored = restore(client, orders).await;
     store.set_orders(cluster, &unrestored)?;
     let restore_later = (!unrestored.is_empty()).then(|| {
@@ -304,7 +304,8 @@ async fn send(
 /// Removes from `loss` the partitions whose election was refused or not sent.
 async fn elect(
     client: &Client,
-    (elections, orders): (&[Election], &[ReplicaOrder]),
+    elections: &[Election],
+    orders: &[ReplicaOrder],
     loss: &mut LossAccount,
 ) -> Result<ApplyResult, OpError> {
     let elected: BTreeSet<_> = elections.iter().map(|election| &election.partition).collect();
@@ -313,11 +314,8 @@ async fn elect(
     let unordered = client.reassign(&targets.collect()).await?;
     let open = (elections.iter()).filter(|election| !unordered.contains_key(&election.partition));
     let sent = send(client, &open.collect::<Vec<_>>()).await?;
-    let leader_of = |metadata: &ClusterMetadata, partition: &TopicPartition| {
-        metadata.partitions.get(partition).and_then(|known| known.leader)
-    };
     let all_lead = |now: &ClusterMetadata| {
-        (sent.iter()).all(|(partition, error)| error.is_some() || leader_of(now, partition).is_some())
+        sent.iter().all(|(partition, error)| error.is_some() || now.leader_of(partition).is_some())
     };
     let metadata =
         wait_until(client, &topic_names(elections.iter().map(|election| &election.partition)), all_lead).await?;
@@ -329,10 +327,10 @@ async fn elect(
         let leader = &election.leader;
         let answer = sent.get(partition);
         let error = unordered.get(partition).or(answer.and_then(Option::as_ref));
-        if (answer.is_none() || error.is_some()) && leader_of(&metadata, partition).is_none() {
+        if (answer.is_none() || error.is_some()) && metadata.leader_of(partition).is_none() {
             unchanged.insert(partition.to_string());
         }
-        let why = match (leader_of(&metadata, partition), error) {
+        let why = match (metadata.leader_of(partition), error) {
             (Some(id), _) if id == *leader => {
                 count += 1;
                 continue;
@@ -356,8 +354,7 @@ async fn elect(
 
 /// Restores the orders, and returns those that are not confirmed.
 async fn restore(client: &Client, orders: &[ReplicaOrder]) -> Vec<ReplicaOrder> {
-    let targets = orders.iter();
-    let targets = targets.map(|order| (order.partition.clone(), Some(order.original.clone())));
+    let targets = orders.iter().map(|order| (order.partition.clone(), Some(order.original.clone())));
     let mut left = orders.to_vec();
     // After a refusal, the order may never have changed, which the metadata shows too.
     let sent = client.reassign(&targets.collect()).await;
@@ -424,8 +421,7 @@ impl Losses {
         let mut cuts: Vec<(Offset, Offset)> = cuts.collect();
         cuts.order_by_key(|(first, end)| (*first, std::cmp::Reverse(*end)));
         for (first, end) in cuts {
-            let range = (Some(first), Some(end));
-            account.merge([entry(range, LossCause::Plan, RecordState::Valid)]);
+            account.merge([entry((Some(first), Some(end)), LossCause::Plan, RecordState::Valid)]);
         }
         let mut unseen = election.unavailable.clone();
         let mut is_local_worse = false;

@@ -13,6 +13,7 @@ use crate::client::{Client, ClusterMetadata, Committed, EpochRequest, ListedGrou
 use crate::engine::{AdminStore, AuditAction, CommitReach, CommitReset, read_follower_logs, read_standing_records};
 use crate::format::file_name::DirName;
 use crate::host::Host;
+use crate::ops::admin::apply::saved_commit;
 use crate::ops::admin::unread_records::all_commits;
 use crate::ops::offline::account::{CommitSource, consumer_commits, unknown_share_groups};
 use crate::ops::{Context, OpError};
@@ -40,29 +41,25 @@ pub(crate) async fn compare_commits(
 ) -> Result<Vec<GroupRow>, OpError> {
     let mut rows = Vec::new();
     for (group, commits) in groups {
-        rows.extend(commits.into_iter().map(|commit| GroupRow {
-            has_members: (group.state.as_deref()).map(|state| !matches!(state, "Empty" | "Dead" | "")),
-            ..GroupRow::new(
-                &group.id,
-                commit.partition,
-                SavedCommit { offset: commit.offset, leader_epoch: commit.leader_epoch, metadata: commit.metadata },
-            )
-        }));
+        let has_members = group.state.as_deref().map(|state| !matches!(state, "Empty" | "Dead" | ""));
+        for (partition, commit) in commits.into_iter().map(saved_commit) {
+            rows.push(GroupRow { has_members, ..GroupRow::new(&group.id, partition, commit) });
+        }
+    }
+    if rows.is_empty() {
+        return Ok(rows);
     }
     rows.order_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
-    if !rows.is_empty() {
-        let metadata = client.metadata(Some(&topic_names(rows.iter().map(|row| &row.partition)))).await?;
-        let saved = SavedCuts::read(context, metadata.cluster_id.as_deref())?;
-        let mut by_leader: BTreeMap<i32, Vec<&mut GroupRow>> = BTreeMap::new();
-        for row in &mut rows {
-            let known = metadata.partitions.get(&row.partition);
-            if let Some(leader) = known.and_then(|known| known.leader) {
-                by_leader.entry(leader).or_default().push(row);
-            }
+    let metadata = client.metadata(Some(&topic_names(rows.iter().map(|row| &row.partition)))).await?;
+    let saved = SavedCuts::read(context, metadata.cluster_id.as_deref())?;
+    let mut by_leader: BTreeMap<i32, Vec<&mut GroupRow>> = BTreeMap::new();
+    for row in &mut rows {
+        if let Some(leader) = metadata.leader_of(&row.partition) {
+            by_leader.entry(leader).or_default().push(row);
         }
-        for (leader, led) in by_leader {
-            ask_leader(client, (&metadata, &saved), leader, led).await;
-        }
+    }
+    for (leader, led) in by_leader {
+        ask_leader(client, &metadata, &saved, leader, led).await;
     }
     Ok(rows)
 }
@@ -70,19 +67,17 @@ pub(crate) async fn compare_commits(
 /// Completes the rows of the partitions that `leader` leads.
 async fn ask_leader(
     client: &Client,
-    (metadata, saved): (&ClusterMetadata, &SavedCuts),
+    metadata: &ClusterMetadata,
+    saved: &SavedCuts,
     leader: i32,
     rows: Vec<&mut GroupRow>,
 ) {
     let partitions: BTreeSet<_> = rows.iter().map(|row| row.partition.clone()).collect();
     let partitions = Vec::from_iter(partitions);
-    let mut logs = offsets_on(client, (leader, OffsetSpec::LogStart), &partitions).await;
+    let mut logs = offsets_on(client, leader, OffsetSpec::LogStart, &partitions).await;
     let epochs = (rows.iter()).filter_map(|row| Some((row.partition.clone(), row.commit.leader_epoch?)));
     let epoch_ends = epoch_ends(client, leader, epochs.collect()).await;
-    let epoch_end = |row: &GroupRow| {
-        let key = (row.partition.clone(), row.commit.leader_epoch?);
-        epoch_ends.get(&key).copied()
-    };
+    let epoch_end = |row: &GroupRow| epoch_ends.get(&(row.partition.clone(), row.commit.leader_epoch?)).copied();
     // Finding all epochs of a log takes many requests, so only logs that may be cut get them.
     let suspects = rows.iter().filter(|row| {
         let log = logs.get(&row.partition);
@@ -97,7 +92,7 @@ async fn ask_leader(
             let known = metadata.partitions.get(&row.partition);
             let is_sole = known.is_some_and(|known| known.replicas.len() == 1);
             let end = epoch_end(row);
-            judge(row, (log, is_sole), end, saved);
+            judge(row, log, is_sole, end, saved);
         }
     }
 }
@@ -128,17 +123,15 @@ async fn epoch_ends(
 ///
 /// Only a plan or the log end proves a cut. Some clients, such as Sarama, commit every offset with the epoch that they
 /// found in the stored commit, so a healthy group can be far beyond the end of its epoch.
-fn judge(row: &mut GroupRow, (log, is_sole): (&FollowerLog, bool), epoch_end: Option<Offset>, saved: &SavedCuts) {
+fn judge(row: &mut GroupRow, log: &FollowerLog, is_sole: bool, epoch_end: Option<Offset>, saved: &SavedCuts) {
     let committed = row.commit.offset;
     let epochs = log.epochs.entries();
     // A replica that loses records takes over in a new epoch. Only a sole one can keep its epoch.
     let was_cut_at = |cut| is_sole || cut == log.log_end || epochs.iter().any(|epoch| epoch.start_offset == cut);
-    let key = (row.group.as_str(), &row.partition);
-    let of_plan = saved.judge(key, (committed, log.log_end), was_cut_at);
+    let of_plan = saved.judge(row, log.log_end, was_cut_at);
     let suspected = epoch_end.filter(|end| *end < committed.min(log.log_end));
     // The epoch locates a proved cut if no other leader has written since, unless it may be from an earlier reset.
-    let is_located =
-        |at| epochs.last().is_some_and(|epoch| epoch.start_offset == at) && saved.reset_of(key.0, key.1).is_none();
+    let is_located = |at| epochs.last().is_some_and(|epoch| epoch.start_offset == at) && saved.reset_of(row).is_none();
     let proved = match (of_plan, suspected) {
         (Some(SavedCut::Before(cut)), _) => Some((cut, CutSource::Plan)),
         _ if committed <= log.log_end => None,
@@ -171,7 +164,7 @@ pub(crate) fn on_disk(context: &Context, host: &Host, named: &[String]) -> Resul
             let commit = SavedCommit { offset: *offset, leader_epoch: None, metadata: String::new() };
             let mut row = GroupRow::new(group, partition.clone(), commit);
             if let Some(local) = logs.get(partition) {
-                judge(&mut row, (&local.log, is_sole), None, &saved);
+                judge(&mut row, &local.log, is_sole, None, &saved);
                 // Another replica may have the records that this one lacks.
                 row.is_unproved |= row.cut.take_if(|_| !is_sole).is_some();
             }
@@ -193,7 +186,8 @@ pub(crate) fn on_disk(context: &Context, host: &Host, named: &[String]) -> Resul
 
 /// Checks whether this host has applied or accepted a loss after which a commit can still be beyond the cut.
 pub(crate) fn has_recent_cut(context: &Context, cluster: Option<&str>) -> bool {
-    SavedCuts::read(context, cluster).is_ok_and(|saved| saved.has_recent())
+    SavedCuts::read(context, cluster)
+        .is_ok_and(|saved| saved.losses.values().flatten().any(|(at, _)| *at >= saved.expired_before))
 }
 
 /// What the audit log says about one commit. Of several answers, the lowest one holds.
@@ -245,41 +239,31 @@ impl SavedCuts {
         Ok(Self { losses, resets, expired_before })
     }
 
-    /// Checks whether a commit from before one of the losses can still exist.
-    fn has_recent(&self) -> bool {
-        self.losses.values().flatten().any(|(at, _)| *at >= self.expired_before)
-    }
-
     pub(super) fn has(&self, partition: &TopicPartition) -> bool {
         self.losses.contains_key(partition)
     }
 
     /// Returns the last reset of a commit from this host.
-    fn reset_of(&self, group: &str, partition: &TopicPartition) -> Option<&CommitReset> {
-        let mut resets = self.resets.iter();
-        resets.find(|reset| reset.group == group && reset.partition == *partition)
+    fn reset_of(&self, row: &GroupRow) -> Option<&CommitReset> {
+        self.resets.iter().find(|reset| reset.group == row.group && reset.partition == row.partition)
     }
 
-    /// Judges the commit of `group` in a log that now ends at `end`.
+    /// Judges a commit in a log that now ends at `end`.
     ///
     /// One replica's loss cuts nothing if another replica had the records, so it counts only if the cluster's log
     /// `was_cut_at` that offset.
-    fn judge(
-        &self,
-        (group, partition): (&str, &TopicPartition),
-        (committed, end): (Offset, Offset),
-        was_cut_at: impl Fn(Offset) -> bool,
-    ) -> Option<SavedCut> {
-        let reset = self.reset_of(group, partition);
+    fn judge(&self, row: &GroupRow, end: Offset, was_cut_at: impl Fn(Offset) -> bool) -> Option<SavedCut> {
+        let committed = row.commit.offset;
+        let reset = self.reset_of(row);
         // A group may have read a replica that diverged before the leader's end, but not past that replica's own.
-        let answers = self.losses.get(partition)?.iter().filter_map(|(at, entry)| {
+        let answers = self.losses.get(&row.partition)?.iter().filter_map(|(at, entry)| {
             let cut = entry.first_offset.filter(|cut| *cut < committed && *cut <= end)?;
             let is_settled = reset.is_some_and(|reset| reset.at >= *at);
             if is_settled || entry.other_copies != OtherCopies::None && !was_cut_at(cut) {
                 return None;
             }
             let is_inside = entry.last_offset.map(|last| committed <= last.plus(1));
-            let answer = match entry.groups.iter().find(|known| known.group == group) {
+            let answer = match entry.groups.iter().find(|known| known.group == row.group) {
                 Some(seen) => (seen.effect == GroupEffect::BeyondEnd && seen.committed == committed)
                     .then_some(SavedCut::Before(cut)),
                 None if entry.groups_complete || is_inside == Some(false) => None,

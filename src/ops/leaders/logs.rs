@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
+use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec, topic_names};
 use crate::plan::FollowerLog;
 use crate::plan::follower::EpochSearch;
 use crate::terms::{LeaderEpoch, Order, TopicPartition};
@@ -58,8 +58,7 @@ pub(super) async fn removed_replicas(
     metadata: &ClusterMetadata,
     partitions: &[TopicPartition],
 ) -> BTreeSet<(TopicPartition, i32)> {
-    let topics: BTreeSet<_> = partitions.iter().map(|partition| partition.topic.clone()).collect();
-    let Ok(current) = client.metadata(Some(&Vec::from_iter(topics))).await else {
+    let Ok(current) = client.metadata(Some(&topic_names(partitions))).await else {
         return BTreeSet::new();
     };
     let removed = current.partitions.iter().flat_map(|(partition, now)| {
@@ -75,7 +74,8 @@ pub(super) async fn removed_replicas(
 /// Returns the start and the end of a broker's replicas. `start` selects the local or the tiered start.
 pub(super) async fn offsets_on(
     client: &Client,
-    (broker, start): (i32, OffsetSpec),
+    broker: i32,
+    start: OffsetSpec,
     partitions: &[TopicPartition],
 ) -> BTreeMap<TopicPartition, FollowerLog> {
     let Ok(starts) = client.offsets(broker, start, partitions).await else {
@@ -97,10 +97,9 @@ pub(super) async fn with_epochs(
     broker: i32,
     partitions: &[TopicPartition],
 ) -> Vec<(TopicPartition, FollowerLog, Option<String>)> {
-    let logs = offsets_on(client, (broker, OffsetSpec::LocalLogStart), partitions).await;
+    let logs = offsets_on(client, broker, OffsetSpec::LocalLogStart, partitions).await;
     let searches = logs.into_iter().map(|(partition, log)| {
-        let known = metadata.partitions.get(&partition);
-        let current = known.and_then(|known| known.leader_epoch);
+        let current = metadata.partitions.get(&partition).and_then(|known| known.leader_epoch);
         let search = EpochSearch::new(log, current.unwrap_or(LeaderEpoch(-1)));
         (partition, search, None)
     });
@@ -123,16 +122,11 @@ pub(super) async fn with_epochs(
             }
             match answers.as_ref().map(|answers| answers.get(partition)) {
                 Ok(Some(Ok(answer))) => search.answer(answer.epoch.zip(answer.end)),
-                Ok(Some(Err(code))) => {
-                    *error = Some(format!("broker {broker} answers with {code}"));
-                }
-                Ok(None) => {
-                    *error = Some(format!("a quota throttles this client on broker {broker}"));
-                }
+                Ok(Some(Err(code))) => *error = Some(format!("broker {broker} answers with {code}")),
+                Ok(None) => *error = Some(format!("a quota throttles this client on broker {broker}")),
                 Err(cause) => *error = Some(cause.in_one_line()),
             }
         }
     }
-    let done = searches.into_iter();
-    done.map(|(partition, search, error)| (partition, search.finish(), error)).collect()
+    searches.into_iter().map(|(partition, search, error)| (partition, search.finish(), error)).collect()
 }

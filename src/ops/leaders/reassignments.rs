@@ -14,7 +14,7 @@ use crate::present::partition_text::partition_count;
 use crate::terms::{CommandLine, TopicPartition};
 
 pub(crate) async fn running(client: &Client, metadata: &ClusterMetadata) -> Result<Vec<Reassignment>, ClientError> {
-    let is_down = |id: &i32| metadata.brokers.iter().all(|broker| broker.id != *id);
+    let is_down = |id: &i32| !metadata.is_online(*id);
     let listed = client.reassignments().await?.into_iter();
     let listed = listed.filter(|(partition, _)| metadata.partitions.contains_key(partition));
     let running = listed.map(|(partition, (adding, removing))| Reassignment {
@@ -35,14 +35,12 @@ pub(crate) async fn plan(
     let mut reassignments = running(client, metadata).await?;
     reassignments.retain(|reassignment| named.contains(&reassignment.partition));
     for partition in named {
-        let known = metadata.partitions.get(partition);
-        let known = known.ok_or_else(|| unknown_partition(partition))?;
+        let known = metadata.partitions.get(partition).ok_or_else(|| unknown_partition(partition))?;
         let Some(reassignment) = reassignments.iter().find(|reassignment| reassignment.partition == *partition) else {
             continue;
         };
         // With unclean elections enabled, Kafka would cancel it anyway, and delete the only complete replica.
-        let mut staying = known.isr.iter().filter(|id| !reassignment.adding.contains(id));
-        if staying.next().is_none() {
+        if known.isr.iter().all(|id| reassignment.adding.contains(id)) {
             let text = format!("no original replica of {partition} is in sync, so a cancel could lose records");
             return Err(OpError::refused(text)
                 .hint(format!("Nothing was changed. Start the brokers of its original replicas, and wait until one is in sync. If the partition has no leader, elect one first with {}.", CommandLine::elect())));

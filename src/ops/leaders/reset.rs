@@ -79,7 +79,8 @@ pub(crate) async fn plan(
 /// Sets the commits, and records them so that the same cut never resets a group twice.
 pub(crate) async fn apply(
     client: &Client,
-    (store, cluster): (&AdminStore, Option<&str>),
+    store: &AdminStore,
+    cluster: Option<&str>,
     changes: &[GroupPosition],
 ) -> ApplyResult {
     let (mut done, set) = set_group_offsets(client, changes).await;

@@ -165,16 +165,13 @@ impl Leadership {
         };
         let name = partition.to_string();
         let first = best.1.truncation_under(&local.1);
-        self.losses.extend(first.map(|first| {
-            let range = (Some(first), Some(best.1.log_end));
-            LossEntry {
-                other_copies: OtherCopies::None,
-                ..LossEntry::new(&name, range, LossCause::StartupTruncation, RecordState::Valid)
-            }
-        }));
-        let (text, next) = leaders::outranked(partition, local.1.log_end, (best.0, best.1.log_end));
-        let problem = problem(ProblemKind::Outranked, Severity::Loss, (text, next));
-        self.problems.push(problem.partition(&name));
+        if first.is_some() {
+            let range = (first, Some(best.1.log_end));
+            let entry = LossEntry::new(&name, range, LossCause::StartupTruncation, RecordState::Valid);
+            self.losses.push(LossEntry { other_copies: OtherCopies::None, ..entry });
+        }
+        let texts = leaders::outranked(partition, local.1.log_end, best.0, best.1.log_end);
+        self.problems.push(problem(ProblemKind::Outranked, Severity::Loss, texts).partition(&name));
         true
     }
 }
@@ -206,8 +203,8 @@ pub(crate) fn last_copies(context: &Context, plan: Option<&RecoveryPlan>, loss: 
     let problems = partitions.filter_map(|log| {
         let first = *cuts.get(log.dir_name.as_str())?;
         (Some(first) < log.high_watermark).then(|| {
-            let words = leaders::last_copy(&repeated_options(context), &log.dir_name, first);
-            problem(ProblemKind::LastCopy, Severity::Warning, words).partition(&log.dir_name)
+            let texts = leaders::last_copy(&repeated_options(context), &log.dir_name, first);
+            problem(ProblemKind::LastCopy, Severity::Warning, texts).partition(&log.dir_name)
         })
     });
     problems.collect()
@@ -398,11 +395,11 @@ impl Broker<'_> {
                 _ => unknown.push(leaderless),
             }
         }
-        let report = |all: &[&Leaderless], kind, severity, words: fn(&str, &str) -> (String, String)| {
+        let report = |all: &[&Leaderless], kind, severity, texts: fn(&str, &str) -> (String, String)| {
             let names: Vec<_> = all.iter().map(|leaderless| leaderless.partition.to_string()).collect();
             let others = all.iter().flat_map(|leaderless| leaderless.others.iter().copied());
             let others = leaders::brokers(others.collect::<BTreeSet<_>>());
-            (!all.is_empty()).then(|| problem(kind, severity, words(&leaders::names(&names), &others)))
+            (!all.is_empty()).then(|| problem(kind, severity, texts(&leaders::names(&names), &others)))
         };
         let problems = [
             report(&empty, ProblemKind::FirstLeader, Severity::Loss, leaders::empty_leader),

@@ -8,6 +8,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::quotas::QuotaLevel;
 use super::request::{AdminRequest, QuotaLimit, RecordsTo};
 use super::task::GroupPositions;
 use crate::format::quantity::{counted, size_text};
@@ -68,6 +69,24 @@ pub struct AdminChange {
 }
 
 impl AdminChange {
+    /// Returns a change that deletes nothing.
+    pub(crate) fn lossless(cluster_id: Option<String>, act: AdminAction) -> Self {
+        Self {
+            schema: 1,
+            cluster_id,
+            topic_id: None,
+            made_anew: false,
+            act,
+            restores: None,
+            loss: AdminLoss { bytes: Some(0), records: Some(0) },
+            groups: Vec::new(),
+            groups_unasked: Vec::new(),
+            notes: Vec::new(),
+            mirrors: AdminMirrors::default(),
+            deletes_later: false,
+        }
+    }
+
     /// Returns the SHA-256 of the plan, in lower-case hex.
     pub fn hash(&self) -> String {
         // The plan holds only strings and numbers, so serialization cannot fail.
@@ -129,7 +148,6 @@ impl AdminChange {
         }
     }
 
-    /// Returns the affected topic, if any.
     pub fn topic(&self) -> Option<&str> {
         match &self.act {
             AdminAction::TopicConfigs { topic, .. } => Some(topic),
@@ -161,16 +179,12 @@ impl AdminChange {
 
     /// Returns whether the plan records the old values, so that it can be undone.
     pub(crate) fn can_be_restored(&self) -> bool {
-        self.restores.is_none()
-            && match &self.act {
-                AdminAction::TopicConfigs { .. } | AdminAction::ProducerQuota { .. } => true,
-                AdminAction::GroupPositions(positions) => positions.overwrites(),
-                AdminAction::DeleteRecords { .. }
-                | AdminAction::MoveReplica { .. }
-                | AdminAction::AbortTransaction(_)
-                | AdminAction::Balance(_)
-                | AdminAction::Cordon { .. } => false,
-            }
+        match &self.act {
+            _ if self.restores.is_some() => false,
+            AdminAction::TopicConfigs { .. } | AdminAction::ProducerQuota { .. } => true,
+            AdminAction::GroupPositions(positions) => positions.overwrites(),
+            _ => false,
+        }
     }
 
     /// Returns the action that restores the old values, or `None` if the plan cannot be undone.
@@ -189,11 +203,7 @@ impl AdminChange {
                 before: *bytes_per_s,
             }),
             AdminAction::GroupPositions(positions) => Some(AdminAction::GroupPositions(positions.inverse())),
-            AdminAction::DeleteRecords { .. }
-            | AdminAction::MoveReplica { .. }
-            | AdminAction::AbortTransaction(_)
-            | AdminAction::Balance(_)
-            | AdminAction::Cordon { .. } => None,
+            _ => None,
         }
     }
 
@@ -220,15 +230,16 @@ impl AdminChange {
                 let rate = |rate: &Option<u64>| rate.map_or_else(|| "none".to_owned(), |rate| format!("{rate} B/s"));
                 format!("{who}: producer_byte_rate {} per broker (before: {})", rate(bytes_per_s), rate(before))
             }
-            AdminAction::Cordon { broker, dir, on, .. } if *on => format!(
-                "broker {broker}: cordon {dir}; it gets no new replicas and keeps serving \
-                 existing ones"
-            ),
+            AdminAction::Cordon { broker, dir, on: true, .. } => {
+                format!("broker {broker}: cordon {dir}; it gets no new replicas and keeps serving existing ones")
+            }
             AdminAction::Cordon { broker, dir, .. } => {
                 format!("broker {broker}: uncordon {dir}; it accepts new replicas again")
             }
             AdminAction::GroupPositions(positions) => positions.description(),
-            AdminAction::AbortTransaction(abort) => abort.description(),
+            AdminAction::AbortTransaction(TransactionAbort { partition, producer_id, start_offset, .. }) => format!(
+                "{partition}: abort the transaction of producer {producer_id} that is open since offset {start_offset}"
+            ),
             AdminAction::Balance(moves) => moves.description(),
         }
     }
@@ -242,11 +253,8 @@ impl AdminChange {
     pub(crate) fn kafka_command(&self, options: &str) -> String {
         match &self.act {
             AdminAction::TopicConfigs { topic, changes } => {
-                let entity = format!(
-                    "--alter --entity-type topics {topic}",
-                    topic = shell::quote_option("--entity-name", topic)
-                );
-                format!("kafka-configs.sh {options} {entity}{}", config_flags(changes))
+                let name = shell::quote_option("--entity-name", topic);
+                format!("kafka-configs.sh {options} --alter --entity-type topics {name}{}", config_flags(changes))
             }
             AdminAction::DeleteRecords { partition, before, .. } => {
                 kafka_delete_command(options, [(partition, before)])
@@ -259,15 +267,7 @@ impl AdminChange {
                 partition.partition
             ),
             AdminAction::ProducerQuota { client_id, bytes_per_s, .. } => {
-                let entity = client_id.as_ref().map_or_else(
-                    || "--entity-type clients --entity-default".to_owned(),
-                    |id| format!("--entity-type clients {id}", id = shell::quote_option("--entity-name", id)),
-                );
-                let change = bytes_per_s.map_or_else(
-                    || "--delete-config producer_byte_rate".to_owned(),
-                    |rate| format!("--add-config producer_byte_rate={rate}"),
-                );
-                format!("kafka-configs.sh {options} --alter {entity} {change}")
+                QuotaLevel::of_client(client_id.as_deref()).kafka_command(options, *bytes_per_s)
             }
             AdminAction::AbortTransaction(transaction) => {
                 kafka_abort_command(options, &transaction.partition, transaction.start_offset)
@@ -552,7 +552,6 @@ pub struct AdminMirrors {
 }
 
 impl AdminMirrors {
-    /// Returns whether there is nothing to report.
     pub fn is_empty(&self) -> bool {
         self.below.is_empty() && self.unread.is_empty()
     }
@@ -626,9 +625,7 @@ impl ReplicaMoves {
 
     fn kafka_command(&self, options: &str) -> String {
         let entry = |planned: &ReplicaMove| {
-            let dir = |id: &i32| {
-                if *id == self.broker { planned.to.as_str() } else { "any" }
-            };
+            let dir = |id: &i32| if *id == self.broker { planned.to.as_str() } else { "any" };
             serde_json::json!({
                 "topic": planned.partition.topic,
                 "partition": planned.partition.partition,
@@ -638,8 +635,7 @@ impl ReplicaMoves {
         };
         let entries: Vec<_> = self.moves.iter().map(entry).collect();
         let file = serde_json::json!({ "version": 1, "partitions": entries });
-        let throttle =
-            self.throttle.map_or_else(String::new, |rate| format!(" --replica-alter-log-dirs-throttle {rate}"));
+        let throttle = self.throttle.map_or_default(|rate| format!(" --replica-alter-log-dirs-throttle {rate}"));
         format!(
             "printf %s {} > balance.json; kafka-reassign-partitions.sh {options} --execute --reassignment-json-file balance.json{throttle}",
             shell::quote(file.to_string())
@@ -658,15 +654,6 @@ pub struct TransactionAbort {
     pub producer_id: ProducerId,
     /// The producer's epoch in this partition.
     pub producer_epoch: ProducerEpoch,
-}
-
-impl TransactionAbort {
-    fn description(&self) -> String {
-        format!(
-            "{}: abort the transaction of producer {} that is open since offset {}",
-            self.partition, self.producer_id, self.start_offset
-        )
-    }
 }
 
 /// Returns the command that plans the abort of a transaction.
@@ -689,28 +676,15 @@ mod tests {
     use crate::plan::MirrorBelow;
 
     fn configs(key: &str, value: Option<&str>, before: Option<&str>, bytes: u64) -> AdminChange {
-        AdminChange {
-            schema: 1,
-            cluster_id: Some("X".to_owned()),
-            topic_id: None,
-            made_anew: false,
-            act: AdminAction::TopicConfigs {
-                topic: "orders".to_owned(),
-                changes: vec![KeyChange {
-                    key: key.to_owned(),
-                    value: value.map(str::to_owned),
-                    before: before.map(str::to_owned),
-                    in_force: None,
-                }],
-            },
-            restores: None,
-            loss: AdminLoss { bytes: Some(bytes), records: None },
-            groups: Vec::new(),
-            groups_unasked: Vec::new(),
-            notes: Vec::new(),
-            deletes_later: false,
-            mirrors: AdminMirrors::default(),
-        }
+        let change = KeyChange {
+            key: key.to_owned(),
+            value: value.map(str::to_owned),
+            before: before.map(str::to_owned),
+            in_force: None,
+        };
+        let act = AdminAction::TopicConfigs { topic: "orders".to_owned(), changes: vec![change] };
+        let loss = AdminLoss { bytes: Some(bytes), records: None };
+        AdminChange { loss, ..AdminChange::lossless(Some("X".to_owned()), act) }
     }
 
     #[test]

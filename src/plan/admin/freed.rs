@@ -100,14 +100,11 @@ pub(crate) fn freed_by_broker(before: &[ReplicaSize], now: &[ReplicaSize]) -> Ve
         });
         sum.before = sum.before.saturating_add(before.bytes);
         sum.now = sum.now.zip(found).map(|(sum, now)| sum + now.bytes);
-        sum.records += found.map_or(0, |now| log_start_advance(before, now));
+        if let (Some(old_start), Some(new_start)) = (before.log_start, found.and_then(|now| now.log_start)) {
+            sum.records += u64::try_from(new_start.0.saturating_sub(old_start.0)).unwrap_or(0);
+        }
     }
     brokers.into_values().collect()
-}
-
-fn log_start_advance(before: &ReplicaSize, now: &ReplicaSize) -> u64 {
-    let starts = before.log_start.zip(now.log_start);
-    starts.map_or(0, |(before, now)| u64::try_from(now.0.saturating_sub(before.0)).unwrap_or(0))
 }
 
 impl AdminChange {

@@ -175,19 +175,11 @@ impl AdminPlan {
             AdminPlanKind::Deletions { .. } => kafka_delete_command(options, &self.cuts()),
             AdminPlanKind::Single(_) | AdminPlanKind::Quota { .. } | AdminPlanKind::Topics { .. } => {
                 let parts = self.parts().iter().map(|part| part.kafka_command(options));
-                let levels = self.quota_levels().iter().map(|quota| kafka_quota_command(options, quota));
+                let levels = self.quota_levels().iter().map(|quota| quota.level.kafka_command(options, quota.bytes_per_s));
                 parts.chain(levels).collect::<Vec<_>>().join(" && ")
             }
         }
     }
-}
-
-fn kafka_quota_command(options: &str, quota: &QuotaChange) -> String {
-    let change = match quota.bytes_per_s {
-        Some(rate) => format!("--add-config producer_byte_rate={rate}"),
-        None => "--delete-config producer_byte_rate".to_owned(),
-    };
-    format!("kafka-configs.sh {options} --alter {} {change}", quota.level.kafka_options())
 }
 
 /// The folder of the state dir in which a plan is looked up, unless it is found among the combined plans.
@@ -247,23 +239,11 @@ impl From<CombinedJson> for AdminPlanKind {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::{AdminLoss, AdminMirrors, AdminTaskAction, QuotaLimit};
+    use crate::plan::{AdminLoss, AdminTaskAction, QuotaLimit};
 
     fn quota(before: Option<u64>, restores: Option<String>) -> AdminPlan {
-        AdminPlan::from(AdminChange {
-            schema: 1,
-            cluster_id: None,
-            topic_id: None,
-            made_anew: false,
-            act: AdminAction::ProducerQuota { client_id: None, bytes_per_s: Some(5), before },
-            restores,
-            loss: AdminLoss::default(),
-            groups: Vec::new(),
-            groups_unasked: Vec::new(),
-            notes: Vec::new(),
-            deletes_later: false,
-            mirrors: AdminMirrors::default(),
-        })
+        let act = AdminAction::ProducerQuota { client_id: None, bytes_per_s: Some(5), before };
+        AdminPlan::from(AdminChange { restores, loss: AdminLoss::default(), ..AdminChange::lossless(None, act) })
     }
 
     fn keep_quota(plans: Vec<String>) -> AdminPlan {

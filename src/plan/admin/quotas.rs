@@ -41,14 +41,18 @@ impl QuotaLevel {
         self.0.get(kind)?.as_deref()
     }
 
-    /// Returns the options of `kafka-configs.sh` that select this level.
-    pub(super) fn kafka_options(&self) -> String {
+    /// Returns the command with which Kafka's own tools set or remove the quota of this level.
+    pub(super) fn kafka_command(&self, options: &str, bytes_per_s: Option<u64>) -> String {
         let parts = self.entity().into_iter().map(|(kind, name)| {
             let name = name.map(|name| crate::terms::shell::quote_option("--entity-name", name));
             let kind = if kind == USER { "users" } else { "clients" };
             format!("--entity-type {kind} {}", name.as_deref().unwrap_or("--entity-default"))
         });
-        parts.collect::<Vec<_>>().join(" ")
+        let change = match bytes_per_s {
+            Some(rate) => format!("--add-config producer_byte_rate={rate}"),
+            None => "--delete-config producer_byte_rate".to_owned(),
+        };
+        format!("kafka-configs.sh {options} --alter {} {change}", parts.collect::<Vec<_>>().join(" "))
     }
 }
 

@@ -19,7 +19,6 @@ pub enum AdminRequest {
     /// Set or remove config overrides of a topic.
     #[serde(skip)]
     Configs {
-        /// The topic whose overrides change.
         topic: String,
         /// The keys and values to set, in the form that the broker accepts.
         set: Vec<(String, String)>,
@@ -31,11 +30,7 @@ pub enum AdminRequest {
     Restore { topic: String },
     /// Delete records from the start of a partition.
     #[serde(skip)]
-    DeleteRecords {
-        partition: TopicPartition,
-        /// The point up to which records are deleted.
-        to: RecordsTo,
-    },
+    DeleteRecords { partition: TopicPartition, to: RecordsTo },
     /// Delete records from the start of every partition of a topic.
     #[serde(skip)]
     DeleteTopicRecords {
@@ -61,7 +56,6 @@ pub enum AdminRequest {
     /// Cordon a log dir so that it gets no new replicas, or uncordon it.
     #[serde(skip)]
     Cordon {
-        /// The id of the broker that has the log dir.
         broker: i32,
         /// The log dir, as the broker reports it.
         dir: String,
@@ -70,11 +64,7 @@ pub enum AdminRequest {
     },
     /// Abort a hanging transaction.
     #[serde(skip)]
-    AbortTransaction {
-        partition: TopicPartition,
-        /// Its first offset.
-        start_offset: Offset,
-    },
+    AbortTransaction { partition: TopicPartition, start_offset: Offset },
     /// Even out the log dirs of a broker.
     #[serde(skip)]
     Balance {
@@ -119,7 +109,6 @@ pub enum RecordsTo {
     Consumed,
 }
 
-/// A requested producer quota.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum QuotaLimit {
     /// A limit in bytes per second on each broker.
@@ -208,10 +197,7 @@ impl AdminRequest {
     }
 
     /// Returns the deletion in the partition or the topic `name`. A topic that looks like a partition ends with a colon.
-    ///
-    /// # Errors
-    ///
-    /// Returns a message fragment if `name` is a topic and `to` makes sense only for a partition.
+    /// It fails if `name` is a topic and `to` makes sense only for a partition.
     pub(crate) fn deletion(name: &str, to: RecordsTo) -> Result<Self, String> {
         let error = match parse_partition(name) {
             Ok(partition) => return Ok(Self::DeleteRecords { partition, to }),
@@ -321,10 +307,7 @@ impl AdminRequest {
                 client_id == of && is_its_cap
             }
             (Self::Cordon { .. }, AdminAction::Cordon { broker, dir, on, .. }) => {
-                let broker = *broker;
-                let dir = dir.clone();
-                let on = *on;
-                *self == Self::Cordon { broker, dir, on }
+                *self == Self::Cordon { broker: *broker, dir: dir.clone(), on: *on }
             }
             (Self::AbortTransaction { partition, start_offset }, AdminAction::AbortTransaction(transaction)) => {
                 (partition, start_offset) == (&transaction.partition, &transaction.start_offset)
@@ -485,10 +468,6 @@ fn topic_argument(topic: &str) -> String {
 }
 
 /// Parses a topic setting `KEY=VALUE`. Times and sizes may have units.
-///
-/// # Errors
-///
-/// Returns a message fragment that describes the problem.
 pub(crate) fn parse_topic_setting(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("not of the form KEY=VALUE")?;
     let key = key.trim();

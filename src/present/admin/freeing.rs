@@ -18,7 +18,6 @@ const NEXT_CHECK: &str = "each broker's next retention check";
 pub struct Freeing {
     /// The hash of the plan that made the change.
     pub hash: String,
-    /// The plan that made it.
     pub plan: Arc<AdminChange>,
     /// The results of the apply.
     pub(crate) done: Vec<super::ResultLine>,
@@ -29,7 +28,6 @@ pub struct Freeing {
 }
 
 impl Freeing {
-    /// Checks whether the change is for `topic`.
     pub(crate) fn is_of(&self, topic: &str) -> bool {
         self.plan.frees().is_some_and(|(of, _)| of == topic)
     }
@@ -57,33 +55,22 @@ pub(crate) fn broker_remark(result: &BrokerResult) -> Option<String> {
 
 pub(crate) fn broker_line(result: &BrokerResult) -> String {
     let records = result.records.filter(|count| *count > 0);
-    let records = records.map(|count| format!(", {} deleted", plural(count, "record", "records")));
-    let remark = broker_remark(result).map(|remark| format!("; {remark}"));
-    format!(
-        "broker {}: {}{}{}",
-        result.broker,
-        known(result.freed),
-        records.unwrap_or_default(),
-        remark.unwrap_or_default()
-    )
+    let records = records.map_or_default(|count| format!(", {} deleted", plural(count, "record", "records")));
+    let remark = broker_remark(result).map_or_default(|remark| format!("; {remark}"));
+    format!("broker {}: {}{records}{remark}", result.broker, known(result.freed))
 }
 
 pub(crate) fn freed_summary(freeing: &Freeing, brokers: &[BrokerResult], now: Timestamp) -> String {
     let so_far = &freeing.so_far;
-    let freed = brokers.iter();
-    let freed = freed.map(|of| format!("{} on broker {}", known(of.freed), of.broker));
+    let freed = brokers.iter().map(|of| format!("{} on broker {}", known(of.freed), of.broker));
     let freed = freed.collect::<Vec<_>>().join(", ");
-    let expected =
-        so_far.promised.map_or_else(String::new, |promised| format!(" (expected at most {} each)", bytes(promised)));
+    let expected = so_far.promised.map_or_default(|promised| format!(" (expected at most {} each)", bytes(promised)));
     let pending = brokers.iter().filter(|result| result.pending.is_some());
     let last = pending.max_by_key(|result| result.pending.map(|pending| pending.until));
     let status = match (last.and_then(|result| Some((result.broker, broker_remark(result)?))), &freeing.stays) {
         (Some((broker, remark)), _) => format!("On broker {broker}, {remark}"),
         (None, Some(_)) => "Deletion has finished".to_owned(),
-        (None, None) => {
-            let wait = wait_text(so_far, freeing.plan.act.cleaner_wait_ms().is_some(), now);
-            format!("Waiting: {wait}")
-        }
+        (None, None) => format!("Waiting: {}", wait_text(so_far, freeing.plan.act.cleaner_wait_ms().is_some(), now)),
     };
     let object = freeing.plan.object();
     format!("Freed from {object}: {freed}{expected}. {status}. Type :freed for details.")
@@ -96,31 +83,19 @@ pub(crate) fn next_check_text(every_ms: Option<u64>) -> String {
     format!("{NEXT_CHECK} runs {when} (log.retention.check.interval.ms)")
 }
 
-/// Returns the longest time until every broker has applied a change that was made at `since`.
-fn next_check_countdown(since: Timestamp, every_ms: Option<u64>, now: Timestamp) -> String {
-    let Some(every) = every_ms else {
+/// Returns the longest time until every broker, or else its log cleaner, has applied a change.
+pub(crate) fn wait_text(so_far: &FreeingProgress, waits_for_cleaner: bool, now: Timestamp) -> String {
+    let Some(wait_ms) = so_far.every_ms else {
         return format!("{NEXT_CHECK} runs at an unknown time");
     };
-    match time_left(since, every, now) {
+    let elapsed = u64::try_from(now.0.saturating_sub(so_far.since.0)).unwrap_or(0);
+    let left = (elapsed < wait_ms).then(|| duration((wait_ms - elapsed).div_ceil(1000)));
+    match left {
+        Some(left) if waits_for_cleaner => format!("the log cleaner begins within {left}"),
         Some(left) => format!("{NEXT_CHECK} runs within {left}"),
+        None if waits_for_cleaner => "the closed segments are due for the log cleaner".to_owned(),
         None => "every broker has checked retention since the change".to_owned(),
     }
-}
-
-/// Works like [`next_check_countdown`], also for a change that waits for the log cleaner.
-pub(crate) fn wait_text(so_far: &FreeingProgress, waits_for_cleaner: bool, now: Timestamp) -> String {
-    if waits_for_cleaner && let Some(wait_ms) = so_far.every_ms {
-        return match time_left(so_far.since, wait_ms, now) {
-            Some(left) => format!("the log cleaner begins within {left}"),
-            None => "the closed segments are due for the log cleaner".to_owned(),
-        };
-    }
-    next_check_countdown(so_far.since, so_far.every_ms, now)
-}
-
-fn time_left(since: Timestamp, wait_ms: u64, now: Timestamp) -> Option<String> {
-    let elapsed = u64::try_from(now.0.saturating_sub(since.0)).unwrap_or(0);
-    (elapsed < wait_ms).then(|| duration((wait_ms - elapsed).div_ceil(1000)))
 }
 
 #[cfg(test)]

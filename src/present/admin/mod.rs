@@ -17,9 +17,7 @@ use crate::plan::{
 };
 use crate::present::admin::freeing::Freeing;
 use crate::present::text::{age, bytes, date_time, duration, offset, plural, rate, sentence, topic_list};
-use crate::terms::command_line::Builder;
-use crate::terms::command_line::grammar::Quota;
-use crate::terms::{CommandLine, Timestamp, shell};
+use crate::terms::{CommandLine, Timestamp};
 
 pub(crate) use freeing::{next_check_text, wait_text};
 
@@ -33,14 +31,13 @@ const MAX_RISKS: usize = 8;
 /// The command line lists this many offset changes and counts the rest.
 const MAX_OFFSET_CHANGES: usize = 24;
 
-fn unchecked_groups(plan: &AdminChange) -> Vec<String> {
-    let reasons = plan.groups_unasked.iter();
-    reasons.map(|why| format!("Not checked: {why}")).collect()
+fn not_checked(reasons: &[String]) -> Vec<String> {
+    reasons.iter().map(|why| format!("Not checked: {why}")).collect()
 }
 
 /// Lists the mirrors that may not have copied the deleted records.
 fn mirror_risks(mirrors: &AdminMirrors) -> Vec<String> {
-    [mirrors_below(mirrors), unchecked_mirrors(mirrors)].concat()
+    [mirrors_below(mirrors), not_checked(&mirrors.unread)].concat()
 }
 
 /// Describes each MirrorMaker 2 target that may not have copied the records yet which the plan deletes.
@@ -62,19 +59,13 @@ fn mirrors_below(mirrors: &AdminMirrors) -> Vec<String> {
     mirrors.collect()
 }
 
-fn unchecked_mirrors(mirrors: &AdminMirrors) -> Vec<String> {
-    let reasons = mirrors.unread.iter();
-    reasons.map(|why| format!("Not checked: {why}")).collect()
-}
-
 /// Lists the committed offsets that a failover sets.
 fn offset_changes(plan: &AdminChange) -> Vec<String> {
     let AdminAction::GroupPositions(positions) = &plan.act else {
         return Vec::new();
     };
     let changes = positions.changes.iter().map(|change| {
-        let before = change.before.as_ref();
-        let before = before.map_or_else(|| "none".to_owned(), |commit| offset(commit.offset));
+        let before = change.before.as_ref().map_or_else(|| "none".to_owned(), |commit| offset(commit.offset));
         let after = offset(change.to.offset);
         format!("{} in {}: {before} -> {after}", change.group, change.partition)
     });
@@ -85,12 +76,7 @@ pub(crate) fn moves(plan: &AdminChange) -> Vec<String> {
     let AdminAction::Balance(planned) = &plan.act else {
         return Vec::new();
     };
-    let moves = planned.moves.iter();
-    moves
-        .map(|planned_move| {
-            move_text(&planned_move.partition, planned_move.bytes, &planned_move.from, &planned_move.to)
-        })
-        .collect()
+    planned.moves.iter().map(|each| move_text(&each.partition, each.bytes, &each.from, &each.to)).collect()
 }
 
 /// Returns what else the operator should know before applying a plan.
@@ -131,11 +117,11 @@ fn warnings(plan: &AdminChange) -> Vec<String> {
     let is_restore = plan.restores.is_some() && plan.topic().is_some();
     let own = [is_restore.then_some(NOT_RESTORED), recreated, of_action];
     let own = own.into_iter().flatten().map(str::to_owned);
-    let pace = match &plan.act {
+    let rate_limit = match &plan.act {
         AdminAction::Balance(planned) => rate_limit_notes(planned),
         _ => Vec::new(),
     };
-    plan.notes.iter().cloned().chain(own).chain(pace).collect()
+    plan.notes.iter().cloned().chain(own).chain(rate_limit).collect()
 }
 
 /// Returns the command that shows which segments the new limits of `plan` delete.
@@ -170,20 +156,10 @@ pub(crate) fn loss_phrase(plan: &AdminChange) -> String {
 /// Returns the command that plans to restore the values that `plan` has replaced, if its kind has one.
 pub(crate) fn restoring(plan: &AdminChange) -> Option<CommandLine> {
     match &plan.act {
-        AdminAction::TopicConfigs { topic, .. } => {
-            Some(CommandLine::retention().topic(shell::name_argument(topic)).restore().build())
-        }
-        AdminAction::ProducerQuota { client_id, .. } => {
-            Some(CommandLine::quota().restore().each(client_id, Builder::<Quota>::client_id).build())
-        }
         AdminAction::GroupPositions(positions) => {
             Some(CommandLine::mirror_failover().flow(&positions.flow).restore().cluster(&positions.target).build())
         }
-        AdminAction::DeleteRecords { .. }
-        | AdminAction::MoveReplica { .. }
-        | AdminAction::AbortTransaction(_)
-        | AdminAction::Balance(_)
-        | AdminAction::Cordon { .. } => None,
+        _ => Some(plan.restore_request()?.command_line()),
     }
 }
 
@@ -293,11 +269,7 @@ fn plan_title(plan: &AdminChange) -> String {
                 None => format!("Remove the producer quota of {clients}."),
             }
         }
-        AdminAction::MoveReplica { .. }
-        | AdminAction::Cordon { .. }
-        | AdminAction::AbortTransaction(_)
-        | AdminAction::Balance(_)
-        | AdminAction::GroupPositions(_) => sentence(&plan.description()),
+        _ => sentence(&plan.description()),
     }
 }
 
@@ -306,19 +278,12 @@ pub(crate) fn changed_values(plan: &AdminChange) -> Vec<String> {
     match &plan.act {
         AdminAction::TopicConfigs { changes, .. } => changes.iter().map(config_change).collect(),
         AdminAction::DeleteRecords { before, log_start, .. } => {
-            let old = offset(*log_start);
-            let new = offset(*before.max(log_start));
-            vec![format!("log start offset: {old} → {new}")]
+            vec![format!("log start offset: {} → {}", offset(*log_start), offset(*before.max(log_start)))]
         }
         AdminAction::ProducerQuota { bytes_per_s, before, .. } => {
-            let [old, new] = [*before, *bytes_per_s].map(|limit| limit.map_or_else(|| "not set".to_owned(), rate));
-            vec![format!("producer_byte_rate: {old} → {new}")]
+            vec![format!("producer_byte_rate: {} → {}", quota_text(*before), quota_text(*bytes_per_s))]
         }
-        AdminAction::MoveReplica { .. }
-        | AdminAction::Cordon { .. }
-        | AdminAction::AbortTransaction(_)
-        | AdminAction::Balance(_)
-        | AdminAction::GroupPositions(_) => Vec::new(),
+        _ => Vec::new(),
     }
 }
 
@@ -357,8 +322,7 @@ fn config_change(change: &KeyChange) -> String {
         (None, Some((value, _))) => format!("{}, inherited", text(value)),
         (None, None) => "unknown".to_owned(),
     };
-    let new = change.value.as_deref();
-    let new = new.map_or_else(|| "the broker's default".to_owned(), text);
+    let new = change.value.as_deref().map_or_else(|| "the broker's default".to_owned(), text);
     format!("{key}: {old} → {new}")
 }
 
@@ -391,9 +355,9 @@ fn readable_value(key: &str, value: &str) -> Option<String> {
 fn plan_effects(plan: &AdminChange) -> Vec<(&'static str, String)> {
     let mut rows = Vec::new();
     for (label, mut texts, limit) in [
-        ("Groups", unchecked_groups(plan), MAX_RISKS),
+        ("Groups", not_checked(&plan.groups_unasked), MAX_RISKS),
         ("Mirror", mirrors_below(&plan.mirrors), MAX_RISKS),
-        ("Mirror", unchecked_mirrors(&plan.mirrors), usize::MAX),
+        ("Mirror", not_checked(&plan.mirrors.unread), usize::MAX),
         ("Offset", offset_changes(plan), MAX_OFFSET_CHANGES),
         ("Move", moves(plan), MAX_OFFSET_CHANGES),
         ("Note", notes(plan), usize::MAX),
@@ -433,10 +397,7 @@ pub(crate) struct TopicConfigValue {
 
 /// Returns in one sentence how much a topic retains.
 pub(crate) fn retention_summary(topic: &str, configs: &[TopicConfigValue]) -> String {
-    let value = |key: &str| {
-        let config = configs.iter().find(|config| config.key == key);
-        config.map(|config| config.value.as_str())
-    };
+    let value = |key: &str| configs.iter().find(|config| config.key == key).map(|config| config.value.as_str());
     let Some(policy) = value("cleanup.policy") else {
         return format!("The retention of topic {topic} is unknown: no cleanup.policy was reported.");
     };
@@ -458,6 +419,10 @@ pub(crate) fn retention_summary(topic: &str, configs: &[TopicConfigValue]) -> St
     )
 }
 
+pub(crate) fn quota_text(bytes_per_s: Option<u64>) -> String {
+    bytes_per_s.map_or_else(|| "not set".to_owned(), rate)
+}
+
 fn quota_level_text(level: &QuotaLevel) -> String {
     let parts = level.entity().into_iter().map(|(kind, name)| match name {
         Some(name) => format!("{kind} {}", name.escape_debug()),
@@ -467,7 +432,7 @@ fn quota_level_text(level: &QuotaLevel) -> String {
 }
 
 fn quota_change_text(change: &QuotaChange) -> String {
-    let [old, new] = [change.before, change.bytes_per_s].map(|limit| limit.map_or_else(|| "not set".to_owned(), rate));
+    let [old, new] = [change.before, change.bytes_per_s].map(quota_text);
     format!("the quota of {}: {old} → {new}", quota_level_text(&change.level))
 }
 

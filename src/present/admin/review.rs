@@ -121,40 +121,25 @@ pub(in crate::present) fn rows(plan: &AdminPlan, risk: PlanLine, loss: Vec<PlanL
 }
 
 pub(in crate::present) fn brief(plan: &AdminPlan, risk: Risk, context: &ReviewContext<'_>) -> BriefReview {
-    match &plan.kind {
-        AdminPlanKind::Single(change) | AdminPlanKind::Quota { change, .. } => BriefReview {
-            title: title(change),
-            risk,
-            effect: [change_effect(change, plan), way_back(plan, context.is_lasting)].concat(),
-            notes: admin::warnings(change)
-                .into_iter()
-                .map(|note| line("", Tone::Warn, note))
-                .chain(operator_lines(plan, ""))
-                .collect(),
-            fold: "Details".to_owned(),
-        },
-        AdminPlanKind::Topics { .. } => BriefReview {
-            title: capitalized(&action_text(plan)),
-            risk,
-            effect: [combined_brief_effect(plan), way_back(plan, context.is_lasting)].concat(),
-            notes: [combined_warnings(plan), operator_lines(plan, "")].concat(),
-            fold: format!("Details of plan {}", short_hash(&plan.hash)),
-        },
-        AdminPlanKind::Deletions { .. } => BriefReview {
-            title: capitalized(&action_text(plan)),
-            risk,
-            effect: [deletion_brief_effect(plan), way_back(plan, context.is_lasting)].concat(),
-            notes: deletion_note_lines(plan, ""),
-            fold: format!("Details of plan {}", short_hash(&plan.hash)),
-        },
-        AdminPlanKind::Task(task) => BriefReview {
-            title: capitalized(&leaders::action_text(task)),
-            risk,
-            effect: task_effect(task, &plan.loss),
-            notes: Vec::new(),
-            fold: format!("Details of plan {}", short_hash(&plan.hash)),
-        },
-    }
+    let way_back = way_back(plan, context.is_lasting);
+    let (effect, notes) = match &plan.kind {
+        AdminPlanKind::Single(change) | AdminPlanKind::Quota { change, .. } => {
+            let effect = [change_effect(change, plan), way_back].concat();
+            let warnings = admin::warnings(change).into_iter().map(|note| line("", Tone::Warn, note));
+            let notes = warnings.chain(operator_lines(plan, "")).collect();
+            return BriefReview { title: title(change), risk, effect, notes, fold: "Details".to_owned() };
+        }
+        AdminPlanKind::Topics { .. } => {
+            let notes = [combined_warnings(plan), operator_lines(plan, "")].concat();
+            ([combined_brief_effect(plan), way_back].concat(), notes)
+        }
+        AdminPlanKind::Deletions { .. } => {
+            ([deletion_brief_effect(plan), way_back].concat(), deletion_note_lines(plan, ""))
+        }
+        AdminPlanKind::Task(task) => (task_effect(task, &plan.loss), Vec::new()),
+    };
+    let fold = format!("Details of plan {}", short_hash(&plan.hash));
+    BriefReview { title: capitalized(&action_text(plan)), risk, effect, notes, fold }
 }
 
 pub(in crate::present) fn details(plan: &AdminPlan) -> Vec<PlanLine> {
@@ -194,17 +179,22 @@ fn change_effect(plan: &AdminChange, whole: &AdminPlan) -> Vec<PlanLine> {
     let mut effect = vec![line("Changes", Tone::Plain, change_text(plan))];
     effect.extend(keeps_line(whole));
     effect.extend(account::brief_lines(&whole.loss, "Afterwards"));
-    let risks = [
-        ("Groups", Tone::Warn, admin::unchecked_groups(plan)),
-        ("Mirrors", Tone::Danger, admin::mirror_risks(&plan.mirrors)),
-    ];
-    for (label, tone, risks) in risks.iter().filter(|group| !group.2.is_empty()) {
-        let sentences: Vec<_> = risks.iter().map(|risk| with_period(risk)).collect();
-        effect.push(line(label, *tone, first_few(&sentences, MAX_RISKS)));
-    }
-    let moves: Vec<_> = admin::moves(plan).iter().map(|text| with_period(text)).collect();
-    effect.extend((!moves.is_empty()).then(|| line("Moves", Tone::Plain, first_few(&moves, MAX_CHANGES))));
+    effect.extend(reader_risks(plan, MAX_RISKS));
+    effect.extend(summary_line("Moves", Tone::Plain, &admin::moves(plan), MAX_CHANGES));
     effect
+}
+
+/// Returns one line with the first few of `texts` as sentences, unless there are none.
+fn summary_line(label: &'static str, tone: Tone, texts: &[String], limit: usize) -> Option<PlanLine> {
+    let sentences: Vec<_> = texts.iter().map(|text| with_period(text)).collect();
+    (!texts.is_empty()).then(|| line(label, tone, first_few(&sentences, limit)))
+}
+
+/// Names the first few groups and mirrors that may not have read the deleted records.
+fn reader_risks(plan: &AdminChange, limit: usize) -> Vec<PlanLine> {
+    let groups = summary_line("Groups", Tone::Warn, &admin::not_checked(&plan.groups_unasked), limit);
+    let mirrors = summary_line("Mirrors", Tone::Danger, &admin::mirror_risks(&plan.mirrors), limit);
+    groups.into_iter().chain(mirrors).collect()
 }
 
 /// Says how the change is undone, and whether it is meant to stay.
@@ -223,12 +213,9 @@ fn title(plan: &AdminChange) -> String {
     match &plan.act {
         AdminAction::TopicConfigs { .. } => format!("{verb} the config of {object}"),
         AdminAction::DeleteRecords { before, .. } => {
-            let offset = text::offset(*before);
-            format!("Delete records of {object} before offset {offset}")
+            format!("Delete records of {object} before offset {}", text::offset(*before))
         }
-        AdminAction::MoveReplica { from, to, .. } if from == to => {
-            format!("Cancel the move of {object}")
-        }
+        AdminAction::MoveReplica { from, to, .. } if from == to => format!("Cancel the move of {object}"),
         AdminAction::MoveReplica { to, .. } => format!("Move {object} to {to}"),
         AdminAction::ProducerQuota { .. } => format!("{verb} the producer quota of {object}"),
         AdminAction::Cordon { on: true, .. } => format!("Cordon {object}"),
@@ -260,7 +247,7 @@ fn undo(plan: &AdminChange, loss: &LossAccount) -> PlanLine {
 
 /// Returns what the brief review leaves out, for the unfolded details.
 fn change_details(plan: &AdminChange, loss: &LossAccount, hash: &str) -> Vec<PlanLine> {
-    let groups = admin::unchecked_groups(plan).into_iter().skip(MAX_RISKS);
+    let groups = admin::not_checked(&plan.groups_unasked).into_iter().skip(MAX_RISKS);
     let mirrors = admin::mirror_risks(&plan.mirrors).into_iter().skip(MAX_RISKS);
     let offsets = admin::offset_changes(plan).into_iter();
     let cluster = plan.cluster_id.as_deref().unwrap_or("unknown");
@@ -343,10 +330,11 @@ fn topic_table(plan: &AdminPlan) -> Vec<PlanLine> {
     let rows = plan.parts().iter().map(|part| {
         let retained = plan.retained.iter().find(|retained| part.topic() == Some(retained.topic.as_str()));
         let mark = if retained.is_some_and(Retained::is_rough) { "*" } else { "" };
-        let groups = match group_names(part).as_slice() {
-            [] if part.groups_unasked.is_empty() => "none".to_owned(),
-            [] => unknown(),
-            all => all.len().to_string(),
+        let groups: BTreeSet<_> = part.groups.iter().map(|group| &group.group).collect();
+        let groups = match groups.len() {
+            0 if part.groups_unasked.is_empty() => "none".to_owned(),
+            0 => unknown(),
+            number => number.to_string(),
         };
         [
             part.object(),
@@ -368,14 +356,8 @@ fn topic_table(plan: &AdminPlan) -> Vec<PlanLine> {
 }
 
 fn estimate_footnote(plan: &AdminPlan) -> Option<PlanLine> {
-    plan.retained
-        .iter()
-        .any(Retained::is_rough)
-        .then(|| line("", Tone::Plain, "* A rough estimate: the topic has little history."))
-}
-
-fn group_names(part: &AdminChange) -> Vec<&str> {
-    part.groups.iter().map(|group| group.group.as_str()).collect::<BTreeSet<_>>().into_iter().collect()
+    let is_rough = plan.retained.iter().any(Retained::is_rough);
+    is_rough.then(|| line("", Tone::Plain, "* A rough estimate: the topic has little history."))
 }
 
 /// Lists each of the `texts` of the parts once, and names its topics unless it holds for all.
@@ -429,18 +411,15 @@ fn combined_brief_effect(plan: &AdminPlan) -> Vec<PlanLine> {
         effect.extend(estimate_footnote(plan));
     }
     let is_in_table = |part: &AdminChange| matches!(&part.act, AdminAction::TopicConfigs { changes, .. } if changes.iter().all(|change| change.key == "retention.ms"));
-    let first = |lines: Vec<PlanLine>, tone| {
-        let sentences: Vec<_> = lines.iter().map(|line| with_period(&line.text)).collect();
-        lines.first().map(|shown| line(shown.label, tone, first_few(&sentences, 1)))
-    };
+    let texts = |lines: Vec<PlanLine>| lines.into_iter().map(|line| line.text).collect::<Vec<_>>();
     if plan.retained.len() < plan.parts().len() || !plan.parts().iter().all(is_in_table) {
-        effect.extend(first(combined_changes(plan), Tone::Plain));
+        effect.extend(summary_line("Changes", Tone::Plain, &texts(combined_changes(plan)), 1));
     }
     effect.extend(account::brief_total_lines(&plan.loss, "Afterwards"));
     let mirrors = merged_lines(plan, |part| {
         admin::mirror_risks(&part.mirrors).into_iter().map(|risk| ("Mirrors", risk)).collect()
     });
-    effect.extend(first(mirrors, Tone::Danger));
+    effect.extend(summary_line("Mirrors", Tone::Danger, &texts(mirrors), 1));
     effect
 }
 
@@ -512,7 +491,7 @@ fn deletion_note_lines(plan: &AdminPlan, label: &'static str) -> Vec<PlanLine> {
     }
     let notes =
         all.into_iter().map(|(note, names)| format!("{}: {note}", topic_list(names.iter().map(String::as_str))));
-    notes.chain(skipped_text(plan).map(|text| sentence(&text))).map(|text| line(label, Tone::Warn, text)).collect()
+    notes.chain(skipped_text(plan).as_deref().map(sentence)).map(|text| line(label, Tone::Warn, text)).collect()
 }
 
 fn deletion_effects(plan: &AdminPlan) -> Vec<PlanLine> {
@@ -528,15 +507,6 @@ fn deletion_brief_effect(plan: &AdminPlan) -> Vec<PlanLine> {
         effect.push(rest);
     }
     effect.extend(account::brief_total_lines(&plan.loss, "Afterwards"));
-    let Some(risks) = deletion_risks(plan) else {
-        return effect;
-    };
-    let groups = ("Groups", Tone::Warn, admin::unchecked_groups(&risks));
-    for (label, tone, texts) in [groups, ("Mirrors", Tone::Danger, admin::mirror_risks(&risks.mirrors))] {
-        if !texts.is_empty() {
-            let sentences: Vec<_> = texts.iter().map(|text| with_period(text)).collect();
-            effect.push(line(label, tone, first_few(&sentences, 1)));
-        }
-    }
+    effect.extend(deletion_risks(plan).map_or_default(|risks| reader_risks(&risks, 1)));
     effect
 }

@@ -16,6 +16,7 @@ use crate::dashboard::screen::keymap::{Binding, QUERY_BROKERS, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::{ScreenSource, State};
 use crate::observe::cluster::{BrokerDirState, BrokerVolume};
+use crate::present::leaders::brokers;
 use crate::present::text;
 use crate::present::volumes::{CAVEAT, TITLES, cells};
 use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
@@ -141,10 +142,7 @@ fn status(state: &State, is_empty: bool, theme: &Theme) -> Prose {
             prose.text("Asking the brokers for their log dirs.", theme.busy);
         }
         (None, Some(ids)) if !ids.is_empty() => {
-            let noun = if ids.len() == 1 { "broker" } else { "brokers" };
-            let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
-            let text = format!("No log dirs from {noun} {}: down, not answering, or not authorized.", ids.join(", "));
-            prose.text(text, theme.warn);
+            prose.text(format!("No log dirs from {}: down, not answering, or not authorized.", brokers(ids)), theme.warn);
         }
         (None, Some(_)) => {}
     }

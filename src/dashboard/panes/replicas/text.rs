@@ -9,10 +9,11 @@ use crate::dashboard::state::{ScreenSource, State};
 use crate::observe::cluster::{InSyncIn, LagCause, ReplicaRow};
 use crate::present::admin;
 use crate::present::facts::BrokerRunState;
+use crate::present::metadata::features;
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::replicas::{
-    HIDDEN_TOPICS_REMEDY, ReplicaAdviceKind, UNKNOWN, advice, eta_text, features_text, hidden_text, log_text, quorum,
-    remedy, remedy_here, truncation_text,
+    self, COPY_FIRST, HIDDEN_TOPICS_REMEDY, UNKNOWN, eta_text, hidden_text, leader_repair, log_text, missing_fact,
+    partition_notes, quorum, replica_remedy, truncation_note, truncation_text,
 };
 use crate::present::text::{age, bytes, clock, count, plural, rate, recent_age, sentence};
 use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
@@ -258,10 +259,7 @@ impl<'a> ShownSample<'a> {
                 (None, _) if !summary.troubled().is_empty() => {
                     TextTone::Plain.note("No partition is under-replicated yet.")
                 }
-                (None, all) => {
-                    let all = plural(all, "partition", "partitions");
-                    TextTone::Good.note(format!("{all}, all in sync."))
-                }
+                (None, all) => TextTone::Good.note(format!("{}, all in sync.", plural(all, "partition", "partitions"))),
             };
         }
         let below = match (sums.under_min_isr, summary.unknown_min_isr) {
@@ -294,10 +292,7 @@ impl<'a> ShownSample<'a> {
             let text = truncation_text(truncation.records);
             notes.push(match truncation.acknowledged {
                 0 => TextTone::Warn.note(text),
-                number => {
-                    let acknowledged = plural(number, "was", "were");
-                    TextTone::Danger.note(format!("{text} {acknowledged} acknowledged."))
-                }
+                number => TextTone::Danger.note(format!("{text} {} acknowledged.", plural(number, "was", "were"))),
             });
         }
         if summary.sums.only_here > 0 {
@@ -310,11 +305,10 @@ impl<'a> ShownSample<'a> {
             return notes;
         }
         for broker in &summary.brokers {
-            notes.extend(broker.throttle.map(|limit| {
-                let id = broker.id;
-                let limit = rate(limit);
-                TextTone::Warn.note(format!("Replication to broker {id} is throttled to {limit}."))
-            }));
+            if let Some(limit) = broker.throttle {
+                let text = format!("Replication to broker {} is throttled to {}.", broker.id, rate(limit));
+                notes.push(TextTone::Warn.note(text));
+            }
         }
         notes
     }
@@ -354,12 +348,9 @@ impl<'a> ShownSample<'a> {
             notes.push(hidden_topics_remedy(state));
         }
         if let Some((_, broker)) = state.view.replicas.selected_broker() {
-            notes.extend(
-                broker
-                    .failure
-                    .as_ref()
-                    .map(|error| TextTone::Danger.note(format!("Broker {} does not answer: {error}", broker.id))),
-            );
+            if let Some(error) = &broker.failure {
+                notes.push(TextTone::Danger.note(format!("Broker {} does not answer: {error}", broker.id)));
+            }
             notes.extend(Self::lag_basis(broker));
         }
         notes.extend(self.quorum().filter(|note| note.tone != TextTone::Plain));
@@ -377,7 +368,8 @@ impl<'a> ShownSample<'a> {
         });
         let source = Some(format!("Source: {}.", facts.found_by));
         let quorum = self.quorum().filter(|note| note.tone == TextTone::Plain).map(|note| note.text);
-        let texts = [quorum, features_text(facts), source, cost].into_iter().flatten();
+        let features = (!facts.features.is_empty()).then(|| format!("Features: {}.", features(&facts.features)));
+        let texts = [quorum, features, source, cost].into_iter().flatten();
         texts.map(|text| TextTone::Plain.note(text)).collect()
     }
 
@@ -415,6 +407,34 @@ impl<'a> ShownSample<'a> {
         }
     }
 
+    /// Returns the state of a replica's partition, its truncation, and each cause of its lag with the remedy.
+    fn advice(self, row: &ReplicaRow) -> Vec<TonedText> {
+        let fact = |phrase: &str| TextTone::Plain.note(sentence(phrase));
+        let mut notes: Vec<_> = partition_notes(row).iter().map(|note| fact(note)).collect();
+        if let Some(replica) = self.facts.forecast(row) {
+            match truncation_note(replica) {
+                Some(text) => {
+                    notes.push(TextTone::Plain.note(format!("At startup Kafka {text}.")));
+                    notes.extend((!replica.forecast.is_expired()).then(|| TextTone::Next.note(COPY_FIRST)));
+                }
+                None => notes.push(TextTone::Plain.note("The log does not diverge from the leader's.")),
+            }
+            if replica.is_recovered {
+                notes.push(TextTone::Plain.note("Log recovery at startup may truncate a damaged tail."));
+            }
+        }
+        for cause in &row.causes {
+            notes.push(fact(&replicas::cause(cause)));
+            // The verdict above the pane already says what to do about this host's broker.
+            if *cause != LagCause::BrokerGone || self.facts.node_id != Some(row.broker) {
+                notes.push(TextTone::Next.note(replica_remedy(row, cause, self.facts.node_id)));
+            }
+        }
+        notes.extend(leader_repair(row).into_iter().flatten().map(|command| TextTone::Next.note(command)));
+        notes.extend(missing_fact(row).map(fact));
+        notes
+    }
+
     /// Returns the text about the replica at `index`: its problems with their remedies, then its log.
     pub(crate) fn replica_notes(self, index: usize) -> Vec<TonedText> {
         let state = self.state;
@@ -427,21 +447,12 @@ impl<'a> ShownSample<'a> {
             return vec![TextTone::Plain.note(text)];
         }
         let mut notes: Vec<TonedText> = Vec::new();
-        // The verdict above the pane already says what to do about this host's broker.
-        let is_local = Some(row.broker) == self.facts.node_id;
-        let redundant = is_local.then(|| remedy(&LagCause::BrokerGone));
-        for (text, kind) in advice(row, self.facts.forecast(row)) {
-            match (kind, notes.last_mut()) {
-                _ if redundant == Some(&text) => {}
-                (ReplicaAdviceKind::Says, Some(last)) if last.tone == TextTone::Plain => {
-                    last.text = format!("{} {text}", last.text);
+        for note in self.advice(row) {
+            match notes.last_mut() {
+                Some(last) if last.tone == TextTone::Plain && note.tone == TextTone::Plain => {
+                    last.text = format!("{} {}", last.text, note.text);
                 }
-                (ReplicaAdviceKind::Says, _) => notes.push(TextTone::Plain.note(text)),
-                (ReplicaAdviceKind::Next, _) => {
-                    let cause = row.causes.iter().find(|cause| is_local && remedy(cause) == text);
-                    let here = cause.and_then(remedy_here).map(str::to_owned);
-                    notes.push(TextTone::Next.note(here.unwrap_or(text)));
-                }
+                _ => notes.push(note),
             }
         }
         let lag = TotalLag::of(track.lag);

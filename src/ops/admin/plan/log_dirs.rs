@@ -5,8 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::lossless_plan;
-use crate::client::{Client, ClientError, ConfigResource, DirReplica, KafkaError, LogDirReport, Recipient};
+use crate::client::{Client, ConfigResource, DirReplica, LogDirReport};
 use crate::disk::{Volume, VolumeSpace};
 use crate::host::launch::entered;
 use crate::ops::admin::facts::unknown_partition;
@@ -84,7 +83,7 @@ pub(super) async fn plan_move(
         }
     };
     let act = AdminAction::MoveReplica { partition: partition.clone(), broker, from, to };
-    Ok(lossless_plan(metadata.cluster_id, act, None))
+    Ok(AdminChange::lossless(metadata.cluster_id, act))
 }
 
 /// Returns the log dir `dir` of a broker, or an error that lists its log dirs.
@@ -128,30 +127,17 @@ pub(super) async fn plan_cordon(client: &Client, broker: i32, dir: &str, on: boo
         value: (!wanted.is_empty()).then(|| wanted.join(",")),
         before,
     };
-    Ok(lossless_plan(metadata.cluster_id, act, None))
+    Ok(AdminChange::lossless(metadata.cluster_id, act))
 }
 
 /// Returns the broker's own `cordoned.log.dirs`; `None` if none is set.
 pub(crate) async fn cordoned(client: &Client, broker: i32) -> Result<Option<String>, OpError> {
-    let resource = ConfigResource::Broker(broker);
-    let mut found =
-        client.configs(Recipient::Broker(broker), std::slice::from_ref(&resource), &[CORDONED_LOG_DIRS]).await?;
-    let refused = |code: KafkaError| ClientError::Refused {
-        what: format!("the settings of broker {broker}"),
-        code,
-        message: None,
-    };
-    let entries = found.remove(&resource).unwrap_or(Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION)).map_err(refused)?;
+    let entries = client.configs_of(ConfigResource::Broker(broker), &[CORDONED_LOG_DIRS]).await?;
     let entry = entries.get(CORDONED_LOG_DIRS).ok_or_else(|| {
-        OpError::refused(format!(
-            "broker {broker} does not support {CORDONED_LOG_DIRS}: cordoning needs Kafka 4.3 or \
-             newer"
-        ))
-        .code(ErrorCode::VersionUnsupported)
-        .hint(format!(
-            "Move replicas off the dir instead: {}",
-            CommandLine::move_replica().partition(Placeholder::Partition).to(Placeholder::Dir)
-        ))
+        let text = format!("broker {broker} does not support {CORDONED_LOG_DIRS}: cordoning needs Kafka 4.3 or newer");
+        let command = CommandLine::move_replica().partition(Placeholder::Partition).to(Placeholder::Dir);
+        let hint = format!("Move replicas off the dir instead: {command}");
+        OpError::refused(text).code(ErrorCode::VersionUnsupported).hint(hint)
     })?;
     Ok(entry.value.clone().filter(|value| !value.is_empty()))
 }
@@ -168,13 +154,9 @@ pub(crate) async fn survey_and_plan_balance(
     let mut replicas = dirs.iter().flat_map(|dir| &dir.replicas);
     if let Some(moving) = replicas.find(|replica| replica.is_future) {
         let partition = &moving.partition;
-        return Err(OpError::refused(format!(
-            "broker {broker} is still moving {partition}, so the sizes of its log dirs will change"
-        ))
-        .hint(format!(
-            "Wait for the move, or cancel it: {}",
-            CommandLine::move_replica().partition(partition).cancel().broker(broker)
-        )));
+        let text = format!("broker {broker} is still moving {partition}, so the sizes of its log dirs will change");
+        let cancel = CommandLine::move_replica().partition(partition).cancel().broker(broker);
+        return Err(OpError::refused(text).hint(format!("Wait for the move, or cancel it: {cancel}")));
     }
     // Brokers before 4.3 have no such setting.
     let cordoned = cordoned(client, broker).await.ok().flatten().unwrap_or_default();
@@ -214,7 +196,7 @@ pub(crate) async fn survey_and_plan_balance(
     let plan = (!moves.is_empty()).then(|| {
         let act =
             AdminAction::Balance(ReplicaMoves { broker, moves, at_once: limits.at_once, throttle: limits.throttle });
-        lossless_plan(metadata.cluster_id, act, None)
+        AdminChange::lossless(metadata.cluster_id, act)
     });
     let lacks_dir = dirs.iter().any(|dir| dir.error.is_some());
     Ok((BalanceReport { balance, left_out, lacks_dir }, plan))
@@ -241,15 +223,11 @@ fn local_volume(dir: &LogDirReport) -> Option<String> {
     (dir.total == Some(total)).then(|| volume.identity())
 }
 
-/// The replicas of a broker, by log dir and partition.
-pub(in crate::ops::admin) type ReplicasByDir<'a> = BTreeMap<(&'a Path, &'a TopicPartition), &'a DirReplica>;
-
-pub(in crate::ops::admin) fn replicas_by_dir(dirs: &[LogDirReport]) -> ReplicasByDir<'_> {
-    let all = dirs.iter().flat_map(|dir| {
-        let replicas = dir.replicas.iter();
-        replicas.map(|replica| ((dir.path.as_path(), &replica.partition), replica))
-    });
-    all.collect()
+/// Returns the replicas of a broker, by log dir and partition.
+pub(in crate::ops::admin) fn replicas_by_dir(dirs: &[LogDirReport]) -> BTreeMap<(&Path, &TopicPartition), &DirReplica> {
+    dirs.iter()
+        .flat_map(|dir| dir.replicas.iter().map(|replica| ((dir.path.as_path(), &replica.partition), replica)))
+        .collect()
 }
 
 /// Refuses if a replica has left its log dir, or no longer fits into its destination.

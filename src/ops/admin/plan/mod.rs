@@ -12,7 +12,7 @@ use crate::ops::admin::cluster_admin::ClusterAdmin;
 use crate::ops::admin::{abort, keep};
 use crate::ops::leaders::{elect, reassignments, reset};
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::{AdminAction, AdminChange, AdminLoss, AdminMirrors, AdminPlan, AdminRequest, MoveLimits};
+use crate::plan::{AdminChange, AdminPlan, AdminRequest, MoveLimits};
 
 pub(crate) use log_dirs::cordoned;
 pub(crate) use settings::{nothing_to_restore, saved_topic_changes, unreadable_changes};
@@ -91,21 +91,4 @@ pub(crate) async fn topic_id(client: &Client, topic: &str) -> Result<Option<Stri
 /// Returns whether the plan was made for an earlier topic with the same name and a different id.
 pub(crate) fn is_recreated(plan: &AdminChange, id: Option<&String>) -> bool {
     plan.topic_id.as_ref().zip(id).is_some_and(|(then, now)| then != now)
-}
-
-pub(crate) fn lossless_plan(cluster_id: Option<String>, act: AdminAction, restores: Option<String>) -> AdminChange {
-    AdminChange {
-        schema: 1,
-        topic_id: None,
-        made_anew: false,
-        cluster_id,
-        act,
-        restores,
-        loss: AdminLoss { bytes: Some(0), records: Some(0) },
-        groups: Vec::new(),
-        groups_unasked: Vec::new(),
-        notes: Vec::new(),
-        deletes_later: false,
-        mirrors: AdminMirrors::default(),
-    }
 }

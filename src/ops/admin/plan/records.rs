@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::lossless_plan;
 use crate::client::{Client, ClusterMetadata, FirstSince, OffsetResult, OffsetSpec};
 use crate::mirror::may_be_mirrored;
 use crate::ops::admin::facts::{sizes, unknown_partition};
@@ -136,6 +135,7 @@ impl Cut {
         let Self { to, log_start, before, bytes, .. } = self;
         let found_by = (to != RecordsTo::Offset(before)).then_some(to);
         let act = AdminAction::DeleteRecords { partition: partition.clone(), before, log_start, found_by };
+        let doubt = self.doubt.map(|why| format!("No record is deleted, because {why}."));
         let unblocks = self.unblocks.map(|offset| {
             format!(
                 "The record at offset {offset} has a future timestamp, which blocks retention. Without it, Kafka also \
@@ -145,13 +145,8 @@ impl Cut {
         AdminChange {
             topic_id: metadata.topic_ids.get(&partition.topic).map(ToString::to_string),
             loss: AdminLoss { bytes, records: Some(records_between(log_start, before)) },
-            notes: self
-                .doubt
-                .map(|why| format!("No record is deleted, because {why}."))
-                .into_iter()
-                .chain(unblocks)
-                .collect(),
-            ..lossless_plan(metadata.cluster_id.clone(), act, None)
+            notes: doubt.into_iter().chain(unblocks).collect(),
+            ..AdminChange::lossless(metadata.cluster_id.clone(), act)
         }
     }
 }

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use super::{lossless_plan, validated};
-use crate::client::{Client, ConfigEntry};
+use super::validated;
+use crate::client::Client;
 use crate::context::clock;
 use crate::engine::{ActiveChange, AdminStore};
 use crate::ops::admin::facts::{key_change, producer_quotas, quota_enforcer, topic_values};
@@ -31,25 +31,14 @@ pub(super) async fn plan_topic(
     request: &AdminRequest,
 ) -> Result<AdminPlan, OpError> {
     match request {
-        AdminRequest::Configs { topic, set, reset } => plan_set_configs(context, client, topic, set, reset).await,
+        AdminRequest::Configs { topic, set, reset } => {
+            let set = set.iter().map(|(key, value)| (key.clone(), Some(value.clone())));
+            let reset = reset.iter().map(|key| (key.clone(), None));
+            plan_config_changes(context, client, topic, set.chain(reset).collect(), None).await
+        }
         AdminRequest::Restore { topic } => plan_restore_configs(context, client, topic).await,
         _ => Err(OpError::usage("only changes of topic configs can share a plan with each other")),
     }
-}
-
-/// Plans to set the configs in `set` and to remove the topic's own values of those in `reset`.
-async fn plan_set_configs(
-    context: &Context,
-    client: &Client,
-    topic: &str,
-    set: &[(String, String)],
-    reset: &[String],
-) -> Result<AdminPlan, OpError> {
-    let values = topic_values(client, topic).await?;
-    let set = set.iter().map(|(key, value)| key_change(&values, key, Some(value.clone())));
-    let reset = reset.iter().map(|key| key_change(&values, key, None));
-    let changes = set.chain(reset).collect();
-    plan_config_changes(context, client, topic, values, changes, None).await
 }
 
 /// Plans to restore the values from before krescue's last change of the topic.
@@ -64,20 +53,20 @@ async fn plan_restore_configs(context: &Context, client: &Client, topic: &str) -
     let Some(AdminAction::TopicConfigs { changes, .. }) = last.plan.inverse() else {
         return Err(OpError::failed("the saved plan cannot be reversed").code(ErrorCode::CannotUndo));
     };
-    let values = topic_values(client, topic).await?;
-    let changes = changes.into_iter().map(|change| key_change(&values, &change.key, change.value)).collect();
-    let hash = Some(last.hash.clone());
-    plan_config_changes(context, client, topic, values, changes, hash).await
+    let new_values = changes.into_iter().map(|change| (change.key, change.value)).collect();
+    plan_config_changes(context, client, topic, new_values, Some(last.hash.clone())).await
 }
 
+/// Plans to give each key its new value. `None` removes the topic's own value.
 async fn plan_config_changes(
     context: &Context,
     client: &Client,
     topic: &str,
-    mut values: BTreeMap<String, ConfigEntry>,
-    changes: Vec<KeyChange>,
+    new_values: Vec<(String, Option<String>)>,
     restores: Option<String>,
 ) -> Result<AdminPlan, OpError> {
+    let mut values = topic_values(client, topic).await?;
+    let changes: Vec<_> = new_values.into_iter().map(|(key, value)| key_change(&values, &key, value)).collect();
     let metadata = client.metadata(Some(&[topic.to_owned()])).await?;
     reject_duplicates(&changes)?;
     resolve_inherited(client, &mut values, &changes).await;
@@ -95,19 +84,15 @@ async fn plan_config_changes(
         let text = "the config can delete further records, which other groups may not have read";
         groups.unchecked.push(text.to_owned());
     }
+    let act = AdminAction::TopicConfigs { topic: topic.to_owned(), changes };
     let mut plan = AdminChange {
-        schema: 1,
-        topic_id: None,
-        made_anew: false,
-        cluster_id: metadata.cluster_id.clone(),
-        act: AdminAction::TopicConfigs { topic: topic.to_owned(), changes },
         restores,
-        deletes_later: false,
         loss: deleted.amount,
         groups: groups.below,
         groups_unasked: groups.unchecked,
         notes,
         mirrors,
+        ..AdminChange::lossless(metadata.cluster_id.clone(), act)
     };
     // The operator may overrule these, but krescue proposes no such plan.
     let broken = broken_rules(client, &plan).await;
@@ -188,7 +173,7 @@ pub(super) async fn plan_quota(
     let quotas: Vec<_> = quotas.filter(|quota| quota.before != quota.bytes_per_s).collect();
     let before = all.get(&QuotaLevel::of_client(client_id));
     let act = AdminAction::ProducerQuota { client_id: client_id.map(str::to_owned), bytes_per_s, before };
-    let mut plan = lossless_plan(cluster_id, act, restores);
+    let mut plan = AdminChange { restores, ..AdminChange::lossless(cluster_id, act) };
     all.apply(&plan.act, &quotas);
     plan.notes.extend(quotas.iter().map(quota_change_note));
     plan.notes.extend(other_quotas_text(&all, client_id, bytes_per_s).as_deref().map(sentence));
@@ -283,8 +268,7 @@ async fn not_to_restore(context: &Context, client: &Client, requests: &[AdminReq
 }
 
 pub(crate) fn unreadable_changes(context: &Context) -> Vec<String> {
-    let dir = context.settings.state_dir.as_ref();
-    dir.map_or_else(Vec::new, |dir| AdminStore::new(&dir.value).unreadable())
+    context.settings.state_dir.as_ref().map_or_default(|dir| AdminStore::new(&dir.value).unreadable())
 }
 
 /// Returns the error of a restore that found no saved value. `text` applies only if all saved changes could be read.

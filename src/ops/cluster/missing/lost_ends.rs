@@ -20,14 +20,13 @@ use std::path::Path;
 
 use tokio::time::{Instant, timeout_at};
 
-use super::{MissingRecords, Replica, TIMEOUT};
+use super::{Holder, MissingRecords, Replica, TIMEOUT};
 use crate::client::{EpochRequest, OffsetSpec};
 use crate::engine::{CommitReach, read_accepted_losses, read_broker_epoch};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, HIGH_WATERMARK_CHECKPOINT};
 use crate::format::meta_properties::MetaProperties;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::BrokerImage;
-use crate::ops::cluster::missing::Holder;
 use crate::ops::metadata::committed_image;
 use crate::ops::offline::account::{self, commits_within};
 use crate::plan::RecoveryPlan;
@@ -233,21 +232,21 @@ pub(super) fn report_commits_beyond_end(
         };
         if let Some((group, committed)) = beyond {
             let is_certain = age.is_some() && broker.is_last_in_sync(replica);
-            let problem = commit_problem(replica, end, group, *committed).severity(if is_certain {
-                Severity::Loss
-            } else {
-                Severity::Warning
-            });
+            let severity = if is_certain { Severity::Loss } else { Severity::Warning };
             found.accepted_ends.extend(entry.accepted.then(|| log.dir_name.clone()));
             if is_dense(log) {
                 entry.count = Count::AtLeast(committed.0.abs_diff(end.0));
             }
-            found.problems.push(problem);
+            found.problems.push(commit_problem(replica, end, group, *committed).severity(severity));
         }
         if beyond.is_some() || matches!(age, Some(Age::EarlierRun { .. })) {
             found.losses.push(entry);
         }
     }
+}
+
+fn restore_advice() -> String {
+    format!("Restore a newer copy if there is one. Otherwise run {} after the start.", CommandLine::groups())
 }
 
 fn commit_problem(replica: &Replica<'_>, end: Offset, group: &str, committed: Offset) -> Problem {
@@ -258,10 +257,7 @@ fn commit_problem(replica: &Replica<'_>, end: Offset, group: &str, committed: Of
     let mut problem = Problem::new(FindingCode::EndBelowHighWatermark, StartupEffect::Nothing, text)
         .dir(&replica.dir.path)
         .partition(&replica.log.dir_name)
-        .next(format!(
-            "Restore a newer copy if there is one. Otherwise run {} after the start.",
-            CommandLine::groups()
-        ));
+        .next(restore_advice());
     problem.finding = problem.finding.offset(end).loses(0, None);
     problem.kind = ProblemKind::Other("commit_beyond_end");
     problem
@@ -334,7 +330,5 @@ pub(super) fn own_writes_problem(
     );
     let mut problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
     problem.kind = ProblemKind::Other("own_writes");
-    let next =
-        format!("Restore a newer copy if there is one. Otherwise run {} after the start.", CommandLine::groups());
-    Some(problem.severity(Severity::Warning).dir(&dir.path).next(next))
+    Some(problem.severity(Severity::Warning).dir(&dir.path).next(restore_advice()))
 }

@@ -102,10 +102,8 @@ impl MissingRecords {
             removed_segments::report_removed_middle(broker, replicas, found);
             let old = lost_ends::report_old_dirs(broker, replicas, last_stop, found);
             if old.is_empty() {
-                let dirs = facts.dirs.iter();
-                found
-                    .problems
-                    .extend(dirs.filter_map(|dir| lost_ends::own_writes_problem(broker, dir, replicas, plan?)));
+                let problem_of = |dir| lost_ends::own_writes_problem(broker, dir, replicas, plan?);
+                found.problems.extend(facts.dirs.iter().filter_map(problem_of));
                 found.awaits_commits = host.has_cluster_answer() || !host.skips_batches();
             } else if let Some(plan) = plan {
                 lost_ends::report_commits_beyond_end(broker, replicas, plan, &old, found);
@@ -237,13 +235,11 @@ impl<'a> Holder<'a> {
     /// Returns how a replica gets back the records that Kafka does not fetch again.
     fn refetch_advice(&self, replica: &Replica<'_>) -> String {
         let options = repeated_options(self.context);
+        let preflight = CommandLine::preflight().with(&options);
         let partition = replica.partition;
         match self.host.cluster() {
             _ if self.host.broker_state.is_running() => {
-                format!(
-                    "Stop the broker before it becomes leader, then run {}.",
-                    CommandLine::preflight().with(&options)
-                )
+                format!("Stop the broker before it becomes leader, then run {preflight}.")
             }
             Some(cluster) if cluster.proof(partition).is_some() => format!(
                 "Refetch the replica: {}",
@@ -254,9 +250,8 @@ impl<'a> Holder<'a> {
                     .to_owned()
             }
             _ => format!(
-                "Start {} first, then check with {} whether the leader has the missing records.",
-                brokers(replica.assigned.iter().copied().filter(|id| *id != self.id)),
-                CommandLine::preflight().with(&options)
+                "Start {} first, then check with {preflight} whether the leader has the missing records.",
+                brokers(replica.assigned.iter().copied().filter(|id| *id != self.id))
             ),
         }
     }

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::{MissingRecords, Replica, TIMEOUT};
+use super::{Holder, MissingRecords, Replica, TIMEOUT};
 use crate::check::gaps::{ComparedGap, OnLeader};
 use crate::client::FirstSince;
 use crate::disk::{RealStorage, Storage};
@@ -19,7 +19,6 @@ use crate::format::file_name::{
 };
 use crate::format::record_batch::BatchHeader;
 use crate::log::{FindingCode, OffsetGap, Severity};
-use crate::ops::cluster::missing::Holder;
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::loss::{LossCause, LossEntry, OtherCopies, RecordState};
 use crate::plan::preflight::{PartitionFacts, Problem, ProblemKind, StartupEffect};
@@ -258,11 +257,7 @@ pub(super) fn report_removed_middle(broker: &Holder<'_>, replicas: &[Replica<'_>
             log_dir: &replica.dir.path,
             dir_name: &replica.log.dir_name,
             gap,
-            on_leader: match answers.next().flatten() {
-                Some(true) => OnLeader::Records,
-                Some(false) => OnLeader::Nothing,
-                None => OnLeader::Unknown,
-            },
+            on_leader: answers.next().unwrap_or(OnLeader::Unknown),
             is_compacted: config.of(&replica.partition.topic).0.cleanup_policy.value.compacts(),
         };
         if let Some(problem) = compared.problem() {
@@ -273,8 +268,8 @@ pub(super) fn report_removed_middle(broker: &Holder<'_>, replicas: &[Replica<'_>
     }
 }
 
-/// Returns for each gap whether the leader has records in it, or `None` without an answer. It fetches one batch for each.
-fn ask_leaders(broker: &Holder<'_>, gaps: &[(&Replica<'_>, OffsetGap)]) -> Option<Vec<Option<bool>>> {
+/// Returns for each gap whether the leader has records in it. It fetches one batch for each.
+fn ask_leaders(broker: &Holder<'_>, gaps: &[(&Replica<'_>, OffsetGap)]) -> Option<Vec<OnLeader>> {
     let cluster = broker.host.cluster()?;
     if gaps.is_empty() {
         return None;
@@ -287,15 +282,17 @@ fn ask_leaders(broker: &Holder<'_>, gaps: &[(&Replica<'_>, OffsetGap)]) -> Optio
                 let copy = cluster.leaders.get(replica.partition)?;
                 let from = gap.from.max(copy.log_start);
                 if from >= gap.to {
-                    return Some(false);
+                    return Some(OnLeader::Nothing);
                 }
                 let fetch = client.fetch_uncommitted(copy.leader, replica.partition, from, 1);
                 let batch = BatchHeader::decode(&timeout_at(deadline, fetch).await.ok()?.ok()?.records)?;
-                let is_inside = batch.base_offset < gap.to;
+                if batch.base_offset >= gap.to {
+                    return Some(OnLeader::Nothing);
+                }
                 // An empty batch says nothing about the rest of the gap.
-                (!is_inside || batch.records_count > 0).then_some(is_inside)
+                (batch.records_count > 0).then_some(OnLeader::Records)
             };
-            answers.push(ask.await);
+            answers.push(ask.await.unwrap_or(OnLeader::Unknown));
         }
         answers
     })

@@ -154,7 +154,7 @@ impl LagHistory {
         let mut old: HashMap<_, _> = old.map(|track| (track.key.clone(), track)).collect();
         let track = |row: &ReplicaRow| {
             let key = (row.partition.clone(), row.broker);
-            old.remove(&key).unwrap_or_else(|| Track::new(key))
+            old.remove(&key).unwrap_or(Track { key, last_end: None, series: Series::default(), lag: None })
         };
         self.tracks = rows.iter().map(track).collect();
     }
@@ -170,8 +170,7 @@ impl LagHistory {
     }
 
     pub(crate) fn replica_points(&self, index: usize) -> Points {
-        let points = |track: &Track| track.series.points(&self.times);
-        self.track(index).map_or_default(points)
+        self.track(index).map_or_default(|track| track.series.points(&self.times))
     }
 
     pub(crate) fn broker_points(&self, id: i32) -> Points {
@@ -195,10 +194,6 @@ fn push_bounded<T>(values: &mut VecDeque<T>, value: T) {
 }
 
 impl Track {
-    fn new(key: ReplicaKey) -> Self {
-        Self { key, last_end: None, series: Series::default(), lag: None }
-    }
-
     fn update(&mut self, facts: &ClusterFacts, row: &ReplicaRow, leader: Option<&ReplicaRow>) {
         self.last_end = row.log_end.or(self.last_end);
         let measured = row.lag_records.map(|records| Lag {

@@ -25,7 +25,6 @@ const FEW_BROKERS: usize = 4;
 /// The replicas that the list shows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum ReplicaListScope {
-    /// All replicas in the cluster.
     #[default]
     Cluster,
     /// The follower replicas on this host's broker.
@@ -84,7 +83,6 @@ pub enum ReplicaColumn {
 }
 
 impl ReplicaColumn {
-    /// All columns, from left to right.
     pub const ALL: [Self; 9] = [
         Self::Partition,
         Self::Leader,
@@ -148,11 +146,9 @@ impl ReplicaColumn {
 /// The view of the Replicas pane.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ReplicaTable {
-    /// The replicas that the list shows.
     pub scope: ReplicaListScope,
     /// The column that decides the order. Replicas outside the ISR always come first.
     pub sort: ReplicaColumn,
-    /// The direction of the order.
     pub direction: Direction,
     /// The filter on partition names.
     pub filter: Filter,
@@ -340,13 +336,10 @@ impl ReplicaTable {
         if self.fold == RowFold::Open || !is_default || self.filter.is_active() {
             return;
         }
-        let is_pinned = |row: &ReplicaRow| {
-            self.pinned.as_ref().is_some_and(|pinned| (&pinned.0, pinned.1) == (&row.partition, row.broker))
-        };
         let is_folded = |index: &usize| {
             facts.rows.get(*index).is_some_and(|row| {
                 let is_well = !is_behind(row) && row.leader.is_some() && facts.forecast(row).is_none();
-                is_well && !is_pinned(row) && is_minor(&row.partition.topic, row.bytes)
+                is_well && !self.is_pinned(row) && is_minor(&row.partition.topic, row.bytes)
             })
         };
         let (minor, others): (Vec<usize>, Vec<usize>) = self.order.iter().copied().partition(is_folded);
@@ -393,24 +386,21 @@ impl ReplicaTable {
 
     /// Keeps the cursor on the replica that the user selected, and otherwise at the top, where the lagging rows are.
     fn place_cursor(&mut self, facts: &ClusterFacts) {
-        let rows = self.order.iter().filter_map(|&index| facts.rows.get(index));
-        let found = self.pinned.as_ref().and_then(|(partition, broker)| {
-            let mut rows = rows.enumerate();
-            rows.find(|(_, row)| row.broker == *broker && row.partition == *partition)
-        });
-        match found {
-            Some((place, _)) => self.place = place,
-            None => self.unpin(),
+        let mut rows = self.order.iter().filter_map(|&index| facts.rows.get(index));
+        let place = if self.pinned.is_some() { rows.position(|row| self.is_pinned(row)) } else { None };
+        match place {
+            Some(place) if self.page() != ReplicaPage::Brokers => self.place = place,
+            _ => self.unpin(),
         }
-        if self.page() == ReplicaPage::Brokers {
-            self.unpin();
-        }
+    }
+
+    fn is_pinned(&self, row: &ReplicaRow) -> bool {
+        self.pinned.as_ref().is_some_and(|(partition, broker)| row.broker == *broker && row.partition == *partition)
     }
 
     /// Keeps the cursor on its replica when later samples change the order.
     pub(crate) fn pin(&mut self, cluster: &ClusterView) {
-        let row = self.selected(cluster);
-        self.pinned = row.map(|row| (row.partition.clone(), row.broker));
+        self.pinned = self.selected(cluster).map(|row| (row.partition.clone(), row.broker));
     }
 
     /// Selects a row of the overview or of a broker's preview: the replica of the partition `name`, or else a broker.
@@ -655,10 +645,7 @@ fn brokers(facts: &ClusterFacts, history: &LagHistory) -> Vec<BrokerSummary> {
     };
     let mut by_id = BTreeMap::new();
     for (id, failure) in &facts.brokers {
-        let state = match failure {
-            Some(_) => BrokerSyncState::Silent,
-            None => BrokerSyncState::Up,
-        };
+        let state = if failure.is_some() { BrokerSyncState::Silent } else { BrokerSyncState::Up };
         by_id.insert(*id, new(*id, state, failure.clone()));
     }
     for row in &facts.rows {

@@ -98,8 +98,7 @@ impl Pane for ReplicasPane {
             ReplicaPage::Brokers => self.brokers.page(),
             _ => self.replicas.page(),
         };
-        let tables = [&KEYS[..], &keymap::MOVES];
-        tables.iter().find_map(|table| keymap::find(table, key, page))
+        keymap::find(&KEYS, key, page).or_else(|| keymap::find(&keymap::MOVES, key, page))
     }
 
     fn bindings(&self, _state: &State) -> Vec<&'static Binding> {
@@ -116,8 +115,7 @@ impl Pane for ReplicasPane {
                 &[("Esc", "Back"), ("v", "Views"), ("< >", "Sort"), ("/", "Filter"), ("x", "Actions"), ("d", "Details")]
             }
         };
-        let hint = |&(key, label)| KeyHint::new(key, label);
-        hints.iter().map(hint).collect()
+        hints.iter().map(|&(key, label)| KeyHint::new(key, label)).collect()
     }
 }
 
@@ -240,8 +238,7 @@ fn render_broker(tables: ReplicaTables<'_>, id: i32, area: Rect, buf: &mut Buffe
     let [list, graph] = if !has_lag(&points) || inner.height < MIN_CHART_HEIGHT {
         [inner, Rect::ZERO]
     } else if inner.width >= SIDE_BY_SIDE {
-        let widths = [Constraint::Fill(1); 2];
-        Layout::horizontal(widths).spacing(3).areas(inner)
+        Layout::horizontal([Constraint::Fill(1); 2]).spacing(3).areas(inner)
     } else if inner.height >= 4 * MIN_CHART_HEIGHT {
         Layout::vertical([Constraint::Fill(1); 2]).spacing(1).areas(inner)
     } else {
@@ -433,18 +430,15 @@ fn render_lag_chart(subject: &str, points: &Points, theme: &Theme, area: Rect, b
     }
     let style: Style = if *newest > 0 { theme.warn } else { theme.good };
     if area.height < MIN_CHART_HEIGHT {
-        let label = "Lag trend  ";
         let line = trend(points, 0, area.width.saturating_sub(11));
-        let line = Span::styled(line, style);
-        Line::from(vec![Span::raw(label), line]).render(area, buf);
+        Line::from(vec![Span::raw("Lag trend  "), Span::styled(line, style)]).render(area, buf);
         return;
     }
     let title = Span::styled(format!("Lag of {subject} in records"), theme.title);
     title.render(area, buf);
     let area = Rect::new(area.x, area.y + 1, area.width, area.height - 1);
     let span_ms = last.0.abs_diff(first.0);
-    let seconds = span_ms.div_ceil(1000).next_multiple_of(MIN_CHART_SECONDS);
-    let seconds = seconds.max(MIN_CHART_SECONDS);
+    let seconds = span_ms.div_ceil(1000).next_multiple_of(MIN_CHART_SECONDS).max(MIN_CHART_SECONDS);
     let top = round_up(points.iter().map(|(_, lag)| *lag).max().unwrap_or(0));
     let position = |(at, lag): &(Timestamp, u64)| (-coordinate(last.0.abs_diff(at.0)), coordinate(*lag));
     let data: Vec<(f64, f64)> = points.iter().map(position).collect();
@@ -465,14 +459,8 @@ fn render_lag_chart(subject: &str, points: &Points, theme: &Theme, area: Rect, b
     thin_line(area, buf);
     let indent = canvas::width(&count(top)).min(area.width);
     let axis = Rect::new(area.x + indent, area.bottom() - 1, area.width - indent, 1);
-    render_time_axis(seconds, theme, axis, buf);
-}
-
-/// Draws the ends of the time axis.
-fn render_time_axis(seconds: u64, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    Span::styled(format!("{} ago", duration(seconds)), theme.text).render(area, buf);
-    let newest = Span::styled("now", theme.text);
-    newest.into_right_aligned_line().render(area, buf);
+    Span::styled(format!("{} ago", duration(seconds)), theme.text).render(axis, buf);
+    Span::styled("now", theme.text).into_right_aligned_line().render(axis, buf);
 }
 
 /// Rounds up to a multiple of half a power of ten, so that the scale does not change with every sample.

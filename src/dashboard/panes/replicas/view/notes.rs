@@ -10,14 +10,10 @@ use crate::dashboard::action::Action;
 use crate::dashboard::kit::view::{Cell, Prose, SortOrder, Theme, with_keys};
 use crate::dashboard::kit::{Direction, Filter};
 use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
-use crate::dashboard::screen::keymap::{Binding, KeyEffect};
+use crate::dashboard::screen::keymap::{Binding, act, binding};
 
-pub(crate) const DETAILS: Binding = Binding {
-    keys: &[KeyCode::Char('d')],
-    shown: "d",
-    words: "Show all details of the selection",
-    does: KeyEffect::Act(Action::Choose('d')),
-};
+pub(crate) const DETAILS: Binding =
+    binding(&[KeyCode::Char('d')], "d", "Show all details of the selection", act(Action::Choose('d')));
 
 pub(crate) fn style(tone: TextTone, theme: &Theme) -> Style {
     match tone {

@@ -118,8 +118,7 @@ fn render_whole(notes: &[TonedText], theme: &Theme, mut area: Rect, buf: &mut Bu
 
 /// Draws a line for each broker that is behind, worst first, and the counts.
 fn render_compact(ReplicaTables { sample, theme }: ReplicaTables<'_>, area: Rect, buf: &mut Buffer) {
-    let mut troubled = sample.summary.troubled();
-    troubled.retain(|_| sample.is_current());
+    let troubled = if sample.is_current() { sample.summary.troubled() } else { Vec::new() };
     let shown = troubled.len().min(area.height.saturating_sub(1).max(1).into());
     let row = |index: usize| {
         let cells = troubled.get(index).map(|broker| {
@@ -166,8 +165,7 @@ fn render_pictures(tables: ReplicaTables<'_>, area: Rect, buf: &mut Buffer) {
     let [list, graph] = match (view.worst(), &points) {
         ([], _) => [Rect::ZERO, area],
         (_, Some(_)) if area.width >= SIDE_BY_SIDE => {
-            let widths = [Constraint::Fill(1); 2];
-            Layout::horizontal(widths).spacing(3).areas(area)
+            Layout::horizontal([Constraint::Fill(1); 2]).spacing(3).areas(area)
         }
         (_, Some(_)) if area.height > list_height + view::MIN_CHART_HEIGHT => {
             let heights = [Constraint::Length(list_height), Constraint::Fill(1)];
