@@ -50,44 +50,29 @@ const MIN_SAMPLE_INTERVAL_MS: i64 = 60_000;
 /// Old samples are dropped above this file size, which holds a day of 40 volumes at one sample a minute.
 const MAX_SAMPLES_LEN: usize = 8 << 20;
 
-/// An incremental result of [`survey`].
+/// An incremental result of [`survey`] for one log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum SurveyEvent {
-    /// A log dir was listed.
-    Begun {
-        /// The index of the log dir.
-        dir: usize,
-        /// The usage of its top-level files and of entries that are not Kafka's.
-        usage: DirUsage,
-        /// The number of [`SurveyEvent::Log`] events that will follow for it.
-        logs: usize,
-    },
+    /// The log dir was listed. `usage` has its top-level files and the entries that are not Kafka's. `logs` is the
+    /// number of [`SurveyEvent::Log`] events that will follow for it.
+    Begun { usage: DirUsage, logs: usize },
     /// One subdirectory was measured.
-    Log {
-        /// The index of its log dir.
-        dir: usize,
-        usage: Box<LogUsage>,
-    },
-    /// A log dir cannot be listed.
-    Failed {
-        /// The index of the log dir.
-        dir: usize,
-        /// Why the log dir cannot be listed.
-        cause: FileError,
-    },
+    Log(Box<LogUsage>),
+    /// The log dir cannot be listed.
+    Failed(FileError),
 }
 
-/// Measures everything in `dirs`, with several threads for each volume. `emit` receives the results in any order.
-/// Setting `stop` ends the survey early.
+/// Measures everything in `dirs`, with several threads for each volume. `emit` receives the results in any order,
+/// each with the index of its log dir. Setting `stop` ends the survey early.
 pub(crate) fn survey(
     storage: &dyn Storage,
     dirs: &[PathBuf],
     now: Timestamp,
     stop: &AtomicBool,
-    emit: impl FnMut(SurveyEvent) + Send,
+    emit: impl FnMut(usize, SurveyEvent) + Send,
 ) {
     let emit = Mutex::new(emit);
-    let emit = |event| (emit.lock().unwrap_or_else(PoisonError::into_inner))(event);
+    let emit = |dir, event| (emit.lock().unwrap_or_else(PoisonError::into_inner))(dir, event);
     let mut logs: Vec<(usize, ListedEntry)> = Vec::new();
     let mut devices = Vec::new();
     for (dir, path) in dirs.iter().enumerate() {
@@ -95,11 +80,10 @@ pub(crate) fn survey(
         match storage.list(path) {
             Ok(entries) => {
                 let (own, found) = split_entries(path, entries);
-                let count = found.len();
-                emit(SurveyEvent::Begun { dir, usage: own, logs: count });
+                emit(dir, SurveyEvent::Begun { usage: own, logs: found.len() });
                 logs.extend(found.into_iter().map(|entry| (dir, entry)));
             }
-            Err(error) => emit(SurveyEvent::Failed { dir, cause: error.file_error() }),
+            Err(error) => emit(dir, SurveyEvent::Failed(error.file_error())),
         }
     }
     let is_free = |dir: &PathBuf| matches!(lock_state(dir), Ok(LockState::Free));
@@ -110,7 +94,8 @@ pub(crate) fn survey(
     let on: Vec<Option<Volume>> = dirs.iter().map(|dir| Volume::of(dir).ok()).collect();
     let volumes = Volumes::of(on.iter().map(Option::as_ref), None);
     let of_logs: Vec<usize> = logs.iter().map(|(dir, _)| *dir).collect();
-    let stopped = volumes.for_each_log(&of_logs, |number| {
+    // A stopped survey has already emitted its partial results.
+    let _ = volumes.for_each_log(&of_logs, |number| {
         if stop.load(Ordering::Relaxed) {
             return Err(());
         }
@@ -123,11 +108,9 @@ pub(crate) fn survey(
         let cleaned = cleaned.get(*dir).and_then(Option::as_ref);
         let is_wanted = || !stop.load(Ordering::Relaxed);
         let usage = measure_dir(storage, path, entry, *device, cleaned, &is_wanted, now);
-        emit(SurveyEvent::Log { dir: *dir, usage: Box::new(usage) });
+        emit(*dir, SurveyEvent::Log(Box::new(usage)));
         Ok(())
     });
-    // A stopped survey has already emitted its partial results.
-    let _ = stopped;
 }
 
 /// Returns the partitions that the cleaner has compacted; `None` where its checkpoint cannot be read.
@@ -145,22 +128,11 @@ fn compacted(storage: &dyn Storage, dir: &Path) -> Option<BTreeSet<TopicPartitio
 #[cfg(feature = "testing")]
 pub fn survey_all(storage: &dyn Storage, dirs: &[PathBuf], now: Timestamp) -> Vec<Result<DirUsage, String>> {
     let mut found: Vec<Result<DirUsage, String>> = dirs.iter().map(|_| Ok(DirUsage::default())).collect();
-    survey(storage, dirs, now, &AtomicBool::new(false), |event| match event {
-        SurveyEvent::Begun { dir, usage, .. } => {
-            if let Some(slot) = found.get_mut(dir) {
-                *slot = Ok(usage);
-            }
-        }
-        SurveyEvent::Log { dir, usage } => {
-            if let Some(Ok(slot)) = found.get_mut(dir) {
-                slot.logs.push(*usage);
-            }
-        }
-        SurveyEvent::Failed { dir, cause } => {
-            if let Some(slot) = found.get_mut(dir) {
-                *slot = Err(cause.message);
-            }
-        }
+    survey(storage, dirs, now, &AtomicBool::new(false), |dir, event| match (found.get_mut(dir), event) {
+        (Some(slot), SurveyEvent::Begun { usage, .. }) => *slot = Ok(usage),
+        (Some(Ok(slot)), SurveyEvent::Log(usage)) => slot.logs.push(*usage),
+        (Some(slot), SurveyEvent::Failed(cause)) => *slot = Err(cause.message),
+        _ => {}
     });
     for usage in found.iter_mut().flatten() {
         usage.logs.sort_unstable_by(|a, b| a.name.cmp(&b.name));
@@ -184,12 +156,7 @@ fn split_entries(path: &Path, entries: Vec<ListedEntry>) -> (DirUsage, Vec<Liste
             usage.own.add(of_file(&entry));
             continue;
         }
-        let size = if is_dir && entry.is_utf8 {
-            let tree = tree_usage(&path.join(&entry.name));
-            Usage { files: tree.files, len: tree.len, allocated: tree.allocated }
-        } else {
-            of_file(&entry)
-        };
+        let size = if is_dir && entry.is_utf8 { of_tree(&path.join(&entry.name)) } else { of_file(&entry) };
         usage.foreign.push(ForeignEntry { name: entry.name, usage: size, stops_startup: is_dir });
     }
     (usage, dirs)
@@ -201,6 +168,16 @@ pub(super) fn is_kafka_dir(entry: &ListedEntry) -> bool {
 
 fn of_file(entry: &ListedEntry) -> Usage {
     Usage { files: 1, len: entry.stat.len, allocated: entry.stat.allocated }
+}
+
+fn of_tree(path: &Path) -> Usage {
+    let tree = tree_usage(path);
+    Usage { files: tree.files, len: tree.len, allocated: tree.allocated }
+}
+
+/// Returns the kind of an index whose `.log` is missing, in a directory of the kind `of_dir`.
+fn kind_of_orphan(of_dir: UsageKind) -> UsageKind {
+    if of_dir.is_leftover() || of_dir == UsageKind::IndexCache { of_dir } else { UsageKind::OrphanIndexes }
 }
 
 /// Measures one subdirectory of a log dir.
@@ -218,11 +195,9 @@ fn measure_dir(
     match storage.list(&path) {
         Ok(files) => {
             let partition = DirName::parse(&entry.name);
-            let was_compacted = |cleaned: &BTreeSet<TopicPartition>| {
-                let partition = partition.partition();
-                partition.is_none_or(|partition| cleaned.contains(partition))
-            };
-            if log.kind == UsageKind::Topics && cleaned.is_some_and(|cleaned| !was_compacted(cleaned)) {
+            let was_never_compacted =
+                cleaned.zip(partition.partition()).is_some_and(|(cleaned, partition)| !cleaned.contains(partition));
+            if log.kind == UsageKind::Topics && was_never_compacted {
                 log.gaps = offset_gaps(storage, &path, &files, is_wanted);
             }
             add_files(&mut log, &path, files, now);
@@ -262,14 +237,12 @@ pub(super) fn add_files(log: &mut LogUsage, path: &Path, files: Vec<ListedEntry>
     for file in files {
         if file.stat.kind == DiskEntryKind::Dir && file.is_utf8 {
             // Kafka creates no directory here, so its content is not Kafka's.
-            let tree = tree_usage(&path.join(&file.name));
-            let usage = Usage { files: tree.files, len: tree.len, allocated: tree.allocated };
-            log.usage.add(UsageKind::Foreign, usage);
+            log.usage.add(UsageKind::Foreign, of_tree(&path.join(&file.name)));
             continue;
         }
         let parsed = PartitionFile::parse(&file.name);
         let usage = of_file(&file);
-        let written_at = Timestamp(file.stat.mtime_ns.div_euclid(1_000_000));
+        let written_at = Timestamp::from_ns(file.stat.mtime_ns);
         match parsed {
             PartitionFile::Segment { offset, kind: FileKind::Log } => {
                 log.segments += 1;
@@ -278,11 +251,7 @@ pub(super) fn add_files(log: &mut LogUsage, path: &Path, files: Vec<ListedEntry>
                 let holes = file.stat.len.saturating_sub(file.stat.allocated);
                 log.holes = log.holes.saturating_add(holes);
                 log.written_at = log.written_at.max(Some(written_at));
-                segments.push(SegmentTimes {
-                    base_offset: offset.0,
-                    bytes: usage.len.saturating_sub(holes),
-                    written_at,
-                });
+                segments.push(SegmentTimes { base_offset: offset.0, bytes: usage.len - holes, written_at });
             }
             PartitionFile::Segment { offset, kind } if kind.is_index() => {
                 log.indexes.add(usage);
@@ -297,63 +266,38 @@ pub(super) fn add_files(log: &mut LogUsage, path: &Path, files: Vec<ListedEntry>
     log.written = Written::of(&mut segments, created, now);
     for (base, usage) in indexes {
         let has_log = segments.binary_search_by_key(&base, |segment| segment.base_offset).is_ok();
-        let is_whole_dirs = log.kind.is_leftover();
-        let kind = if has_log || is_whole_dirs || log.kind == UsageKind::IndexCache {
-            log.kind
-        } else {
-            UsageKind::OrphanIndexes
-        };
-        log.usage.add(kind, usage);
+        log.usage.add(if has_log { log.kind } else { kind_of_orphan(log.kind) }, usage);
     }
 }
 
 /// Lists the files of one subdirectory of a log dir, classified as [`survey`] does.
-///
-/// # Errors
-///
-/// Returns a message if the directory cannot be listed.
 pub(crate) fn log_files(storage: &dyn Storage, log_dir: &Path, name: &str) -> Result<Vec<FileUsage>, String> {
-    let kind = UsageKind::of_dir(&DirName::parse(name));
+    let of_dir = UsageKind::of_dir(&DirName::parse(name));
     let files = storage.list(&log_dir.join(name)).map_err(|error| error.message())?;
-    let parsed: Vec<(ListedEntry, PartitionFile)> = files
-        .into_iter()
-        .map(|file| {
-            let parsed = PartitionFile::parse(&file.name);
-            (file, parsed)
-        })
-        .collect();
-    let bases: BTreeSet<i64> = parsed
-        .iter()
-        .filter_map(|(_, file)| match file {
-            PartitionFile::Segment { offset, kind: FileKind::Log } => Some(offset.0),
-            _ => None,
-        })
-        .collect();
-    let of = |(file, parsed): (ListedEntry, PartitionFile)| {
-        let base_offset = match &parsed {
-            PartitionFile::Segment { offset, .. } => Some(offset.0),
-            _ => None,
-        };
-        let is_orphan = match &parsed {
-            PartitionFile::Segment { offset, kind } => kind.is_index() && !bases.contains(&offset.0),
-            _ => false,
-        };
-        let is_log = parsed.is_log();
-        let in_kind = if is_orphan && !kind.is_leftover() && kind != UsageKind::IndexCache {
-            UsageKind::OrphanIndexes
-        } else {
-            kind.of_file(&parsed)
-        };
-        FileUsage {
-            kind: in_kind,
-            base_offset: if is_orphan { None } else { base_offset },
-            is_log,
-            usage: of_file(&file),
-            written_at: Timestamp(file.stat.mtime_ns.div_euclid(1_000_000)),
-            name: file.name,
-        }
+    let parsed: Vec<PartitionFile> = files.iter().map(|file| PartitionFile::parse(&file.name)).collect();
+    let base_of_log = |file: &PartitionFile| match file {
+        PartitionFile::Segment { offset, kind: FileKind::Log } => Some(*offset),
+        _ => None,
     };
-    Ok(parsed.into_iter().map(of).collect())
+    let bases: BTreeSet<_> = parsed.iter().filter_map(base_of_log).collect();
+    let usage = |(file, parsed): (ListedEntry, PartitionFile)| {
+        let (kind, base_offset) = match parsed {
+            PartitionFile::Segment { offset, kind } if kind.is_index() && !bases.contains(&offset) => {
+                (kind_of_orphan(of_dir), None)
+            }
+            PartitionFile::Segment { offset, .. } => (of_dir.of_file(&parsed), Some(offset.0)),
+            _ => (of_dir.of_file(&parsed), None),
+        };
+        let written_at = Timestamp::from_ns(file.stat.mtime_ns);
+        FileUsage { kind, base_offset, is_log: parsed.is_log(), usage: of_file(&file), written_at, name: file.name }
+    };
+    Ok(files.into_iter().zip(parsed).map(usage).collect())
+}
+
+/// Returns the size and the free space of the volume of `dir`.
+pub(crate) fn space_of(dir: &Path) -> Option<SpaceFacts> {
+    let VolumeSpace { total, free_user, free_root, inodes, free_inodes, .. } = VolumeSpace::of(dir).ok()?;
+    Some(SpaceFacts { total, free: free_user, free_root, inodes, free_inodes })
 }
 
 /// Inspects the volumes of `dirs` through the mount table, `statvfs` and the open files of processes. The caller adds
@@ -380,13 +324,7 @@ fn facts_of(dir: &Path, volume: Option<&Volume>, held: &[DeletedOpenFile]) -> Vo
         fs_type: volume.map(|volume| volume.fs_type.clone()),
         source: volume.map(|volume| volume.source.clone()),
         options: volume.map_or_default(|volume| volume.options.clone()),
-        space: VolumeSpace::of(dir).ok().map(|space| SpaceFacts {
-            total: space.total,
-            free: space.free_user,
-            free_root: space.free_root,
-            inodes: space.inodes,
-            free_inodes: space.free_inodes,
-        }),
+        space: space_of(dir),
         device_bytes: volume.and_then(|volume| volume.device_bytes),
         problems,
         usage: DirUsage::default(),

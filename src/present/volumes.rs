@@ -212,12 +212,7 @@ pub(crate) fn outlook_name(outlook: VolumeOutlook) -> &'static str {
     }
 }
 
-/// Returns the state of a volume that is being written, and its cause. `name` begins the first sentence.
-fn filling_text(name: &str, pressure: &Pressure) -> String {
-    with_cause(&filling_state(name, pressure), pressure)
-}
-
-/// Returns the first sentence of [`filling_text`].
+/// Returns the state of a volume that is being written. `name` begins the sentence.
 pub(crate) fn filling_state(name: &str, pressure: &Pressure) -> String {
     match pressure.time_left().filter(|seconds| *seconds > 0 && pressure.is_served) {
         Some(left) => format!("{name} will be full in {} at the current rate.", rough_duration(left)),
@@ -240,7 +235,7 @@ pub(crate) fn worst_text(rows: &[&VolumeRow], volumes: &[Pressure]) -> Option<St
         volume.is_nearly_full() || volume.is_served && volume.is_tight() || volume.excess_limits.is_some()
     };
     let worst = volumes.iter().filter(is_notable).min_by_key(|volume| volume.rank())?;
-    Some(filling_text(&volume_name(worst), worst))
+    Some(with_cause(&filling_state(&volume_name(worst), worst), worst))
 }
 
 fn volume_name(pressure: &Pressure) -> String {
@@ -310,16 +305,16 @@ fn subject(cause: &UsageCause) -> (String, &'static str) {
     }
 }
 
-/// Returns the name of a cause in JSON, which is a contract, and its topic.
-pub(crate) fn cause_fields(cause: &UsageCause) -> (&'static str, Option<String>) {
+/// Returns the name of a cause in JSON, which is a contract.
+pub(crate) fn cause_name(cause: &UsageCause) -> &'static str {
     match cause {
-        UsageCause::Topic(topic) => ("topic", Some(topic.clone())),
-        UsageCause::DeadCleaner(topic) => ("dead_cleaner", Some(topic.clone())),
-        UsageCause::CatchUp => ("catch_up", None),
-        UsageCause::Move => ("move", None),
-        UsageCause::StaleFiles => ("stale_files", None),
-        UsageCause::HeldFiles => ("held_files", None),
-        UsageCause::OtherFiles | UsageCause::File(_) => ("other_files", None),
-        UsageCause::Unexplained => ("unexplained", None),
+        UsageCause::Topic(_) => "topic",
+        UsageCause::DeadCleaner(_) => "dead_cleaner",
+        UsageCause::CatchUp => "catch_up",
+        UsageCause::Move => "move",
+        UsageCause::StaleFiles => "stale_files",
+        UsageCause::HeldFiles => "held_files",
+        UsageCause::OtherFiles | UsageCause::File(_) => "other_files",
+        UsageCause::Unexplained => "unexplained",
     }
 }

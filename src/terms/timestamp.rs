@@ -14,6 +14,11 @@ impl Timestamp {
     /// The value for a missing timestamp (`RecordBatch.NO_TIMESTAMP`).
     pub const NONE: Self = Self(-1);
 
+    /// Converts a file time in ns since 1970, rounding down.
+    pub(crate) fn from_ns(ns: i64) -> Self {
+        Self(ns.div_euclid(1_000_000))
+    }
+
     /// Returns the whole seconds since `earlier`, or 0 if that is later.
     pub(crate) fn seconds_since(self, earlier: Self) -> u64 {
         u64::try_from(self.0.saturating_sub(earlier.0) / 1000).unwrap_or(0)

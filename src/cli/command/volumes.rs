@@ -31,7 +31,7 @@ use crate::plan::volumes::{
 };
 use crate::present::text::{bytes, plural};
 use crate::present::volumes::{
-    self, CAVEAT, NEARLY_FULL, cause_fields, cells, cluster_headline, is_nearly_full, outlook_name, worst_text,
+    self, CAVEAT, NEARLY_FULL, cause_name, cells, cluster_headline, is_nearly_full, outlook_name, worst_text,
 };
 use crate::route;
 use crate::terms::{CommandLine, Timestamp};
@@ -103,11 +103,8 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
                 json.finding(Some(&row.facts.dir), None, finding)?;
             }
         }
-        json.end(&Summary {
-            exit,
-            advice: next.map_or_default(|step| SummaryAdvice::of(&step, None)),
-            ..Summary::empty()
-        })?;
+        let advice = next.map_or_default(|step| SummaryAdvice::of(&step, None));
+        json.end(&Summary { exit, advice, ..Summary::empty() })?;
         return Ok(exit);
     }
     TextReport::new(out).run(&run)?;
@@ -186,11 +183,8 @@ fn write_cluster_text(out: &mut dyn Write, cluster: &ClusterVolumes, full_at: u8
         output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
     }
     if !is_fine {
-        output::next_command(
-            out,
-            "On the host of an affected broker, find the cause:",
-            CommandLine::volumes().to_string(),
-        )?;
+        let label = "On the host of an affected broker, find the cause:";
+        output::next_command(out, label, CommandLine::volumes().to_string())?;
     }
     Ok(())
 }
@@ -224,11 +218,12 @@ fn write_volumes(
     let mut hidden = 0;
     for (row, findings) in dirs {
         write_contents(out, row, pressures.iter().find(|pressure| pressure.holds(&row.facts.dir)), is_stopped)?;
+        let is_row_nearly_full = row.facts.space.is_some_and(|space| space.used_percent() >= NEARLY_FULL);
         for finding in findings {
-            if finding.severity > Severity::Routine || is_row_nearly_full(row) || output::verbose() {
+            if finding.severity > Severity::Routine || is_row_nearly_full || output::verbose() {
                 let mut finding = finding.clone();
                 // The last line has a command that can be pasted.
-                if row.full_finding().as_ref() == Some(&finding) && is_row_nearly_full(row) {
+                if row.full_finding().as_ref() == Some(&finding) && is_row_nearly_full {
                     finding.next.clear();
                 }
                 TextReport::new(out).finding(Some(&row.facts.dir), None, &finding)?;
@@ -242,11 +237,6 @@ fn write_volumes(
         writeln!(out, "\n{}", output::dim(format!("{notes} hidden. Add --verbose to see all.")))?;
     }
     Ok(())
-}
-
-fn is_row_nearly_full(row: &VolumeRow) -> bool {
-    let space = row.facts.space;
-    space.is_some_and(|space| space.used_percent() >= NEARLY_FULL)
 }
 
 fn write_overview(out: &mut dyn Write, rows: &[&VolumeRow]) -> io::Result<()> {
@@ -390,24 +380,23 @@ impl VolumeLine {
         let served = pressure.filter(|pressure| pressure.is_served);
         let tight = pressure.filter(|pressure| pressure.is_tight());
         let share = tight.and_then(|pressure| pressure.fastest().or_else(|| pressure.largest()));
-        let (filled_by, topic) = share.map(|share| cause_fields(&share.cause)).unzip();
+        let cause = share.map(|share| &share.cause);
         let facts = &row.facts;
         let space = facts.space;
         let kafka = row.kinds.kafka();
-        let is_counted = facts.usage.is_whole && !row.has_unreadable_parts();
+        let is_counted = row.is_counted();
+        let offline = facts.problems.iter().find_map(|problem| match problem {
+            DirProblem::Offline { since, cause } => Some((*since, cause.clone())),
+            _ => None,
+        });
+        let (offline_since, offline_cause) = offline.unwrap_or_default();
         let rates = row.growth.map(|growth| growth.map(|growth| growth.bytes_per_s));
         let sources = row.growth.map(|growth| growth.map(|growth| growth.source));
         Self {
             dir: facts.dir.display().to_string(),
             state: row.state,
-            since: facts.problems.iter().find_map(|problem| match problem {
-                DirProblem::Offline { since, .. } => since.map(Timestamp::rfc3339),
-                _ => None,
-            }),
-            cause: facts.problems.iter().find_map(|problem| match problem {
-                DirProblem::Offline { cause, .. } => cause.clone(),
-                _ => None,
-            }),
+            since: offline_since.map(Timestamp::rfc3339),
+            cause: offline_cause,
             mount: facts.mount_point.as_ref().map(|path| path.display().to_string()),
             source: facts.source.clone(),
             fs: facts.fs_type.clone(),
@@ -442,11 +431,12 @@ impl VolumeLine {
             full_in_24h_s: row.full_in[1],
             takes_next: row.takes_next,
             growable: growable(row),
-            filled_by,
-            filled_by_topic: topic.flatten(),
-            filled_by_path: share.and_then(|share| {
-                if let UsageCause::File(path) = &share.cause { Some(path.display().to_string()) } else { None }
-            }),
+            filled_by: cause.map(cause_name),
+            filled_by_topic: cause.and_then(UsageCause::topic).map(str::to_owned),
+            filled_by_path: match cause {
+                Some(UsageCause::File(path)) => Some(path.display().to_string()),
+                _ => None,
+            },
             excess_limits: pressure.and_then(|pressure| pressure.excess_limits),
         }
     }

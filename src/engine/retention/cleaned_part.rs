@@ -43,10 +43,11 @@ struct SegmentSuffix {
     bytes: u64,
 }
 
-impl SegmentSuffix {
-    fn of_segments(segments: &[(Offset, u64)]) -> Vec<Self> {
-        segments.iter().map(|&(base_offset, bytes)| Self { base_offset, position: 0, bytes }).collect()
-    }
+/// Splits `segments` into those that the cleaner has finished and the rest, which ends with the active one.
+fn split_cleaned(segments: &[(Offset, u64)], first_dirty: Offset) -> (Vec<SegmentSuffix>, Vec<SegmentSuffix>) {
+    let count = cleaned_segments(segments.iter().map(|(base_offset, _)| *base_offset), first_dirty);
+    let mut pieces = segments.iter().map(|&(base_offset, bytes)| SegmentSuffix { base_offset, position: 0, bytes });
+    (pieces.by_ref().take(count).collect(), pieces.collect())
 }
 
 /// Returns the first dirty offsets of a log dir. A checkpoint that cannot be read has none.
@@ -66,9 +67,7 @@ pub(crate) fn read_kept_share(
     segments: &[(Offset, u64)],
     first_dirty: Offset,
 ) -> Option<KeptShare> {
-    let count = cleaned_segments(segments.iter().map(|(base_offset, _)| *base_offset), first_dirty);
-    let pieces = SegmentSuffix::of_segments(segments);
-    let (cleaned, dirty) = pieces.split_at_checked(count)?;
+    let (cleaned, dirty) = split_cleaned(segments, first_dirty);
     let start = cleaned.first()?.base_offset;
     let end = dirty.first()?.base_offset;
     let newest = *cleaned.last()?;
@@ -85,7 +84,7 @@ pub(crate) fn read_kept_share(
         older: files.range(&older, start, middle)?,
         newer: files.range(&newer, middle, end)?,
         newest: files.range(&[newest], newest.base_offset, end)?,
-        dirty: files.range(dirty, end, end).map_or_default(|range| range.sample),
+        dirty: files.range(&dirty, end, end).map_or_default(|range| range.sample),
     }))
 }
 
@@ -99,13 +98,11 @@ pub(crate) fn read_key_sample(
     first_dirty: Offset,
     pace: &ReadRateLimiter,
 ) -> Option<KeySample> {
-    let count = cleaned_segments(segments.iter().map(|(base_offset, _)| *base_offset), first_dirty);
-    let pieces = SegmentSuffix::of_segments(segments);
-    let (cleaned, uncleaned) = pieces.split_at_checked(count)?;
+    let (cleaned, uncleaned) = split_cleaned(segments, first_dirty);
     let files = SegmentFiles { storage, dir };
-    let newer = files.keys(uncleaned, bytes_of(uncleaned), pace);
-    let oldest = if newer.is_empty() { Vec::new() } else { files.keys(cleaned, bytes_of(cleaned) / 2, pace) };
-    KeySample::of(&oldest, bytes_of(cleaned), &newer, bytes_of(uncleaned))
+    let newer = files.keys(&uncleaned, bytes_of(&uncleaned), pace);
+    let oldest = if newer.is_empty() { Vec::new() } else { files.keys(&cleaned, bytes_of(&cleaned) / 2, pace) };
+    KeySample::of(&oldest, bytes_of(&cleaned), &newer, bytes_of(&uncleaned))
 }
 
 /// What a search for tombstones must know about a log.
@@ -124,10 +121,8 @@ pub(crate) fn read_tombstones(
     segments: &[(Offset, u64)],
     search: TombstoneSearch,
 ) -> Tombstones {
-    let count = cleaned_segments(segments.iter().map(|(base_offset, _)| *base_offset), search.first_dirty);
-    let pieces = SegmentSuffix::of_segments(segments);
-    let Some((active, closed)) = pieces.split_last() else { return Tombstones::default() };
-    let (cleaned, dirty) = closed.split_at_checked(count).unwrap_or_default();
+    let (cleaned, uncleaned) = split_cleaned(segments, search.first_dirty);
+    let Some((active, dirty)) = uncleaned.split_last() else { return Tombstones::default() };
     let files = SegmentFiles { storage, dir };
     // The cleaner stores in the base timestamp when the tombstones of a batch may be removed.
     let has_expired =
@@ -136,7 +131,7 @@ pub(crate) fn read_tombstones(
         float(header.size()) < SMALL_RECORD * search.record_bytes * f64::from(header.records_count)
     };
     Tombstones {
-        expired: files.tombstones(cleaned, &has_expired),
+        expired: files.tombstones(&cleaned, &has_expired),
         dirty: files.tombstones(dirty, &has_small_records),
         active: files.tombstones(&[*active], &has_small_records),
     }

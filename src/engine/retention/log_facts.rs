@@ -3,7 +3,7 @@
 //! A [`Frontier`] holds a log's retention limits. With one, the timestamps are read only as far as retention can
 //! delete. Kafka stops at the first segment that it keeps, and on a cold disk every further time index costs a seek.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
 use super::index_end::{last_time, last_written_time, tail_starts};
@@ -14,14 +14,14 @@ use crate::disk::{
     Storage, WindowBuffer,
 };
 use crate::engine::Reading;
-use crate::format::file_name::{DELETED_SUFFIX, FileKind, PartitionFile, leading_offset};
+use crate::format::file_name::{DELETED_SUFFIX, FileKind, PartitionFile, leading_offset, segment_file_name};
 use crate::format::time_index;
 use crate::log::{Feed, Finding, FindingCode, HeaderTimes, SegmentParser, Severity, TimeWalk};
 use crate::plan::SegmentSummary;
 use crate::plan::retention::{
     HighWatermark, LogFacts, LogRole, SegmentFacts, StaleSegment, StaleSegmentKind, TimeSource,
 };
-use crate::terms::{Offset, Position, Timestamp, TopicPartition};
+use crate::terms::{Offset, Order, Position, Timestamp, TopicPartition};
 
 /// The most bytes of a segment that are walked without a request. The default index interval is 4 KiB.
 pub(super) const MAX_WALK_BYTES: u64 = 16 << 20;
@@ -65,11 +65,9 @@ pub(in crate::engine) struct LogContext {
 /// Which closed segments are checked for a gap before the next one. Compacted logs have gaps by design.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::engine) enum GapCheck {
-    /// No segment is checked.
     Unread,
     /// Segments that span too many offsets for their size are checked.
     Suspects,
-    /// Every closed segment is checked.
     All,
 }
 
@@ -83,13 +81,31 @@ pub(in crate::engine) struct PartitionFiles<'a> {
 }
 
 /// The existing files of one segment.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct FilesOfSegment {
     pub(super) base_offset: Offset,
-    pub(super) log: Option<FileStat>,
+    pub(super) log: FileStat,
     pub(super) index: Option<FileStat>,
     pub(super) time_index: Option<FileStat>,
     pub(super) allocated: u64,
+}
+
+impl FilesOfSegment {
+    pub(super) fn written_at(&self) -> Timestamp {
+        Timestamp::from_ns(self.log.mtime_ns)
+    }
+
+    /// Returns the facts that the listing shows, with `timestamp` in place of the one that the records have.
+    pub(super) fn unread(&self, timestamp: Timestamp) -> SegmentFacts {
+        SegmentFacts {
+            base_offset: self.base_offset,
+            bytes: self.log.len,
+            allocated: self.log.allocated,
+            freed: self.allocated,
+            largest_timestamp: timestamp,
+            time_source: TimeSource::FileTime,
+        }
+    }
 }
 
 /// Reads the facts that retention depends on, and the modification time of each segment. `listed` is the partition directory's listing.
@@ -147,8 +163,6 @@ pub(in crate::engine) fn log_facts(
         Some(_) => None,
         None => reader.open_transaction(listed, &groups, log_end_offset, &context, earlier),
     };
-    let written = groups.iter().filter_map(|group| group.log);
-    let written = written.map(|log| Timestamp(log.mtime_ns.div_euclid(1_000_000)));
     let facts = LogFacts {
         log_dir: log_dir.to_owned(),
         dir_name: dir_name.to_owned(),
@@ -166,40 +180,31 @@ pub(in crate::engine) fn log_facts(
         leftovers,
         findings: reader.findings,
     };
-    (facts, written.collect())
+    (facts, groups.iter().map(FilesOfSegment::written_at).collect())
 }
 
 /// Groups a directory's files by segment.
 pub(super) fn group(listed: &[ListedEntry]) -> (Vec<FilesOfSegment>, Vec<StaleSegment>) {
-    let mut groups: Vec<FilesOfSegment> = Vec::with_capacity(listed.len() / 3);
+    let mut files = Vec::with_capacity(listed.len());
     let mut leftovers = Vec::new();
-    for entry in listed {
-        if entry.stat.kind != DiskEntryKind::File || !entry.is_utf8 {
-            continue;
-        }
-        let (offset, kind) = match PartitionFile::parse(&entry.name) {
-            PartitionFile::Segment { offset, kind } => (offset, kind),
-            other => {
-                leftovers.extend(leftover(entry, other));
-                continue;
-            }
-        };
-        // The names are sorted, so a new group is nearly always the last.
-        let at = groups.partition_point(|group| group.base_offset < offset);
-        let group = match groups.get_mut(at) {
-            Some(group) if group.base_offset == offset => group,
-            _ => groups.insert_mut(at, FilesOfSegment { base_offset: offset, ..FilesOfSegment::default() }),
-        };
-        group.allocated += entry.stat.allocated;
-        match kind {
-            FileKind::Log => group.log = Some(entry.stat),
-            FileKind::Index => group.index = Some(entry.stat),
-            FileKind::TimeIndex => group.time_index = Some(entry.stat),
-            FileKind::TxnIndex | FileKind::Snapshot => {}
+    for entry in listed.iter().filter(|entry| entry.stat.kind == DiskEntryKind::File && entry.is_utf8) {
+        match PartitionFile::parse(&entry.name) {
+            PartitionFile::Segment { offset, kind } => files.push((offset, kind, &entry.stat)),
+            other => leftovers.extend(leftover(entry, other)),
         }
     }
-    groups.retain(|group| group.log.is_some());
-    (groups, leftovers)
+    files.order_by_key(|(offset, ..)| *offset);
+    let groups = files.chunk_by(|(first, ..), (second, ..)| first == second).filter_map(|files| {
+        let stat_of = |wanted: FileKind| files.iter().rfind(|(_, kind, _)| *kind == wanted).map(|(.., stat)| **stat);
+        Some(FilesOfSegment {
+            base_offset: files.first()?.0,
+            log: stat_of(FileKind::Log)?,
+            index: stat_of(FileKind::Index),
+            time_index: stat_of(FileKind::TimeIndex),
+            allocated: files.iter().map(|(.., stat)| stat.allocated).sum(),
+        })
+    });
+    (groups.collect(), leftovers)
 }
 
 /// Classifies a `.log.deleted`, `.log.cleaned` or `.log.swap` file; `None` for any other.
@@ -219,7 +224,7 @@ fn leftover(entry: &ListedEntry, parsed: PartitionFile) -> Option<StaleSegment> 
         kind,
         bytes: entry.stat.len,
         allocated: entry.stat.allocated,
-        changed_at: Timestamp(entry.stat.changed_ns.div_euclid(1_000_000)),
+        changed_at: Timestamp::from_ns(entry.stat.changed_ns),
     })
 }
 
@@ -271,11 +276,12 @@ impl<'a> LogFactsReader<'a> {
         let mut end = None;
         for (number, group) in groups.iter().enumerate() {
             let next = groups.get(number + 1).map(|next| next.base_offset);
-            if let (Some(known), Some(log), Some(_)) = (SegmentFacts::find(closed, group.base_offset), group.log, next)
-                && known.bytes == log.len
+            if next.is_some()
+                && let Some(known) = SegmentFacts::find(closed, group.base_offset)
+                && known.bytes == group.log.len
                 && known.time_source != TimeSource::FileTime
             {
-                segments.push(SegmentFacts { allocated: log.allocated, freed: group.allocated, ..*known });
+                segments.push(SegmentFacts { allocated: group.log.allocated, freed: group.allocated, ..*known });
                 continue;
             }
             let method = TimestampMethod::of(group, next, recovered_from);
@@ -295,8 +301,6 @@ impl<'a> LogFactsReader<'a> {
         method: TimestampMethod,
         tail: Option<HeaderTimes>,
     ) -> SegmentFacts {
-        let log = group.log;
-        let len = log.map_or(0, |stat| stat.len);
         let by_index = match method {
             TimestampMethod::TimeIndex => self.time_index(group, last_time),
             TimestampMethod::Tail => self.time_index(group, last_written_time),
@@ -310,23 +314,14 @@ impl<'a> LogFactsReader<'a> {
             (Some(index), Some(headers)) if headers > index => (headers, TimeSource::Batches),
             (Some(index), _) => (index, TimeSource::TimeIndex),
             (None, Some(headers)) => (headers, TimeSource::Batches),
-            (None, None) => {
-                let mtime_ns = log.map_or(0, |stat| stat.mtime_ns);
-                (Timestamp(mtime_ns.div_euclid(1_000_000)), TimeSource::FileTime)
-            }
+            (None, None) => (group.written_at(), TimeSource::FileTime),
         };
-        SegmentFacts {
-            base_offset: group.base_offset,
-            // Startup trims a preallocated or torn tail, and a running broker does not count it.
-            bytes: match tail {
-                Some(tail) if method == TimestampMethod::Tail && tail.next_offset.is_some() => len.min(tail.end.0),
-                _ => len,
-            },
-            allocated: log.map_or(0, |stat| stat.allocated),
-            freed: group.allocated,
-            largest_timestamp,
-            time_source,
-        }
+        // Startup trims a preallocated or torn tail, and a running broker does not count it.
+        let bytes = match tail {
+            Some(tail) if method == TimestampMethod::Tail && tail.next_offset.is_some() => tail.end.0,
+            _ => group.log.len,
+        };
+        SegmentFacts { bytes: bytes.min(group.log.len), time_source, ..group.unread(largest_timestamp) }
     }
 
     /// Reads the last timestamp of a time index; one that is missing, empty or unreadable has none.
@@ -342,14 +337,7 @@ impl<'a> LogFactsReader<'a> {
                         as the segment's largest timestamp";
             self.add_finding(&path, Finding::new(FindingCode::IndexCorrupt, Severity::Warning, text));
         }
-        let file = match self.files.storage.open(&path) {
-            Ok(file) => file,
-            Err(error) => return self.unreadable(&path, &error),
-        };
-        match last(file.as_ref(), stat.len) {
-            Ok(found) => found,
-            Err(source) => self.unreadable(&path, &DiskError::new(DiskAction::Read, &path, source)),
-        }
+        self.search(&path, |file| last(file, stat.len))?
     }
 
     /// Walks a segment's batch headers: all of them, or those after the last index entry.
@@ -365,7 +353,7 @@ impl<'a> LogFactsReader<'a> {
         method: TimestampMethod,
         max_bytes: u64,
     ) -> Result<Option<HeaderTimes>, TooFar> {
-        let (len, allocated) = group.log.map_or((0, 0), |stat| (stat.len, stat.allocated));
+        let FileStat { len, allocated, .. } = group.log;
         // A running broker may have preallocated its segment.
         let written = if self.files.is_live { len.min(allocated) } else { len };
         let mut times = None;
@@ -385,8 +373,7 @@ impl<'a> LogFactsReader<'a> {
         if method == TimestampMethod::Headers || group.index.is_none() {
             return Some(vec![Position(0)]);
         }
-        let log_len = group.log.map_or(0, |stat| stat.len);
-        self.search_index(group, |index, len| tail_starts(index, len, log_len))
+        self.search_index(group, |index, len| tail_starts(index, len, group.log.len))
     }
 
     /// Searches the offset index of a segment. Returns `None` if it is missing or unreadable.
@@ -396,19 +383,17 @@ impl<'a> LogFactsReader<'a> {
         search: impl FnOnce(&dyn ReadAt, u64) -> std::io::Result<T>,
     ) -> Option<T> {
         let len = group.index?.len;
-        let path = self.path(group.base_offset, FileKind::Index);
-        let found = self.files.storage.open(&path).and_then(|file| {
-            search(file.as_ref(), len).map_err(|source| DiskError::new(DiskAction::Read, &path, source))
-        });
-        match found {
-            Ok(found) => Some(found),
-            Err(error) => self.unreadable(&path, &error),
-        }
+        self.search(&self.path(group.base_offset, FileKind::Index), |file| search(file, len))
+    }
+
+    fn search<T>(&mut self, path: &Path, search: impl FnOnce(&dyn ReadAt) -> std::io::Result<T>) -> Option<T> {
+        let opened = self.files.storage.open(path);
+        let found = opened.and_then(|file| search(file.as_ref()).map_err(DiskError::of(DiskAction::Read, path)));
+        found.map_or_else(|error| self.unreadable(path, &error), Some)
     }
 
     pub(super) fn first_timestamp(&mut self, active: &FilesOfSegment) -> Option<Timestamp> {
-        let len = active.log.map_or(0, |stat| stat.len);
-        self.walk(active, TimeWalk::first_batch(len))?.first_timestamp.filter(|timestamp| timestamp.0 >= 0)
+        self.walk(active, TimeWalk::first_batch(active.log.len))?.first_timestamp.filter(|timestamp| timestamp.0 >= 0)
     }
 
     pub(super) fn walk(&mut self, group: &FilesOfSegment, mut walk: TimeWalk) -> Option<HeaderTimes> {
@@ -419,11 +404,10 @@ impl<'a> LogFactsReader<'a> {
     /// Feeds a segment to `walk`. Returns `None` if it cannot be read.
     pub(super) fn parse(&mut self, group: &FilesOfSegment, walk: &mut impl SegmentParser) -> Option<()> {
         let path = self.path(group.base_offset, FileKind::Log);
-        let len = group.log.map_or(0, |stat| stat.len);
         let counter = AtomicU64::new(0);
         let walked = self.files.storage.open(&path).and_then(|file| {
-            let manner = ReadOptions { pace: self.files.pace, keeps_cache: self.files.is_live, counter: &counter };
-            let mut bytes = SegmentBytes::new(file, &path, len, &mut self.buffer, manner).growing();
+            let options = ReadOptions { pace: self.files.pace, keeps_cache: self.files.is_live, counter: &counter };
+            let mut bytes = SegmentBytes::new(file, &path, group.log.len, &mut self.buffer, options).growing();
             let mut needed = 0;
             loop {
                 match walk.feed(bytes.window(walk.position().0, needed)?) {
@@ -432,14 +416,11 @@ impl<'a> LogFactsReader<'a> {
                 }
             }
         });
-        match walked {
-            Ok(()) => Some(()),
-            Err(error) => self.unreadable(&path, &error),
-        }
+        walked.map_or_else(|error| self.unreadable(&path, &error), Some)
     }
 
-    pub(super) fn path(&self, base_offset: Offset, kind: FileKind) -> std::path::PathBuf {
-        self.dir.join(crate::format::file_name::segment_file_name(base_offset, kind))
+    pub(super) fn path(&self, base_offset: Offset, kind: FileKind) -> PathBuf {
+        self.dir.join(segment_file_name(base_offset, kind))
     }
 
     /// Adds a finding for an unreadable file, unless a running broker has just deleted it.
@@ -462,7 +443,7 @@ impl<'a> LogFactsReader<'a> {
         groups: &[FilesOfSegment],
         recovered_from: Option<Offset>,
     ) -> (Vec<SegmentFacts>, Option<HeaderTimes>) {
-        let mut segments: Vec<_> = groups.iter().map(unread).collect();
+        let mut segments: Vec<_> = groups.iter().map(|group| group.unread(UNREAD)).collect();
         let mut bytes_after: u128 = segments.iter().map(|segment| u128::from(segment.bytes)).sum();
         // Startup trims the segments that it recovers, and the size limit applies to what is left.
         let needs_sizes = frontier.is_over_size(bytes_after);
@@ -513,7 +494,7 @@ impl<'a> LogFactsReader<'a> {
         let stat = |kind| self.files.storage.stat(&self.path(segment.base_offset, kind)).ok();
         Some(FilesOfSegment {
             base_offset: segment.base_offset,
-            log: Some(stat(FileKind::Log)?),
+            log: stat(FileKind::Log)?,
             index: stat(FileKind::Index),
             time_index: stat(FileKind::TimeIndex),
             allocated: segment.freed,
@@ -557,9 +538,8 @@ impl Frontier<'_> {
     /// Returns the result of the scan if that found the whole segment valid, or where the log ends. After a power cut,
     /// the index of a torn segment may lead to no batch.
     fn scan_of(&self, group: &FilesOfSegment, is_active: bool) -> Option<HeaderTimes> {
-        let at = self.scanned.binary_search_by_key(&group.base_offset, |segment| segment.base_offset);
-        let scan = self.scanned.get(at.ok()?)?;
-        let len = group.log?.len;
+        let scan = self.summary_of(group)?;
+        let len = group.log.len;
         let end = scan.valid_bytes.filter(|valid| *valid == len || is_active && scan.bytes == len)?;
         scan.scanned.then_some(HeaderTimes {
             first_timestamp: None,
@@ -571,8 +551,11 @@ impl Frontier<'_> {
 
     /// Checks whether the scan has found that startup rebuilds the indexes of a segment.
     pub(super) fn is_recovered(&self, group: &FilesOfSegment) -> bool {
-        let at = self.scanned.binary_search_by_key(&group.base_offset, |segment| segment.base_offset);
-        at.ok().and_then(|at| self.scanned.get(at)).is_some_and(|segment| segment.scanned)
+        self.summary_of(group).is_some_and(|segment| segment.scanned)
+    }
+
+    fn summary_of(&self, group: &FilesOfSegment) -> Option<&SegmentSummary> {
+        self.scanned.get(self.scanned.binary_search_by_key(&group.base_offset, |segment| segment.base_offset).ok()?)
     }
 
     fn is_over_size(&self, bytes: u128) -> bool {
@@ -586,17 +569,6 @@ impl Frontier<'_> {
 
     pub(super) fn has_expired(&self, time: Timestamp) -> bool {
         self.expired_before.is_some_and(|limit| time < limit)
-    }
-}
-
-fn unread(group: &FilesOfSegment) -> SegmentFacts {
-    SegmentFacts {
-        base_offset: group.base_offset,
-        bytes: group.log.map_or(0, |stat| stat.len),
-        allocated: group.log.map_or(0, |stat| stat.allocated),
-        freed: group.allocated,
-        largest_timestamp: UNREAD,
-        time_source: TimeSource::FileTime,
     }
 }
 
@@ -615,12 +587,8 @@ pub(crate) fn read_segment_time(
     }
     let dir = log.log_dir.join(&log.dir_name);
     let unlimited = ReadRateLimiter::unlimited();
-    let files = PartitionFiles {
-        storage,
-        pace: live_pace.unwrap_or(&unlimited),
-        is_live: live_pace.is_some(),
-        is_wanted: &|| true,
-    };
+    let pace = live_pace.unwrap_or(&unlimited);
+    let files = PartitionFiles { storage, pace, is_live: live_pace.is_some(), is_wanted: &|| true };
     let mut reader = LogFactsReader::new(&files, &dir);
     let group = reader.files_of(segment)?;
     (*segment, _) = reader.timed(&group, TimestampMethod::of(&group, next, log.recovered_from));

@@ -13,7 +13,6 @@ mod sampler;
 mod segment_age;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::fmt;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -24,7 +23,7 @@ use crate::engine::job::worker_pool::Volumes;
 use crate::engine::planning::discover::same_dirs;
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::{EngineError, LogDirUse};
-use crate::format::file_name::{CLEANER_CHECKPOINT, DirName};
+use crate::format::file_name::{CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::StopState;
 use crate::plan::retention::{CheckpointTimes, LogFacts, LogRole};
@@ -52,25 +51,13 @@ pub struct RetentionSpec {
     pub log_dirs: Vec<PathBuf>,
     /// The partitions to read; `None` for all.
     pub selection: Option<BTreeSet<TopicPartition>>,
-    /// Whether a broker may be using the log dirs.
     pub beside: LogDirUse,
     /// Checks whether this broker is a partition's only in-sync replica and its high watermark therefore equals the log
     /// end offset.
     pub is_sole_in_sync: PartitionPredicate,
-    /// Checks whether a partition is compacted.
     pub is_compacted: PartitionPredicate,
     /// The number of worker threads; `None` adapts it to the cores and the disks.
     pub threads: Option<NonZeroUsize>,
-}
-
-impl fmt::Debug for RetentionSpec {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("RetentionSpec")
-            .field("log_dirs", &self.log_dirs)
-            .field("selection", &self.selection)
-            .field("beside", &self.beside)
-            .finish_non_exhaustive()
-    }
 }
 
 /// The result of [`read_retention`].
@@ -140,17 +127,13 @@ pub(crate) fn read_retention_with_times<'a>(
         targets.extend(targets_of(spec, index, facts));
         let findings = facts.findings.iter().cloned();
         reading.findings.extend(findings.map(|finding| (facts.path.clone(), finding)));
-        let written = |name: &str| {
-            let stamp = facts.stamps.iter().find(|stamp| stamp.name == name);
-            stamp.map(|stamp| of_ns(stamp.mtime_ns))
-        };
         let times = CheckpointTimes {
-            high_watermarks: written("replication-offset-checkpoint"),
-            log_starts: written("log-start-offset-checkpoint"),
+            high_watermarks: written_at(facts, HIGH_WATERMARK_CHECKPOINT),
+            log_starts: written_at(facts, LOG_START_CHECKPOINT),
         };
         reading.checkpoints.insert(facts.path.clone(), times);
         let newest = facts.stamps.iter().map(|stamp| stamp.mtime_ns).max();
-        reading.newest_write = reading.newest_write.max(newest.map(of_ns));
+        reading.newest_write = reading.newest_write.max(newest.map(Timestamp::from_ns));
     }
     let is_live = spec.beside != LogDirUse::Nobody;
     let pace = match spec.beside {
@@ -165,29 +148,21 @@ pub(crate) fn read_retention_with_times<'a>(
         if !is_wanted() {
             return Err(EngineError::Cancelled);
         }
-        let Some(target) = targets.get(number) else {
-            return Ok(());
-        };
-        let path = target.log_dir.join(&target.dir_name);
-        let result = match storage.list(&path) {
-            Ok(listed) => {
-                let newest = listed.iter().map(|entry| entry.stat.mtime_ns).max();
-                let context = target.context.clone();
-                let dir = &target.log_dir;
-                let name = &target.dir_name;
-                let frontier = frontier(&context.topic_partition, name);
-                let log = log_facts(&files, dir, name, &listed, context, frontier, earlier.get(&(dir, name)).copied());
-                Ok((log, newest.map(of_ns)))
-            }
-            Err(error) => Err(error),
-        };
-        done.lock().unwrap_or_else(PoisonError::into_inner).push((number, result));
+        let Some(target) = targets.get(number) else { return Ok(()) };
+        let PartitionToRead { log_dir: dir, dir_name: name, context, .. } = target;
+        let result = storage.list(&dir.join(name)).map(|listed| {
+            let newest = listed.iter().map(|entry| entry.stat.mtime_ns).max();
+            let frontier = frontier(&context.topic_partition, name);
+            let earlier = earlier.get(&(dir, name)).copied();
+            (log_facts(&files, dir, name, &listed, context.clone(), frontier, earlier), newest.map(Timestamp::from_ns))
+        });
+        done.lock().unwrap_or_else(PoisonError::into_inner).push((number, target, result));
         Ok(())
     };
     volumes.for_each_log(&numbers, read)?;
     let mut done = done.into_inner().unwrap_or_else(PoisonError::into_inner);
-    done.order_by_key(|(number, _)| *number);
-    for (number, result) in done {
+    done.order_by_key(|(number, ..)| *number);
+    for (_, target, result) in done {
         match result {
             Ok(((log, written), newest)) => {
                 reading.newest_write = reading.newest_write.max(newest);
@@ -197,11 +172,8 @@ pub(crate) fn read_retention_with_times<'a>(
             // A running broker may have deleted or moved the partition.
             Err(error) if is_live && error.is_not_found() => {}
             Err(error) => {
-                if let Some(target) = targets.get(number) {
-                    let finding = Finding::of_error(FindingCode::Unreadable, Severity::Fatal, &error.file_error())
-                        .file(&target.dir_name);
-                    reading.findings.push((target.log_dir.clone(), finding));
-                }
+                let finding = Finding::of_error(FindingCode::Unreadable, Severity::Fatal, &error.file_error());
+                reading.findings.push((target.log_dir.clone(), finding.file(&target.dir_name)));
             }
         }
     }
@@ -236,8 +208,6 @@ fn targets_of<'a>(
 /// Collects a partition's inputs from the checkpoints and the metadata.
 fn context_of(spec: &RetentionSpec, facts: &DirFacts, partition: &TopicPartition, role: LogRole) -> LogContext {
     let point = facts.recovery_points.get(partition).unwrap_or(Offset::ZERO);
-    let mut stamps = facts.stamps.iter();
-    let cleaner_stamp = stamps.find(|stamp| stamp.name == CLEANER_CHECKPOINT);
     let is_compacted = (spec.is_compacted)(partition);
     let cleaner_offset = facts.cleaner_offsets.get(partition);
     let gaps = match spec.beside {
@@ -253,7 +223,7 @@ fn context_of(spec: &RetentionSpec, facts: &DirFacts, partition: &TopicPartition
         log_start_offset: facts.log_starts.get(partition),
         high_watermark: facts.high_watermarks.get(partition),
         cleaner_offset,
-        cleaner_written_at: cleaner_stamp.map(|stamp| of_ns(stamp.mtime_ns)),
+        cleaner_written_at: written_at(facts, CLEANER_CHECKPOINT),
         recovered_from: (facts.stop == StopState::Unclean).then_some(point),
         is_sole_in_sync: (spec.is_sole_in_sync)(partition),
         is_compacted,
@@ -263,8 +233,9 @@ fn context_of(spec: &RetentionSpec, facts: &DirFacts, partition: &TopicPartition
     }
 }
 
-fn of_ns(mtime_ns: i64) -> Timestamp {
-    Timestamp(mtime_ns.div_euclid(1_000_000))
+/// Returns when the file `name` in a log dir was last written.
+fn written_at(facts: &DirFacts, name: &str) -> Option<Timestamp> {
+    facts.stamps.iter().find(|stamp| stamp.name == name).map(|stamp| Timestamp::from_ns(stamp.mtime_ns))
 }
 
 #[cfg(test)]

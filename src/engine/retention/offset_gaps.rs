@@ -39,8 +39,7 @@ pub(super) fn without_compaction_gaps(
     mut search: GapSearch,
 ) -> GapSearch {
     if !search.gaps.is_empty() {
-        let with_len = |files: &FilesOfSegment| (files.base_offset, files.log.map_or(0, |stat| stat.len));
-        let segments: Vec<_> = group(listed).0.iter().map(with_len).collect();
+        let segments = sizes(&group(listed).0);
         let left = leftovers(listed.iter().map(|file| (&*file.name, file.stat.len)));
         search.gaps.retain(|gap| !is_compaction_gap(storage, dir, &segments, &left, gap.from));
     }
@@ -59,8 +58,7 @@ pub(in crate::engine) fn listed_gaps(listed: &[ListedEntry]) -> GapSearch {
 /// Checks, without reading a batch, whether the indexes of a suspect segment end too far before the next segment.
 pub(in crate::engine) fn indexes_end_early(storage: &dyn Storage, dir: &Path, listed: &[ListedEntry]) -> bool {
     let (groups, _) = group(listed);
-    let sizes: Vec<(Offset, u64)> =
-        groups.iter().map(|files| (files.base_offset, files.log.map_or(0, |stat| stat.len))).collect();
+    let sizes = sizes(&groups);
     let reaches_next = |number: usize| -> Option<bool> {
         let (base, len) = *sizes.get(number)?;
         let (next, _) = *sizes.get(number + 1)?;
@@ -82,6 +80,11 @@ pub(in crate::engine) fn indexes_end_early(storage: &dyn Storage, dir: &Path, li
     };
     let mut suspects = with_orphans(listed, &groups).chain(gap_suspects(&sizes));
     suspects.any(|number| reaches_next(number) != Some(true))
+}
+
+/// Returns the base offset and the length of each segment.
+fn sizes(groups: &[FilesOfSegment]) -> Vec<(Offset, u64)> {
+    groups.iter().map(|files| (files.base_offset, files.log.len)).collect()
 }
 
 fn is_swap(file: &ListedEntry) -> bool {
@@ -117,8 +120,7 @@ pub(in crate::engine) fn compacted_gaps(
     let (groups, _) = group(listed);
     let with_len = |base: Offset| {
         let at = groups.binary_search_by_key(&base, |files| files.base_offset);
-        let log = at.ok().and_then(|at| groups.get(at)?.log);
-        (base, log.map_or(0, |stat| stat.len))
+        (base, at.ok().and_then(|at| groups.get(at)).map_or(0, |files| files.log.len))
     };
     if listed.iter().any(is_swap) {
         return GapSearch::default();
@@ -171,16 +173,10 @@ impl LogFactsReader<'_> {
     /// Returns the gaps between segments. A segment with an unreadable end is skipped, and one whose end is too far
     /// from its last index entry is counted as unread.
     pub(super) fn gaps(&mut self, listed: &[ListedEntry], groups: &[FilesOfSegment], which: GapCheck) -> GapSearch {
-        let len = |group: &FilesOfSegment| group.log.map_or(0, |stat| stat.len);
-        let closed = groups.len().saturating_sub(1);
-        let sizes = groups.iter().map(|group| (group.base_offset, len(group)));
         let numbers: BTreeSet<usize> = match which {
             GapCheck::Unread => return GapSearch::default(),
-            GapCheck::Suspects => {
-                let sparse = gap_suspects(&sizes.collect::<Vec<_>>());
-                with_orphans(listed, groups).chain(sparse).collect()
-            }
-            GapCheck::All => (0..closed).collect(),
+            GapCheck::Suspects => with_orphans(listed, groups).chain(gap_suspects(&sizes(groups))).collect(),
+            GapCheck::All => (0..groups.len().saturating_sub(1)).collect(),
         };
         let mut search = GapSearch::default();
         search.gaps.extend(gap_at_start(listed));
@@ -201,7 +197,7 @@ impl LogFactsReader<'_> {
                 continue;
             };
             // A corrupt or torn segment is reported by recovery instead.
-            if tail.end.0 == len(group) && from < next.base_offset {
+            if tail.end.0 == group.log.len && from < next.base_offset {
                 search.gaps.push(OffsetGap { after: group.base_offset, from, to: next.base_offset });
             }
         }

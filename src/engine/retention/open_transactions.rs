@@ -114,7 +114,7 @@ impl LogFactsReader<'_> {
             Some((entry.producer_id, (first_offset, entry.timestamp)))
         });
         let open = OpenTransactions { since, by_producer: started.collect(), adds_new: false };
-        Some((open, Timestamp(written_ns.div_euclid(1_000_000))))
+        Some((open, Timestamp::from_ns(written_ns)))
     }
 
     /// Applies the later batches to `open`. Returns `None` if they are unreadable, or need more than `budget` bytes.
@@ -136,7 +136,7 @@ impl LogFactsReader<'_> {
             // Only a running broker's index is known to match its segment.
             let start = if self.files.is_live && skipped > 0 { self.search_index(group, indexed) } else { None };
             let start = start.map_or(0, |position| position.0);
-            let len = group.log.map_or(0, |stat| stat.len).saturating_sub(start);
+            let len = group.log.len.saturating_sub(start);
             let allowed = len.min(*budget);
             // New transactions can begin anywhere, so a part of the segment would prove nothing.
             if allowed < len && (open.adds_new || allowed == 0) {

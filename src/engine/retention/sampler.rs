@@ -18,7 +18,7 @@ use crate::format::file_name::{
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::Usage;
-use crate::plan::retention::{CheckpointTimes, SegmentFacts, TimeSource};
+use crate::plan::retention::{CheckpointTimes, SegmentFacts};
 use crate::plan::sample::{LogDirSample, LogTail, PartitionSample};
 use crate::plan::volumes::SegmentTimes;
 use crate::terms::{Offset, Order, Timestamp, TopicPartition, limits};
@@ -126,7 +126,7 @@ fn take_turns(partitions: &mut [TrackedPartition], pass: &SamplePass<'_>, open: 
 }
 
 fn modified(stat: &FileStat) -> Timestamp {
-    Timestamp(stat.mtime_ns.div_euclid(1_000_000))
+    Timestamp::from_ns(stat.mtime_ns)
 }
 
 /// The last readable version of a checkpoint file.
@@ -211,8 +211,8 @@ impl TrackedPartition {
             read_in: pass.number,
             has_unread_tail: false,
             is_settled,
-            active: groups.last().and_then(|group| Some((reader.path(group.base_offset, FileKind::Log), group.log?))),
-            writes: groups.iter().filter_map(|group| Some(write_of(group.base_offset.0, &group.log?))).collect(),
+            active: groups.last().map(|group| (reader.path(group.base_offset, FileKind::Log), group.log)),
+            writes: groups.iter().map(|group| write_of(group.base_offset.0, &group.log)).collect(),
             sample: PartitionSample {
                 usage,
                 partition,
@@ -251,7 +251,10 @@ impl TrackedPartition {
             *last = write_of(last.base_offset, &new);
         }
         if let Some(last) = self.sample.segments.last_mut() {
-            *last = unread(last.base_offset, &new, last.freed.saturating_add(added.allocated));
+            let allocated = last.freed.saturating_add(added.allocated);
+            let base_offset = last.base_offset;
+            let files = FilesOfSegment { base_offset, log: new, index: None, time_index: None, allocated };
+            *last = files.unread(files.written_at());
         }
         (self.sample.tail, self.has_unread_tail) = (None, true);
         true
@@ -282,7 +285,7 @@ fn read_segments(
     let mut tail = None;
     let active_before = before.and_then(|before| before.sample.segments.last()).map(|segment| segment.base_offset);
     for (index, files) in groups.iter().enumerate() {
-        let Some(log) = &files.log else { continue };
+        let log = &files.log;
         let base = files.base_offset;
         let is_active = index + 1 == groups.len();
         let may_be_preallocated = is_active && holes(log) > 0;
@@ -294,11 +297,11 @@ fn read_segments(
                 tail = if is_active { before.and_then(|before| before.sample.tail) } else { None };
                 SegmentFacts { allocated: log.allocated, freed: files.allocated, ..*known }
             }
-            _ if !may_be_preallocated && before.is_none() => unread(base, log, files.allocated),
+            _ if !may_be_preallocated && before.is_none() => files.unread(files.written_at()),
             _ => {
                 let max_bytes = if may_be_preallocated { MAX_WALK_BYTES } else { MAX_SAMPLED_BYTES };
                 let Ok(headers) = reader.tail_within(files, method, max_bytes) else {
-                    segments.push(unread(base, log, files.allocated));
+                    segments.push(files.unread(files.written_at()));
                     continue;
                 };
                 tail = match headers {
@@ -317,17 +320,6 @@ fn read_segments(
         });
     }
     (segments, tail)
-}
-
-fn unread(base_offset: Offset, log: &FileStat, freed: u64) -> SegmentFacts {
-    SegmentFacts {
-        base_offset,
-        bytes: log.len,
-        allocated: log.allocated,
-        freed,
-        largest_timestamp: modified(log),
-        time_source: TimeSource::FileTime,
-    }
 }
 
 fn holes(log: &FileStat) -> u64 {

@@ -139,7 +139,7 @@ impl LogFactsReader<'_> {
         let mut newest = self.newest_from(&segment, start)?;
         // Timestamps need not rise. Once the index is proved wrong, any batch can be the newest.
         let is_index_wrong = newest > segment.largest_timestamp;
-        if is_index_wrong && start > 0 && frontier.has_expired(newest) && !frontier.has_expired(written_at(group)) {
+        if is_index_wrong && start > 0 && frontier.has_expired(newest) && !frontier.has_expired(group.written_at()) {
             newest = self.newest_from(&segment, 0)?;
         }
         if frontier.has_expired(newest) {
@@ -187,23 +187,18 @@ impl LogFactsReader<'_> {
     }
 }
 
-fn written_at(group: &FilesOfSegment) -> Timestamp {
-    Timestamp(group.log.map_or(0, |log| log.mtime_ns.div_euclid(1_000_000)))
-}
-
 /// Checks whether the modification time of a segment fails to confirm the timestamp that Kafka uses.
 fn is_doubtful(frontier: Frontier<'_>, group: &FilesOfSegment, segment: &SegmentFacts) -> bool {
     let assumed = segment.largest_timestamp;
     if !frontier.has_expired(assumed) {
-        return written_at(group).0.saturating_sub(assumed.0) > CLOCK_SKEW_MS;
+        return group.written_at().0.saturating_sub(assumed.0) > CLOCK_SKEW_MS;
     }
-    assumed == Timestamp(0) || segment.time_source == TimeSource::FileTime || !frontier.has_expired(written_at(group))
+    assumed == Timestamp(0) || segment.time_source == TimeSource::FileTime || !frontier.has_expired(group.written_at())
 }
 
 /// Checks whether a time index was cut inside an entry, or was not trimmed.
 fn has_impossible_size(group: &FilesOfSegment) -> bool {
-    let (Some(index), Some(log)) = (group.time_index, group.log) else {
-        return false;
-    };
-    !index.len.is_multiple_of(time_index::ENTRY_LEN as u64) || index.len > log.len || index.len == PREALLOCATED_LEN
+    let Some(index) = group.time_index else { return false };
+    let is_torn = !index.len.is_multiple_of(time_index::ENTRY_LEN as u64);
+    is_torn || index.len > group.log.len || index.len == PREALLOCATED_LEN
 }

@@ -13,7 +13,7 @@ use crate::host::{BrokerCandidate, TopicSettings};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::{
     ConfigKey, ConfigLevels, ConfigPhase, ConfigSource, EffectiveSetting, InvalidConfig, LogConfig, MetadataImage,
-    ReportedConfig, SettingsTable, misplaced_keys,
+    ReportedConfig, SettingsTable, misplaced_broker_keys, misplaced_keys,
 };
 use crate::plan::retention::{BrokerRules, cleaner_map_keys};
 use crate::settings::Overrides;
@@ -29,9 +29,9 @@ pub(crate) struct EffectiveConfig {
     broker_id: Option<i32>,
     version: KafkaVersion,
     /// The values in effect, as reported by a running broker.
-    reported: ReportedSettings,
+    pub(super) reported: ReportedSettings,
     /// Whether `reported` is derived from the answers of other brokers.
-    from_other_brokers: bool,
+    pub(super) from_other_brokers: bool,
     has_server_properties: bool,
     /// Whether `server.properties` has changes that the running broker may not use.
     pub(super) has_unknown_edits: bool,
@@ -60,8 +60,8 @@ impl EffectiveConfig {
 
     /// Adds the settings that the running broker reports. They take precedence over all other levels.
     #[must_use]
-    pub(crate) fn with_reported(self, told: ReportedSettings) -> Self {
-        Self { reported: told, ..self }
+    pub(crate) fn with_reported(self, reported: ReportedSettings) -> Self {
+        Self { reported, ..self }
     }
 
     /// Leaves out the edits of `server.properties` that the running broker has not read.
@@ -70,7 +70,8 @@ impl EffectiveConfig {
         match edits {
             ConfigEdits::Unchanged => {}
             ConfigEdits::Unknown => {
-                (self.has_server_properties, self.has_unknown_edits) = (false, true);
+                self.has_server_properties = false;
+                self.has_unknown_edits = true;
             }
             ConfigEdits::Compared { in_effect, .. } => self.server_properties = in_effect,
         }
@@ -91,7 +92,7 @@ impl EffectiveConfig {
     #[must_use]
     pub(crate) fn with_other_brokers(self, answers: &ReportedSettings) -> Self {
         let local = SettingsTable::new(&self.levels(""), BTreeMap::new(), ReportedSettings::new()).of("");
-        let mut told = ReportedSettings::new();
+        let mut reported = ReportedSettings::new();
         for (topic, answers) in answers {
             // A dynamic config of the other broker hides the cluster-wide default, which only the metadata log then has.
             let hides = |answer: &ReportedConfig| answer.source == ConfigSource::Broker;
@@ -105,21 +106,9 @@ impl EffectiveConfig {
                 let in_file = self.named.get(topic).is_some_and(|named| named.contains_key(key));
                 (!(is_assumed && in_file)).then(|| (key.clone(), value))
             });
-            told.insert(topic.clone(), in_effect.collect());
+            reported.insert(topic.clone(), in_effect.collect());
         }
-        Self { reported: told, from_other_brokers: true, ..self }
-    }
-
-    pub(crate) fn live_settings(&self) -> &ReportedSettings {
-        &self.reported
-    }
-
-    pub(crate) fn has_live_settings(&self, topic: &str) -> bool {
-        self.reported.contains_key(topic)
-    }
-
-    pub(crate) fn is_from_other_brokers(&self) -> bool {
-        self.from_other_brokers
+        Self { reported, from_other_brokers: true, ..self }
     }
 
     pub(crate) fn has_server_properties(&self) -> bool {
@@ -148,7 +137,7 @@ impl EffectiveConfig {
         let live = self.reported.get(topic).into_iter().flatten();
         in_image
             .chain(self.named.get(topic).into_iter().flat_map(pairs))
-            .chain(live.map(|(key, told)| (key.as_str(), told.value.as_str())))
+            .chain(live.map(|(key, setting)| (key.as_str(), setting.value.as_str())))
             .filter(|(key, _)| key.starts_with(prefix))
             .collect()
     }
@@ -173,9 +162,7 @@ impl EffectiveConfig {
             }
         }
         for (topic, named) in &self.named {
-            let named = named.iter();
-            let named = named.map(|(key, value)| (key.clone(), value.clone()));
-            overrides.entry(topic.clone()).or_default().extend(named);
+            overrides.entry(topic.clone()).or_default().extend(named.clone());
         }
         let mut reported = self.reported.clone();
         if self.from_other_brokers {
@@ -221,10 +208,7 @@ impl EffectiveConfig {
             let fixed = self.server_properties.get(key).map(String::as_str);
             own.or(of_all).or(fixed).map(str::trim)
         };
-        let whole = |key: &str, default: i64| {
-            let value = text(key).and_then(|text| text.parse().ok());
-            value.unwrap_or(default)
-        };
+        let whole = |key: &str, default: i64| text(key).and_then(|text| text.parse().ok()).unwrap_or(default);
         let load = text("log.cleaner.io.buffer.load.factor").and_then(|text| text.parse().ok());
         cleaner_map_keys(
             whole("log.cleaner.dedupe.buffer.size", 128 << 20),
@@ -260,10 +244,9 @@ impl EffectiveConfig {
             let is_named =
                 |error: &InvalidConfig| named.is_some_and(|named| named.get(error.key) == Some(&error.value));
             if let Some(error) = self.of(topic).1.filter(|error| !is_named(error)) {
-                findings.push(finding(format!("topic {topic}: {error}. Kafka's defaults were used instead.")).next(
-                    "Set a valid value, or pass the topic's settings with --topic-config \
-                             FILE.",
-                ));
+                let text = format!("topic {topic}: {error}. Kafka's defaults were used instead.");
+                let next = "Set a valid value, or pass the topic's settings with --topic-config FILE.";
+                findings.push(finding(text).next(next));
             }
             let mut valid = named.cloned().unwrap_or_default();
             valid.retain(|key, _| ConfigKey::why_not_a_topic_key(key).is_none());
@@ -272,11 +255,8 @@ impl EffectiveConfig {
                 findings.push(finding(format!("topic {topic}: {text}")));
             }
         }
-        for text in
-            crate::metadata::misplaced_broker_keys(self.image.as_deref(), self.broker_id, &self.server_properties)
-        {
-            findings.push(finding(text));
-        }
+        let of_broker = misplaced_broker_keys(self.image.as_deref(), self.broker_id, &self.server_properties);
+        findings.extend(of_broker.into_iter().map(finding));
         findings
     }
 }

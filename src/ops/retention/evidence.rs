@@ -174,11 +174,11 @@ impl<'a> TopicSources<'a> {
     }
 
     fn is_live(&self) -> bool {
-        self.config.has_live_settings(self.topic)
+        self.config.reported.contains_key(self.topic)
     }
 
     fn by_this_broker(&self) -> bool {
-        self.is_live() && !self.config.is_from_other_brokers()
+        self.is_live() && !self.config.from_other_brokers
     }
 
     fn in_intact_metadata(&self) -> bool {
@@ -240,15 +240,9 @@ impl<'a> TopicSources<'a> {
             size_known: no_limits_apply || is_unlimited || self.is_known(log.size_setting()),
             policy: self.policy(log, looks_compacted),
             compaction_lag_known: self.is_known(&log.config.min_compaction_lag_ms),
-            may_have_remote_data: false,
-            uploaded_until: None,
-            late_write: None,
             cleaner_died: log.limits.evidence.cleaner_died,
-            kept: None,
-            missing_for_copy: 0,
-            missing_without_delay: 0,
-            cleaner_change: None,
-            from_other_brokers: self.is_live() && self.config.is_from_other_brokers(),
+            from_other_brokers: self.is_live() && self.config.from_other_brokers,
+            ..RetentionEvidence::COMPLETE
         }
     }
 
@@ -300,10 +294,7 @@ struct TieringSigns {
 impl TieringSigns {
     fn find(host: &Host, config: &EffectiveConfig) -> Self {
         let on_disk = topics_on_disk(&host.log_dirs);
-        let topic = |name: &str| {
-            let is_here = on_disk.contains(name);
-            is_here.then(|| format!("a log dir holds {name}"))
-        };
+        let topic = |name: &str| on_disk.contains(name).then(|| format!("a log dir holds {name}"));
         let mut caches = host.log_dirs.iter().map(|dir| dir.join(INDEX_CACHE));
         let cache = caches.find(|path| path.symlink_metadata().is_ok());
         let enabled = config.broker_rules().remote_storage;

@@ -46,14 +46,11 @@ pub(super) fn report_hanging(
         let facts = &mut log.facts;
         let is_overdue =
             |transaction: &OpenTransaction| observed.0.saturating_sub(transaction.timestamp.0) > max_timeout;
-        let open = facts.open_transaction.filter(is_overdue);
         let is_alive = live.is_some_and(|live| live.transactions.alive.contains(&facts.topic_partition));
         if facts.role != LogRole::Current || is_alive {
             continue;
         }
-        let Some(open) = open else {
-            continue;
-        };
+        let Some(open) = facts.open_transaction.filter(is_overdue) else { continue };
         let partition = &facts.topic_partition;
         let start = open.first_offset;
         let text = hanging_text(&open, log.limits.policy.compacts(), host.now);

@@ -13,13 +13,13 @@ use super::hanging::report_hanging;
 use super::{EffectiveConfig, Unsure};
 use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
 use crate::engine::{
-    AgeCheck, EndNeed, Frontier, LogDirUse, Reading, RemoteLogsRequest, RetentionSpec, read_lineage, read_remote_logs,
+    AgeCheck, EndNeed, Frontier, Reading, RemoteLogsRequest, RetentionSpec, read_lineage, read_remote_logs,
     read_retention_with_times,
 };
+use crate::host::Host;
 use crate::host::launch::log_of_process;
 use crate::host::topics::overruled;
 use crate::host::zookeeper::ZooKeeperReading;
-use crate::host::{Host, HostBrokerState};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::metadata::{ConfigKey, LogConfig, MetadataImage, SettingsTable};
 use crate::observe::ProcessIdentity;
@@ -218,11 +218,10 @@ pub(crate) fn read_logs(
     let settings = Arc::new(config.table());
     add_late_writes(&mut logs, &write_times, &reading.checkpoints, &settings);
     let file = topics.file.iter();
-    let overruled = file.flat_map(|file| overruled(file, config.live_settings()));
+    let overruled = file.flat_map(|file| overruled(file, &config.reported));
     let has_files = topics.image.is_some() || is_named;
     let has_no_overrides = live.is_none() && !has_files;
     let settings_refused = live.and_then(|live| settings_refused(live, has_files));
-    let metadata = topics.image.as_ref().map(|image| image.timestamp);
     let mut findings: Vec<(Option<PathBuf>, Finding)> = topics
         .findings
         .iter()
@@ -238,8 +237,7 @@ pub(crate) fn read_logs(
         .collect();
     findings.extend(cleaner.died.map(|cause| (None, dead_cleaner(&cause))));
     findings.extend(reading.findings.into_iter().map(|(dir, finding)| (Some(dir), finding)));
-    let mut retention =
-        HostRetention { logs, broker, now: context.now, is_served: host.broker_state != HostBrokerState::Down };
+    let mut retention = HostRetention { logs, broker, now: context.now, is_served: !host.broker_state.is_down() };
     report_hanging(context, &config, live, &mut retention, reading.newest_write);
     Ok(HostLogs {
         host: retention,
@@ -248,7 +246,15 @@ pub(crate) fn read_logs(
         settings_source: live.map_or_else(|| topics.source.clone(), ReportedLogs::source),
         unsure: assessment.unsure,
         settings,
-        sources: FactSources { from_zookeeper: topics.is_zookeeper, ..sources(live, reading.checkpoints, metadata) },
+        sources: FactSources {
+            asked: live.map(|live| live.at),
+            silence: None,
+            log_starts: live.map_or_default(ReportedLogs::partitions_with_log_start),
+            settings: live.map_or_default(ReportedLogs::topics_with_configs),
+            checkpoints: reading.checkpoints,
+            metadata: topics.image.as_ref().map(|image| image.timestamp),
+            from_zookeeper: topics.is_zookeeper,
+        },
     })
 }
 
@@ -324,8 +330,7 @@ fn retained_log(
 
 /// Records whether the log cleaner has died, or has marked the partition as uncleanable.
 fn with_cleaner_error(mut log: RetainedLog, cleaner: &CleanerLog) -> RetainedLog {
-    let mut given_up = cleaner.given_up.iter();
-    let found = given_up.find(|of| of.partition == log.facts.topic_partition);
+    let found = cleaner.given_up.iter().find(|of| of.partition == log.facts.topic_partition);
     log.limits.cleaner_gave_up = found.is_some();
     log.limits.evidence.cleaner_died = cleaner.died.is_some();
     log.gave_up = found.map(|of| CleanerGaveUp { at: of.at.clone(), cause: of.cause.clone() });
@@ -350,8 +355,7 @@ fn add_late_writes(
 ) {
     let mut uses_broker_time = BTreeMap::new();
     for (log, written) in logs.iter_mut().zip(write_times) {
-        let alive = checkpoints.get(&log.facts.log_dir);
-        let alive = alive.and_then(|times| times.high_watermarks);
+        let alive = checkpoints.get(&log.facts.log_dir).and_then(|times| times.high_watermarks);
         let late = alive.and_then(|at| LateWrite::find(log, written, at));
         let topic = &log.facts.topic_partition.topic;
         let is_late = late.is_some()
@@ -372,7 +376,7 @@ fn retention_spec(
     RetentionSpec {
         log_dirs: host.log_dirs.clone(),
         selection,
-        beside: beside(context, &host.broker_state),
+        beside: host.broker_state.beside(context),
         is_sole_in_sync: Arc::new(move |partition| asked.is_sole_in_sync(partition)),
         is_compacted: Arc::new(move |partition| {
             let topic = &partition.topic;
@@ -381,33 +385,6 @@ fn retention_spec(
             *known.entry(topic.clone()).or_insert_with(compacts)
         }),
         threads: context.settings.threads.as_ref().map(|threads| threads.value),
-    }
-}
-
-/// Returns the source of each kind of fact.
-fn sources(
-    live: Option<&ReportedLogs>,
-    checkpoints: BTreeMap<PathBuf, CheckpointTimes>,
-    metadata: Option<Timestamp>,
-) -> FactSources {
-    FactSources {
-        asked: live.map(|live| live.at),
-        silence: None,
-        log_starts: live.map_or_default(ReportedLogs::partitions_with_log_start),
-        settings: live.map_or_default(ReportedLogs::topics_with_configs),
-        checkpoints,
-        metadata,
-        from_zookeeper: false,
-    }
-}
-
-/// Returns whether a broker may be using the log dirs, which limits the read rate.
-fn beside(context: &Context, broker_state: &HostBrokerState) -> LogDirUse {
-    match broker_state {
-        HostBrokerState::Down => LogDirUse::Nobody,
-        HostBrokerState::Running { .. } | HostBrokerState::Unknown { .. } => {
-            LogDirUse::LiveBroker { bytes_per_second: Some(context.settings.live_read_rate.value) }
-        }
     }
 }
 
@@ -525,11 +502,10 @@ async fn uploaded_by(
         Some(EpochRequest { partition: partition.clone(), epoch: local.epochs.last()?.epoch })
     });
     let latest_epochs: Vec<_> = latest_epochs.collect();
-    let uploaded = client.last_tiered_offsets(leader, &partitions).await;
-    let ends = client.epoch_ends(leader, &latest_epochs).await;
-    let ends = ends.unwrap_or_default();
-    let uploaded = uploaded.unwrap_or_default().into_iter();
+    let uploaded = client.last_tiered_offsets(leader, &partitions).await.unwrap_or_default();
+    let ends = client.epoch_ends(leader, &latest_epochs).await.unwrap_or_default();
     uploaded
+        .into_iter()
         .filter_map(|(partition, last)| {
             let end = ends.get(&partition)?.ok()?;
             let local = replicas.get(&partition)?;

@@ -6,17 +6,16 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::disk::{
-    DiskEntryKind, DiskError, FileStat, ListedEntry, RealStorage, Storage, Volume, VolumeSpace, pool_of,
-};
+use crate::disk::{DiskEntryKind, DiskError, FileStat, ListedEntry, RealStorage, Storage, Volume, pool_of};
 use crate::format::file_name::{DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
-
 use crate::host::Host;
 use crate::log::UsageKind;
 use crate::plan::volumes::{
-    MIN_PREALLOCATED, MIN_WRITING_MS, Quota, ReplicaLoad, SegmentTimes, SpaceFacts, UsageCause, VolumeLoad,
+    MIN_PREALLOCATED, MIN_WRITING_MS, Quota, ReplicaLoad, SegmentTimes, UsageCause, VolumeLoad,
 };
 use crate::terms::{Order, Timestamp, TopicPartition};
+
+pub(crate) use crate::engine::volumes::space_of;
 
 /// Kafka writes its high watermarks this often by default, in ms.
 const CHECKPOINT_MS: i64 = 5_000;
@@ -37,18 +36,6 @@ struct ReplicaDir {
 pub(super) struct ListedVolume {
     pub(super) load: VolumeLoad,
     dirs: Vec<ReplicaDir>,
-}
-
-/// Returns the size and the free space of the volume of `dir`.
-pub(crate) fn space_of(dir: &Path) -> Option<SpaceFacts> {
-    let space = VolumeSpace::of(dir).ok()?;
-    Some(SpaceFacts {
-        total: space.total,
-        free: space.free_user,
-        free_root: space.free_root,
-        inodes: space.inodes,
-        free_inodes: space.free_inodes,
-    })
 }
 
 impl ListedVolume {
@@ -214,7 +201,7 @@ fn preallocated(stat: &FileStat) -> u64 {
 }
 
 fn modified(stat: &FileStat) -> Timestamp {
-    Timestamp(stat.mtime_ns.div_euclid(1_000_000))
+    Timestamp::from_ns(stat.mtime_ns)
 }
 
 /// With `log.preallocate`, a segment is longer than what was written to it.

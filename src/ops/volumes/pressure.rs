@@ -68,7 +68,7 @@ const CLOSING_MS: u64 = 3_000;
 
 /// Returns the state of each volume, worst first. It is read once for a host.
 pub(crate) fn pressures(context: &Context, host: &Host) -> Vec<Pressure> {
-    read_pressures(context, host, Examine::IfTight)
+    host.remembered_pressures(|| worst_first(&read_volumes(context, host, Examine::IfTight, false)))
 }
 
 /// Works like [`pressures`], for a caller that has seen the end of the startup, which the ports do not always show.
@@ -81,13 +81,8 @@ pub(crate) fn pressure_on(context: &Context, host: &Host, dir: &Path) -> Option<
     pressures(context, host).into_iter().find(|pressure| pressure.holds(dir))
 }
 
-/// Works like [`pressures`]. The first call for a host decides what is examined.
-fn read_pressures(context: &Context, host: &Host, examine: Examine) -> Vec<Pressure> {
-    host.remembered_pressures(|| worst_first(&read_volumes(context, host, examine, false)))
-}
-
-/// Works like [`read_pressures`], and also returns the last day of each volume. That costs one index file for each
-/// partition that was written in that day.
+/// Works like [`pressures`], and also returns the last day of each volume. That costs one index file for each
+/// partition that was written in that day. The first call for a host decides what is examined.
 pub(crate) fn read_pressures_and_past(context: &Context, host: &Host, examine: Examine) -> (Vec<Pressure>, Vec<Past>) {
     let mut read = None;
     let pressures = host.remembered_pressures(|| worst_first(read.insert(read_volumes(context, host, examine, false))));
@@ -274,17 +269,13 @@ fn add_limits(volumes: &mut [ListedVolume], host: &Host, topics: &TopicSettings)
     let mut by_topic = BTreeMap::new();
     for volume in volumes {
         // The cleaner's log is read only for a volume whose writes matter.
-        let space = volume.load.space;
-        let is_at_risk = space.used_percent() >= NEARLY_FULL || !volume.load.busiest().is_empty();
+        let is_at_risk = volume.load.space.used_percent() >= NEARLY_FULL || !volume.load.busiest().is_empty();
         for (partition, replica) in volume.replicas().filter(|(_, replica)| replica.cause != UsageCause::Move) {
             let topic = partition.topic.as_str();
             replica.limits = *by_topic.entry(topic).or_insert_with(|| limits_of(topic));
             let is_given_up =
                 || cleaner.died.is_some() || cleaner.given_up.iter().any(|given_up| given_up.partition == *partition);
-            if is_at_risk
-                && replica.limits.is_some_and(|limits| limits.is_compacted)
-                && (!broker.cleaner_enabled || is_given_up())
-            {
+            if is_at_risk && replica.is_compacted() && (!broker.cleaner_enabled || is_given_up()) {
                 replica.cause = UsageCause::DeadCleaner(topic.to_owned());
                 replica.limits = Some(SizeLimits::NONE);
             }
@@ -318,16 +309,12 @@ fn add_replication(volume: &mut ListedVolume, image: &MetadataImage, broker: i32
 /// in the last minute.
 fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: &Host, image: &Arc<MetadataImage>) {
     let since = Some(Timestamp(volume.load.now.0.saturating_sub(60_000)));
-    if !volume
-        .load
-        .busiest()
-        .iter()
-        .any(|replica| replica.replication == ReplicationState::CatchingUp && replica.written_at() > since)
-    {
+    let is_catching_up = |replica: &ReplicaLoad| replica.replication == ReplicationState::CatchingUp;
+    if !volume.load.busiest().iter().any(|replica| is_catching_up(replica) && replica.written_at() > since) {
         return;
     }
     let mut wanted = ByLeader::new();
-    for (partition, _) in volume.replicas().filter(|(_, replica)| replica.replication == ReplicationState::CatchingUp) {
+    for (partition, _) in volume.replicas().filter(|(_, replica)| is_catching_up(replica)) {
         if let Some(leader) = image.partition(partition).and_then(|state| state.leader) {
             wanted.entry(leader).or_default().push(partition.clone());
         }
@@ -345,9 +332,7 @@ fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: &Host, imag
     };
     // The caller may be a task of another runtime. Without an answer, nothing shows that the catch-up will not fit.
     let _ = std::thread::scope(|scope| scope.spawn(ask).join());
-    for (partition, replica) in
-        volume.replicas().filter(|(_, replica)| replica.replication == ReplicationState::CatchingUp)
-    {
+    for (partition, replica) in volume.replicas().filter(|(_, replica)| is_catching_up(replica)) {
         if let Some(answer) = sizes.get(partition) {
             let segments = replica.segments.iter();
             let segments: Vec<_> = segments
@@ -389,11 +374,8 @@ fn add_outage(volume: &mut ListedVolume, host: &Host) {
     for (partition, replica) in volume.replicas() {
         // A leader that has had no write since the stop, or in the shortest window, may only be waiting for this replica.
         let has_grown = |sizes: &&Vec<(Timestamp, u64)>| {
-            let since = sizes
-                .iter()
-                .position(|sample| sample.0 > stop)
-                .unwrap_or(usize::MAX)
-                .min(sizes.len().saturating_sub(2));
+            let after_stop = sizes.iter().position(|(at, _)| *at > stop).unwrap_or(usize::MAX);
+            let since = after_stop.min(sizes.len().saturating_sub(2));
             sizes.get(since).map(|sample| sample.1) < sizes.last().map(|sample| sample.1)
         };
         replica.leader =
@@ -448,9 +430,8 @@ async fn read_sizes(client: &Client, wanted: &ByLeader, windows: &[i64], sizes: 
 }
 
 fn add_cleaner_progress(volume: &mut ListedVolume, disk: &dyn Storage) {
-    let is_compacted = |replica: &&mut ReplicaLoad| replica.limits.is_some_and(|limits| limits.is_compacted);
     let mut replicas = volume.load.busiest();
-    replicas.retain(is_compacted);
+    replicas.retain(|replica| replica.is_compacted());
     let log_dirs: BTreeSet<&Path> = replicas.iter().filter_map(|replica| replica.path.parent()).collect();
     let first_dirty: HashMap<PathBuf, Offset> =
         log_dirs.into_iter().flat_map(|dir| cleaner_checkpoint(disk, dir)).collect();
@@ -482,8 +463,7 @@ fn add_key_samples(volume: &mut ListedVolume, host: &Host) {
     let load = &mut volume.load;
     let least = load.space.total / NOTABLE_TOPIC_DIVISOR;
     let mut sizes: BTreeMap<UsageCause, u64> = BTreeMap::new();
-    for replica in load.busiest().into_iter().filter(|replica| replica.limits.is_some_and(|limits| limits.is_compacted))
-    {
+    for replica in load.busiest().into_iter().filter(|replica| replica.is_compacted()) {
         *sizes.entry(replica.cause.clone()).or_default() += replica.log_bytes();
     }
     let mut topics: Vec<_> = sizes.into_iter().filter(|(_, bytes)| *bytes >= least).collect();

@@ -116,14 +116,8 @@ pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -
     facts
 }
 
-fn listable(facts: &[VolumeFacts]) -> Vec<PathBuf> {
-    let is_there =
-        |facts: &&VolumeFacts| !facts.problems.iter().any(|problem| matches!(problem, DirProblem::Missing { .. }));
-    facts.iter().filter(is_there).map(|facts| facts.dir.clone()).collect()
-}
-
 /// Returns the usage samples of earlier runs, and stores a new one if the state dir is writable.
-pub(crate) fn samples(context: &Context, facts: &[VolumeFacts], now: Timestamp) -> Vec<UsedSample> {
+fn samples(context: &Context, facts: &[VolumeFacts], now: Timestamp) -> Vec<UsedSample> {
     let Some(state_dir) = &context.settings.state_dir else {
         return Vec::new();
     };
@@ -208,13 +202,11 @@ impl FailureLog {
         };
         let last = open.reader.last_time();
         let zone = last.zip(open.tail.written_at().ok()).map_or(0, |(last, written)| LineTime::zone_of(last, written));
-        dir_failures(&open.startups)
-            .into_iter()
-            .map(|failure| {
-                let at = Timestamp(failure.at.0.saturating_sub(zone));
-                (failure, at)
-            })
-            .collect()
+        let with_time = |failure: DirFailure| {
+            let at = Timestamp(failure.at.0.saturating_sub(zone));
+            (failure, at)
+        };
+        dir_failures(&open.startups).into_iter().map(with_time).collect()
     }
 }
 
@@ -238,34 +230,32 @@ impl Walk {
 
     /// Counts all files. `progress` is called after each dir, and can stop the walk.
     pub(crate) fn run(&mut self, disk: &dyn Storage, mut progress: impl FnMut(&Self) -> ControlFlow<()> + Send) {
-        let dirs = listable(&self.facts);
+        let listable = self.facts.iter().filter(|facts| !facts.is_missing());
+        let dirs: Vec<PathBuf> = listable.map(|facts| facts.dir.clone()).collect();
         let stop = AtomicBool::new(false);
-        survey(disk, &dirs, self.at, &stop, |event| {
-            self.add(&dirs, event);
+        survey(disk, &dirs, self.at, &stop, |index, event| {
+            self.add(dirs.get(index), event);
             if progress(self).is_break() {
                 stop.store(true, Ordering::Relaxed);
             }
         });
         for facts in &mut self.facts {
-            let is_missing = |problem: &DirProblem| matches!(problem, DirProblem::Missing { .. });
             facts.usage.logs.order_by(|a, b| a.name.cmp(&b.name));
-            facts.usage.is_whole |= !facts.problems.iter().any(is_missing);
+            facts.usage.is_whole |= !facts.is_missing();
         }
     }
 
-    fn add(&mut self, dirs: &[PathBuf], event: SurveyEvent) {
-        let (SurveyEvent::Begun { dir, .. } | SurveyEvent::Failed { dir, .. } | SurveyEvent::Log { dir, .. }) = &event;
-        let dir = dirs.get(*dir);
+    fn add(&mut self, dir: Option<&PathBuf>, event: SurveyEvent) {
         let Some(facts) = self.facts.iter_mut().find(|facts| Some(&facts.dir) == dir) else {
             return;
         };
         match event {
-            SurveyEvent::Begun { usage, logs, .. } => {
+            SurveyEvent::Begun { usage, logs } => {
                 self.total += logs as u64;
                 facts.usage = usage;
             }
-            SurveyEvent::Failed { cause, .. } => facts.problems.push(DirProblem::Missing { cause }),
-            SurveyEvent::Log { usage, .. } => {
+            SurveyEvent::Failed(cause) => facts.problems.push(DirProblem::Missing { cause }),
+            SurveyEvent::Log(usage) => {
                 self.done += 1;
                 facts.usage.logs.push(*usage);
             }

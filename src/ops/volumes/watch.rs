@@ -288,13 +288,8 @@ fn with_read_ahead(replicas: &[Ends], date: impl FnOnce(&dyn Fn(&ReplicaLoad, i6
         let (group, times) = groups.get(at / MAX_WAITING)?;
         let read =
             || map_while_waiting(group, |(dir, ends)| ends.map(|end| end.map(|base| (base, record_times(dir, base)))));
-        times
-            .get_or_init(read)
-            .get(at % MAX_WAITING)?
-            .iter()
-            .flatten()
-            .find(|dated| dated.0 == base_offset)
-            .map(|dated| dated.1)
+        let ends = times.get_or_init(read).get(at % MAX_WAITING)?;
+        ends.iter().flatten().find(|(base, _)| *base == base_offset).map(|(_, times)| *times)
     };
     date(&|replica, base| {
         let mut times = read_ahead(&replica.path, base).unwrap_or_else(|| record_times(&replica.path, base))?;

@@ -22,7 +22,7 @@ const ADVISED_LAG_MS: i64 = 3_600_000;
 
 /// The part of a compacted log that a segment is in. The parts follow each other in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum CompactedPart {
+enum CompactedPart {
     /// The cleaner's checkpoint is at or after the end of the segment.
     Cleaned,
     /// The segment is closed, and the cleaner has not finished it.
@@ -32,10 +32,8 @@ pub(crate) enum CompactedPart {
 }
 
 impl CompactedPart {
-    pub(crate) const ALL: [Self; 3] = [Self::Cleaned, Self::Dirty, Self::Active];
-
     /// Returns the part that segment `index` is in.
-    pub(crate) fn of(log: &LogFacts, dirty: &DirtyPart, index: usize) -> Self {
+    fn of(log: &LogFacts, dirty: &DirtyPart, index: usize) -> Self {
         match log.segments.get(index + 1) {
             None => Self::Active,
             Some(next) if next.base_offset <= dirty.first_dirty => Self::Cleaned,
@@ -63,14 +61,6 @@ impl PartBytes {
             }
         }
         parts
-    }
-
-    pub(crate) fn get(self, part: CompactedPart) -> u64 {
-        match part {
-            CompactedPart::Cleaned => self.cleaned,
-            CompactedPart::Dirty => self.dirty,
-            CompactedPart::Active => self.active,
-        }
     }
 }
 

@@ -4,10 +4,11 @@
 //! It simulates Kafka's retention passes, to find how many of the oldest segments each rule deletes. It also predicts
 //! which segments the log cleaner compacts next (`LogCleanerManager.grabFilthiestCompactedLog`, `cleanableOffsets`).
 
-use super::facts::LogFacts;
+use super::facts::{LogFacts, SegmentFacts};
 use super::limits::RetentionLimits;
 use super::surprise::USUAL_SKEW_MS;
 use super::verdict::{DirtyPart, LogRetention, RetentionReason, RetentionTotals, RetentionVerdict, SegmentRetention};
+use crate::plan::volumes::float;
 use crate::terms::{Offset, Timestamp};
 
 /// The horizon of the `next_day` total.
@@ -29,8 +30,8 @@ fn apply_limits(log: &LogFacts, limits: &RetentionLimits, now: Timestamp) -> Log
     let dirty = limits.policy.compacts().then(|| CompactionFacts { log, limits, now }.dirty_part()).flatten();
     let passes = Passes { log, limits, now, is_compacted_first: dirty.is_some_and(|dirty| dirty.is_due) };
     let victims = passes.run();
-    let judge = Evaluator { passes, victims, dirty, blocker: None, last_to_expire: None, cumulated: 0, budget: 0 };
-    judge.run()
+    let excess = i128::from(log.bytes()) - i128::from(limits.retention_bytes);
+    Evaluator { passes, victims, dirty, blocker: None, last_to_expire: None, excess }.run()
 }
 
 /// Combines the verdicts under the known limits with those under the assumed ones. A segment that only an assumed limit
@@ -62,23 +63,20 @@ struct Evaluator<'a> {
     blocker: Option<(usize, RetentionReason)>,
     /// The largest timestamp among the kept segments so far, and the index of its segment.
     last_to_expire: Option<(Timestamp, usize)>,
-    /// The total bytes of the segments up to and including the current one.
-    cumulated: i128,
-    /// The log's size minus `retention.bytes`. It can be negative, and is meaningless without a limit.
-    budget: i128,
+    /// The size of the segments after the current one, minus `retention.bytes`. It is meaningless without a limit.
+    excess: i128,
 }
 
 impl Evaluator<'_> {
     fn run(mut self) -> LogRetention {
-        let Passes { log, limits, now, is_compacted_first } = self.passes;
+        let Passes { log, limits, now, .. } = self.passes;
         let count = self.victims.count();
-        self.budget = i128::from(log.bytes()) - i128::from(limits.retention_bytes);
-        let tomorrow = Passes { log, limits, now: Timestamp(now.0.saturating_add(DAY_MS)), is_compacted_first };
+        let tomorrow = Passes { now: Timestamp(now.0.saturating_add(DAY_MS)), ..self.passes };
         let count_tomorrow = tomorrow.run().count();
         let mut totals = RetentionTotals::default();
         let mut segments = Vec::with_capacity(log.segments.len());
         for (index, segment) in log.segments.iter().enumerate() {
-            self.cumulated += i128::from(segment.bytes);
+            self.excess -= i128::from(segment.bytes);
             let mut judged = self.segment(index);
             if index >= count {
                 self.last_to_expire = self.last_to_expire.max(Some((segment.largest_timestamp, index)));
@@ -90,18 +88,14 @@ impl Evaluator<'_> {
             }
             segments.push(judged);
         }
-        let rolls = |earlier: i64| {
-            let at = |since: Timestamp| since.0.saturating_add(limits.segment_ms);
-            let since = log.active_since;
-            since.map(|since| Timestamp(at(since).saturating_sub(earlier)))
-        };
+        let rolls_at = log.active_since.map(|since| Timestamp(since.0.saturating_add(limits.segment_ms)));
         let deletes_all = count > 0 && count == log.segments.len();
         LogRetention {
             segments,
             log_start_offset: self.passes.log_start_after(count),
             rolls_at: if deletes_all { log.log_end_offset } else { None },
-            active_rolls_at: rolls(0),
-            active_rolls_from: rolls(limits.max_jitter_ms()),
+            active_rolls_at: rolls_at,
+            active_rolls_from: rolls_at.map(|at| Timestamp(at.0.saturating_sub(limits.max_jitter_ms()))),
             dirty: self.dirty,
             totals,
         }
@@ -125,7 +119,6 @@ impl Evaluator<'_> {
     }
 
     fn segment(&mut self, index: usize) -> SegmentRetention {
-        let over_ms = self.over_ms(index);
         let over_bytes = self.over_bytes();
         let (verdict, reason, held_by) = self.decide(index, over_bytes);
         let by_time = self.passes.is_expired(index);
@@ -135,15 +128,8 @@ impl Evaluator<'_> {
             RetentionReason::Time if by_size && verdict == RetentionVerdict::Delete => Some(RetentionReason::Size),
             _ => None,
         };
-        SegmentRetention {
-            verdict,
-            reason,
-            also,
-            over_ms,
-            over_bytes,
-            changes_at: self.changes_at(index, verdict),
-            held_by,
-        }
+        let changes_at = self.changes_at(index, verdict);
+        SegmentRetention { verdict, reason, also, over_ms: self.over_ms(index), over_bytes, changes_at, held_by }
     }
 
     /// Returns a segment's verdict, its reason, and the older segment that blocks it. Call it in offset order: the
@@ -171,30 +157,23 @@ impl Evaluator<'_> {
             Some(_) if wanted => (Held, RetentionReason::OlderSegment),
             _ => (Keep, self.keep_reason(index)),
         };
-        let held_by = match (self.blocker, verdict) {
-            (Some((blocker, _)), Held) if reason != RetentionReason::HighWatermark => {
-                self.passes.log.segments.get(blocker)
-            }
-            _ => None,
-        };
-        if self.blocker.is_none() {
-            self.blocker = Some((index, reason));
-        }
+        let waits_for_older = verdict == Held && reason != RetentionReason::HighWatermark;
+        let older = self.blocker.and_then(|(older, _)| self.passes.log.segments.get(older));
+        let held_by = if waits_for_older { older.map(|segment| segment.base_offset) } else { None };
+        self.blocker.get_or_insert((index, reason));
         if verdict == Keep
-            && let Some(found) = self.by_cleaner(index)
+            && let Some((verdict, reason)) = self.by_cleaner(index)
         {
-            return (found.0, found.1, None);
+            return (verdict, reason, None);
         }
-        (verdict, reason, held_by.map(|segment| segment.base_offset))
+        (verdict, reason, held_by)
     }
 
     /// Returns whether a rule selects the segment for deletion, ignoring anything that blocks it.
     fn wanted(&self, index: usize, over_bytes: Option<i64>) -> bool {
-        let is_active = index + 1 == self.passes.log.segments.len();
-        let is_empty = self.passes.log.segments.get(index).is_none_or(|segment| segment.bytes == 0);
         let by_size = over_bytes.is_some_and(|over| over >= 0) && !self.passes.is_compacted_first;
         let by_limits = self.passes.limits.deletes() && (self.passes.is_expired(index) || by_size);
-        (by_limits || self.passes.is_before_log_start(index)) && !(is_active && is_empty)
+        (by_limits || self.passes.is_before_log_start(index)) && !self.passes.is_empty_active(index)
     }
 
     /// Returns whether a time limit applies and the segment's largest timestamp is in the future.
@@ -226,23 +205,16 @@ impl Evaluator<'_> {
 
     /// Returns the cleaner's verdict on a segment that retention keeps, or `None` if the log is not compacted.
     fn by_cleaner(&self, index: usize) -> Option<(RetentionVerdict, RetentionReason)> {
+        use RetentionReason::{Active, Compacted, DirtyRatio, HighWatermark, OpenTransaction};
+        use RetentionVerdict::{Compact, Held, Keep};
         let dirty = self.dirty?;
-        let base = self.passes.log.segments.get(index)?.base_offset;
-        let is_active = index + 1 == self.passes.log.segments.len();
-        let next = self.passes.log.next_offset(index);
-        Some(match () {
-            () if is_active => (RetentionVerdict::Keep, RetentionReason::Active),
-            () if base >= dirty.first_uncleanable => match dirty.limited_by {
-                reason @ (RetentionReason::OpenTransaction | RetentionReason::HighWatermark) => {
-                    (RetentionVerdict::Held, reason)
-                }
-                reason => (RetentionVerdict::Keep, reason),
-            },
-            () if next.is_some_and(|next| next <= dirty.first_dirty) => {
-                (RetentionVerdict::Keep, RetentionReason::Compacted)
-            }
-            () => (RetentionVerdict::Compact, RetentionReason::DirtyRatio),
-        })
+        let segments = &self.passes.log.segments;
+        let Some(next) = segments.get(index + 1) else { return Some((Keep, Active)) };
+        if segments.get(index)?.base_offset >= dirty.first_uncleanable {
+            let is_blocked = matches!(dirty.limited_by, OpenTransaction | HighWatermark);
+            return Some((if is_blocked { Held } else { Keep }, dirty.limited_by));
+        }
+        Some(if next.base_offset <= dirty.first_dirty { (Keep, Compacted) } else { (Compact, DirtyRatio) })
     }
 
     fn over_ms(&self, index: usize) -> Option<i64> {
@@ -256,7 +228,7 @@ impl Evaluator<'_> {
 
     fn over_bytes(&self) -> Option<i64> {
         let limited = self.passes.limits.retention_bytes >= 0 && self.passes.limits.deletes();
-        limited.then(|| clamp(self.budget - self.cumulated))
+        limited.then(|| clamp(self.excess))
     }
 
     /// Returns when the segment passes the time limit. Kafka requires it to be strictly older than the limit.
@@ -283,7 +255,6 @@ struct Victims {
 }
 
 impl Victims {
-    /// Returns the total number of deleted segments.
     fn count(self) -> usize {
         self.before_start + self.over_size + self.expired
     }
@@ -300,6 +271,7 @@ impl Victims {
 }
 
 /// The inputs of the retention passes over one log at one time.
+#[derive(Clone, Copy)]
 struct Passes<'a> {
     log: &'a LogFacts,
     limits: &'a RetentionLimits,
@@ -324,8 +296,7 @@ impl Passes<'_> {
             && let Some(mut budget) = self.budget(first)
         {
             victims.over_size = self.take(first, |index| {
-                let bytes = self.bytes(index);
-                budget -= bytes;
+                budget -= self.bytes(index);
                 budget >= 0
             });
         }
@@ -410,9 +381,7 @@ impl Passes<'_> {
 /// The inputs of the compaction prediction for one log.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CompactionFacts<'a> {
-    /// The log's segments and offsets.
     pub log: &'a LogFacts,
-    /// The log's retention and compaction settings.
     pub limits: &'a RetentionLimits,
     pub now: Timestamp,
 }
@@ -436,12 +405,9 @@ impl CompactionFacts<'_> {
         };
         let limit_base = floor(first_uncleanable.min(active.base_offset));
         let from = floor(first_dirty.min(limit_base));
-        let sum = |is_in: &dyn Fn(Offset) -> bool| -> u64 {
-            segments.iter().filter(|segment| is_in(segment.base_offset)).map(|segment| segment.bytes).sum()
-        };
-        let clean_bytes = sum(&|base| base < first_dirty);
-        let dirty_bytes = sum(&|base| base >= from && base < limit_base);
-        let ratio = ratio(dirty_bytes, clean_bytes.saturating_add(dirty_bytes));
+        let clean_bytes = self.between(Offset(i64::MIN), first_dirty).map(|segment| segment.bytes).sum::<u64>();
+        let dirty_bytes = self.between(from, limit_base).map(|segment| segment.bytes).sum::<u64>();
+        let ratio = float(dirty_bytes) / float(clean_bytes.saturating_add(dirty_bytes).max(1));
         let overdue = dirty_bytes > 0 && self.is_overdue(first_dirty, limit_base);
         let is_dirty = ratio > self.limits.min_cleanable_dirty_ratio;
         let is_due = is_dirty || overdue;
@@ -461,6 +427,11 @@ impl CompactionFacts<'_> {
         })
     }
 
+    /// Returns the segments whose base offset is at least `from` and below `limit`.
+    fn between(&self, from: Offset, limit: Offset) -> impl Iterator<Item = &SegmentFacts> {
+        self.log.segments.iter().filter(move |segment| (from..limit).contains(&segment.base_offset))
+    }
+
     /// Returns how many offsets each dirty segment spans.
     fn spans(&self, from: Offset, limit: Offset) -> Vec<u64> {
         let segments = self.log.segments.iter().enumerate();
@@ -475,13 +446,10 @@ impl CompactionFacts<'_> {
 
     /// Returns whether the cleaner wrote the dir's checkpoint long after this log became due.
     fn is_passed_over(&self, from: Offset, limit: Offset) -> bool {
-        let segments = self.log.segments.iter();
-        let dirty = segments.filter(|segment| segment.base_offset >= from && segment.base_offset < limit);
-        let newest = dirty.map(|segment| segment.largest_timestamp).max();
+        let newest = self.between(from, limit).map(|segment| segment.largest_timestamp).max();
         // The last dirty segment was closed when the active one began, and could be compacted after the lag.
         let lag = self.limits.min_compaction_lag_ms;
-        let due = newest.max(self.log.active_since);
-        let due = due.map(|at| Timestamp(at.0.saturating_add(lag)));
+        let due = newest.max(self.log.active_since).map(|at| Timestamp(at.0.saturating_add(lag)));
         due.zip(self.log.cleaner_written_at)
             .is_some_and(|(due, written)| written.0.saturating_sub(due.0) > PASSED_OVER_MS)
     }
@@ -519,26 +487,10 @@ impl CompactionFacts<'_> {
     /// Returns whether a dirty record is older than `max.compaction.lag.ms`, judging by segment timestamps.
     fn is_overdue(&self, first_dirty: Offset, limit: Offset) -> bool {
         let lag = self.limits.max_compaction_lag_ms;
-        let oldest = self
-            .log
-            .segments
-            .iter()
-            .filter(|segment| segment.base_offset >= first_dirty && segment.base_offset < limit)
-            .map(|segment| segment.largest_timestamp.0)
-            .filter(|timestamp| *timestamp > 0)
-            .min();
+        let timestamps = self.between(first_dirty, limit).map(|segment| segment.largest_timestamp.0);
+        let oldest = timestamps.filter(|timestamp| *timestamp > 0).min();
         oldest.is_some_and(|oldest| i128::from(self.now.0) - i128::from(oldest) > i128::from(lag))
     }
-}
-
-/// Returns `part` of `whole`, from 0 to 1.
-fn ratio(part: u64, whole: u64) -> f64 {
-    if whole == 0 {
-        return 0.0;
-    }
-    #[expect(clippy::cast_precision_loss, reason = "Kafka divides as doubles too")]
-    let ratio = part as f64 / whole as f64;
-    ratio
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use super::verdict::RetentionReason;
 use crate::log::Finding;
 use crate::terms::{Offset, ProducerId, Timestamp, TopicPartition};
 
@@ -101,6 +102,16 @@ pub enum StaleSegmentKind {
     Swap,
 }
 
+impl StaleSegmentKind {
+    pub(crate) fn reason(self) -> RetentionReason {
+        match self {
+            Self::Deleted => RetentionReason::Deleted,
+            Self::Cleaned => RetentionReason::Cleaned,
+            Self::Swap => RetentionReason::Swap,
+        }
+    }
+}
+
 /// A stale `.log` file that is not part of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StaleSegment {
@@ -120,7 +131,6 @@ pub struct LogFacts {
     pub log_dir: PathBuf,
     pub dir_name: String,
     pub topic_partition: TopicPartition,
-    /// Whether it is the current or a future log.
     pub role: LogRole,
     /// Its segments by base offset; the last one is active.
     pub segments: Vec<SegmentFacts>,
@@ -128,7 +138,6 @@ pub struct LogFacts {
     pub log_start_offset: Offset,
     /// The log end offset, or `None` if it cannot be read.
     pub log_end_offset: Option<Offset>,
-    /// The high watermark and its source.
     pub high_watermark: HighWatermark,
     /// The timestamp of the active segment's first batch, from which `segment.ms` is measured.
     pub active_since: Option<Timestamp>,
@@ -141,7 +150,6 @@ pub struct LogFacts {
     pub recovered_from: Option<Offset>,
     /// The stale segment files in the directory.
     pub leftovers: Vec<StaleSegment>,
-    /// The problems found while reading these facts.
     pub findings: Vec<Finding>,
 }
 

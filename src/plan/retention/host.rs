@@ -5,6 +5,7 @@
 //! and compaction can act before a volume is full. `retention.bytes` applies per partition, and a log stays somewhat
 //! above it.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -13,7 +14,7 @@ use super::evaluate::plan_retention;
 use super::facts::LogFacts;
 use super::limits::{BrokerRules, RetentionLimits, WhatIf};
 use super::verdict::{LogRetention, RetentionReason, RetentionTotals, RetentionVerdict, SegmentAmount};
-use crate::metadata::{CleanupPolicy, ConfigSource, LogConfig, LogConfigValue};
+use crate::metadata::{ConfigSource, LogConfig, LogConfigValue};
 use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// The active segments of one topic should take at most one part in this many of a volume.
@@ -24,7 +25,6 @@ const MIN_SEGMENT_BYTES: u64 = 1 << 20;
 /// A log with its retention configuration.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RetainedLog {
-    /// The log's on-disk state.
     pub facts: LogFacts,
     /// Its settings, each with its source; shared by the logs of a topic.
     pub config: Arc<LogConfig>,
@@ -91,16 +91,12 @@ pub struct TopicPlacement {
 /// The logs to which what-if values apply.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum WhatIfScope {
-    /// Only this partition.
     Partition(TopicPartition),
-    /// All partitions of this topic.
     Topic(String),
-    /// All logs on this host.
     Host,
 }
 
 impl WhatIfScope {
-    /// Returns whether `partition` is in the scope.
     pub fn contains(&self, partition: &TopicPartition) -> bool {
         match self {
             Self::Partition(of) => of == partition,
@@ -111,14 +107,12 @@ impl WhatIfScope {
 }
 
 /// A topic's logs on this host.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct TopicRetention {
     pub topic: String,
     /// The indexes of its logs in [`HostRetention::logs`].
     pub logs: Vec<usize>,
     pub totals: RetentionTotals,
-    /// The part to be deleted from logs that this broker follows. Their leaders apply retention independently.
-    pub followed: SegmentAmount,
     /// The blocked segments by reason, largest first.
     pub held_by: Vec<(RetentionReason, SegmentAmount)>,
     /// The kept segments by reason, largest first. They explain why retention deletes nothing.
@@ -128,9 +122,7 @@ pub struct TopicRetention {
 /// The logs of a host at one moment.
 #[derive(Debug, Clone, PartialEq)]
 pub struct HostRetention {
-    /// Each log with its configuration.
     pub logs: Vec<RetainedLog>,
-    /// The broker-level settings.
     pub broker: BrokerRules,
     /// The time at which retention is evaluated.
     pub now: Timestamp,
@@ -153,61 +145,32 @@ impl HostRetention {
 
     /// Returns the totals by topic, largest first. `judged` is the result of [`Self::judge`].
     pub fn topics(&self, judged: &[LogRetention]) -> Vec<TopicRetention> {
-        let mut topics: BTreeMap<&str, (TopicRetention, Reasons)> = BTreeMap::new();
+        let mut topics: BTreeMap<&str, TopicRetention> = BTreeMap::new();
         for (number, (log, judged)) in self.logs.iter().zip(judged).enumerate() {
             let name = log.facts.topic_partition.topic.as_str();
-            let (topic, reasons) = topics.entry(name).or_insert_with(|| {
-                let topic = TopicRetention {
-                    topic: name.to_owned(),
-                    logs: Vec::new(),
-                    totals: RetentionTotals::default(),
-                    followed: SegmentAmount::default(),
-                    held_by: Vec::new(),
-                    kept_by: Vec::new(),
-                };
-                (topic, Reasons::default())
-            });
+            let new = || TopicRetention { topic: name.to_owned(), ..TopicRetention::default() };
+            let topic = topics.entry(name).or_insert_with(new);
             topic.logs.push(number);
             topic.totals += judged.totals;
-            if log.leads == Some(false) {
-                topic.followed += judged.totals.delete;
-            }
             for (segment, facts) in judged.segments.iter().zip(&log.facts.segments) {
-                let of = match segment.verdict {
-                    RetentionVerdict::Held => &mut reasons.held,
-                    RetentionVerdict::Keep | RetentionVerdict::Compact => &mut reasons.kept,
+                let amounts = match segment.verdict {
+                    RetentionVerdict::Held => &mut topic.held_by,
+                    RetentionVerdict::Keep | RetentionVerdict::Compact => &mut topic.kept_by,
                     RetentionVerdict::Delete | RetentionVerdict::Leftover => continue,
                 };
-                of.entry(segment.reason).or_default().add(facts.freed);
+                match amounts.iter_mut().find(|(reason, _)| *reason == segment.reason) {
+                    Some((_, amount)) => amount.add(facts.freed),
+                    None => amounts.push((segment.reason, SegmentAmount { segments: 1, bytes: facts.freed })),
+                }
             }
         }
-        let mut topics: Vec<TopicRetention> = topics
-            .into_values()
-            .map(|(mut topic, reasons)| {
-                topic.held_by = largest_first(reasons.held);
-                topic.kept_by = largest_first(reasons.kept);
-                topic
-            })
-            .collect();
-        topics.order_by(|a, b| {
-            let bytes = |topic: &TopicRetention| topic.totals.all.bytes;
-            bytes(b).cmp(&bytes(a)).then_with(|| a.topic.cmp(&b.topic))
-        });
+        let mut topics: Vec<TopicRetention> = topics.into_values().collect();
+        for amounts in topics.iter_mut().flat_map(|topic| [&mut topic.held_by, &mut topic.kept_by]) {
+            amounts.order_by_key(|(reason, amount)| (Reverse(amount.bytes), *reason));
+        }
+        topics.order_by_key(|topic| Reverse(topic.totals.all.bytes));
         topics
     }
-}
-
-/// Amounts by reason.
-#[derive(Debug, Default)]
-struct Reasons {
-    held: BTreeMap<RetentionReason, SegmentAmount>,
-    kept: BTreeMap<RetentionReason, SegmentAmount>,
-}
-
-fn largest_first(amounts: BTreeMap<RetentionReason, SegmentAmount>) -> Vec<(RetentionReason, SegmentAmount)> {
-    let mut amounts: Vec<_> = amounts.into_iter().collect();
-    amounts.order_by_key(|(_, amount)| std::cmp::Reverse(amount.bytes));
-    amounts
 }
 
 /// The inputs of a topic's disk budget.
@@ -219,7 +182,6 @@ pub(crate) struct TopicBudget {
     pub replicas: u64,
     /// `retention.bytes` of a partition.
     pub limit: u64,
-    /// The topic's `segment.bytes`.
     pub segment_bytes: u64,
 }
 
@@ -228,8 +190,7 @@ impl TopicBudget {
     pub(crate) fn of(log: &RetainedLog) -> Option<Self> {
         let placement = log.placement?;
         let limit = u64::try_from(log.limits.retention_bytes).ok()?;
-        let deletes = matches!(log.limits.policy, CleanupPolicy::Delete | CleanupPolicy::CompactDelete);
-        deletes.then_some(Self {
+        log.limits.policy.deletes().then_some(Self {
             partitions: placement.partitions,
             replicas: placement.replicas,
             limit,
@@ -305,11 +266,8 @@ pub(crate) fn oversized_segments<'a>(
         let config = &logs.first()?.config;
         let current = u64::try_from(config.segment_bytes.value).ok()?;
         let segment_bytes = fitting_segment_bytes(volume_bytes, logs.len() as u64, current, config.min_segment_bytes)?;
-        (active_bytes > volume_bytes / ACTIVE_DIVISOR).then_some(OversizedSegments {
-            topic,
-            active_bytes,
-            segment_bytes,
-        })
+        let is_too_large = active_bytes > volume_bytes / ACTIVE_DIVISOR;
+        is_too_large.then_some(OversizedSegments { topic, active_bytes, segment_bytes })
     });
     oversized.collect()
 }

@@ -48,7 +48,6 @@ pub struct RetentionLimits {
     pub retention_ms: i64,
     /// The size limit of the log in bytes. A negative value is unlimited.
     pub retention_bytes: i64,
-    /// The value of `cleanup.policy`.
     pub policy: CleanupPolicy,
     /// Whether segments must be uploaded to remote storage before local deletion. The limits are then the local ones.
     pub tiered: bool,
@@ -81,22 +80,16 @@ impl RetentionLimits {
             && !policy.compacts()
             && !is_internal(topic);
         let local = |local: i64, all: i64| if tiered && local != -2 { local } else { all };
-        let ms = config.retention_ms.value;
-        let bytes = config.retention_bytes.value;
+        let max_lag_ms = if policy.compacts() { config.max_compaction_lag_ms.value } else { i64::MAX };
         Self {
-            retention_ms: local(config.local_retention_ms.value, ms),
-            retention_bytes: local(config.local_retention_bytes.value, bytes),
+            retention_ms: local(config.local_retention_ms.value, config.retention_ms.value),
+            retention_bytes: local(config.local_retention_bytes.value, config.retention_bytes.value),
             policy,
             tiered,
             cleaner_enabled: broker.cleaner_enabled,
             cleaner_gave_up: false,
             cleaner_map_keys: broker.cleaner_map_keys,
-            segment_ms: if policy.compacts() {
-                let lag = config.max_compaction_lag_ms.value;
-                config.segment_ms.value.min(lag)
-            } else {
-                config.segment_ms.value
-            },
+            segment_ms: config.segment_ms.value.min(max_lag_ms),
             segment_jitter_ms: config.segment_jitter_ms.value,
             min_compaction_lag_ms: config.min_compaction_lag_ms.value,
             max_compaction_lag_ms: config.max_compaction_lag_ms.value,
@@ -193,7 +186,6 @@ pub struct RetentionEvidence {
     /// Whether the size limit is the one that the broker uses. An assumed "no limit" counts as known, because it
     /// deletes nothing.
     pub size_known: bool,
-    /// How `cleanup.policy` is known.
     pub policy: PolicyEvidence,
     /// Whether `min.compaction.lag.ms` is the one that the broker uses.
     pub(crate) compaction_lag_known: bool,
@@ -278,11 +270,13 @@ impl WhatIf {
         self == Self::default()
     }
 
+    /// Returns the names and the values of the topic's settings.
+    pub(crate) fn settings(self) -> Vec<(String, String)> {
+        let all = [("retention.ms", self.retention_ms), ("retention.bytes", self.retention_bytes)];
+        all.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?.to_string()))).collect()
+    }
+
     /// Parses `retention.ms=3d,retention.bytes=20GiB`. −1 is unlimited.
-    ///
-    /// # Errors
-    ///
-    /// Returns a message fragment that describes the problem.
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut overrides = Self::default();
         for part in text.split(',') {
@@ -291,12 +285,8 @@ impl WhatIf {
                 .ok_or_else(|| format!("\"{part}\" is not of the form KEY=VALUE, such as retention.ms=3d"))?;
             match key.trim() {
                 "retention.ms" => overrides.retention_ms = Some(parse_retention_ms(value)?),
-                "retention.bytes" => {
-                    overrides.retention_bytes = Some(parse_retention_bytes(value)?);
-                }
-                other => {
-                    return Err(format!("\"{other}\" is neither retention.ms nor retention.bytes"));
-                }
+                "retention.bytes" => overrides.retention_bytes = Some(parse_retention_bytes(value)?),
+                other => return Err(format!("\"{other}\" is neither retention.ms nor retention.bytes")),
             }
         }
         Ok(overrides)
@@ -305,19 +295,12 @@ impl WhatIf {
 
 impl fmt::Display for WhatIf {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let ms = self.retention_ms.map(|ms| format!("retention.ms={ms}"));
-        let bytes = self.retention_bytes;
-        let bytes = bytes.map(|bytes| format!("retention.bytes={bytes}"));
-        let parts: Vec<String> = ms.into_iter().chain(bytes).collect();
+        let parts: Vec<String> = self.settings().iter().map(|(key, value)| format!("{key}={value}")).collect();
         f.write_str(&parts.join(","))
     }
 }
 
 /// Parses a `retention.ms`: milliseconds, or a duration with units, such as `1h30m`. −1 is unlimited.
-///
-/// # Errors
-///
-/// Returns a message fragment that describes the problem.
 pub(crate) fn parse_retention_ms(text: &str) -> Result<i64, String> {
     let text = text.trim();
     match text.parse() {
@@ -327,10 +310,6 @@ pub(crate) fn parse_retention_ms(text: &str) -> Result<i64, String> {
 }
 
 /// Parses a `retention.bytes`: a size with an optional unit. −1 is unlimited.
-///
-/// # Errors
-///
-/// Returns a message fragment that describes the problem.
 pub(crate) fn parse_retention_bytes(text: &str) -> Result<i64, String> {
     let text = text.trim();
     if text == "-1" {

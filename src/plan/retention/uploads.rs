@@ -20,10 +20,8 @@ pub(crate) struct Lineage {
 impl Lineage {
     /// Returns the offsets of `epoch`. Those of the latest epoch have no end.
     fn offsets_of(&self, epoch: LeaderEpoch) -> Option<(Offset, Offset)> {
-        let at = self.epochs.binary_search_by_key(&epoch, |entry| entry.epoch);
-        let at = at.ok()?;
-        let next = self.epochs.get(at + 1);
-        let end = next.map_or(Offset(i64::MAX), |next| next.start_offset);
+        let at = self.epochs.binary_search_by_key(&epoch, |entry| entry.epoch).ok()?;
+        let end = self.epochs.get(at + 1).map_or(Offset(i64::MAX), |next| next.start_offset);
         Some((self.epochs.get(at)?.start_offset, end))
     }
 

@@ -74,7 +74,6 @@ pub enum RetentionReason {
 /// The verdict on one segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SegmentRetention {
-    /// What the next pass does with the segment.
     pub verdict: RetentionVerdict,
     /// The rule that decides.
     pub reason: RetentionReason,
@@ -106,7 +105,6 @@ pub struct LogRetention {
     pub active_rolls_from: Option<Timestamp>,
     /// How far it is compacted; `None` if its policy does not compact.
     pub dirty: Option<DirtyPart>,
-    /// The totals by verdict.
     pub totals: RetentionTotals,
 }
 
@@ -177,7 +175,6 @@ pub struct RetentionTotals {
     pub next_day: SegmentAmount,
     /// The segments whose deletion or compaction is blocked.
     pub held: SegmentAmount,
-    /// The segments that are kept.
     pub keep: SegmentAmount,
     /// The segments that the cleaner compacts next.
     pub compact: SegmentAmount,

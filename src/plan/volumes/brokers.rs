@@ -75,12 +75,8 @@ impl BrokerSpace {
 
     /// Returns the `segment.bytes` that `topic` needs here, or `None` if `current` is small enough.
     pub(super) fn segment_bytes(&self, topic: &str, current: &super::SizeLimits) -> Option<u64> {
-        fitting_segment_bytes(
-            self.capacity,
-            self.topics.get(topic)?.partitions,
-            current.segment_bytes,
-            current.min_segment_bytes,
-        )
+        let partitions = self.topics.get(topic)?.partitions;
+        fitting_segment_bytes(self.capacity, partitions, current.segment_bytes, current.min_segment_bytes)
     }
 
     /// Returns the `retention.bytes` that fills the broker to `percent`, or `None` if it has no replica of `topic`.

@@ -36,7 +36,6 @@ pub struct LogUsage {
     pub holes: u64,
     /// When a segment was last written to.
     pub written_at: Option<Timestamp>,
-    /// The bytes appended recently.
     pub written: Written,
     /// Whether it is on another volume than its log dir, through a mount or a link.
     pub elsewhere: bool,
@@ -74,7 +73,6 @@ pub struct FileUsage {
     pub base_offset: Option<i64>,
     /// Whether it is a segment's `.log`.
     pub is_log: bool,
-    /// The logical and allocated size.
     pub usage: Usage,
     /// When it was last written to.
     pub written_at: Timestamp,
@@ -85,7 +83,6 @@ pub struct FileUsage {
 pub struct ForeignEntry {
     /// Its path inside the log dir.
     pub name: String,
-    /// The logical and allocated size.
     pub usage: Usage,
     /// Whether it prevents startup, as a directory that is not a partition does.
     #[serde(rename = "stops_boot")]
@@ -99,7 +96,6 @@ pub struct DirUsage {
     pub logs: Vec<LogUsage>,
     /// The usage of Kafka's top-level files.
     pub own: Usage,
-    /// The entries that are not Kafka's.
     pub foreign: Vec<ForeignEntry>,
     /// Whether the inspection is complete.
     pub is_whole: bool,
@@ -123,7 +119,6 @@ impl DirUsage {
 /// The size and free space of a file system, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SpaceFacts {
-    /// The total size in bytes.
     pub total: u64,
     /// Free for a process without privileges, such as the broker.
     pub free: u64,
@@ -145,7 +140,6 @@ impl SpaceFacts {
         self.free_inodes.is_some_and(|free| free < Self::MIN_INODES)
     }
 
-    /// Returns the bytes that are in use.
     pub(crate) fn used(&self) -> u64 {
         self.total.saturating_sub(self.free_root)
     }
@@ -188,11 +182,9 @@ pub enum DirProblem {
         /// The first error.
         cause: Option<String>,
     },
-    /// The file system is read-only.
     ReadOnly,
     /// The kernel reports I/O errors of its device.
     Failing {
-        /// The number of errors.
         errors: u64,
         /// The text of the latest error.
         last: String,
@@ -246,10 +238,8 @@ pub struct VolumeFacts {
     /// The device or export.
     pub source: Option<String>,
     pub options: String,
-    /// The size and free space of the file system.
     pub space: Option<SpaceFacts>,
     pub device_bytes: Option<u64>,
-    /// The conditions that affect the dir.
     pub problems: Vec<DirProblem>,
     pub usage: DirUsage,
     /// The deleted files on the volume that are still open.
@@ -257,6 +247,10 @@ pub struct VolumeFacts {
 }
 
 impl VolumeFacts {
+    pub(crate) fn is_missing(&self) -> bool {
+        self.problems.iter().any(|problem| matches!(problem, DirProblem::Missing { .. }))
+    }
+
     /// Returns the bytes that the file system has reserved for future writes to the segments of a partition, as XFS does.
     pub(crate) fn preallocated_in(&self, log: &LogUsage) -> u64 {
         // The allocated size on ZFS includes parity and padding, which never come back.

@@ -288,12 +288,11 @@ impl Pressure {
         }
         let mut topics = self.projection.large_topics(&TopicChoices::new());
         topics.retain(|topic| topic.is_chosen);
-        (topics.iter().map(|topic| topic.bytes).sum::<u64>() >= self.space.used() / CAUSE_DIVISOR).then(|| {
-            OrdinaryGrowth {
-                at: self.at,
-                kept: topics.into_iter().map(|topic| (topic.name, topic.before.min(topic.age))).collect(),
-                fit: self.projection.fit(&TopicChoices::new(), None).filter(|fit| fit.is_proportionate),
-            }
+        let are_the_cause = topics.iter().map(|topic| topic.bytes).sum::<u64>() >= self.space.used() / CAUSE_DIVISOR;
+        are_the_cause.then(|| OrdinaryGrowth {
+            at: self.at,
+            kept: topics.into_iter().map(|topic| (topic.name, topic.before.min(topic.age))).collect(),
+            fit: self.projection.fit(&TopicChoices::new(), None).filter(|fit| fit.is_proportionate),
         })
     }
 
@@ -301,8 +300,7 @@ impl Pressure {
     /// returns those that make room for the cleaner's next copy. It returns `None` if the topic fits, or if no setting
     /// helps.
     pub(crate) fn cleaner_change(&self, topic: &str) -> Option<CleanerChange> {
-        let is_topic = |source: &&UsageSource| source.cause.topic() == Some(topic) && source.has_cleaner_runs();
-        let source = self.projection.sources.iter().find(is_topic)?;
+        let source = self.projection.sources_of(topic).find(|source| source.has_cleaner_runs())?;
         let before_quota = source.before_quota.filter(|rate| rate.is_finite());
         let bytes_per_s = source.rate.sustained().max(before_quota.unwrap_or(0.0));
         let present = self.cleaner_effect(source, bytes_per_s, source.limits);
@@ -451,14 +449,9 @@ impl VolumeLayout {
         }
         let partitions: u64 = sources.iter().map(|source| source.partitions()).sum();
         let of_brokers = self.brokers.iter().filter_map(|broker| broker.segment_bytes(topic, &current));
-        let segment_bytes = of_brokers
-            .chain(fitting_segment_bytes(
-                projection.capacity,
-                partitions,
-                current.segment_bytes,
-                current.min_segment_bytes,
-            ))
-            .min();
+        let own =
+            fitting_segment_bytes(projection.capacity, partitions, current.segment_bytes, current.min_segment_bytes);
+        let segment_bytes = of_brokers.chain(own).min();
         let segment = segment_bytes.unwrap_or(current.segment_bytes);
         let is_rescue = self.horizon != Horizon::Lasting;
         let free = projection.capacity.saturating_sub(projection.used).saturating_add(projection.returning);
@@ -497,8 +490,7 @@ impl VolumeLayout {
             }
         }
         // A little less margin is better than deleting records now.
-        let on_all_volumes = self.volumes.iter().flat_map(|volume| &volume.sources).filter(is_of_topic);
-        let largest = whole(on_all_volumes.map(UsageSource::largest).fold(0.0, f64::max));
+        let largest = whole(self.sources().filter(is_of_topic).map(UsageSource::largest).fold(0.0, f64::max));
         let mut bytes = self.rounded(enough);
         if bytes < largest && peak(largest) <= tolerated {
             bytes = largest.next_multiple_of(unit_of(largest));
@@ -539,11 +531,10 @@ impl VolumeLayout {
             Horizon::Lasting => (goal, move_limit(self.part(volume, 100))),
             Horizon::Rescue(_) => {
                 // It can use another percent if the settings, and so the growth, of all topics are known.
-                let mut sources = self.volumes.iter().flat_map(|volume| &volume.sources);
                 let is_unknown = |source: &UsageSource| {
                     source.cause.topic().is_some() && !source.limits.deletes && !source.limits.is_compacted
                 };
-                let goal = if sources.any(is_unknown) { goal } else { goal + self.part(volume, 1) };
+                let goal = if self.sources().any(is_unknown) { goal } else { goal + self.part(volume, 1) };
                 let written = self.written_until_check(volume);
                 RATE_MARGIN_PERCENTS.map(|percent| goal.saturating_sub(written / 100 * percent)).into()
             }

@@ -56,7 +56,7 @@ impl Written {
         let replica = ReplicaLoad {
             segments: segments.to_vec(),
             begun: created.filter(|at| segments.first().is_some_and(|first| *at <= first.written_at)),
-            ..ReplicaLoad::new(PathBuf::new(), UsageCause::Unexplained)
+            ..ReplicaLoad::default()
         };
         replica.written(now)
     }
@@ -78,7 +78,6 @@ pub enum GrowthSource {
 pub struct VolumeGrowth {
     /// The rate in bytes per second. It is negative if usage is shrinking.
     pub bytes_per_s: i64,
-    /// The data that the rate is computed from.
     pub source: GrowthSource,
 }
 
@@ -97,18 +96,13 @@ pub(crate) fn growth(
         .filter(|sample| sample.volume == volume)
         .filter(|sample| (span / 2..=span.saturating_mul(2)).contains(&age(sample)))
         .min_by_key(|sample| age(sample).abs_diff(span));
-    if let Some(sample) = near {
-        let grown = i128::from(used) - i128::from(sample.used);
-        let rate = grown * 1000 / i128::from(age(sample).max(1));
-        return Some(VolumeGrowth {
-            bytes_per_s: i64::try_from(rate).unwrap_or(i64::MAX),
-            source: GrowthSource::Samples,
-        });
-    }
-    let written = written?;
-    let bytes = if window == 0 { written.minutes } else { written.day };
-    let rate = i128::from(bytes) * 1000 / i128::from(span);
-    Some(VolumeGrowth { bytes_per_s: i64::try_from(rate).unwrap_or(i64::MAX), source: GrowthSource::Segments })
+    let (bytes, ms, source) = match near {
+        Some(sample) => (i128::from(used) - i128::from(sample.used), age(sample), GrowthSource::Samples),
+        None if window == 0 => (i128::from(written?.minutes), span, GrowthSource::Segments),
+        None => (i128::from(written?.day), span, GrowthSource::Segments),
+    };
+    let rate = bytes * 1000 / i128::from(ms.max(1));
+    Some(VolumeGrowth { bytes_per_s: i64::try_from(rate).unwrap_or(i64::MAX), source })
 }
 
 /// Sizes over time, oldest first. The older they are, the fewer are kept.
@@ -179,11 +173,8 @@ impl VolumeSamples {
             push_sample(&mut log.active, active, |sample| sample.written_at);
             replica.samples.clone_from(&log.active);
             // A limit that was just lowered leaves overdue segments too, but only until the next retention check.
-            let first = if replica.is_overdue(now) {
-                replica.segments.first().map(|segment| segment.base_offset)
-            } else {
-                None
-            };
+            let oldest = replica.segments.first().map(|segment| segment.base_offset);
+            let first = if replica.is_overdue(now) { oldest } else { None };
             log.overdue = first.map(|first| log.overdue.filter(|overdue| overdue.0 == first).unwrap_or((first, now)));
             let grace = replica.limits.map_or(0.0, |limits| float(limits.delay_ms) / 500.0).max(MAX_RECENT);
             replica.is_blocked = log.overdue.is_some_and(|overdue| age(overdue.1, now) > grace);

@@ -156,7 +156,7 @@ impl VolumeLayout {
     /// Lets every replica be moved to every volume.
     pub(crate) fn allow_all_moves(&mut self) {
         if self.volumes.len() > 1 {
-            let replicas = self.volumes.iter().flat_map(|volume| &volume.sources).flat_map(UsageSource::sizes);
+            let replicas = self.sources().flat_map(UsageSource::sizes);
             self.movable = replicas.filter_map(|(dir, _)| partition_at(dir)).collect();
             let open = self.volumes.iter().enumerate().filter(|(_, volume)| !volume.is_cordoned);
             self.destinations = open.map(|(index, _)| index).collect();
@@ -165,18 +165,15 @@ impl VolumeLayout {
 
     /// Keeps the replicas on `volume` in place whose size `is_too_large`.
     pub(crate) fn forbid_moves(&mut self, volume: usize, is_too_large: impl Fn(u64) -> bool) {
-        let replicas =
-            self.volumes.get(volume).into_iter().flat_map(|volume| &volume.sources).flat_map(UsageSource::sizes);
-        for partition in
-            replicas.filter(|(_, bytes)| is_too_large(whole(*bytes))).filter_map(|(dir, _)| partition_at(dir))
-        {
+        let Some(volume) = self.volumes.get(volume) else { return };
+        let large = volume.sources.iter().flat_map(UsageSource::sizes).filter(|(_, bytes)| is_too_large(whole(*bytes)));
+        for partition in large.filter_map(|(dir, _)| partition_at(dir)) {
             self.movable.remove(&partition);
         }
     }
 
     pub(crate) fn has_size_limit(&self, topic: &str) -> bool {
-        let mut sources = self.volumes.iter().flat_map(|volume| &volume.sources);
-        sources.any(|source| source.cause.topic() == Some(topic) && source.limits.bytes.is_some())
+        self.sources().any(|source| source.cause.topic() == Some(topic) && source.limits.bytes.is_some())
     }
 
     /// Frees `bytes` for good, as by deleting a file that is not Kafka's.
@@ -216,8 +213,7 @@ impl VolumeLayout {
     /// Returns the space that the replica of `partition` takes.
     pub(crate) fn size_of(&self, partition: &TopicPartition) -> u64 {
         let name = partition.to_string();
-        let mut sources = self.volumes.iter().flat_map(|volume| &volume.sources);
-        sources.find_map(|source| source.size_of(&name)).map_or(0, whole)
+        self.sources().find_map(|source| source.size_of(&name)).map_or(0, whole)
     }
 
     /// Ends the growth of the files that are not Kafka's.
@@ -443,12 +439,16 @@ impl VolumeLayout {
         (times, settled)
     }
 
-    pub(super) fn is_flood(&self, source: &UsageSource) -> bool {
+    fn is_flood(&self, source: &UsageSource) -> bool {
         source.cause.topic().is_some_and(|topic| self.floods.contains(topic))
     }
 
     fn rate_of<'a>(&self, source: &'a UsageSource) -> &'a Rate {
         if source.has_jumped && self.is_flood(source) { &source.rate } else { &source.lasting }
+    }
+
+    pub(super) fn sources(&self) -> impl Iterator<Item = &UsageSource> {
+        self.volumes.iter().flat_map(|volume| &volume.sources)
     }
 
     fn sources_mut(&mut self) -> impl Iterator<Item = &mut UsageSource> {
@@ -479,7 +479,7 @@ impl Projection {
 
     /// Checks whether the writes of `topic` have fallen far below the rate that the forecast counts on.
     pub(crate) fn is_pausing(&self, topic: &str) -> bool {
-        self.sources.iter().any(|source| source.cause.topic() == Some(topic) && source.if_ended.is_some())
+        self.sources_of(topic).any(|source| source.if_ended.is_some())
     }
 
     /// Returns the topics that have reached their size limits.
@@ -511,17 +511,15 @@ impl Projection {
 
     /// Checks whether the flood of `topic` continues, or is only held back by a quota.
     pub(crate) fn is_flooded_by(&self, topic: &str) -> bool {
-        let sources = || self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
         let rate_of = |source: &UsageSource| source.rate.sustained().max(source.before_quota.unwrap_or(0.0));
-        let rate: f64 = sources().map(rate_of).sum();
-        let grown: f64 = sources().map(|source| source.grown).sum();
+        let rate: f64 = self.sources_of(topic).map(rate_of).sum();
+        let grown: f64 = self.sources_of(topic).map(|source| source.grown).sum();
         !self.is_pausing(topic) && rate * float(RESCUE_SECONDS) > grown / ONGOING_DIVISOR
     }
 
     /// Checks whether it counts on a higher `retention.bytes` for `topic` than `limit`, or on none.
     pub(crate) fn lacks_size_limit(&self, topic: &str, limit: Option<u64>) -> bool {
-        let mut sources = self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
-        sources.any(|source| source.limits.bytes.unwrap_or(u64::MAX) > limit.unwrap_or(u64::MAX))
+        self.sources_of(topic).any(|source| source.limits.bytes.unwrap_or(u64::MAX) > limit.unwrap_or(u64::MAX))
     }
 
     /// Returns the bytes per second of each topic: the higher of its current and its lasting rate.

@@ -28,7 +28,7 @@ pub(crate) use fit::{
     TopicChoices, rounded_bytes, size_for,
 };
 pub(crate) use growth::{
-    FolderSample, GrowthSource, Past, SegmentTimes, Sizes, UsedSample, VolumeGrowth, VolumeSamples, WINDOWS_MS, growth,
+    FolderSample, GrowthSource, Past, SegmentTimes, Sizes, UsedSample, VolumeGrowth, VolumeSamples, WINDOWS_MS,
 };
 pub(crate) use layout::{Horizon, RESCUE_SECONDS, VolumeLayout, VolumeMove, WEEK_SECONDS, move_limit};
 pub(crate) use pressure::{HeldFiles, NEARLY_FULL, Pressure, SOON_SECONDS, Share, UsageCause};

@@ -25,7 +25,7 @@ const FLOOD_SHARE: f64 = 0.6;
 const DISPROPORTION: f64 = 0.3;
 
 /// Something that takes space on a volume.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum UsageCause {
     Topic(String),
     /// A compacted topic that the log cleaner no longer compacts.
@@ -42,6 +42,7 @@ pub(crate) enum UsageCause {
     OtherFiles,
     /// A file or a folder that was seen to grow.
     File(PathBuf),
+    #[default]
     Unexplained,
 }
 
@@ -68,7 +69,7 @@ pub(crate) struct HeldFiles {
 }
 
 /// The part of a volume and of its growth that has one cause.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Share {
     pub(crate) cause: UsageCause,
@@ -86,17 +87,7 @@ pub(crate) struct Share {
 
 impl Share {
     fn new(cause: UsageCause) -> Self {
-        Self {
-            cause,
-            bytes: 0,
-            bytes_per_s: 0,
-            partitions: 0,
-            next_hour: 0,
-            until_full: 0,
-            last_day: 0,
-            has_jumped: false,
-            has_cleaner_runs: false,
-        }
+        Self { cause, ..Self::default() }
     }
 
     fn growth(&self) -> u64 {
@@ -136,11 +127,8 @@ impl Pressure {
         let projection = Projection::of(load);
         let forecast = projection.forecast(&VolumeChange::default());
         let limits = load.replicas().filter_map(|replica| replica.limits?.bytes).fold(0, u64::saturating_add);
-        let slowed = projection
-            .sources
-            .iter()
-            .filter(|source| source.before_quota.is_some())
-            .filter_map(|source| source.cause.topic());
+        let slowed = projection.sources.iter().filter(|source| source.before_quota.is_some());
+        let slowed = slowed.filter_map(|source| source.cause.topic());
         let limited_at = load.replicas().filter_map(|replica| load.limited.get(replica.cause.topic()?)).flatten();
         Self {
             dirs: load.dirs.clone(),
@@ -196,7 +184,7 @@ impl Pressure {
 
     /// Checks whether the log cleaner's copy, and not the writes, will take most of the free space.
     pub(crate) fn is_filled_by_copy(&self) -> bool {
-        let rate: u64 = self.shares.iter().map(|share| share.bytes_per_s).sum();
+        let rate = self.bytes_per_s();
         let is_early = self.full_in().is_some_and(|seconds| rate.saturating_mul(seconds) < self.space.free / 2);
         is_early && self.fastest().is_some_and(|share| share.has_cleaner_runs)
     }
@@ -234,23 +222,20 @@ impl Pressure {
         let is_uncleaned = |share: &&Share| {
             matches!(share.cause, UsageCause::DeadCleaner(_)) && share.until_full > first.until_full / 4
         };
-        let unbounded = self
-            .flood()
-            .map(|flood| flood.1)
-            .filter(|share| share.bytes_per_s > 0)
-            .or(self.shares.iter().find(is_uncleaned));
-        Some(unbounded.unwrap_or(first))
+        let flood = self.flood().map(|(_, share)| share).filter(|share| share.bytes_per_s > 0);
+        flood.or(self.shares.iter().find(is_uncleaned)).or(Some(first))
     }
 
     /// Counts the topics that use up the free space together, if no single one is the cause.
     pub(crate) fn growing_topics(&self) -> usize {
-        let first =
-            self.fastest().filter(|share| matches!(share.cause, UsageCause::Topic(_)) && self.flood().is_none());
-        let least = first.map_or(u64::MAX, |share| share.until_full / MIN_FLOOD_DIVISOR);
-        self.shares
-            .iter()
-            .filter(|share| matches!(share.cause, UsageCause::Topic(_)) && share.until_full > least)
-            .count()
+        let is_topic = |share: &&Share| matches!(share.cause, UsageCause::Topic(_));
+        match self.fastest().filter(is_topic) {
+            Some(first) if self.flood().is_none() => {
+                let least = first.until_full / MIN_FLOOD_DIVISOR;
+                self.shares.iter().filter(is_topic).filter(|share| share.until_full > least).count()
+            }
+            _ => 0,
+        }
     }
 
     /// Returns the topics that have filled the volume, those that grew most first. Each has doubled in a day, and they

@@ -277,8 +277,12 @@ impl Projection {
 
     /// Returns the seconds of records that a size limit keeps of a topic: at its rate, or else of those on disk.
     pub(crate) fn seconds_in(&self, topic: &str, bytes: u64) -> Option<u64> {
-        let sources = self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
-        sources.filter_map(|source| source.seconds_in(bytes).or_else(|| source.age_of_newest(bytes))).map(whole).min()
+        let seconds = |source: &UsageSource| source.seconds_in(bytes).or_else(|| source.age_of_newest(bytes));
+        self.sources_of(topic).filter_map(seconds).map(whole).min()
+    }
+
+    pub(super) fn sources_of(&self, topic: &str) -> impl Iterator<Item = &UsageSource> {
+        self.sources.iter().filter(move |source| source.cause.topic() == Some(topic))
     }
 
     /// Returns the topics whose segments span so much time that they keep expired records.
@@ -354,21 +358,14 @@ impl Curve {
     /// Returns the curve of writes that nothing deletes.
     #[cfg(test)]
     pub(crate) fn steady(bytes_per_s: u64) -> Self {
-        Self(
-            [0.0, 365.0 * DAY]
-                .map(|time| CurveTotals { written: float(bytes_per_s) * time, ..CurveTotals::at(time) })
-                .into(),
-        )
+        let point = |time: f64| CurveTotals { written: float(bytes_per_s) * time, ..CurveTotals::at(time) };
+        Self(vec![point(0.0), point(365.0 * DAY)])
     }
 
     /// Returns the curve after `bytes` of the oldest records were deleted. Retention cannot delete those again.
     pub(crate) fn without_oldest(&self, bytes: u64) -> Self {
-        Self(
-            self.0
-                .iter()
-                .map(|point| CurveTotals { deleted: (point.deleted - float(bytes)).max(0.0), ..*point })
-                .collect(),
-        )
+        let reduced = |point: &CurveTotals| CurveTotals { deleted: (point.deleted - float(bytes)).max(0.0), ..*point };
+        Self(self.0.iter().map(reduced).collect())
     }
 
     /// Returns the seconds until `free` bytes are used up.
@@ -415,22 +412,14 @@ pub(super) fn next_time(time: f64) -> f64 {
 /// Where a volume is heading. A level is the used bytes at the peaks between two deletions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum VolumeOutlook {
-    Full {
-        seconds: u64,
-    },
+    /// It is full after this time.
+    Full { seconds: u64 },
     /// It rises or falls to a level.
-    LevelsOff {
-        bytes: u64,
-        seconds: u64,
-    },
+    LevelsOff { bytes: u64, seconds: u64 },
     /// It is still growing where the history ends to say anything.
-    Grows {
-        bytes: u64,
-        seconds: u64,
-    },
-    Steady {
-        bytes: u64,
-    },
+    Grows { bytes: u64, seconds: u64 },
+    /// It is at its level already.
+    Steady { bytes: u64 },
 }
 
 impl VolumeOutlook {
@@ -531,15 +520,12 @@ fn outlook(curve: &Curve, view: f64, used: f64, same: f64) -> VolumeOutlook {
 pub(crate) enum Heading {
     /// It stays at this percentage.
     Stays(u64),
+    /// It rises or falls to this percentage.
     LevelsOff(u64),
     /// It still grows when it reaches `percent` after this time. Its history shows no more.
-    Rises {
-        percent: u64,
-        seconds: u64,
-    },
-    Fills {
-        seconds: u64,
-    },
+    Rises { percent: u64, seconds: u64 },
+    /// It is full after this time.
+    Fills { seconds: u64 },
 }
 
 impl Heading {

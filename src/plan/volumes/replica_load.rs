@@ -72,10 +72,11 @@ impl SizeLimits {
 }
 
 /// Whether the writes to a replica are those of the producers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum ReplicationState {
     InSync,
     CatchingUp,
+    #[default]
     Unknown,
 }
 
@@ -172,13 +173,8 @@ impl VolumeLoad {
     fn recently_written(&mut self) -> Vec<&mut ReplicaLoad> {
         let at = self.measured_at();
         let recent = |replica: &ReplicaLoad| -> u64 {
-            replica
-                .segments
-                .iter()
-                .rev()
-                .take_while(|segment| age(segment.written_at, at) < DAY)
-                .map(|segment| segment.bytes)
-                .sum()
+            let of_last_day = replica.segments.iter().rev().take_while(|segment| age(segment.written_at, at) < DAY);
+            of_last_day.map(|segment| segment.bytes).sum()
         };
         let mut all: Vec<_> =
             self.replicas_mut().map(|replica| (recent(replica), replica)).filter(|pair| pair.0 > 0).collect();
@@ -236,7 +232,7 @@ impl VolumeLoad {
 }
 
 /// The size and the history of one partition dir.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ReplicaLoad {
     pub(crate) path: PathBuf,
@@ -270,24 +266,11 @@ pub(crate) struct ReplicaLoad {
 
 impl ReplicaLoad {
     pub(crate) fn new(path: PathBuf, cause: UsageCause) -> Self {
-        Self {
-            path,
-            cause,
-            bytes: 0,
-            stale_bytes: 0,
-            returning: 0,
-            segments: Vec::new(),
-            begun: None,
-            is_dated: false,
-            samples: Vec::new(),
-            replication: ReplicationState::Unknown,
-            incoming: 0,
-            leader: None,
-            limits: None,
-            new_limits: None,
-            is_blocked: false,
-            cleaned: None,
-        }
+        Self { path, cause, ..Self::default() }
+    }
+
+    pub(crate) fn is_compacted(&self) -> bool {
+        self.limits.is_some_and(|limits| limits.is_compacted)
     }
 
     pub(crate) fn log_bytes(&self) -> u64 {
@@ -371,9 +354,8 @@ impl ReplicaLoad {
     pub(crate) fn earlier_samples(&self, sizes: impl Fn(SegmentTimes) -> Vec<(Timestamp, u64)>) -> Vec<SegmentTimes> {
         let Some((active, closed)) = self.segments.split_last() else { return Vec::new() };
         let first = self.samples.first().unwrap_or(active);
-        let is_compacted = self.limits.is_some_and(|limits| limits.is_compacted);
         let previous =
-            closed.last().filter(|segment| !is_compacted && age(segment.written_at, active.written_at) < HOUR);
+            closed.last().filter(|segment| !self.is_compacted() && age(segment.written_at, active.written_at) < HOUR);
         let mut samples = Vec::new();
         for segment in previous.into_iter().chain([active]).filter(|segment| segment.base_offset <= first.base_offset) {
             let earlier = sizes(*segment).into_iter().rev();
@@ -491,8 +473,8 @@ impl ReplicaLoad {
 
     /// Gives the segments that a catch-up of the last day has written the times of their records. By the times of
     /// their files, they are a flood after a pause. That is done for the longest pause, and for the latest one.
-    fn date_catch_ups(&mut self, read: &impl Fn(&Self, i64) -> Option<RecordTimes>) -> Option<()> {
-        let now = self.written_at()?;
+    fn date_catch_ups(&mut self, read: &impl Fn(&Self, i64) -> Option<RecordTimes>) {
+        let Some(now) = self.written_at() else { return };
         let mut pauses = Vec::new();
         for (index, three) in self.segments.windows(3).enumerate().rev() {
             let [before, first, next] = three else { continue };
@@ -514,7 +496,6 @@ impl ReplicaLoad {
         for &(pause, first) in latest.into_iter().chain(longest) {
             self.date_catch_up(first, pause, read);
         }
-        Some(())
     }
 
     /// Dates the segments from the index `first` on, which follow a `pause` of these seconds, while their records are old.

@@ -1,10 +1,12 @@
 //! Derives the state of each log dir, growth estimates and findings from the volume measurements.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use super::{DirProblem, OpenDeletedFiles, SpaceFacts, UsedSample, VolumeFacts, VolumeGrowth, Written, growth};
+use super::growth::growth;
+use super::{DirProblem, DirUsage, OpenDeletedFiles, SpaceFacts, UsedSample, VolumeFacts, VolumeGrowth, Written};
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageByKind, UsageKind};
 use crate::plan::preflight::is_exhausted;
@@ -75,7 +77,6 @@ pub struct VolumeRow {
     pub state: LogDirState,
     /// The first log dir on the same volume, if that is another one. Their shared space is counted once.
     pub shares_with: Option<PathBuf>,
-    /// The usage by category.
     pub kinds: UsageByKind,
     /// The bytes in use on the volume other than Kafka's files in log dirs. `None` until everything is counted.
     pub foreign: Option<u64>,
@@ -101,7 +102,7 @@ impl VolumeRow {
             "Run {} to list the ways to free space, least loss first.",
             CommandLine::cleanup().free(Placeholder::Size).on(Placeholder::Dir)
         );
-        Some(Finding::new(FindingCode::Volume, Severity::Fatal, text).next(next))
+        Some(volume_finding(Severity::Fatal, text).next(next))
     }
 
     /// Returns the dir's Kafka bytes, allocated.
@@ -111,8 +112,12 @@ impl VolumeRow {
 
     /// Returns whether a part of the log dir could not be read, so that its usage is unknown.
     pub(crate) fn has_unreadable_parts(&self) -> bool {
-        let mut logs = self.facts.usage.logs.iter();
-        self.state == LogDirState::Unknown || logs.any(|log| log.error.is_some())
+        self.state == LogDirState::Unknown || self.facts.usage.logs.iter().any(|log| log.error.is_some())
+    }
+
+    /// Checks whether all files of the log dir are counted.
+    pub(crate) fn is_counted(&self) -> bool {
+        self.facts.usage.is_whole && !self.has_unreadable_parts()
     }
 
     /// Returns the usage of the dir's stale files.
@@ -157,9 +162,8 @@ impl VolumeReport {
     /// Analyzes `facts`. A volume counts as full at `full_at` percent.
     pub fn of(facts: Vec<VolumeFacts>, samples: &[UsedSample], now: Timestamp, full_at: u64) -> Self {
         let mut rows: Vec<VolumeRow> = facts.into_iter().map(row).collect();
-        share(&mut rows);
+        add_volume_figures(&mut rows, samples, now, full_at);
         balance(&mut rows);
-        grow(&mut rows, samples, now, full_at);
         place(&mut rows);
         Self { rows, at: now, full_at }
     }
@@ -172,126 +176,33 @@ impl VolumeReport {
     /// Returns the findings for one log dir.
     pub fn findings(&self, row: &VolumeRow) -> Vec<Finding> {
         let mut findings: Vec<Finding> = row.facts.problems.iter().map(problem).collect();
-        let volume = |severity, text: String| Finding::new(FindingCode::Volume, severity, text);
         if let Some(space) = row.facts.space {
             if let Some(full) = row.full_finding() {
                 findings.push(full);
             } else if space.used_percent() >= self.full_at {
-                findings.push(volume(Severity::Warning, format!("The volume is {}% full.", space.used_percent())));
+                let text = format!("The volume is {}% full.", space.used_percent());
+                findings.push(volume_finding(Severity::Warning, text));
             }
-            if space.is_out_of_inodes() {
-                findings.push(
-                    volume(
-                        Severity::Fatal,
-                        format!(
-                            "Only {} inodes are free. Kafka 4.x empties segments at startup if it \
-                             cannot create a snapshot.",
-                            space.free_inodes.unwrap_or_default()
-                        ),
-                    )
-                    .next(
-                        "Free inodes before you start the broker. Delete -delete dirs and \
-                         .deleted files first.",
-                    ),
-                );
-            } else if let Some(free) = space.free_inodes.filter(|free| *free < SpaceFacts::MIN_SPARE_INODES) {
-                let text = format!("Only {free} inodes are free. Kafka takes the log dir offline when none is left.");
-                findings.push(volume(Severity::Warning, text).next("Delete files that are not Kafka's."));
-            }
+            findings.extend(inode_finding(space));
             if space.reserved() >= MIN_REPORTED_BYTES {
-                findings
-                    .push(volume(Severity::Routine, format!("{} is reserved for root.", size_text(space.reserved()))));
+                let text = format!("{} is reserved for root.", size_text(space.reserved()));
+                findings.push(volume_finding(Severity::Routine, text));
             }
         }
         if row.facts.options.split(',').any(is_quota) {
-            findings.push(volume(
-                Severity::Routine,
-                "The volume is mounted with quotas. The broker's user may get less than the free \
-                 space shown."
-                    .to_owned(),
-            ));
+            let text = "The volume is mounted with quotas. The broker's user may get less than the free space shown.";
+            findings.push(volume_finding(Severity::Routine, text));
         }
         if let Some(first) = &row.shares_with {
-            findings.push(volume(
-                Severity::Warning,
-                format!(
-                    "This log dir shares a volume with {}. Their free space is counted once, and \
-                     one disk failure affects both.",
-                    first.display()
-                ),
-            ));
-        }
-        findings.extend(Self::of_contents(row));
-        findings
-    }
-
-    fn of_contents(row: &VolumeRow) -> Vec<Finding> {
-        let mut findings = Vec::new();
-        let volume = |severity, text: String| Finding::new(FindingCode::Volume, severity, text);
-        let large = |held: &&OpenDeletedFiles| held.allocated >= MIN_REPORTED_BYTES;
-        for held in row.facts.held.iter().filter(large) {
-            findings.push(
-                volume(
-                    Severity::Routine,
-                    format!(
-                        "Process {} ({}) keeps {} open ({}), including {}.",
-                        held.pid,
-                        held.command,
-                        counted(held.files, "deleted file"),
-                        size_text(held.allocated),
-                        held.largest.display()
-                    ),
-                )
-                .next(if held.has_segment() {
-                    OpenDeletedFiles::save_first()
-                } else {
-                    "The space is freed when that process closes the files or exits.".to_owned()
-                }),
+            let text = format!(
+                "This log dir shares a volume with {}. Their free space is counted once, and one disk failure affects \
+                 both.",
+                first.display()
             );
+            findings.push(volume_finding(Severity::Warning, text));
         }
-        for entry in row.facts.usage.foreign.iter().filter(|entry| entry.stops_startup) {
-            findings.push(
-                Finding::new(
-                    FindingCode::ForeignName,
-                    Severity::Fatal,
-                    format!("The broker will not start: directory \"{}\" is not a partition.", entry.name),
-                )
-                .file(entry.name.clone())
-                .next("Move it out of the log dir."),
-            );
-        }
-        let elsewhere = row.facts.usage.logs.iter().filter(|log| log.elsewhere);
-        for log in elsewhere {
-            findings.push(
-                volume(
-                    Severity::Warning,
-                    "This is on another volume, through a mount or a link, and does not count \
-                     toward this one."
-                        .to_owned(),
-                )
-                .file(log.name.clone()),
-            );
-        }
-        for log in &row.facts.usage.logs {
-            if let Some(error) = &log.error {
-                findings
-                    .push(Finding::of_error(FindingCode::Unreadable, Severity::Warning, error).file(log.name.clone()));
-            }
-            let gaps = log.gaps.findings().into_iter();
-            findings.extend(gaps.map(|finding| finding.file(log.name.clone())));
-            if log.kind != UsageKind::FutureDirs && log.holes >= MIN_REPORTED_BYTES {
-                findings.push(
-                    volume(
-                        Severity::Routine,
-                        format!(
-                            "The .log files have {} of unallocated space (preallocation or holes).",
-                            size_text(log.holes)
-                        ),
-                    )
-                    .file(log.name.clone()),
-                );
-            }
-        }
+        findings.extend(row.facts.held.iter().filter(|held| held.allocated >= MIN_REPORTED_BYTES).map(held_finding));
+        findings.extend(content_findings(&row.facts.usage));
         findings
     }
 
@@ -305,6 +216,60 @@ impl VolumeReport {
         let beyond = device.checked_sub(total)?;
         (beyond > total / TABLES_SHARE + total.min(MAX_JOURNAL_BYTES)).then_some(beyond)
     }
+}
+
+fn volume_finding(severity: Severity, text: impl Into<String>) -> Finding {
+    Finding::new(FindingCode::Volume, severity, text)
+}
+
+fn inode_finding(space: SpaceFacts) -> Option<Finding> {
+    let free = space.free_inodes.filter(|free| *free < SpaceFacts::MIN_SPARE_INODES)?;
+    if space.is_out_of_inodes() {
+        let text = format!(
+            "Only {free} inodes are free. Kafka 4.x empties segments at startup if it cannot create a snapshot."
+        );
+        let next = "Free inodes before you start the broker. Delete -delete dirs and .deleted files first.";
+        return Some(volume_finding(Severity::Fatal, text).next(next));
+    }
+    let text = format!("Only {free} inodes are free. Kafka takes the log dir offline when none is left.");
+    Some(volume_finding(Severity::Warning, text).next("Delete files that are not Kafka's."))
+}
+
+fn held_finding(held: &OpenDeletedFiles) -> Finding {
+    let OpenDeletedFiles { pid, command, largest, .. } = held;
+    let files = counted(held.files, "deleted file");
+    let size = size_text(held.allocated);
+    let text = format!("Process {pid} ({command}) keeps {files} open ({size}), including {}.", largest.display());
+    let finding = volume_finding(Severity::Routine, text);
+    if held.has_segment() {
+        return finding.next(OpenDeletedFiles::save_first());
+    }
+    finding.next("The space is freed when that process closes the files or exits.")
+}
+
+fn content_findings(usage: &DirUsage) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for entry in usage.foreign.iter().filter(|entry| entry.stops_startup) {
+        let text = format!("The broker will not start: directory \"{}\" is not a partition.", entry.name);
+        let finding = Finding::new(FindingCode::ForeignName, Severity::Fatal, text);
+        findings.push(finding.file(&entry.name).next("Move it out of the log dir."));
+    }
+    for log in usage.logs.iter().filter(|log| log.elsewhere) {
+        let text = "This is on another volume, through a mount or a link, and does not count toward this one.";
+        findings.push(volume_finding(Severity::Warning, text).file(&log.name));
+    }
+    for log in &usage.logs {
+        if let Some(error) = &log.error {
+            findings.push(Finding::of_error(FindingCode::Unreadable, Severity::Warning, error).file(&log.name));
+        }
+        findings.extend(log.gaps.findings().into_iter().map(|finding| finding.file(&log.name)));
+        if log.kind != UsageKind::FutureDirs && log.holes >= MIN_REPORTED_BYTES {
+            let size = size_text(log.holes);
+            let text = format!("The .log files have {size} of unallocated space (preallocation or holes).");
+            findings.push(volume_finding(Severity::Routine, text).file(&log.name));
+        }
+    }
+    findings
 }
 
 fn is_quota(option: &str) -> bool {
@@ -326,29 +291,40 @@ fn row(facts: VolumeFacts) -> VolumeRow {
     }
 }
 
-/// Finds dirs that share a volume, and computes each volume's usage by other files.
-fn share(rows: &mut [VolumeRow]) {
-    let seen: Vec<(Option<String>, PathBuf, u64, bool)> = rows
-        .iter()
-        .map(|row| {
-            let usage = &row.facts.usage;
-            let is_known = usage.is_whole && !row.has_unreadable_parts();
-            (row.facts.volume.clone(), row.facts.dir.clone(), row.kafka(), is_known)
-        })
-        .collect();
-    for (number, row) in rows.iter_mut().enumerate() {
-        let Some(volume) = &row.facts.volume else {
-            continue;
-        };
-        let same = || seen.iter().filter(|(other, ..)| other.as_ref() == Some(volume));
-        let first = seen.iter().position(|(other, ..)| other.as_ref() == Some(volume));
-        if let Some(first) = first.filter(|first| *first < number) {
-            row.shares_with = seen.get(first).map(|(_, dir, ..)| dir.clone());
+/// The sums over the log dirs of one volume.
+#[derive(Default)]
+struct VolumeTotals {
+    kafka: u64,
+    written: Written,
+    has_uncounted_dir: bool,
+}
+
+/// Gives each row the figures that all log dirs on its volume share: the usage by other files, the growth rates, and
+/// the time until the volume is `full_at` percent full.
+fn add_volume_figures(rows: &mut [VolumeRow], samples: &[UsedSample], now: Timestamp, full_at: u64) {
+    let mut volumes: BTreeMap<String, (PathBuf, VolumeTotals)> = BTreeMap::new();
+    for row in rows.iter_mut() {
+        let Some(volume) = &row.facts.volume else { continue };
+        row.shares_with = volumes.get(volume).map(|(first_dir, _)| first_dir.clone());
+        let (_, totals) = volumes.entry(volume.clone()).or_insert((row.facts.dir.clone(), VolumeTotals::default()));
+        totals.kafka += row.kafka();
+        totals.has_uncounted_dir |= !row.is_counted();
+        for log in row.facts.usage.logs.iter().filter(|log| !log.elsewhere) {
+            totals.written.minutes = totals.written.minutes.saturating_add(log.written.minutes);
+            totals.written.day = totals.written.day.saturating_add(log.written.day);
         }
-        if same().all(|(.., is_known)| *is_known) {
-            let kafka: u64 = same().map(|(_, _, kafka, _)| kafka).sum();
-            row.foreign = row.facts.space.map(|space| space.used().saturating_sub(kafka));
-        }
+    }
+    for row in rows {
+        let (Some(volume), Some(space)) = (&row.facts.volume, row.facts.space) else { continue };
+        let totals = volumes.get(volume).map(|(_, totals)| totals).filter(|totals| !totals.has_uncounted_dir);
+        let written = totals.map(|totals| totals.written);
+        let free = space.free_below(full_at);
+        row.foreign = totals.map(|totals| space.used().saturating_sub(totals.kafka));
+        row.growth = [0, 1].map(|window| growth(samples, (volume, space.used(), now), written, window));
+        row.full_in = row.growth.map(|growth| match free {
+            0 => Some(0),
+            _ => free.checked_div(u64::try_from(growth?.bytes_per_s).ok()?),
+        });
     }
 }
 
@@ -365,59 +341,16 @@ fn balance(rows: &mut [VolumeRow]) {
     }
 }
 
-/// Sets each row's growth rates, and the time until its volume is `full_at` percent full. Dirs on one volume add up.
-fn grow(rows: &mut [VolumeRow], samples: &[UsedSample], now: Timestamp, full_at: u64) {
-    let written: Vec<(Option<String>, bool, Written)> = rows
-        .iter()
-        .map(|row| {
-            let mut sum = Written::default();
-            for log in row.facts.usage.logs.iter().filter(|log| !log.elsewhere) {
-                sum.minutes = sum.minutes.saturating_add(log.written.minutes);
-                sum.day = sum.day.saturating_add(log.written.day);
-            }
-            (row.facts.volume.clone(), row.facts.usage.is_whole && !row.has_unreadable_parts(), sum)
-        })
-        .collect();
-    for row in rows {
-        let (Some(volume), Some(space)) = (&row.facts.volume, row.facts.space) else {
-            continue;
-        };
-        let same = || written.iter().filter(|(other, ..)| other.as_ref() == Some(volume));
-        let all = same().all(|(_, whole, _)| *whole).then(|| {
-            same().fold(Written::default(), |sum, (.., of)| Written {
-                minutes: sum.minutes.saturating_add(of.minutes),
-                day: sum.day.saturating_add(of.day),
-            })
-        });
-        let free = space.free_below(full_at);
-        for (window, (growth_of, full_in)) in row.growth.iter_mut().zip(&mut row.full_in).enumerate() {
-            *growth_of = growth(samples, (volume, space.used(), now), all, window);
-            let rate = growth_of.and_then(|growth| u64::try_from(growth.bytes_per_s).ok());
-            *full_in = match rate.filter(|rate| *rate > 0) {
-                _ if free == 0 => Some(0),
-                rate => rate.map(|rate| free / rate),
-            };
-        }
-    }
-}
-
 /// Kafka places a new replica on the dir with the fewest logs, current and future ones; where all are cordoned, on the
 /// first.
 fn place(rows: &mut [VolumeRow]) {
-    let logs = |row: &VolumeRow| {
-        let counted = row
-            .facts
-            .usage
-            .logs
-            .iter()
-            .filter(|log| matches!(log.kind, UsageKind::Topics | UsageKind::Internal | UsageKind::FutureDirs));
-        counted.count()
-    };
-    let can_take = |row: &VolumeRow| row.state == LogDirState::Online && row.facts.usage.is_whole;
-    let offered = rows.iter().enumerate().filter(|(_, row)| can_take(row));
     if rows.len() < 2 {
         return;
     }
+    let is_replica = |kind| matches!(kind, UsageKind::Topics | UsageKind::Internal | UsageKind::FutureDirs);
+    let logs = |row: &VolumeRow| row.facts.usage.logs.iter().filter(|log| is_replica(log.kind)).count();
+    let can_take = |row: &VolumeRow| row.state == LogDirState::Online && row.facts.usage.is_whole;
+    let offered = rows.iter().enumerate().filter(|(_, row)| can_take(row));
     let fewest = offered.min_by_key(|(_, row)| logs(row)).map(|(number, _)| number);
     let first = || rows.iter().position(|row| row.state == LogDirState::Cordoned);
     if let Some(row) = fewest.or_else(first).and_then(|number| rows.get_mut(number)) {
@@ -437,37 +370,27 @@ fn problem(problem: &DirProblem) -> Finding {
             dir(Severity::Fatal, format!("{} is in /etc/fstab but is not mounted.", mount_point.display()))
                 .next(format!("mount {}", shell::quote(mount_point)))
         }
-        DirProblem::Offline { since, cause } => dir(
-            Severity::Loss,
-            format!(
-                "The broker took this log dir offline{}{}",
-                since.map_or_else(String::new, |since| format!(" at {}", since.utc_text())),
-                cause.as_ref().map_or_else(
-                    || ": it holds the locks of other log dirs but not this one".to_owned(),
-                    |cause| format!(": {cause}")
-                )
-            ),
-        )
-        .next("Fix the cause, then restart the broker to bring the log dir back online."),
-        DirProblem::ReadOnly => dir(
-            Severity::Fatal,
-            "The file system is read-only. Kafka will take the log dir offline, or fail to start \
-             if it holds the metadata log."
-                .to_owned(),
-        )
-        .next(format!(
-            "If dmesg shows disk errors, first stop the broker and copy the partitions off with {}. \
-             Then repair the file system, and mount it read-write.",
-            CommandLine::evacuate()
-        )),
-        DirProblem::Failing { errors, last } => dir(
-            Severity::Loss,
-            format!("The kernel reports {} on this device. Latest: {last}", counted(errors, "I/O error")),
-        )
-        .next(
-            "Replace the device. Do not start Kafka 4.x on it: an I/O error during recovery \
-             empties segments.",
-        ),
+        DirProblem::Offline { since, cause } => {
+            let when = since.map_or_default(|since| format!(" at {}", since.utc_text()));
+            let cause = cause.as_deref().unwrap_or("it holds the locks of other log dirs but not this one");
+            dir(Severity::Loss, format!("The broker took this log dir offline{when}: {cause}"))
+                .next("Fix the cause, then restart the broker to bring the log dir back online.")
+        }
+        DirProblem::ReadOnly => {
+            let text = "The file system is read-only. Kafka will take the log dir offline, or fail to start if it \
+                        holds the metadata log.";
+            dir(Severity::Fatal, text.to_owned()).next(format!(
+                "If dmesg shows disk errors, first stop the broker and copy the partitions off with {}. \
+                 Then repair the file system, and mount it read-write.",
+                CommandLine::evacuate()
+            ))
+        }
+        DirProblem::Failing { errors, last } => {
+            let errors = counted(errors, "I/O error");
+            let next =
+                "Replace the device. Do not start Kafka 4.x on it: an I/O error during recovery empties segments.";
+            dir(Severity::Loss, format!("The kernel reports {errors} on this device. Latest: {last}")).next(next)
+        }
         DirProblem::Cordoned => {
             dir(Severity::Routine, "The log dir is cordoned. Kafka places no new replicas on it.".to_owned())
         }

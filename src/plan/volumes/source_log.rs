@@ -58,9 +58,9 @@ pub(super) struct Log {
 impl Log {
     /// Returns the end of the newest segment that is clearly larger than `limits` allow a new one to become.
     pub(super) fn oversized_end(&self, limits: SizeLimits) -> Option<f64> {
-        let most = 1.5 * float(limits.segment_bytes);
+        let max_bytes = 1.5 * float(limits.segment_bytes);
         let starts = std::iter::once(0.0).chain(self.segments.iter().map(|segment| segment.end));
-        let oversized = self.segments.iter().zip(starts).filter(|(segment, start)| segment.end - start > most);
+        let oversized = self.segments.iter().zip(starts).filter(|(segment, start)| segment.end - start > max_bytes);
         oversized.map(|(segment, _)| segment.end).last()
     }
 

@@ -10,7 +10,7 @@ use super::{day, policy, roll_time, span};
 use crate::metadata::SettingsTable;
 use crate::plan::cleanup::{CleanerObstacle, DeleteDelay, RowName};
 use crate::plan::retention::compacted_size::{
-    CauseShare, CompactedPart, CompactedSize, IgnoredLimits, KeyBytes, PartBytes, SizeCause, advised_compaction_lag,
+    CauseShare, CompactedSize, IgnoredLimits, KeyBytes, PartBytes, SizeCause, advised_compaction_lag,
 };
 use crate::plan::retention::host::smaller_segment_bytes;
 use crate::plan::retention::surprise::{LateWrite, Surprise};
@@ -53,25 +53,18 @@ impl RetentionAdvice {
         let (cause, steps) = match surprise {
             Surprise::OldTimestamps(write) => {
                 let (cause, keep) = old_timestamps(log, write, now)?;
-                (cause, [Some(keep), broker_time(log, settings)])
+                (cause, [keep].into_iter().chain(broker_time(log, settings)).collect())
             }
             Surprise::FutureTimestamp { segment, delete_before } => {
                 let delete = delete_before.map(|offset| delete_obstacle(log, offset));
-                let cause = future_timestamp(log, segment)?;
-                (cause, [delete, broker_time(log, settings)])
+                (future_timestamp(log, segment)?, delete.into_iter().chain(broker_time(log, settings)).collect())
             }
             Surprise::ActiveSegment => {
                 let (cause, roll) = active_segment(log, judged, now);
-                (cause, [with_space_for_copy(log, Vec::from_iter(roll)).into_iter().next(), None])
+                (cause, with_space_for_copy(log, Vec::from_iter(roll)).into_iter().take(1).collect())
             }
         };
-        Some(Self {
-            name: surprise.name(),
-            bytes: None,
-            is_routine: false,
-            cause,
-            steps: steps.into_iter().flatten().collect(),
-        })
+        Some(Self { name: surprise.name(), bytes: None, is_routine: false, cause, steps })
     }
 
     /// Works like [`Self::of`], but leaves the active segment to the causes of a compacted partition's size.
@@ -111,6 +104,12 @@ pub(crate) struct AdviceStep {
 impl AdviceStep {
     fn manual(text: impl Into<String>) -> Self {
         Self { text: text.into(), change: AdviceChange::Manual }
+    }
+
+    /// Returns the step that sets a config on the topic of `log`. `assignment` is `key=value`.
+    fn setting(text: impl Into<String>, log: &RetainedLog, assignment: String) -> Self {
+        let topic = log.facts.topic_partition.topic.clone();
+        Self { text: text.into(), change: AdviceChange::Setting { topic, assignment } }
     }
 
     fn running(text: &str, line: CommandLine) -> Self {
@@ -195,14 +194,13 @@ fn delete_obstacle(log: &RetainedLog, before: Offset) -> AdviceStep {
 
 /// Returns the step that makes the broker stamp new records, unless it does so already.
 fn broker_time(log: &RetainedLog, settings: &SettingsTable) -> Option<AdviceStep> {
-    let topic = &log.facts.topic_partition.topic;
+    if settings.uses_broker_time(&log.facts.topic_partition.topic) {
+        return None;
+    }
     let assignment = "message.timestamp.type=LogAppendTime".to_owned();
-    (!settings.uses_broker_time(topic)).then(|| AdviceStep {
-        text: format!(
-            "To prevent it, set {assignment}. New records then get the broker's time, which consumers see too."
-        ),
-        change: AdviceChange::Setting { topic: topic.clone(), assignment },
-    })
+    let text =
+        format!("To prevent it, set {assignment}. New records then get the broker's time, which consumers see too.");
+    Some(AdviceStep::setting(text, log, assignment))
 }
 
 /// Returns how much is in the active segment, and the step that rolls it if its age is known.
@@ -233,42 +231,37 @@ fn active_segment(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> (
 /// Guards `steps` that make the log cleaner run, whose copy of the segments needs space. If the copy fits only with
 /// `file.delete.delay.ms=0`, that setting goes first. If it does not fit even then, a warning replaces the steps.
 fn with_space_for_copy(log: &RetainedLog, mut steps: Vec<AdviceStep>) -> Vec<AdviceStep> {
+    let is_setting = |step: &AdviceStep| matches!(step.change, AdviceChange::Setting { .. });
+    let evidence = &log.limits.evidence;
+    let missing = evidence.missing_without_delay;
     // `fills_volume` already gives the settings for such a topic.
-    if log.limits.evidence.cleaner_change.is_some() && log.limits.evidence.missing_without_delay == 0 {
-        steps.retain(|step| !matches!(step.change, AdviceChange::Setting { .. }));
+    if evidence.cleaner_change.is_some() && missing == 0 {
+        steps.retain(|step| !is_setting(step));
     }
-    if log.limits.evidence.missing_for_copy == 0
-        || !steps.iter().any(|step| matches!(step.change, AdviceChange::Setting { .. }))
-    {
+    if evidence.missing_for_copy == 0 || !steps.iter().any(is_setting) {
         return steps;
     }
-    let topic = log.facts.topic_partition.topic.clone();
-    let missing = log.limits.evidence.missing_without_delay;
     if missing > 0 {
+        let topic = log.facts.topic_partition.topic.clone();
         let obstacle = CleanerObstacle::NoRoom { topic, missing, delay: DeleteDelay::Zero };
         return vec![AdviceStep::manual(cleaner_obstacle_text(&obstacle))];
     }
-    let first = AdviceStep {
-        text: "First set file.delete.delay.ms=0, or the log cleaner's copy may fill the volume. Keep it until the cleaner \
-               has finished."
-            .to_owned(),
-        change: AdviceChange::Setting { topic, assignment: "file.delete.delay.ms=0".to_owned() },
-    };
-    [first].into_iter().chain(steps).collect()
+    let text = "First set file.delete.delay.ms=0, or the log cleaner's copy may fill the volume. Keep it until the \
+                cleaner has finished.";
+    steps.insert(0, AdviceStep::setting(text, log, "file.delete.delay.ms=0".to_owned()));
+    steps
 }
 
 /// Returns the step that lowers `max.compaction.lag.ms`. `effect` begins a sentence that ends with "is older than" and the lag.
 fn smaller_lag(log: &RetainedLog, effect: &str) -> AdviceStep {
     let lag = advised_compaction_lag(&log.limits);
     let assignment = format!("max.compaction.lag.ms={lag}");
-    AdviceStep {
-        text: format!(
-            "To compact sooner, set {assignment}. {effect} is older than {}. Each replica needs room for a copy of its \
-             live records.",
-            time_limit_text(lag)
-        ),
-        change: AdviceChange::Setting { topic: log.facts.topic_partition.topic.clone(), assignment },
-    }
+    let text = format!(
+        "To compact sooner, set {assignment}. {effect} is older than {}. Each replica needs room for a copy of its \
+         live records.",
+        time_limit_text(lag)
+    );
+    AdviceStep::setting(text, log, assignment)
 }
 
 /// One section of a bar.
@@ -286,14 +279,8 @@ impl BarSection {
 
 /// Returns the cleaned, the dirty and the active part.
 pub(crate) fn part_sections(parts: PartBytes) -> [BarSection; 3] {
-    CompactedPart::ALL.map(|part| {
-        let name = match part {
-            CompactedPart::Cleaned => "cleaned",
-            CompactedPart::Dirty => "dirty",
-            CompactedPart::Active => "active",
-        };
-        BarSection { name, bytes: parts.get(part) }
-    })
+    [("cleaned", parts.cleaned), ("dirty", parts.dirty), ("active", parts.active)]
+        .map(|(name, bytes)| BarSection { name, bytes })
 }
 
 /// Returns the live, the overwritten and the deleted records.
@@ -340,13 +327,10 @@ impl CompactedLog<'_> {
         let size = text::bytes(share.bytes);
         let (mut cause, steps) = match share.cause {
             SizeCause::NewKeys => self.new_keys(&size),
-            SizeCause::Cleaned => {
-                let cause = format!("The log cleaner has already compacted {size}.");
-                (
-                    cause,
-                    vec![AdviceStep::manual("That part shrinks only when newer records overwrite or delete its keys.")],
-                )
-            }
+            SizeCause::Cleaned => (
+                format!("The log cleaner has already compacted {size}."),
+                vec![AdviceStep::manual("That part shrinks only when newer records overwrite or delete its keys.")],
+            ),
             SizeCause::ActiveSegment => self.active_segment(share.bytes),
             SizeCause::BelowDirtyRatio => self.below_dirty_ratio(&size),
             SizeCause::Due => (format!("{size} is due for compaction."), vec![self.wait_for_cleaner()]),
@@ -359,12 +343,8 @@ impl CompactedLog<'_> {
             SizeCause::CompactionLag => {
                 let lag = time_limit_text(self.log.limits.min_compaction_lag_ms);
                 let cause = format!("{size} is too new to be compacted, because min.compaction.lag.ms is {lag}.");
-                (
-                    cause,
-                    vec![AdviceStep::manual(
-                        "Wait, or lower that setting if no consumer needs every value for so long.",
-                    )],
-                )
+                let step = "Wait, or lower that setting if no consumer needs every value for so long.";
+                (cause, vec![AdviceStep::manual(step)])
             }
             SizeCause::HighWatermark => (
                 format!("The log cleaner stops at the high watermark, so it cannot compact {size}."),
@@ -423,10 +403,8 @@ impl CompactedLog<'_> {
             "Nothing shrinks live keys without loss. Enlarge the volume, move the partition, or let old keys expire with \
              cleanup.policy=compact,delete."
         };
-        (
-            cause,
-            vec![AdviceStep::manual(step), AdviceStep::manual(format!("They may be tombstones, too. {TOMBSTONES}"))],
-        )
+        let tombstones = format!("They may be tombstones, too. {TOMBSTONES}");
+        (cause, vec![AdviceStep::manual(step), AdviceStep::manual(tombstones)])
     }
 
     fn active_segment(&self, bytes: u64) -> (String, Vec<AdviceStep>) {
@@ -435,13 +413,8 @@ impl CompactedLog<'_> {
         let roll = if is_internal(self.topic()) { None } else { roll };
         let smaller = smaller_segment_bytes(bytes, self.log.config.min_segment_bytes).map(|smaller| {
             let size = size_limit_text(i64::try_from(smaller).unwrap_or(i64::MAX));
-            AdviceStep {
-                text: format!("To keep at most {size} there, set segment.bytes={smaller}."),
-                change: AdviceChange::Setting {
-                    topic: self.topic().to_owned(),
-                    assignment: format!("segment.bytes={smaller}"),
-                },
-            }
+            let assignment = format!("segment.bytes={smaller}");
+            AdviceStep::setting(format!("To keep at most {size} there, set {assignment}."), self.log, assignment)
         });
         (cause, smaller.into_iter().chain(roll).collect())
     }
@@ -491,13 +464,8 @@ fn fills_volume(log: &RetainedLog) -> Option<RetentionAdvice> {
         return None;
     }
     let assignments = evidence.cleaner_change?.assignments();
-    let step = AdviceStep {
-        text: format!("Set {}. Each key keeps its newest value.", assignments.join(", ")),
-        change: AdviceChange::Setting {
-            topic: log.facts.topic_partition.topic.clone(),
-            assignment: assignments.join(","),
-        },
-    };
+    let text = format!("Set {}. Each key keeps its newest value.", assignments.join(", "));
+    let step = AdviceStep::setting(text, log, assignments.join(","));
     let cause = "At the current rate, this topic and the log cleaner's copy of it will fill the volume.".to_owned();
     Some(RetentionAdvice { name: "fills_volume", bytes: None, is_routine: false, cause, steps: vec![step] })
 }

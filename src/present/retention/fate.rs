@@ -111,14 +111,9 @@ impl FateTally {
 
     /// Returns the key by which rows are ranked, highest first.
     pub(crate) fn urgency(&self) -> [u64; 5] {
+        use SegmentFate::{Blocked, Delete, Soon, Unknown};
         let bytes = |fate| self.get(fate).bytes;
-        [
-            bytes(SegmentFate::Delete),
-            bytes(SegmentFate::Blocked),
-            bytes(SegmentFate::Unknown),
-            bytes(SegmentFate::Soon),
-            self.all().bytes,
-        ]
+        [bytes(Delete), bytes(Blocked), bytes(Unknown), bytes(Soon), self.all().bytes]
     }
 }
 

@@ -19,8 +19,7 @@ use crate::present::text::{self, bytes, plural};
 use crate::terms::{Offset, Timestamp};
 
 pub(crate) use settings::{
-    budget, high_watermark_text, limit_rows, limits, marked_limits_label, policy, setting, setting_origin, source,
-    sources,
+    budget, high_watermark_text, limit_rows, limits, marked_limits_label, policy, setting, setting_origin, sources,
 };
 
 const UNKNOWN: &str = "unknown";
@@ -71,9 +70,7 @@ pub(crate) fn segment(log: &RetainedLog, judged: &LogRetention, index: usize, no
     let cause = cause(log, judged, index, now);
     match (segment.verdict, segment.reason) {
         (_, RetentionReason::RetentionUnknown) => format!("UNKNOWN: {cause}"),
-        (RetentionVerdict::Held, _) => {
-            format!("{word} {cause}{}", blocker_details(log, segment, index))
-        }
+        (RetentionVerdict::Held, _) => format!("{word} {cause}{}", blocker_details(log, segment, index)),
         _ => format!("{word}: {cause}"),
     }
 }
@@ -157,11 +154,7 @@ pub(crate) fn leftover(log: &RetainedLog, of: &StaleSegment, now: Timestamp, is_
 
 /// Returns the suffix of a stale segment file.
 pub(crate) fn suffix(kind: StaleSegmentKind) -> &'static str {
-    reason(match kind {
-        StaleSegmentKind::Deleted => RetentionReason::Deleted,
-        StaleSegmentKind::Cleaned => RetentionReason::Cleaned,
-        StaleSegmentKind::Swap => RetentionReason::Swap,
-    })
+    reason(kind.reason())
 }
 
 /// Returns the compaction backlog of a partition and what stalls the log cleaner, or `None` if it is not compacted.
@@ -205,9 +198,7 @@ pub(crate) fn why(topic: &TopicRetention) -> String {
     let blocked: Vec<String> = topic.held_by.iter().map(|blocker| part("blocked", blocker)).collect();
     match topic.kept_by.first() {
         _ if !blocked.is_empty() => blocked.join(", "),
-        Some((RetentionReason::Active, amount)) => {
-            format!("{} in active segments", bytes(amount.bytes))
-        }
+        Some((RetentionReason::Active, amount)) => format!("{} in active segments", bytes(amount.bytes)),
         Some(kept) => part("kept", kept),
         None => "-".to_owned(),
     }
@@ -239,7 +230,7 @@ pub(crate) fn span(ms: Option<i64>) -> String {
 }
 
 /// Returns bytes as a size without a sign.
-pub(crate) fn margin(bytes: Option<i64>) -> String {
+fn margin(bytes: Option<i64>) -> String {
     bytes.map_or_else(|| UNKNOWN.to_owned(), |bytes| text::bytes(bytes.unsigned_abs()))
 }
 
@@ -271,10 +262,8 @@ pub(crate) fn explain_segment(host: &HostRetention, log: &RetainedLog, judged: &
 }
 
 fn explain_unknown(verdict: RetentionVerdict) -> String {
-    let guess = match verdict {
-        RetentionVerdict::Held => " Under the assumed settings, this segment has expired.",
-        _ => "",
-    };
+    let has_expired = verdict == RetentionVerdict::Held;
+    let guess = if has_expired { " Under the assumed settings, this segment has expired." } else { "" };
     format!(
         "The retention settings of this topic are unknown, so Kafka may delete this segment.{guess} Start krescue with \
          --config FILE or --topic-config FILE to supply them."
@@ -459,9 +448,7 @@ impl RetentionSummary {
         let mut lines = vec![match (delete.segments, self.unknown) {
             (0, 0) => format!("{check} nothing."),
             (_, 0) => format!("{check} {}.", amount(delete)),
-            (0, _) => {
-                format!("The retention of {unknown} is unknown, so Kafka may delete segments.")
-            }
+            (0, _) => format!("The retention of {unknown} is unknown, so Kafka may delete segments."),
             _ => format!("{check} at least {}.\nThe retention of {unknown} is unknown.", amount(delete)),
         }];
         if next_day.segments > 0 {

@@ -4,7 +4,7 @@
 use std::fmt::Write as _;
 
 use super::UNKNOWN;
-use crate::metadata::{CleanupPolicy, EffectiveSetting, LeveledValue, LogConfigValue};
+use crate::metadata::{CleanupPolicy, ConfigSource, EffectiveSetting, LeveledValue};
 use crate::plan::retention::compacted_size::IgnoredLimits;
 use crate::plan::retention::{FactSources, HighWatermark, PolicyEvidence, RetainedLog, RetentionLimits, TopicBudget};
 use crate::present::text;
@@ -29,30 +29,21 @@ pub(crate) fn limits(log: &RetainedLog) -> String {
 
 /// Returns the parts of [`limits`] as keys and values.
 pub(crate) fn limit_rows(log: &RetainedLog) -> [(&'static str, String); 3] {
-    let config = &log.config;
     let limits = &log.limits;
-    let limit = |is_known: bool, value: String, source: String| {
-        if is_known { format!("{value} ({source})") } else { UNKNOWN.to_owned() }
-    };
-    let size = u64::try_from(limits.retention_bytes);
-    let size = size.map_or_else(|_| "unlimited".to_owned(), text::bytes);
-    let time = time_limit_text(limits.retention_ms);
     let evidence = limits.evidence;
     let ignored = IgnoredLimits::of(log);
-    let origin = |setting, is_ignored: bool| {
-        if is_ignored { format!("{}, ignored", source(setting)) } else { source(setting) }
+    let row = |is_known: bool, value: &str, source: ConfigSource, is_ignored: bool| match (is_known, is_ignored) {
+        (false, _) => UNKNOWN.to_owned(),
+        (true, false) => format!("{value} ({source})"),
+        (true, true) => format!("{value} ({source}, ignored)"),
     };
+    let time = time_limit_text(limits.retention_ms);
+    let size = u64::try_from(limits.retention_bytes).map_or_else(|_| "unlimited".to_owned(), text::bytes);
+    let is_policy_known = evidence.policy != PolicyEvidence::Unknown;
     [
-        ("retention.ms", limit(evidence.time_applies(), time, origin(log.time_setting(), ignored.time))),
-        ("retention.bytes", limit(evidence.size_applies(), size, origin(log.size_setting(), ignored.size))),
-        (
-            "cleanup.policy",
-            limit(
-                evidence.policy != PolicyEvidence::Unknown,
-                policy(limits.policy).to_owned(),
-                source(&config.cleanup_policy),
-            ),
-        ),
+        ("retention.ms", row(evidence.time_applies(), &time, log.time_setting().source, ignored.time)),
+        ("retention.bytes", row(evidence.size_applies(), &size, log.size_setting().source, ignored.size)),
+        ("cleanup.policy", row(is_policy_known, policy(limits.policy), log.config.cleanup_policy.source, false)),
     ]
 }
 
@@ -172,11 +163,6 @@ pub(crate) fn setting_origin(of: &EffectiveSetting) -> String {
         let _ = write!(line, "{joint} {} ({})", value.value, level(value));
     }
     line
-}
-
-/// Returns the level that set a value.
-pub(crate) fn source<T>(value: &LogConfigValue<T>) -> String {
-    value.source.to_string()
 }
 
 /// Formats a retention time exactly, so that parsing it gives the same value.

@@ -16,7 +16,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::admin::commands::kafka_options;
 use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
-use crate::ops::retention::compaction::KeyReader;
+use crate::ops::retention::compaction::{KeyReader, dir_of};
 use crate::ops::{Context, OpError};
 use crate::plan::retention::compacted_size::{CompactedSize, KeyBytes, is_compacted};
 use crate::plan::retention::{HostRetention, LogRetention, RetainedLog};
@@ -94,12 +94,10 @@ impl KeyCounts {
     pub(crate) fn read(context: &Context, host: &Host, read: &mut HostLogs) -> Result<Self, OpError> {
         let logs: Vec<_> = read.host.logs.iter().filter(|log| is_compacted(log)).collect();
         if logs.is_empty() {
-            return Err(OpError::usage(
-                "--keys reads compacted partitions, and none of these is known to be compacted",
-            )
-            .hint(
-                "If krescue cannot find the topic's cleanup.policy, pass --bootstrap HOST:PORT or --topic-config FILE.",
-            ));
+            let problem = "--keys reads compacted partitions, and none of these is known to be compacted";
+            let hint =
+                "If krescue cannot find the topic's cleanup.policy, pass --bootstrap HOST:PORT or --topic-config FILE.";
+            return Err(OpError::usage(problem).hint(hint));
         }
         let reader = KeyReader::new(context, host.broker_state.is_down(), Arc::default());
         let mut counts = Self::default();
@@ -115,12 +113,12 @@ impl KeyCounts {
             };
             match reader.read(&log.facts, &show) {
                 Ok(keys) => {
-                    counts.0.insert(partition_dir(log), keys);
+                    counts.0.insert(dir_of(&log.facts), keys);
                 }
                 Err(error) => {
                     let text = format!("The keys were not counted: {}", text::with_period(&error.to_string()));
                     let finding = Finding::new(FindingCode::NotLookedAt, Severity::Warning, text);
-                    read.findings.push((Some(partition_dir(log)), finding));
+                    read.findings.push((Some(dir_of(&log.facts)), finding));
                 }
             }
         }
@@ -128,7 +126,7 @@ impl KeyCounts {
     }
 
     fn of(&self, log: &RetainedLog) -> Option<KeyBytes> {
-        self.0.get(&partition_dir(log)).copied()
+        self.0.get(&dir_of(&log.facts)).copied()
     }
 
     /// Writes the sums of each topic that was read, the most to free first.
@@ -160,10 +158,6 @@ impl KeyCounts {
         writeln!(out)?;
         table.write(out)
     }
-}
-
-fn partition_dir(log: &RetainedLog) -> PathBuf {
-    log.facts.log_dir.join(&log.facts.dir_name)
 }
 
 /// The parts of a compacted partition, which add up to the size of its `.log` files, and the causes of that size.

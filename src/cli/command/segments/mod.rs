@@ -23,7 +23,7 @@ use crate::log::{Finding, FindingCode};
 use crate::metadata::ConfigSource;
 use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
-use crate::ops::retention::compaction::add_cleaner_facts;
+use crate::ops::retention::compaction::{add_cleaner_facts, dir_of};
 use crate::ops::retention::host_logs::read_logs_with_cluster;
 use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, Exit, OpError, clock};
@@ -38,7 +38,7 @@ use crate::present::text;
 use crate::settings::parse_rate;
 use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::{Cleanup, Segments};
-use crate::terms::{CommandLine, Order, Timestamp, TopicPartition};
+use crate::terms::{CommandLine, Order, TopicPartition};
 
 pub(in crate::cli) const HELP: &str = "\
 == segments
@@ -85,7 +85,8 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
     let host = Host::find(context, HostAccess::FILES)?;
     let selection = (!args.partition.is_empty()).then(|| args.partition.iter().cloned().collect());
     let mut read = read_logs_with_cluster(context, &host, selection)?;
-    check_selection(args, &host, &read)?;
+    let is_there = |named: &TopicPartition| read.host.logs.iter().any(|log| log.facts.topic_partition == *named);
+    host.check_named(&args.partition, is_there)?;
     add_cleaner_facts(&host, &mut read.host);
     let keys = if args.keys { KeyCounts::read(context, &host, &mut read)? } else { KeyCounts::default() };
     let what_if = args.what_if.unwrap_or_default();
@@ -126,7 +127,8 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
         TextReport::new(out).run(&run)?;
         let summary = RetentionSummary::of(&read.host, &judged);
         output::verdict::write(out, Style::Heading, output::lines(summary.headline(what_if).lines()))?;
-        write_tables(out, context, args, &read, &judged, &keys)?;
+        let listing = Listing { context, args, read: &read, judged: &judged, keys: &keys };
+        listing.write_tables(out)?;
         for (index, (dir, mut finding)) in findings(args, &host, &read).into_iter().enumerate() {
             if index == 0 {
                 writeln!(out)?;
@@ -139,7 +141,7 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
             finding.file = place.or(finding.file);
             TextReport::new(out).finding(None, None, &finding)?;
         }
-        write_next(out, context, args, &read.host, &judged)?;
+        listing.write_next(out)?;
     }
     Ok(exit)
 }
@@ -150,83 +152,128 @@ fn shows_totals(args: &SegmentsArgs) -> bool {
     args.partition.is_empty() || is_topic && !output::verbose()
 }
 
-fn write_tables(
-    out: &mut dyn Write,
-    context: &Context,
-    args: &SegmentsArgs,
-    read: &HostLogs,
-    judged: &[LogRetention],
-    keys: &KeyCounts,
-) -> io::Result<()> {
-    if shows_totals(args) {
-        writeln!(out)?;
-        write_topics(out, &read.host, judged)?;
-        keys.write_topics(out, &read.host)?;
-        if args.what_if.is_none() {
-            write_host_explanations(out, context, read, judged, keys)?;
-        }
-        return Ok(());
-    }
-    for (log, judged) in read.host.logs.iter().zip(judged) {
-        writeln!(out)?;
-        write_partition(out, read, log, judged, clock::now())?;
-        if args.what_if.is_none() {
-            write_explanations(out, context, read, log, judged, keys)?;
-        }
-    }
-    if args.what_if.is_some() {
-        keys.write_topics(out, &read.host)?;
-    }
-    Ok(())
+/// What the text output is made from.
+struct Listing<'a> {
+    context: &'a Context,
+    args: &'a SegmentsArgs,
+    read: &'a HostLogs,
+    /// The verdicts on each partition of `read`.
+    judged: &'a [LogRetention],
+    keys: &'a KeyCounts,
 }
 
-/// Suggests a cleanup if the stopped broker has expired segments, or else the details of the largest partition.
-fn write_next(
-    out: &mut dyn Write,
-    context: &Context,
-    args: &SegmentsArgs,
-    host: &HostRetention,
-    judged: &[LogRetention],
-) -> io::Result<()> {
-    let has_expired = judged.iter().any(|judged| judged.totals.delete.segments > 0);
-    let deletes_new_records = args.what_if.is_none()
-        && host.logs.iter().zip(judged).any(|(log, judged)| {
-            let surprise = Surprise::of(log, judged, host.now);
-            matches!(surprise, Some(Surprise::OldTimestamps(_)))
-        });
-    let largest = host.logs.iter().max_by_key(|log| log.facts.bytes());
-    let what_if = args.what_if.map(|limits| limits.to_string());
-    let (text, command) = if has_expired && !host.is_served && !deletes_new_records {
-        // `a-1` would select a topic of that name.
-        let partitions = args.partition.iter();
-        let each = || partitions.map(|partition| format!("{}:{}", partition.topic, partition.partition)).collect();
-        let names = topic_arguments(&args.partition).unwrap_or_else(each);
-        let line = CommandLine::cleanup().past_retention().each(names, Builder::<Cleanup>::name);
-        (
-            "To free this space without starting the broker, preview a cleanup:",
-            line.each(what_if, Builder::<Cleanup>::what_if).build(),
-        )
-    } else if shows_totals(args)
-        && let Some(log) = largest
-    {
-        let line = CommandLine::segments().partition(&log.facts.topic_partition);
-        (
-            "Show a partition segment by segment, such as the largest:",
-            line.each(what_if, Builder::<Segments>::what_if).build(),
-        )
-    } else {
-        return Ok(());
-    };
+impl Listing<'_> {
+    fn write_tables(&self, out: &mut dyn Write) -> io::Result<()> {
+        let Self { args, read, judged, keys, .. } = *self;
+        if shows_totals(args) {
+            writeln!(out)?;
+            write_topics(out, &read.host, judged)?;
+            keys.write_topics(out, &read.host)?;
+            if args.what_if.is_none() {
+                self.write_host_explanations(out)?;
+            }
+            return Ok(());
+        }
+        for (log, judged) in read.host.logs.iter().zip(judged) {
+            writeln!(out)?;
+            write_partition(out, read, log, judged)?;
+            if args.what_if.is_none() {
+                self.write_explanations(out, log, judged)?;
+            }
+        }
+        if args.what_if.is_some() {
+            keys.write_topics(out, &read.host)?;
+        }
+        Ok(())
+    }
 
-    writeln!(out)?;
-    output::next_command(out, text, command.with(&planning_options(context)))
+    /// Writes the explanation of a partition's verdicts, and that of its size, below the tables.
+    fn write_explanations(&self, out: &mut dyn Write, log: &RetainedLog, judged: &LogRetention) -> io::Result<()> {
+        let Self { context, read, keys, .. } = *self;
+        if let Some(advice) = RetentionAdvice::of_deletion(log, judged, &read.settings, read.host.now) {
+            let title = format!("Why {} is not what you may expect", log.facts.dir_name);
+            writeln!(out, "\n{}", output::heading(title))?;
+            Explanation::new(context, advice).write_body(out)?;
+        }
+        let Some(report) = CompactionReport::of(context, read, log, judged, keys) else {
+            return Ok(());
+        };
+        if !report.is_notable() && Surprise::of(log, judged, read.host.now).is_none() {
+            return Foldable::Detail(SMALL_PARTITION_RANK).write(out, |out| report.write(out, log));
+        }
+        report.write(out, log)?;
+        // A new page, so that the causes do not push a warning out.
+        out.flush()
+    }
+
+    /// Explains the most important partition of each topic that needs it, and names the topics that do not fit.
+    fn write_host_explanations(&self, out: &mut dyn Write) -> io::Result<()> {
+        let Self { read, judged, .. } = *self;
+        let large = large_partitions(&read.host);
+        let rank = |number: usize, log, judged| {
+            let surprise = Surprise::of(log, judged, read.host.now).map(Surprise::rank);
+            surprise.or(large.contains(&number).then_some(Surprise::ActiveSegment.rank()))
+        };
+        let logs = read.host.logs.iter().zip(judged).enumerate();
+        let mut found: Vec<_> =
+            logs.filter_map(|(number, (log, judged))| Some((rank(number, log, judged)?, log, judged))).collect();
+        found.order_by_cached_key(|(rank, log, _)| (*rank, std::cmp::Reverse(log.facts.bytes())));
+        let mut topics = BTreeSet::new();
+        found.retain(|(_, log, _)| topics.insert(log.facts.topic_partition.topic.clone()));
+        let explained = if output::verbose() { found.len() } else { found.len().min(MAX_EXPLAINED) };
+        let (shown, hidden) = found.split_at(explained);
+        for (_, log, judged) in shown {
+            self.write_explanations(out, log, judged)?;
+        }
+        if hidden.is_empty() {
+            return Ok(());
+        }
+        let names = hidden.iter().map(|(_, log, ..)| log.facts.topic_partition.topic.as_str());
+        let count = text::plural(hidden.len() as u64, "more explanation", "more explanations");
+        writeln!(out)?;
+        let hint = format!("Use --verbose to see {count}, for {}.", text::topic_list(names));
+        output::paragraph(out, 0, hint)
+    }
+
+    /// Suggests a cleanup if the stopped broker has expired segments, or else the details of the largest partition.
+    fn write_next(&self, out: &mut dyn Write) -> io::Result<()> {
+        let Self { context, args, read: HostLogs { host, .. }, judged, .. } = *self;
+        let has_expired = judged.iter().any(|judged| judged.totals.delete.segments > 0);
+        let deletes_new_records = args.what_if.is_none()
+            && host.logs.iter().zip(judged).any(|(log, judged)| {
+                let surprise = Surprise::of(log, judged, host.now);
+                matches!(surprise, Some(Surprise::OldTimestamps(_)))
+            });
+        let largest = host.logs.iter().max_by_key(|log| log.facts.bytes());
+        let what_if = args.what_if.map(|limits| limits.to_string());
+        let (text, command) = if has_expired && !host.is_served && !deletes_new_records {
+            // `a-1` would select a topic of that name.
+            let partitions = args.partition.iter();
+            let each = || partitions.map(|partition| format!("{}:{}", partition.topic, partition.partition)).collect();
+            let names = topic_arguments(&args.partition).unwrap_or_else(each);
+            let line = CommandLine::cleanup().past_retention().each(names, Builder::<Cleanup>::name);
+            let command = line.each(what_if, Builder::<Cleanup>::what_if).build();
+            ("To free this space without starting the broker, preview a cleanup:", command)
+        } else if shows_totals(args)
+            && let Some(log) = largest
+        {
+            let line = CommandLine::segments().partition(&log.facts.topic_partition);
+            let command = line.each(what_if, Builder::<Segments>::what_if).build();
+            ("Show a partition segment by segment, such as the largest:", command)
+        } else {
+            return Ok(());
+        };
+
+        writeln!(out)?;
+        output::next_command(out, text, command.with(&planning_options(context)))
+    }
 }
 
 /// Returns the findings about the host, the log dirs and the partitions, each with its dir.
 fn findings(args: &SegmentsArgs, host: &Host, read: &HostLogs) -> Vec<(Option<PathBuf>, Finding)> {
     let broken = host.findings().into_iter().filter(|(dir, _)| dir.is_some());
     let of_logs = read.host.logs.iter().flat_map(|log| {
-        let dir = log.facts.log_dir.join(&log.facts.dir_name);
+        let dir = dir_of(&log.facts);
         let findings = log.facts.findings.iter();
         findings.map(move |finding| (Some(dir.clone()), finding.clone()))
     });
@@ -247,14 +294,6 @@ fn exit(host: &Host, read: &HostLogs) -> Exit {
     let of_logs = of_logs.filter(|finding| finding.code != FindingCode::HangingTransaction);
     let of_host = read.findings.iter().map(|(_, finding)| finding);
     if host.broken.is_empty() && !has_problems(of_host.chain(of_logs)) { Exit::Ok } else { Exit::Findings }
-}
-
-fn check_selection(args: &SegmentsArgs, host: &Host, read: &HostLogs) -> Result<(), OpError> {
-    let is_there = |partition: &TopicPartition| {
-        let mut logs = read.host.logs.iter();
-        logs.any(|log| log.facts.topic_partition == *partition)
-    };
-    host.check_named(&args.partition, is_there)
 }
 
 /// Writes the topics of a host, largest first. Sizes are disk space, index files included.
@@ -297,14 +336,7 @@ fn write_topics(out: &mut dyn Write, host: &HostRetention, judged: &[LogRetentio
     table.write(out)
 }
 
-/// Writes the settings and the segments of a partition. `now` is the real time, for the age of the sources.
-fn write_partition(
-    out: &mut dyn Write,
-    read: &HostLogs,
-    log: &RetainedLog,
-    judged: &LogRetention,
-    now: Timestamp,
-) -> io::Result<()> {
+fn write_partition(out: &mut dyn Write, read: &HostLogs, log: &RetainedLog, judged: &LogRetention) -> io::Result<()> {
     let facts = &log.facts;
     writeln!(
         out,
@@ -321,16 +353,16 @@ fn write_partition(
     }
     writeln!(out)?;
     write_segments(out, &read.host, log, judged)?;
-    output::detail(out, format!("  {}", retention::sources(log, &read.sources, now)))
+    // The age of the sources counts from the real time, even if the verdicts are for another one.
+    output::detail(out, format!("  {}", retention::sources(log, &read.sources, clock::now())))
 }
 
 fn write_settings(out: &mut dyn Write, read: &HostLogs, log: &RetainedLog) -> io::Result<()> {
     let facts = &log.facts;
     let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
     let mut add = |key: &str, value: String| table.row(vec![key.to_owned(), value]);
-    let limits = retention::limit_rows(log);
-    for (key, value) in &limits {
-        add(key, value.clone());
+    for (key, value) in retention::limit_rows(log) {
+        add(key, value);
     }
     if log.limits.tiered {
         add("Tiered storage", "on; the limits above are the local ones".to_owned());
@@ -342,8 +374,7 @@ fn write_settings(out: &mut dyn Write, read: &HostLogs, log: &RetainedLog) -> io
         add("Topic size limit", budget);
     }
     add("Log start offset", text::offset(facts.log_start_offset));
-    let high_watermark = retention::high_watermark_text(facts.high_watermark);
-    add("High watermark", high_watermark);
+    add("High watermark", retention::high_watermark_text(facts.high_watermark));
     add("Log end offset", retention::optional_offset(facts.log_end_offset));
     let settings = read.settings.of(&facts.topic_partition.topic);
     if output::verbose() {
@@ -421,63 +452,4 @@ fn write_segments(
         output::paragraph(out, 2, format!("Stale: {count} in {suffix} files ({size}). {fate}"))?;
     }
     Ok(())
-}
-
-/// Writes the explanation of a partition's verdicts, and that of its size, below the tables.
-fn write_explanations(
-    out: &mut dyn Write,
-    context: &Context,
-    read: &HostLogs,
-    log: &RetainedLog,
-    judged: &LogRetention,
-    keys: &KeyCounts,
-) -> io::Result<()> {
-    if let Some(advice) = RetentionAdvice::of_deletion(log, judged, &read.settings, read.host.now) {
-        let title = format!("Why {} is not what you may expect", log.facts.dir_name);
-        writeln!(out, "\n{}", output::heading(title))?;
-        Explanation::new(context, advice).write_body(out)?;
-    }
-    let Some(report) = CompactionReport::of(context, read, log, judged, keys) else {
-        return Ok(());
-    };
-    if !report.is_notable() && Surprise::of(log, judged, read.host.now).is_none() {
-        return Foldable::Detail(SMALL_PARTITION_RANK).write(out, |out| report.write(out, log));
-    }
-    report.write(out, log)?;
-    // A new page, so that the causes do not push a warning out.
-    out.flush()
-}
-
-/// Explains the most important partition of each topic that needs it, and names the topics that do not fit.
-fn write_host_explanations(
-    out: &mut dyn Write,
-    context: &Context,
-    read: &HostLogs,
-    judged: &[LogRetention],
-    keys: &KeyCounts,
-) -> io::Result<()> {
-    let large = large_partitions(&read.host);
-    let rank = |number: usize, log, judged| {
-        let surprise = Surprise::of(log, judged, read.host.now).map(Surprise::rank);
-        surprise.or(large.contains(&number).then_some(Surprise::ActiveSegment.rank()))
-    };
-    let logs = read.host.logs.iter().zip(judged).enumerate();
-    let mut found: Vec<_> =
-        logs.filter_map(|(number, (log, judged))| Some((rank(number, log, judged)?, log, judged))).collect();
-    found.order_by_cached_key(|(rank, log, _)| (*rank, std::cmp::Reverse(log.facts.bytes())));
-    let mut topics = BTreeSet::new();
-    found.retain(|(_, log, _)| topics.insert(log.facts.topic_partition.topic.clone()));
-    let explained = if output::verbose() { found.len() } else { found.len().min(MAX_EXPLAINED) };
-    let (shown, hidden) = found.split_at(explained);
-    for (_, log, judged) in shown {
-        write_explanations(out, context, read, log, judged, keys)?;
-    }
-    if hidden.is_empty() {
-        return Ok(());
-    }
-    let names = hidden.iter().map(|(_, log, ..)| log.facts.topic_partition.topic.as_str());
-    let count = text::plural(hidden.len() as u64, "more explanation", "more explanations");
-    writeln!(out)?;
-    let hint = format!("Use --verbose to see {count}, for {}.", text::topic_list(names));
-    output::paragraph(out, 0, hint)
 }

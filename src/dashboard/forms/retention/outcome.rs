@@ -8,7 +8,7 @@ use crate::dashboard::panes::segments::state::outlook::{LimitsImpact, SegmentSum
 use crate::dashboard::state::State;
 use crate::dashboard::state::world::ShownPlan;
 use crate::plan::cleanup::{CleanupGoal, CleanupRequest};
-use crate::plan::retention::{WhatIf, WhatIfScope};
+use crate::plan::retention::WhatIfScope;
 use crate::plan::{AdminRequest, PendingLimit};
 use crate::present::facts::BrokerRunState;
 use crate::present::offline::request::Request;
@@ -42,9 +42,8 @@ pub(crate) enum RetentionObstacle {
 impl RetentionForm {
     /// Returns the change of all chosen topics.
     pub(crate) fn change_request(&self) -> AdminRequest {
-        AdminRequest::topic_configs(
-            self.topic_limits().into_iter().map(|(topic, limits)| (topic, settings(limits))).collect(),
-        )
+        let topics = self.topic_limits().into_iter();
+        AdminRequest::topic_configs(topics.map(|(topic, limits)| (topic, limits.settings())).collect())
     }
 
     /// Returns the limits that can wait for a stopped broker. Kafka has settings only for whole topics.
@@ -91,12 +90,6 @@ impl RetentionForm {
     }
 }
 
-fn settings(limits: WhatIf) -> Vec<(String, String)> {
-    let values = [("retention.ms", limits.retention_ms), ("retention.bytes", limits.retention_bytes)];
-    let setting = |(key, value): (&str, Option<i64>)| Some((key.to_owned(), value?.to_string()));
-    values.into_iter().filter_map(setting).collect()
-}
-
 /// Checks whether a plan deletes by other limits than the topics have.
 pub(crate) fn tries_limits(shown: &ShownPlan) -> bool {
     matches!(&shown.request, Request::Cleanup(request) if matches!(request.goal, CleanupGoal::Shorten { .. }))
@@ -107,9 +100,7 @@ pub(crate) fn current(limit: CurrentLimit, format: fn(i64) -> String) -> String 
     match limit {
         CurrentLimit::Unknown => "current value unknown".to_owned(),
         CurrentLimit::Same(value) => format!("now {}", format(value)),
-        CurrentLimit::Between(min, max) => {
-            format!("now between {} and {}", format(min), format(max))
-        }
+        CurrentLimit::Between(min, max) => format!("now between {} and {}", format(min), format(max)),
     }
 }
 
@@ -190,9 +181,7 @@ pub(crate) fn obstacle(form: &RetentionForm, obstacle: &RetentionObstacle) -> St
     match obstacle {
         RetentionObstacle::StillReading => "Reading the segments…".to_owned(),
         RetentionObstacle::InvalidField => "Correct the marked value.".to_owned(),
-        RetentionObstacle::NothingTyped => {
-            "Type a limit, such as 1d or 500MiB.".to_owned()
-        }
+        RetentionObstacle::NothingTyped => "Type a limit, such as 1d or 500MiB.".to_owned(),
         RetentionObstacle::EmptyScope => format!("This broker holds no segments of {name}."),
         RetentionObstacle::NeedsTopic => match &form.scope {
             WhatIfScope::Partition(partition) => format!(
@@ -207,9 +196,7 @@ pub(crate) fn obstacle(form: &RetentionForm, obstacle: &RetentionObstacle) -> St
              tiered topics."
                 .to_owned()
         }
-        RetentionObstacle::NothingToDelete => {
-            format!("There is nothing to delete. {TO_CHANGE_SETTING}")
-        }
+        RetentionObstacle::NothingToDelete => format!("There is nothing to delete. {TO_CHANGE_SETTING}"),
         RetentionObstacle::OnlyLater => "There is nothing to delete now. Enter makes the limit the last step of the route.".to_owned(),
         RetentionObstacle::AmbiguousName => format!(
             "No plan is possible for partition {name} alone, because a topic has the same name. On Scope, press → to choose its topic."

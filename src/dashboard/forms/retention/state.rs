@@ -3,7 +3,7 @@
 //!
 //! People write a limit as `1d`, `36 hours`, `500MiB` or `unlimited`.
 
-use tui_input::{Input, InputRequest};
+use tui_input::InputRequest;
 
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::{NameChoice, TextField, cursor, is_internal};
@@ -62,9 +62,7 @@ impl CurrentLimit {
         let values: Vec<i64> = values.collect::<Option<_>>().unwrap_or_default();
         // A negative value means "no limit", which is looser than any other.
         let looseness = |value: &&i64| u64::try_from(**value).unwrap_or(u64::MAX);
-        let tightest = values.iter();
-        let loosest = values.iter();
-        match (tightest.min_by_key(looseness), loosest.max_by_key(looseness)) {
+        match (values.iter().min_by_key(looseness), values.iter().max_by_key(looseness)) {
             (Some(min), Some(max)) if min == max => Self::Same(*min),
             (Some(min), Some(max)) => Self::Between(*min, *max),
             _ => Self::Unknown,
@@ -163,8 +161,7 @@ impl RetentionForm {
         if matches!(&self.scope, WhatIfScope::Topic(topic) if topic.is_empty()) {
             self.choose_topic(host);
         }
-        let logs = host.logs.iter();
-        let in_scope = logs.filter(|log| self.covers(&log.facts.topic_partition));
+        let in_scope = host.logs.iter().filter(|log| self.covers(&log.facts.topic_partition));
         let mut limits: Vec<&RetentionLimits> = in_scope.map(|log| &log.limits).collect();
         if limits.iter().any(|log_limits| log_limits.deletes()) {
             limits.retain(|log_limits| log_limits.deletes());
@@ -191,10 +188,11 @@ impl RetentionForm {
 
     /// Returns the typed limits. A proposed value is the current setting, so it is not tried.
     pub(crate) fn typed(&self) -> WhatIfEdit {
-        let input = |field: &TextField| {
-            if field.is_proposed() { Input::default() } else { Input::new(field.value().to_owned()) }
+        let typed = |field: &TextField| {
+            let text = field.value().trim();
+            (!field.is_proposed() && !text.is_empty()).then(|| text.to_owned())
         };
-        WhatIfEdit { ms: input(&self.time), bytes: input(&self.size), reach: self.reach() }
+        WhatIfEdit { ms: typed(&self.time), bytes: typed(&self.size) }
     }
 
     /// Checks whether the typed limits apply to `partition`.
@@ -210,21 +208,13 @@ impl RetentionForm {
     /// Returns the chosen topics with the typed limits. There are none if the scope is a partition or all topics.
     pub(crate) fn topic_limits(&self) -> Vec<(String, WhatIf)> {
         let (limits, _) = self.typed().wish();
-        let topics = if self.reach() == WhatIfExtent::Topic { self.names() } else { Vec::new() };
+        let topics = if matches!(self.scope, WhatIfScope::Topic(_)) { self.names() } else { Vec::new() };
         topics.into_iter().map(|topic| (topic, limits)).collect()
     }
 
     /// Checks whether the scope is `partition` alone.
     pub(crate) fn is_only_for(&self, partition: &TopicPartition) -> bool {
         matches!(&self.scope, WhatIfScope::Partition(chosen) if chosen == partition)
-    }
-
-    fn reach(&self) -> WhatIfExtent {
-        match self.scope {
-            WhatIfScope::Partition(_) => WhatIfExtent::Partition,
-            WhatIfScope::Topic(_) => WhatIfExtent::Topic,
-            WhatIfScope::Host => WhatIfExtent::Host,
-        }
     }
 
     /// Moves the focus to another row. Tab wraps around, and the arrows stop at both ends.
@@ -245,19 +235,17 @@ impl RetentionForm {
 
     /// Widens or narrows the scope: the partition, its topic, all topics. It stops at both ends.
     fn step_scope(&mut self, step: isize, host: &HostRetention) {
-        if let (WhatIfExtent::Partition, ..0) | (WhatIfExtent::Host, 1..) = (self.reach(), step) {
-            return;
-        }
         let first = host.logs.first().map(|log| &log.facts.topic_partition);
         let Some(anchor) = self.anchor.as_ref().or(first) else {
             return;
         };
-        self.more_topics.clear();
-        self.scope = match self.reach().beside(step) {
-            WhatIfExtent::Partition => WhatIfScope::Partition(anchor.clone()),
-            WhatIfExtent::Topic => WhatIfScope::Topic(anchor.topic.clone()),
-            WhatIfExtent::Host => WhatIfScope::Host,
+        self.scope = match (&self.scope, step) {
+            (WhatIfScope::Partition(_), ..0) | (WhatIfScope::Host, 1..) => return,
+            (WhatIfScope::Topic(_), ..0) => WhatIfScope::Partition(anchor.clone()),
+            (WhatIfScope::Topic(_), _) => WhatIfScope::Host,
+            _ => WhatIfScope::Topic(anchor.topic.clone()),
         };
+        self.more_topics.clear();
         self.scope_name = TextField::proposed(scope_name(&self.scope));
         self.scope_error = None;
         self.propose(host);
@@ -417,40 +405,11 @@ pub(crate) fn scope_name(scope: &WhatIfScope) -> String {
     }
 }
 
-/// The partitions that tried limits apply to, relative to the selected row.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum WhatIfExtent {
-    /// The selected partition, or the selected topic if the row is a topic.
-    #[default]
-    Partition,
-    /// All partitions of the selected topic.
-    Topic,
-    /// All partitions of the host.
-    Host,
-}
-
-impl WhatIfExtent {
-    /// Returns the next reach for a positive `step` and the previous one for a negative `step`. It wraps around.
-    #[must_use]
-    pub fn beside(self, step: isize) -> Self {
-        match (self, step.signum()) {
-            (_, 0) => self,
-            (Self::Partition, 1) | (Self::Host, -1) => Self::Topic,
-            (Self::Topic, 1) | (Self::Partition, _) => Self::Host,
-            _ => Self::Partition,
-        }
-    }
-}
-
-/// The limits that are tried.
+/// The limits that are tried, as they were typed. A limit without text keeps the current setting.
 #[derive(Debug, Clone, Default)]
 pub struct WhatIfEdit {
-    /// `retention.ms` as typed. An empty value keeps the current setting.
-    pub ms: Input,
-    /// `retention.bytes` as typed. An empty value keeps the current setting.
-    pub bytes: Input,
-    /// The partitions that the limits apply to.
-    pub reach: WhatIfExtent,
+    ms: Option<String>,
+    bytes: Option<String>,
 }
 
 impl WhatIfEdit {
@@ -466,16 +425,12 @@ impl WhatIfEdit {
     }
 
     pub(crate) fn time(&self) -> Result<Option<i64>, String> {
-        typed_text(&self.ms).map(parse_time_limit).transpose()
+        self.ms.as_deref().map(parse_time_limit).transpose()
     }
 
     pub(crate) fn size(&self) -> Result<Option<i64>, String> {
-        typed_text(&self.bytes).map(parse_size_limit).transpose()
+        self.bytes.as_deref().map(parse_size_limit).transpose()
     }
-}
-
-fn typed_text(input: &Input) -> Option<&str> {
-    Some(input.value().trim()).filter(|text| !text.is_empty())
 }
 
 /// Parses a retention time into milliseconds. Several parts add up, as in `1d 12h`.

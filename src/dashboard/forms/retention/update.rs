@@ -124,10 +124,7 @@ pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut E
     let open_form = if *action == Action::Back { None } else { view.form.as_mut() };
     let Some(form) = open_form else {
         state.view.overlays.pop();
-        if let Some(form) = discard(state) {
-            state.view.pane = form.opened_from;
-        }
-        return;
+        return discard_and_return(state);
     };
     if !matches!(action, Action::MoveBy(step) if step.abs() > 1) {
         form.status = FormStatus::Editing;
@@ -149,9 +146,7 @@ pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut E
             };
             return segments::update::show_settings(state, &topic);
         }
-        Action::Edit(request) if is_stopped || form.focus != FormRow::Backup => {
-            form.edit(request, host);
-        }
+        Action::Edit(request) if is_stopped || form.focus != FormRow::Backup => form.edit(request, host),
         _ => return,
     }
     form.scroll = 0;
@@ -164,9 +159,7 @@ fn submit(state: &mut State, effects: &mut Effects) {
     let route = state.view.segments.form.as_ref().map(|form| form.route(state));
     let limits = state.view.segments.form.as_ref().map_or_default(RetentionForm::pending_limits);
     if matches!(route, Some(Err(RetentionObstacle::OnlyLater))) {
-        if let Some(form) = discard(state) {
-            state.view.pane = form.opened_from;
-        }
+        discard_and_return(state);
         return limits::add_to_route(state, limits, effects);
     }
     limits::on_requested(state, limits);
@@ -224,6 +217,13 @@ fn discard(state: &mut State) -> Option<RetentionForm> {
     view.what_if = WhatIfEdit::default();
     view.touch();
     view.form.take()
+}
+
+/// Forgets the form, and returns to the pane from which it was opened.
+fn discard_and_return(state: &mut State) {
+    if let Some(form) = discard(state) {
+        state.view.pane = form.opened_from;
+    }
 }
 
 /// Forgets a form whose overlay another dialog has removed, and ends the wait for a plan that has arrived.

@@ -4,11 +4,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 
-use super::outcome::RetentionObstacle;
+use super::outcome::{self, RetentionObstacle};
 use super::state::{CurrentLimit, FormRow, FormStatus, RetentionForm};
 use crate::dashboard::action::Action;
 use crate::dashboard::forms::forecast::{self, VolumePreview};
-use crate::dashboard::forms::retention;
 use crate::dashboard::forms::route::limits::is_sent_by_default;
 use crate::dashboard::kit::TextField;
 use crate::dashboard::kit::view::drawn::{self, ClickTarget};
@@ -58,17 +57,16 @@ pub(crate) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
     let route = form.route(state);
     let (text, style) = match (&form.status, &route) {
         (FormStatus::Failed(cause), _) => (cause.clone(), theme.danger),
-        (_, Ok(act)) => (retention::outcome::next_step(form, act), theme.text),
-        (FormStatus::Refused, Err(obstacle)) => (retention::outcome::obstacle(form, obstacle), theme.danger),
-        (
-            _,
-            Err(
-                obstacle @ (RetentionObstacle::NothingTyped
-                | RetentionObstacle::StillReading
-                | RetentionObstacle::OnlyLater),
-            ),
-        ) => (retention::outcome::obstacle(form, obstacle), theme.text),
-        (_, Err(obstacle)) => (retention::outcome::obstacle(form, obstacle), theme.warn),
+        (_, Ok(act)) => (outcome::next_step(form, act), theme.text),
+        (status, Err(obstacle)) => {
+            use RetentionObstacle::{NothingTyped, OnlyLater, StillReading};
+            let style = match (status, obstacle) {
+                (FormStatus::Refused, _) => theme.danger,
+                (_, NothingTyped | StillReading | OnlyLater) => theme.text,
+                _ => theme.warn,
+            };
+            (outcome::obstacle(form, obstacle), style)
+        }
     };
     let mut spans = with_keys(&text, theme);
     for span in spans.iter_mut().filter(|span| span.style == theme.text) {
@@ -146,11 +144,9 @@ impl FormView<'_> {
     ) -> Span<'static> {
         let text = match parsed {
             Err(error) => return Span::styled(error.clone(), self.theme.danger),
-            Ok(Some(value)) => {
-                format!("= {} ({})", format(*value), retention::outcome::current(current, format))
-            }
+            Ok(Some(value)) => format!("= {} ({})", format(*value), outcome::current(current, format)),
             Ok(None) if field.is_proposed() => String::new(),
-            Ok(None) => retention::outcome::current(current, format),
+            Ok(None) => outcome::current(current, format),
         };
         Span::styled(text, self.theme.text)
     }
@@ -192,8 +188,8 @@ impl FormView<'_> {
         let label = |name| vec![Span::styled(format!("  {name:LABEL_WIDTH$}"), theme.title)];
         let style = if impact.additional.segments > 0 { theme.danger } else { theme.title };
         let amount = match self.state.world.broker_state() {
-            Some(BrokerRunState::Running { .. }) => retention::outcome::local_amount(impact.deleted),
-            _ => retention::outcome::amount(impact.deleted),
+            Some(BrokerRunState::Running { .. }) => outcome::local_amount(impact.deleted),
+            _ => outcome::amount(impact.deleted),
         };
         let mut amount = vec![Span::styled(amount, style)];
         if self.state.now.0.saturating_sub(facts.at.0) >= OLD_MS {
@@ -201,8 +197,7 @@ impl FormView<'_> {
             amount.push(Span::styled(format!(" (read {age})"), theme.warn));
         }
         body.hanging(label(name), amount);
-        let comparison =
-            if is_preview { retention::outcome::comparison(impact) } else { retention::outcome::exceptions(impact) };
+        let comparison = if is_preview { outcome::comparison(impact) } else { outcome::exceptions(impact) };
         body.hanging(label(""), vec![Span::styled(comparison, theme.text)]);
     }
 }

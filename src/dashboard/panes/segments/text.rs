@@ -8,7 +8,6 @@ use super::state::map::{MarkKind, SegmentMark};
 use super::state::outlook::RetentionOutlook;
 use crate::dashboard::action::{Operation, PaneId};
 use crate::dashboard::operation;
-use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
 use crate::dashboard::panes::volumes;
 use crate::dashboard::state::world::World;
 use crate::dashboard::state::{ScreenSource, State};
@@ -54,10 +53,8 @@ pub(crate) fn marks_headline(drawn: &FateTally) -> Option<String> {
         (SegmentFate::Damaged, count) => Some(format!("{} damaged", text::count(count))),
         (_, count) => Some(format!("{} to {}", text::count(count), fate_label(fate))),
     };
-    let parts: Vec<_> = [part(SegmentFate::Damaged), part(SegmentFate::PlanCut).or(part(SegmentFate::StartCut))]
-        .into_iter()
-        .flatten()
-        .collect();
+    let deleted = part(SegmentFate::PlanCut).or(part(SegmentFate::StartCut));
+    let parts: Vec<_> = part(SegmentFate::Damaged).into_iter().chain(deleted).collect();
     (!parts.is_empty()).then(|| parts.join(", "))
 }
 
@@ -200,11 +197,9 @@ fn leads(world: &World, facts: &RetentionFacts, log: &RetainedLog) -> Option<boo
 pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &RetentionOutlook, row: &HostRow) -> String {
     let tally = outlook.tally(row);
     let mut sentences = Vec::from_iter(match *row {
-        HostRow::Topic(number) => outlook
-            .judged
-            .topics
-            .get(number)
-            .map(|topic| format!("{}.", text::plural(topic.logs.len() as u64, "partition", "partitions"))),
+        HostRow::Topic(_) => {
+            Some(format!("{}.", text::plural(outlook.logs_of(row).len() as u64, "partition", "partitions")))
+        }
         HostRow::Log(number) => facts.host.logs.get(number).map(|log| {
             let role = match leads(state.shown(), facts, log) {
                 Some(true) => "Leader, on",
@@ -240,7 +235,7 @@ pub(crate) fn selected(state: &State) -> Option<(String, Vec<RetentionAdvice>)> 
     let pair = |number: &usize| facts.host.logs.get(*number).zip(judged.logs.get(*number));
     let row = match view.open_log(facts) {
         Some((number, _)) => &HostRow::Log(number),
-        None => view.rows().get(view.host_cursor(facts)?)?,
+        None => view.rows.get(view.host_cursor(facts)?)?,
     };
     let logs = view.outlook().logs_of(row).iter().filter_map(pair);
     let surprising = logs.clone().find(|(log, verdicts)| Surprise::of(log, verdicts, facts.host.now).is_some());
@@ -264,19 +259,6 @@ pub(crate) fn operation_of(state: &State, step: &AdviceStep) -> Option<Operation
     let operation = Operation::Change(request.clone());
     let is_reachable = is_running || world.cluster.facts.is_some();
     (is_reachable && operation::rules::refusal(state, &operation).is_none()).then_some(operation)
-}
-
-/// Returns the steps with their keys.
-pub(crate) fn steps(state: &State, advice: &RetentionAdvice) -> Vec<TonedText> {
-    let note = |step: &AdviceStep| {
-        let key = match (operation_of(state, step), &step.change) {
-            (Some(_), _) => " Press f to plan it.",
-            (None, AdviceChange::Manual) => "",
-            (None, _) => " Press C for the command.",
-        };
-        TextTone::Next.note(format!("{}{key}", step.text))
-    };
-    advice.steps.iter().map(note).collect()
 }
 
 /// Returns the causes and their steps with the commands, for a dialog.

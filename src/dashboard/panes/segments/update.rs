@@ -94,7 +94,7 @@ pub(crate) fn move_by(state: &mut State, rows: isize) {
         let index = cursor::moved(view.segment_cursor(log).unwrap_or(0), rows, segment_keys(log).count());
         view.selected = segment_keys(log).nth(index);
     } else {
-        let row = cursor::moved_row(view.rows(), view.host_cursor(&facts), rows);
+        let row = cursor::moved_row(&view.rows, view.host_cursor(&facts), rows);
         view.host_selected = row.and_then(|row| view.key_of(&facts, row));
     }
 }
@@ -182,7 +182,9 @@ pub(crate) fn read(state: &mut State, effects: &mut Effects) {
         return;
     }
     if state.view.segments.last_read.after_job != last_job(state) {
-        forget_key_reads(state, effects);
+        // A job may have changed the records.
+        cancel_key_read(state, effects);
+        state.view.segments.keys.finished.clear();
     }
     state.view.segments.last_read = LastRead {
         started: Some(state.now),
@@ -337,12 +339,6 @@ fn yield_key_read_to_broker(state: &mut State, effects: &mut Effects) {
         let result = Err("the broker has started".to_owned());
         state.view.segments.keys.finished.insert(read.log, FinishedRead { result, at: state.now });
     }
-}
-
-/// Drops all reads of keys, because a job may have changed the records.
-fn forget_key_reads(state: &mut State, effects: &mut Effects) {
-    cancel_key_read(state, effects);
-    state.view.segments.keys.finished.clear();
 }
 
 pub(crate) fn on_key_progress(state: &mut State, id: u64, percent: u64) {

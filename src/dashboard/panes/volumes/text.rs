@@ -161,7 +161,7 @@ pub(crate) fn remedy(row: &VolumeRow, finding: &Finding) -> Option<String> {
 }
 
 /// Returns since when and why a log dir is offline, or `None` if it is not.
-pub(crate) fn state_line(row: &VolumeRow, now: Timestamp) -> Option<String> {
+fn state_line(row: &VolumeRow, now: Timestamp) -> Option<String> {
     row.facts.problems.iter().find_map(|problem| {
         let DirProblem::Offline { since, cause } = problem else {
             return None;
@@ -182,14 +182,10 @@ pub(crate) fn figures(state: &State, row: &VolumeRow) -> Vec<String> {
     let mut lines = vec![format!("Path: {}", facts.dir.display())];
     lines.extend(state_line(row, now));
     if let (Some(kind), Some(source), Some(mount)) = (&facts.fs_type, &facts.source, &facts.mount_point) {
-        let mount = mount.display();
-        let options = &facts.options;
-        lines.push(format!("File system: {kind} on {source}, mounted at {mount} ({options})"));
+        lines.push(format!("File system: {kind} on {source}, mounted at {} ({})", mount.display(), facts.options));
     }
     if let Some((free, all)) = facts.space.and_then(|space| space.free_inodes.zip(space.inodes)) {
-        let free = text::count(free);
-        let all = text::count(all);
-        lines.push(format!("Inodes: {free} of {all} are free."));
+        lines.push(format!("Inodes: {} of {} are free.", text::count(free), text::count(all)));
     }
     let contents = volumes::contents(row).into_iter();
     lines.extend(contents.map(|(size, what)| format!("On disk: {}, {what}.", text::bytes(size))));
@@ -268,8 +264,8 @@ pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
     if percent >= NEARLY_FULL {
         return Some((Urgency::Danger, usage));
     }
-    let urgency = (percent >= FILLING_UP).then_some(Urgency::Work);
-    Some((urgency.unwrap_or(Urgency::Fine), soonest.map_or(usage, full_text)))
+    let urgency = if percent >= FILLING_UP { Urgency::Work } else { Urgency::Fine };
+    Some((urgency, soonest.map_or(usage, full_text)))
 }
 
 /// Returns the log dir that most needs space.

@@ -19,7 +19,7 @@ use crate::dashboard::state::{ScreenSource, State};
 use crate::dashboard::update::common::notify;
 use crate::dashboard::update::sample;
 use crate::plan::cleanup::is_outside_dir;
-use crate::plan::volumes::{FileUsage, Past, SpaceFacts, UsedSample, VolumeReport, VolumeRow};
+use crate::plan::volumes::{FileUsage, LogUsage, Past, SpaceFacts, UsedSample, VolumeFacts, VolumeReport, VolumeRow};
 use crate::present::facts::BrokerRunState;
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
@@ -165,32 +165,25 @@ pub(crate) fn on_reclaimable(state: &mut State, bytes: BTreeMap<PathBuf, u64>) {
     state.view.volumes.touch_space();
 }
 
-pub(crate) fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFacts>) {
-    record_space(state, at, dirs);
-    state.view.volumes.touch_space();
-}
-
 /// Records a sample, and updates the free space and the growth rates of the last walk.
-fn record_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFacts>) {
+pub(crate) fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFacts>) {
     let is_stopped = state.world.broker_state() == Some(&BrokerRunState::Down);
     let view = &mut state.view.volumes;
+    view.touch_space();
     view.polling.sampled_at = Some(state.now);
     let Some(facts) = &mut state.world.volumes else {
         return;
     };
     let report = &mut Arc::make_mut(facts).report;
     let rows = std::mem::take(&mut report.rows);
-    // Only a count of the files can tell whose files grew.
+    // Only a count of the files can show whose files grew.
     let other_bytes: Vec<Option<u64>> = rows.iter().map(|row| row.foreign).collect();
     let mut walked: Vec<_> = rows.into_iter().map(|row| row.facts).collect();
     for facts in &mut walked {
         facts.space = dirs.get(&facts.dir).copied();
     }
-    view.samples.extend(
-        walked
-            .iter()
-            .filter_map(|facts| Some(UsedSample { at, volume: facts.volume.clone()?, used: facts.space?.used() })),
-    );
+    let sample = |dir: &VolumeFacts| Some(UsedSample { at, volume: dir.volume.clone()?, used: dir.space?.used() });
+    view.samples.extend(walked.iter().filter_map(sample));
     *report = VolumeReport::of(walked, &view.samples.to_vec(), at, report.full_at);
     for (row, other) in report.rows.iter_mut().zip(other_bytes) {
         row.foreign = other;
@@ -280,7 +273,7 @@ fn details(state: &State) -> Option<Overlay> {
     let index = view.dir_index(report)?;
     let row = report.rows.get(index)?;
     let mut lines = Vec::new();
-    for finding in &view.notes_of(index)?.findings {
+    for finding in &view.notes.get(index)?.findings {
         lines.push(text::finding_text(finding));
         lines.extend(Some(finding.next.clone()).filter(|next| !next.is_empty()));
         lines.push(String::new());
@@ -298,7 +291,7 @@ pub(crate) fn selected_partition(state: &State) -> Option<String> {
     let selected = view.item_cursor().and_then(|at| view.items().get(at));
     let keys = view.path.iter().chain(selected.map(|item| &item.key));
     let row = view.dir(&state.shown().volumes.as_ref()?.report)?;
-    let is_current = |log: &&crate::plan::volumes::LogUsage| !log.kind.is_leftover();
+    let is_current = |log: &&LogUsage| !log.kind.is_leftover();
     let logs = || row.facts.usage.logs.iter().filter(is_current);
     let found = keys.rev().find_map(|key| match key {
         UsageKey::Log(name) => logs().find(|log| log.name == *name),

@@ -6,15 +6,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::metadata::SettingsTable;
-use crate::plan::retention::{
-    FactSources, HostRetention, LogRetention, RetainedLog, RetentionTotals, StaleSegmentKind, TopicRetention,
-};
+use crate::plan::retention::{FactSources, HostRetention, LogRetention, RetainedLog, StaleSegmentKind, TopicRetention};
 use crate::terms::{Offset, Timestamp};
 
 /// The partitions and their retention settings, as they were read at one moment.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RetentionFacts {
-    /// The partitions with their settings.
     pub host: HostRetention,
     pub settings_source: String,
     /// Every setting of every topic.
@@ -41,7 +38,7 @@ pub enum MapScale {
 
 /// A row of the host map.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum HostRow {
+pub(crate) enum HostRow {
     /// A topic, by its index in [`Judged::topics`].
     Topic(usize),
     /// A partition, by its index in [`Judged::logs`].
@@ -51,7 +48,6 @@ pub enum HostRow {
 /// Identifies a row of the host map, whatever the order of the rows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum HostKey {
-    /// A topic, by its name.
     Topic(String),
     Log(LogKey),
 }
@@ -63,10 +59,6 @@ pub(crate) struct Judged {
     pub logs: Vec<LogRetention>,
     /// The sums by topic, largest topic first.
     pub topics: Vec<TopicRetention>,
-    /// The sums of the host.
-    pub totals: RetentionTotals,
-    /// The bytes that will be deleted from partitions that this broker follows.
-    pub followed: u64,
 }
 
 /// Identifies a row in the table of a partition's segments.
@@ -87,7 +79,6 @@ pub(crate) fn segment_keys(log: &RetainedLog) -> impl Iterator<Item = SegmentKey
         .chain(stale_files.map(|file| SegmentKey::Leftover(file.base_offset, file.kind)))
 }
 
-/// Returns the key of a partition.
 pub(crate) fn key(log: &RetainedLog) -> LogKey {
     (log.facts.log_dir.clone(), log.facts.dir_name.clone())
 }

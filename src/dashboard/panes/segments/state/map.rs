@@ -122,8 +122,7 @@ impl SegmentMap {
 
     /// Returns the block that shows segment `index`.
     pub(crate) fn block_of(&self, index: usize) -> Option<&Block> {
-        let mut blocks = self.blocks.iter();
-        blocks.find(|block| block.segments.contains(&index))
+        self.blocks.iter().find(|block| block.segments.contains(&index))
     }
 
     /// Returns the column of `offset`, assuming that the records of a block are equally large.
@@ -233,12 +232,8 @@ impl SegmentMark {
             _ => return None,
         };
         let kind = MarkKind::Damage { log_dir, code: finding.code };
-        Some(Self {
-            kind,
-            first,
-            end: Some(last.unwrap_or(first).max(first).plus(1)),
-            is_loss: finding.survives_startup(),
-        })
+        let end = last.unwrap_or(first).max(first).plus(1);
+        Some(Self { kind, first, end: Some(end), is_loss: finding.survives_startup() })
     }
 
     /// Returns the offset after the range; `None` if it reaches the end of the log.
@@ -308,10 +303,8 @@ impl SegmentMarks {
             add(&entry.partition, SegmentMark::of_start(entry));
         }
         for entry in plan.loss.of_cause(LossCause::Plan) {
-            add(
-                &entry.partition,
-                SegmentMark::of_entry(entry, MarkKind::Plan { is_by_segment: plan.changes_retention }),
-            );
+            let kind = MarkKind::Plan { is_by_segment: plan.changes_retention };
+            add(&entry.partition, SegmentMark::of_entry(entry, kind));
         }
         for row in logs.rows().filter(|row| has_current_findings(row)) {
             let Some(dir) = logs.dir_of(row) else { continue };
@@ -320,12 +313,8 @@ impl SegmentMarks {
             }
         }
         // A scan sees no gap between the segments that it does not read. The rules find those.
-        for gap in logs
-            .report()
-            .iter()
-            .flat_map(|report| &report.problems)
-            .filter(|problem| problem.finding.code == FindingCode::SegmentMissing)
-        {
+        let problems = logs.report().into_iter().flat_map(|report| &report.problems);
+        for gap in problems.filter(|problem| problem.finding.code == FindingCode::SegmentMissing) {
             if let (Some(name), Some(dir), Some(_)) = (&gap.partition, &gap.dir, &gap.finding.file) {
                 add(name, SegmentMark::of_finding(&gap.finding, &[], dir.clone()));
             }
@@ -336,11 +325,8 @@ impl SegmentMarks {
     pub(crate) fn of<'a>(&'a self, log: &'a LogFacts) -> impl DoubleEndedIterator<Item = &'a SegmentMark> {
         let is_elsewhere =
             |mark: &SegmentMark| matches!(&mark.kind, MarkKind::Damage { log_dir, .. } if *log_dir != log.log_dir);
-        self.0
-            .get(&log.dir_name)
-            .into_iter()
-            .flatten()
-            .filter(move |mark| !is_elsewhere(mark) && mark.end(log).is_none_or(|end| end > mark.first))
+        let marks = self.0.get(&log.dir_name).into_iter().flatten();
+        marks.filter(move |mark| !is_elsewhere(mark) && mark.end(log).is_none_or(|end| end > mark.first))
     }
 
     /// Returns the marks of segment `index`, the one on top first.

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use self::facts::{HostKey, HostRow, Judged, LogKey, MapScale, RetentionFacts, SegmentKey, find, key, segment_keys};
 use self::map::SegmentMarks;
 use self::outlook::{LimitsImpact, RetentionOutlook};
-use crate::dashboard::forms::retention::state::{RetentionForm, WhatIfEdit, WhatIfExtent};
+use crate::dashboard::forms::retention::state::{RetentionForm, WhatIfEdit};
 use crate::dashboard::kit::{Filter, RowFold};
 use crate::plan::cleanup::BackupVolume;
 use crate::plan::retention::compacted_size::{CompactedSize, KeyBytes};
@@ -66,17 +66,19 @@ pub struct SegmentsView {
     /// Where the backup of a cleanup goes, once that is known.
     pub(crate) backup_place: Option<BackupVolume>,
     facts: Option<Arc<RetentionFacts>>,
-    marks: SegmentMarks,
+    pub(super) marks: SegmentMarks,
     /// Whether the marks include the loss of a start, and the hash of the plan that they include.
     pub(crate) marked_for: (bool, Option<String>),
     /// The topics that fill a volume.
     growing: BTreeSet<String>,
-    actual: RetentionOutlook,
+    /// The outlook under the current settings, whatever is tried.
+    pub(super) actual: RetentionOutlook,
     tried: Option<RetentionOutlook>,
-    rows: Vec<HostRow>,
+    /// The rows of the host map.
+    pub(super) rows: Vec<HostRow>,
     fold: RowFold,
     /// The empty and internal partitions that `rows` leaves out.
-    folded: u64,
+    pub(super) folded: u64,
     is_stale: bool,
 }
 
@@ -110,11 +112,6 @@ impl SegmentsView {
         self.touch();
     }
 
-    /// Returns how many empty and internal partitions have no row.
-    pub(crate) fn folded(&self) -> u64 {
-        self.folded
-    }
-
     /// Returns why a compacted partition is large, by its keys if they were read.
     pub(crate) fn compacted_size(&self, log: &RetainedLog, judged: &LogRetention) -> Option<CompactedSize> {
         Some(CompactedSize::of(log, judged)?.with_keys(self.keys.bytes_of(&key(log))))
@@ -126,10 +123,6 @@ impl SegmentsView {
             self.what_if = WhatIfEdit::default();
             self.touch();
         }
-    }
-
-    pub(crate) fn marks(&self) -> &SegmentMarks {
-        &self.marks
     }
 
     pub(crate) fn set_marks(&mut self, marks: SegmentMarks) {
@@ -149,7 +142,7 @@ impl SegmentsView {
     }
 
     /// Computes the outlooks and the rows again if they are outdated or `facts` are new. The outlook for tried limits
-    /// exists only while the form is open, or while such limits are set and not submitted.
+    /// exists only while the form is open.
     pub fn refresh(&mut self, facts: Option<&Arc<RetentionFacts>>) {
         let are_new = facts.map(Arc::as_ptr) != self.facts.as_ref().map(Arc::as_ptr);
         if !std::mem::take(&mut self.is_stale) && !are_new {
@@ -168,17 +161,13 @@ impl SegmentsView {
             }
         }
         self.actual.mark(&facts.host, &self.marks, &self.growing);
-        let (limits, _) = self.what_if.wish();
-        if self.form.is_some() || (!limits.is_empty() && self.submitted.is_none()) {
-            let scope = self.scope(facts);
-            let more = self.more_topics().to_vec();
-            let covers = |partition: &TopicPartition| scope.contains(partition) || more.contains(&partition.topic);
+        if let Some(form) = &mut self.form {
+            let (limits, _) = self.what_if.wish();
+            let covers = |partition: &TopicPartition| form.covers(partition);
             let mut tried = RetentionOutlook::new(&facts.host, limits, &covers);
             tried.mark(&facts.host, &self.marks, &self.growing);
-            if let Some(form) = &mut self.form {
-                form.impact = LimitsImpact::new(&facts.host, &covers, &self.actual, &tried);
-                form.propose_backup(self.backup_place.as_ref());
-            }
+            form.impact = LimitsImpact::new(&facts.host, &covers, &self.actual, &tried);
+            form.propose_backup(self.backup_place.as_ref());
             self.tried = Some(tried);
         }
         let topics = &self.actual.judged.topics;
@@ -202,11 +191,6 @@ impl SegmentsView {
         }
     }
 
-    /// Returns the outlook under the current settings, whatever is tried.
-    pub(crate) fn actual(&self) -> &RetentionOutlook {
-        &self.actual
-    }
-
     /// Returns the outlook that the pane shows.
     pub(crate) fn outlook(&self) -> &RetentionOutlook {
         self.tried.as_ref().unwrap_or(&self.actual)
@@ -220,11 +204,6 @@ impl SegmentsView {
     /// Returns the verdicts that the pane shows.
     pub(crate) fn judged(&self) -> &Judged {
         &self.outlook().judged
-    }
-
-    /// Returns the rows of the host map.
-    pub fn rows(&self) -> &[HostRow] {
-        &self.rows
     }
 
     fn list_rows(&self, facts: &RetentionFacts) -> Vec<HostRow> {
@@ -265,7 +244,8 @@ impl SegmentsView {
 
     /// Puts the cursor on a row, and goes to the level that lists it.
     pub(crate) fn select(&mut self, facts: &RetentionFacts, key: HostKey) {
-        (self.open, self.host_selected) = (None, Some(key));
+        self.open = None;
+        self.host_selected = Some(key);
         if !self.filter.is_active() {
             let name = self.selected_log(facts).map(|log| &log.facts.topic_partition.topic);
             let mut topics = self.judged().topics.iter();
@@ -298,10 +278,9 @@ impl SegmentsView {
         if let Some(form) = self.form.as_ref().or(self.submitted.as_ref()) {
             return form.scope.clone();
         }
-        match (self.what_if.reach, self.selected_log(facts), self.topic(facts)) {
-            (WhatIfExtent::Partition, Some(log), _) => WhatIfScope::Partition(log.facts.topic_partition.clone()),
-            (WhatIfExtent::Partition | WhatIfExtent::Topic, _, Some(topic)) => WhatIfScope::Topic(topic),
-            _ => WhatIfScope::Host,
+        match self.selected_log(facts) {
+            Some(log) => WhatIfScope::Partition(log.facts.topic_partition.clone()),
+            None => self.topic(facts).map_or(WhatIfScope::Host, WhatIfScope::Topic),
         }
     }
 
@@ -331,7 +310,6 @@ impl SegmentsView {
         })
     }
 
-    /// Returns the key of a row of the host map.
     pub(crate) fn key_of(&self, facts: &RetentionFacts, row: &HostRow) -> Option<HostKey> {
         Some(match *row {
             HostRow::Topic(number) => HostKey::Topic(self.judged().topics.get(number)?.topic.clone()),

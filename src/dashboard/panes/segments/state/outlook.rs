@@ -53,7 +53,6 @@ pub(crate) struct RetentionOutlook {
 impl RetentionOutlook {
     /// Judges the partitions that `covers` selects by `limits`, and the others by their settings. The former rank first.
     pub(crate) fn new(host: &HostRetention, limits: WhatIf, covers: &dyn Fn(&TopicPartition) -> bool) -> Self {
-        let mut logs = Vec::new();
         let mut outlook = Self::default();
         for log in &host.logs {
             let own = if covers(&log.facts.topic_partition) { log.limits.what_if(limits) } else { log.limits };
@@ -64,19 +63,11 @@ impl RetentionOutlook {
             outlook.limits.push(own);
             let dirty = judged.dirty.map_or(0, |dirty| dirty.dirty_bytes);
             outlook.compaction_backlog = outlook.compaction_backlog.saturating_add(dirty);
-            logs.push(judged);
+            outlook.judged.logs.push(judged);
         }
-        let judged = &mut outlook.judged;
-        judged.topics = host.topics(&logs);
-        judged.logs = logs;
-        for topic in &judged.topics {
-            judged.totals += topic.totals;
-            judged.followed = judged.followed.saturating_add(topic.followed.bytes);
-            let mut tally = FateTally::default();
-            for of_log in topic.logs.iter().filter_map(|&number| outlook.logs.get(number)) {
-                tally += of_log;
-            }
-            outlook.topics.push(tally);
+        outlook.judged.topics = host.topics(&outlook.judged.logs);
+        for topic in &outlook.judged.topics {
+            outlook.topics.push(topic.logs.iter().filter_map(|&number| outlook.logs.get(number)).copied().sum());
         }
         outlook.rank(host, covers);
         outlook
@@ -177,10 +168,7 @@ impl RetentionOutlook {
 
     /// Returns the limits of a row. The partitions of a topic share them.
     pub(crate) fn limits(&self, row: &HostRow) -> Option<&RetentionLimits> {
-        self.limits.get(match *row {
-            HostRow::Topic(number) => *self.judged.topics.get(number)?.logs.first()?,
-            HostRow::Log(number) => number,
-        })
+        self.limits.get(*self.logs_of(row).first()?)
     }
 
     pub(crate) fn tally(&self, row: &HostRow) -> FateTally {

@@ -21,7 +21,9 @@ use ratatui::layout::{Margin, Rect};
 use ratatui::text::Span;
 use ratatui::widgets::{Paragraph, Widget as _};
 
-use self::parts::{add_freed, add_steps, cause_style, headline, no_facts, render_detail, take_bottom, take_top};
+use self::parts::{
+    LegendDetail, add_freed, add_steps, cause_style, headline, no_facts, render_detail, take_bottom, take_top,
+};
 use super::state::facts::{HostRow, MapScale, RetentionFacts, key};
 use super::state::map::SegmentMap;
 use super::state::outlook::RetentionOutlook;
@@ -139,7 +141,7 @@ impl<'a> HostMap<'a> {
         let view = &state.view.segments;
         Self {
             outlook: view.outlook(),
-            rows: view.rows(),
+            rows: &view.rows,
             lists_topics: view.listed_topic().is_none() && (view.form.is_some() || !view.filter.is_active()),
             writes: state.shown().logs.writes(),
             ..Self::of_overview(state, facts, theme)
@@ -148,7 +150,7 @@ impl<'a> HostMap<'a> {
 
     /// Returns the map of the overview, which shows the host as it is.
     fn of_overview(state: &'a State, facts: &'a RetentionFacts, theme: &'a Theme) -> Self {
-        let outlook = state.view.segments.actual();
+        let outlook = &state.view.segments.actual;
         Self { state, facts, theme, outlook, rows: &outlook.ranked, lists_topics: outlook.is_by_topic(), writes: None }
     }
 
@@ -176,7 +178,7 @@ impl<'a> HostMap<'a> {
             frame = frame.headline(headline(&tally, view.is_preview(), theme));
         }
         let mut area = frame.render(theme, area, buf);
-        let legend = parts::legend_with_counts(&drawn, area.width, theme);
+        let legend = parts::legend(&drawn, LegendDetail::Count, area.width, theme);
         let legend_height = cells(legend.len());
         if view.form.is_some() {
             // The form covers the bottom of the pane.
@@ -195,14 +197,14 @@ impl<'a> HostMap<'a> {
         }
         // The legend follows the last row, also where the rows do not fill the pane.
         let gap = u16::from(is_spacious);
-        let fold_height = u16::from(view.folded() > 0);
+        let fold_height = u16::from(view.folded > 0);
         let needed = cells(self.rows.len().max(1)).saturating_add(1 + fold_height + gap + legend_height);
         let unused = area.height.saturating_sub(needed.max(3));
         let unused = take_bottom(&mut area, unused);
         Paragraph::new(legend).render(take_bottom(&mut area, legend_height), buf);
         take_bottom(&mut area, gap);
         let fold = take_bottom(&mut area, fold_height).inner(Margin::new(2, 0));
-        Prose::default().line(with_keys(&fold_line(view.folded()), theme)).render(fold, buf);
+        Prose::default().line(with_keys(&fold_line(view.folded), theme)).render(fold, buf);
         self.render_table(table, cursor, area, buf);
         let selected = cursor.and_then(|index| self.rows.get(index));
         if let Some(largest) = selected.and_then(|row| self.logs(row).min_by_key(|log| Reverse(log.facts.bytes()))) {
@@ -249,7 +251,7 @@ impl<'a> HostMap<'a> {
             let text = segments::text::explain_row(self.state, self.facts, self.outlook, row);
             detail
                 .line(vec![Span::styled(format!("{}: ", self.name(row)), theme.title), Span::styled(text, theme.text)]);
-            let marks = self.state.view.segments.marks();
+            let marks = &self.state.view.segments.marks;
             let marked = self.logs(row).map(|log| &log.facts).filter(|log| marks.of(log).next().is_some());
             if let Some(log) = marked.min_by_key(|log| Reverse(marks.danger(log))) {
                 let text = segments::text::explain_marks(marks.of(log).rev(), log, None);
@@ -415,12 +417,12 @@ impl<'a> HostMap<'a> {
             return Vec::new();
         };
         SegmentMap::new(&log.facts, judged, view.scale, host.now, width)
-            .columns(&log.facts, view.marks().of(&log.facts))
+            .columns(&log.facts, view.marks.of(&log.facts))
     }
 
     /// Returns the bar of a topic: its bytes grouped by fate. Damage is drawn where the bar of its partition has it.
     fn topic_columns(&self, row: &HostRow, tally: &FateTally, width: u16) -> Vec<Option<SegmentFate>> {
-        let marks = self.state.view.segments.marks();
+        let marks = &self.state.view.segments.marks;
         let loses_oldest = |log: &RetainedLog| {
             marks.of(&log.facts).any(|mark| mark.fate() == SegmentFate::PlanCut && mark.covers(&log.facts, 0))
         };
@@ -442,14 +444,19 @@ impl<'a> HostMap<'a> {
 fn expired_cell(tally: &FateTally, has_title: bool, theme: &Theme) -> Cell<'static> {
     let has = |fate| tally.get(fate).segments > 0;
     let size = |fate| text::bytes(tally.get(fate).bytes);
-    let (text, fate) = match () {
-        () if tally.expired() > 0 && has_title => (text::bytes(tally.expired()), SegmentFate::Delete),
-        () if tally.expired() > 0 => (format!("{} expired", text::bytes(tally.expired())), SegmentFate::Delete),
-        () if tally.unknown_partitions > 0 => ("unknown".to_owned(), SegmentFate::Unknown),
-        () if has(SegmentFate::Blocked) => ("blocked".to_owned(), SegmentFate::Blocked),
-        () if has_title => return Cell::text("-", theme.dim),
-        () if has(SegmentFate::Soon) => (format!("{} expiring", size(SegmentFate::Soon)), SegmentFate::Soon),
-        () => return Cell::text("", theme.text),
+    let (text, fate) = if tally.expired() > 0 {
+        let label = if has_title { "" } else { " expired" };
+        (text::bytes(tally.expired()) + label, SegmentFate::Delete)
+    } else if tally.unknown_partitions > 0 {
+        ("unknown".to_owned(), SegmentFate::Unknown)
+    } else if has(SegmentFate::Blocked) {
+        ("blocked".to_owned(), SegmentFate::Blocked)
+    } else if has_title {
+        return Cell::text("-", theme.dim);
+    } else if has(SegmentFate::Soon) {
+        (format!("{} expiring", size(SegmentFate::Soon)), SegmentFate::Soon)
+    } else {
+        return Cell::text("", theme.text);
     };
     Cell::text(text, parts::fate_style(fate, theme))
 }

@@ -26,7 +26,9 @@ use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Paragraph, Widget as _};
 
-use super::parts::{self, add_freed, add_steps, cause_style, headline, render_detail, render_rule, take_top};
+use super::parts::{
+    self, LegendDetail, add_freed, add_steps, cause_style, headline, render_detail, render_rule, take_top,
+};
 use crate::dashboard::action::PaneId;
 use crate::dashboard::kit::view::canvas::{put, width};
 use crate::dashboard::kit::view::drawn::{ClickTarget, clickable};
@@ -123,7 +125,7 @@ impl<'a> PartitionView<'a> {
         let is_spacious = area.height >= SPACIOUS && !has_form;
         let strip_height = STRIP_HEIGHT + u16::from(area.height >= TALL);
         let cursor = if has_form { None } else { view.segment_cursor(self.log) };
-        let legend = parts::legend_with_counts(&self.drawn, area.width, theme);
+        let legend = parts::legend(&self.drawn, LegendDetail::Count, area.width, theme);
         let mut legend_height = cells(legend.len());
         let bars = if has_form { Prose::default() } else { self.bars(area.width).unwrap_or_default() };
         let bars_height = bars.height(area.width);
@@ -158,18 +160,12 @@ impl<'a> PartitionView<'a> {
         self.render_table(table, cursor, area, buf);
     }
 
-    /// Draws the strip and the oldest segments, without a frame and a cursor.
-    fn render_preview(&self, mut area: Rect, buf: &mut Buffer) {
-        self.strip(None, area.width).render(take_top(&mut area, STRIP_HEIGHT), buf);
-        self.render_table(&mut DataTable::default(), None, area, buf);
-    }
-
     fn strip(&self, cursor: Option<usize>, width: u16) -> Strip<'a> {
         let view = &self.state.view.segments;
         let log = &self.log.facts;
         let now = self.facts.host.now;
         let map = SegmentMap::new(log, self.judged, view.scale, now, width);
-        Strip { log, map, marks: view.marks(), cursor, now, theme: self.theme }
+        Strip { log, map, marks: &view.marks, cursor, now, theme: self.theme }
     }
 
     /// Returns the bars of a compacted partition that has data.
@@ -192,7 +188,7 @@ impl<'a> PartitionView<'a> {
     }
 
     fn marks(&self, index: usize) -> impl Iterator<Item = &'a SegmentMark> {
-        self.state.view.segments.marks().of_segment(&self.log.facts, index)
+        self.state.view.segments.marks.of_segment(&self.log.facts, index)
     }
 
     /// Returns the size and the limits of the partition. The long form names their sources.
@@ -426,8 +422,7 @@ impl Strip<'_> {
         let (oldest, others) = self.map.blocks.split_at(self.map.blocks.len().min(1));
         for block in oldest.iter().chain(others.iter().rev()) {
             let newest = self.log.segments.get(block.segments.end - 1);
-            let label = newest.map(|segment| age_label(segment.largest_timestamp, self.now));
-            let label = label.unwrap_or_default();
+            let label = newest.map_or_default(|segment| age_label(segment.largest_timestamp, self.now));
             let end = block.columns.end;
             let x = end.saturating_sub(width(&label));
             if x < free.start || x + width(&label) > free.end {
@@ -508,6 +503,8 @@ pub(crate) fn render_preview(state: &State, log: &LogKey, theme: &Theme, mut are
     };
     take_top(&mut area, 1);
     render_rule(&format!("Segments of {}", log.1), theme, take_top(&mut area, 1), buf);
-    view.render_preview(area, buf);
+    let mut below = area;
+    view.strip(None, area.width).render(take_top(&mut below, STRIP_HEIGHT), buf);
+    view.render_table(&mut DataTable::default(), None, below, buf);
     clickable(area, ClickTarget::Key(KeyCode::Enter));
 }

@@ -15,7 +15,7 @@ use crate::dashboard::kit::view::{Prose, Theme, stacked_bar, with_keys};
 use crate::dashboard::panes::segments;
 use crate::dashboard::state::State;
 use crate::present::admin::freeing::Freeing;
-use crate::present::retention::advice::RetentionAdvice;
+use crate::present::retention::advice::{AdviceChange, RetentionAdvice};
 use crate::present::retention::fate::{FateTally, SegmentFate, fate_label};
 use crate::present::text;
 
@@ -65,14 +65,9 @@ pub(super) fn partition_spans(columns: &[Option<SegmentFate>], theme: &Theme) ->
 /// Returns a line to go under [`partition_spans`] that makes the blocks taller.
 pub(super) fn base_spans(columns: &[Option<SegmentFate>], theme: &Theme) -> Vec<Span<'static>> {
     spans_with(columns, theme, |fate, width| match fate {
-        SegmentFate::Blocked
-        | SegmentFate::Unknown
-        | SegmentFate::Compact
-        | SegmentFate::Damaged
-        | SegmentFate::StartCut
-        | SegmentFate::PlanCut => run(fate, width),
         SegmentFate::Active => "█".repeat(width.saturating_sub(1)) + " ",
         SegmentFate::Delete | SegmentFate::Soon | SegmentFate::Keep => "█".repeat(width),
+        _ => run(fate, width),
     })
 }
 
@@ -111,22 +106,12 @@ pub(super) fn tally_columns(tally: &FateTally, plan_deletes_oldest: bool, width:
 
 /// How much the legend says about each fate.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum LegendDetail {
+pub(super) enum LegendDetail {
     Name,
     Count,
 }
 
-/// Returns the legend with the counts of segments.
-pub(super) fn legend_with_counts(tally: &FateTally, width: u16, theme: &Theme) -> Vec<Line<'static>> {
-    legend_lines(tally, LegendDetail::Count, width, theme)
-}
-
-/// Returns the legend with the names alone.
-pub(super) fn compact_legend(tally: &FateTally, width: u16, theme: &Theme) -> Vec<Line<'static>> {
-    legend_lines(tally, LegendDetail::Name, width, theme)
-}
-
-/// Returns the number of lines of [`compact_legend`].
+/// Returns the number of lines of a [`legend`] with the names alone.
 pub(super) fn compact_legend_height(tally: &FateTally, width: u16) -> u16 {
     let entries = occurring_fates(tally).map(|fate| 2 + fate_label(fate).len());
     let breaks = line_starts(entries, width);
@@ -148,7 +133,7 @@ fn line_starts(widths: impl Iterator<Item = usize>, width: u16) -> impl Iterator
     })
 }
 
-fn legend_lines(tally: &FateTally, detail: LegendDetail, width: u16, theme: &Theme) -> Vec<Line<'static>> {
+pub(super) fn legend(tally: &FateTally, detail: LegendDetail, width: u16, theme: &Theme) -> Vec<Line<'static>> {
     let entry = |fate| {
         let amount = tally.get(fate);
         let name = fate_label(fate);
@@ -183,10 +168,7 @@ pub(super) fn no_facts(state: &State, theme: &Theme) -> Prose {
 /// Returns the headline of a frame in the color of the fate that it names.
 pub(super) fn headline(tally: &FateTally, is_preview: bool, theme: &Theme) -> Span<'static> {
     let (text, fate) = segments::text::headline(tally, is_preview);
-    let style = match fate {
-        SegmentFate::Keep => theme.text,
-        _ => fate_style(fate, theme),
-    };
+    let style = if fate == SegmentFate::Keep { theme.text } else { fate_style(fate, theme) };
     if is_preview { Span::styled(format!("Preview: {text}"), style) } else { Span::styled(text, style) }
 }
 
@@ -197,9 +179,13 @@ pub(super) fn cause_style(advice: &RetentionAdvice, theme: &Theme) -> Style {
 
 /// Adds the steps that remove a cause.
 pub(super) fn add_steps(text: &mut Prose, state: &State, advice: &RetentionAdvice, theme: &Theme) {
-    for step in segments::text::steps(state, advice) {
-        let arrow = vec![Span::styled("→ ", theme.key)];
-        text.hanging(arrow, with_keys(&step.text, theme));
+    for step in &advice.steps {
+        let key = match (segments::text::operation_of(state, step), &step.change) {
+            (Some(_), _) => " Press f to plan it.",
+            (None, AdviceChange::Manual) => "",
+            (None, _) => " Press C for the command.",
+        };
+        text.hanging(vec![Span::styled("→ ", theme.key)], with_keys(&format!("{}{key}", step.text), theme));
     }
 }
 

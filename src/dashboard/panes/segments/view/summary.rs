@@ -7,7 +7,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::{Paragraph, Widget as _};
 
-use super::parts::{self, headline, no_facts, take_bottom, take_top};
+use super::parts::{self, LegendDetail, headline, no_facts, take_bottom, take_top};
 use super::{HostMap, has_titles};
 use crate::dashboard::kit::minor_label;
 use crate::dashboard::kit::view::canvas::{put, width, wrap};
@@ -39,7 +39,7 @@ impl Summary for SegmentsSummary {
             let age = text::age(facts.at, state.now);
             return Some(Span::styled(format!("outdated, read {age}"), theme.warn));
         }
-        (!facts.host.logs.is_empty()).then(|| headline(&view.actual().total, false, theme))
+        (!facts.host.logs.is_empty()).then(|| headline(&view.actual.total, false, theme))
     }
 
     fn height(&self, state: &State, width: u16) -> Height {
@@ -47,7 +47,7 @@ impl Summary for SegmentsSummary {
             let lines = cells(wrap(&segments::text::no_facts(state), width).len()).max(2);
             return Height::new(lines, lines);
         }
-        let outlook = state.view.segments.actual();
+        let outlook = &state.view.segments.actual;
         let rows = cells(outlook.ranked.len()).clamp(1, MAX_ROWS);
         let next = u16::from(state.shown().is_live());
         let legend = parts::compact_legend_height(&outlook.total_drawn, width);
@@ -59,13 +59,13 @@ impl Summary for SegmentsSummary {
             no_facts(state, theme).render(area, buf);
             return;
         };
-        let outlook = state.view.segments.actual();
+        let outlook = &state.view.segments.actual;
         if area.height > 1
             && let Some(next) = NextDeletion::of(state)
         {
             next.render(theme, take_top(&mut area, 1), buf);
         }
-        let legend = parts::compact_legend(&outlook.total_drawn, area.width, theme);
+        let legend = parts::legend(&outlook.total_drawn, LegendDetail::Name, area.width, theme);
         let legend_height = cells(legend.len());
         // The parts follow each other, also where they do not fill the pane.
         let rows = cells(outlook.ranked.len()).max(1);
@@ -95,7 +95,7 @@ struct NextDeletion<'a> {
 impl<'a> NextDeletion<'a> {
     fn of(state: &'a State) -> Option<Self> {
         let world = state.shown();
-        let outlook = state.view.segments.actual();
+        let outlook = &state.view.segments.actual;
         if !world.is_live() {
             return None;
         }

@@ -9,7 +9,7 @@ use super::load::Loads;
 use crate::dashboard::kit::{Direction, natural};
 use crate::log::{Usage, UsageKind};
 use crate::plan::cleanup::is_outside_dir;
-use crate::plan::volumes::{FileUsage, LogUsage, VolumeFacts, VolumeRow};
+use crate::plan::volumes::{FileUsage, LogUsage, Pressure, VolumeFacts, VolumeRow};
 use crate::terms::{Order, Timestamp};
 
 /// One step on the path from a log dir to a segment.
@@ -28,7 +28,6 @@ pub enum UsageKey {
 }
 
 impl UsageKey {
-    /// Returns its name on screen.
     pub(crate) fn name(&self) -> String {
         match self {
             Self::Kind(kind) => kind_name(*kind).to_owned(),
@@ -70,7 +69,6 @@ fn kind_name(kind: UsageKind) -> &'static str {
 /// The usage of a part of a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UsageItem {
-    /// The part that is counted.
     pub key: UsageKey,
     /// The number and size of its files.
     pub usage: Usage,
@@ -78,6 +76,12 @@ pub struct UsageItem {
     pub logs: u64,
     /// The number of `.log` files in those dirs.
     pub segments: u64,
+    /// The length of its `.log` files, which the other panes show as SIZE.
+    pub(crate) log_bytes: u64,
+    /// The bytes that the file system has reserved after the ends of those files.
+    pub(crate) preallocated: u64,
+    /// The bytes written in the last 24 hours.
+    pub(crate) written: u64,
     /// When a broker last wrote to it.
     pub written_at: Option<Timestamp>,
     /// Why it could not be read, or another problem with it.
@@ -85,12 +89,46 @@ pub struct UsageItem {
 }
 
 impl UsageItem {
-    /// Returns its name on screen.
+    pub(super) fn new(key: UsageKey) -> Self {
+        Self {
+            key,
+            usage: Usage::default(),
+            logs: 0,
+            segments: 0,
+            log_bytes: 0,
+            preallocated: 0,
+            written: 0,
+            written_at: None,
+            note: None,
+        }
+    }
+
+    fn of_log(facts: &VolumeFacts, log: &LogUsage, kind: UsageKind) -> Self {
+        let note = log.error.as_ref().map(ToString::to_string);
+        let mut item = Self { note, ..Self::new(UsageKey::Log(log.name.clone())) };
+        item.add_log(facts, log, kind);
+        item
+    }
+
+    /// Adds the files of one kind in a partition dir.
+    fn add_log(&mut self, facts: &VolumeFacts, log: &LogUsage, kind: UsageKind) {
+        self.usage.add(log.usage.of(kind));
+        self.logs += 1;
+        self.written_at = self.written_at.max(log.written_at);
+        // Stale files in a partition dir are not its segments.
+        if log.kind == kind {
+            self.segments += log.segments;
+            self.log_bytes = self.log_bytes.saturating_add(log.data.len);
+            self.preallocated = self.preallocated.saturating_add(facts.preallocated_in(log));
+            self.written = self.written.saturating_add(log.written.day);
+        }
+    }
+
     pub fn name(&self) -> String {
         self.key.name()
     }
 
-    pub(crate) fn order(&self, other: &Self) -> std::cmp::Ordering {
+    fn order(&self, other: &Self) -> std::cmp::Ordering {
         natural(&self.name(), &other.name()).then_with(|| self.key.cmp(&other.key))
     }
 }
@@ -104,61 +142,13 @@ pub struct FilesOfLog {
     pub files: Result<Arc<[FileUsage]>, String>,
 }
 
-/// The sizes of the records in an item.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct ItemData {
-    /// The length of its `.log` files, which the other panes show as SIZE.
-    pub(crate) log_bytes: u64,
-    /// The bytes that the file system has reserved after the ends of those files.
-    pub(crate) preallocated: u64,
-    /// The bytes written in the last 24 hours.
-    pub(crate) written: u64,
-}
-
-/// An item while it is summed and sorted.
-#[derive(Debug, Clone)]
-pub(super) struct SummedItem {
-    pub(crate) item: UsageItem,
-    pub(super) data: ItemData,
-}
-
-impl SummedItem {
-    pub(crate) fn new(key: UsageKey) -> Self {
-        let item = UsageItem { key, usage: Usage::default(), logs: 0, segments: 0, written_at: None, note: None };
-        let data = ItemData::default();
-        Self { item, data }
-    }
-
-    /// Adds the files of one kind in a partition dir.
-    fn add_log(&mut self, facts: &VolumeFacts, log: &LogUsage, kind: UsageKind) {
-        let Self { item, data } = self;
-        item.usage.add(log.usage.of(kind));
-        item.logs += 1;
-        item.written_at = item.written_at.max(log.written_at);
-        // Stale files in a partition dir are not its segments.
-        if log.kind == kind {
-            item.segments += log.segments;
-            data.log_bytes = data.log_bytes.saturating_add(log.data.len);
-            data.preallocated = data.preallocated.saturating_add(facts.preallocated_in(log));
-            data.written = data.written.saturating_add(log.written.day);
-        }
-    }
-
-    fn of_log(facts: &VolumeFacts, log: &LogUsage, kind: UsageKind) -> Self {
-        let mut entry = Self::new(UsageKey::Log(log.name.clone()));
-        entry.add_log(facts, log, kind);
-        entry.item.note = log.error.as_ref().map(ToString::to_string);
-        entry
-    }
-}
-
 /// Returns the topic of a partition dir, or the name of the dir if it has none.
 pub(crate) fn topic_of(log: &LogUsage) -> String {
     log.topic().unwrap_or_else(|| log.name.clone())
 }
 
 /// Returns the contents at the end of `path` in a log dir, in any order.
-pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&FilesOfLog>) -> Vec<SummedItem> {
+pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&FilesOfLog>) -> Vec<UsageItem> {
     let usage = &row.facts.usage;
     // A partition dir on another file system uses no space on this one.
     let logs_with = |kind: UsageKind| {
@@ -168,37 +158,34 @@ pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&File
     match path {
         [] => {
             let of_kind = |(kind, total)| {
-                let mut entry = SummedItem::new(UsageKey::Kind(kind));
+                let mut entry = UsageItem::new(UsageKey::Kind(kind));
                 logs_with(kind).for_each(|log| entry.add_log(&row.facts, log, kind));
-                entry.item.usage = total;
-                entry
+                UsageItem { usage: total, ..entry }
             };
             row.kinds.kinds().map(of_kind).collect()
         }
         &[UsageKey::Kind(kind @ UsageKind::Foreign)] => {
             let entries = usage.foreign.iter().map(|foreign| {
-                let mut entry = SummedItem::new(UsageKey::Entry(foreign.name.clone()));
                 let note = "Kafka does not start with this directory in a log dir. Move it out.";
-                entry.item.usage = foreign.usage;
-                entry.item.note = foreign.stops_startup.then(|| note.to_owned());
-                entry
+                let note = foreign.stops_startup.then(|| note.to_owned());
+                UsageItem { usage: foreign.usage, note, ..UsageItem::new(UsageKey::Entry(foreign.name.clone())) }
             });
-            let logs = logs_with(kind).map(|log| SummedItem::of_log(&row.facts, log, kind));
+            let logs = logs_with(kind).map(|log| UsageItem::of_log(&row.facts, log, kind));
             entries.chain(logs).collect()
         }
         &[UsageKey::Kind(kind)] => {
-            let mut topics: BTreeMap<String, SummedItem> = BTreeMap::new();
+            let mut topics: BTreeMap<String, UsageItem> = BTreeMap::new();
             for log in logs_with(kind) {
                 topics
                     .entry(topic_of(log))
-                    .or_insert_with_key(|topic| SummedItem::new(UsageKey::Topic(topic.clone())))
+                    .or_insert_with_key(|topic| UsageItem::new(UsageKey::Topic(topic.clone())))
                     .add_log(&row.facts, log, kind);
             }
             topics.into_values().collect()
         }
         [UsageKey::Kind(kind), UsageKey::Topic(topic)] => logs_with(*kind)
             .filter(|log| topic_of(log) == *topic)
-            .map(|log| SummedItem::of_log(&row.facts, log, *kind))
+            .map(|log| UsageItem::of_log(&row.facts, log, *kind))
             .collect(),
         [UsageKey::Kind(kind), .., UsageKey::Log(name)] => {
             let is_open = |of: &&FilesOfLog| of.dir == row.facts.dir && of.name == *name;
@@ -212,19 +199,16 @@ pub(super) fn entries_of(row: &VolumeRow, path: &[UsageKey], files: Option<&File
 }
 
 /// Sums files by segment. A file that belongs to no segment gets its own entry.
-fn of_files(files: &[FileUsage], kind: UsageKind) -> Vec<SummedItem> {
-    let mut entries: BTreeMap<UsageKey, SummedItem> = BTreeMap::new();
+fn of_files(files: &[FileUsage], kind: UsageKind) -> Vec<UsageItem> {
+    let mut entries: BTreeMap<UsageKey, UsageItem> = BTreeMap::new();
     for file in files.iter().filter(|file| file.kind == kind) {
-        let key = match file.base_offset {
-            Some(base) => UsageKey::Segment(base),
-            None => UsageKey::File(file.name.clone()),
-        };
-        let SummedItem { item, data } = entries.entry(key).or_insert_with_key(|key| SummedItem::new(key.clone()));
+        let key = file.base_offset.map_or_else(|| UsageKey::File(file.name.clone()), UsageKey::Segment);
+        let item = entries.entry(key).or_insert_with_key(|key| UsageItem::new(key.clone()));
         item.usage.add(file.usage);
         item.written_at = item.written_at.max(Some(file.written_at));
         if file.is_log {
             item.segments += 1;
-            data.log_bytes = data.log_bytes.saturating_add(file.usage.len);
+            item.log_bytes = item.log_bytes.saturating_add(file.usage.len);
         }
     }
     entries.into_values().collect()
@@ -235,7 +219,6 @@ fn of_files(files: &[FileUsage], kind: UsageKind) -> Vec<SummedItem> {
 pub enum VolumeColumn {
     /// The name. Log dirs are in the order of the configuration.
     Name,
-    /// The state of a log dir.
     State,
     Size,
     /// The free bytes of the volume.
@@ -303,27 +286,33 @@ impl VolumeColumn {
 /// A column and a direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct VolumeSort {
-    /// The column that decides the order.
     pub column: VolumeColumn,
     /// Whether the column's natural order is reversed.
     pub direction: Direction,
 }
 
-impl VolumeSort {
-    pub(super) fn natural(column: VolumeColumn) -> Self {
-        Self { column, direction: Direction::Natural }
-    }
+/// The order of the log dirs, and that of the contents of a log dir.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct VolumeSorts {
+    pub(crate) of_dirs: VolumeSort,
+    pub(crate) of_items: VolumeSort,
+}
 
+impl Default for VolumeSorts {
+    fn default() -> Self {
+        let natural = |column| VolumeSort { column, direction: Direction::Natural };
+        Self { of_dirs: natural(VolumeColumn::Name), of_items: natural(VolumeColumn::Bytes) }
+    }
+}
+
+impl VolumeSort {
     /// Sorts log dirs, each with its index in the configuration. Unknown values come last.
     pub(super) fn sort_dirs(self, rows: &mut [(usize, &VolumeRow)], loads: &Loads) {
         let size = |row: &VolumeRow| row.facts.space.map(|space| space.total);
         let free = |row: &VolumeRow| row.facts.space.map_or(u64::MAX, |space| space.free);
         let used = |row: &VolumeRow| row.facts.space.map(|space| space.used_percent());
         let full_in = |row: &VolumeRow| {
-            let seconds = loads
-                .of(row)
-                .filter(|pressure| pressure.is_served)
-                .and_then(|pressure| pressure.forecast.outlook.full_in());
+            let seconds = loads.of(row).filter(|pressure| pressure.is_served).and_then(Pressure::full_in);
             (!row.is_exhausted(), seconds.unwrap_or(u64::MAX))
         };
         rows.order_by(|(first, a), (second, b)| {
@@ -342,13 +331,11 @@ impl VolumeSort {
         });
     }
 
-    pub(super) fn sort_entries(self, entries: &mut [SummedItem]) {
-        entries.order_by(|first, second| {
-            let a = &first.item;
-            let b = &second.item;
+    pub(super) fn sort_entries(self, entries: &mut [UsageItem]) {
+        entries.order_by(|a, b| {
             let order = match self.column {
                 VolumeColumn::Name => a.order(b),
-                VolumeColumn::Length => second.data.log_bytes.cmp(&first.data.log_bytes),
+                VolumeColumn::Length => b.log_bytes.cmp(&a.log_bytes),
                 VolumeColumn::Files => b.usage.files.cmp(&a.usage.files),
                 VolumeColumn::Written => b.written_at.cmp(&a.written_at),
                 _ => b.usage.allocated.cmp(&a.usage.allocated),
@@ -378,12 +365,9 @@ mod tests {
             file("partition.metadata", None, false, 1),
         ];
         let items = of_files(&files, UsageKind::Topics);
-        assert_eq!(items[0].data.log_bytes, 10);
-        let sums: Vec<(String, u64, u64)> = items
-            .iter()
-            .map(|entry| &entry.item)
-            .map(|item| (item.name(), item.usage.allocated, item.usage.files))
-            .collect();
+        assert_eq!(items[0].log_bytes, 10);
+        let sums: Vec<(String, u64, u64)> =
+            items.iter().map(|item| (item.name(), item.usage.allocated, item.usage.files)).collect();
         assert_eq!(sums, [("00000000000000000007".to_owned(), 13, 2), ("partition.metadata".to_owned(), 1, 1)]);
         assert!(of_files(&files, UsageKind::DeletedFiles).is_empty());
     }

@@ -10,11 +10,11 @@ pub(crate) mod usage;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use self::items::{FilesOfLog, ItemData, SummedItem, UsageItem, UsageKey, VolumeColumn, VolumeSort, entries_of};
+use self::items::{FilesOfLog, UsageItem, UsageKey, VolumeColumn, VolumeSort, VolumeSorts, entries_of};
 use self::load::Loads;
 use self::usage::{DirNotes, Samples, VolumeSums};
 use crate::dashboard::kit::{Filter, cursor, sort_beside};
-use crate::log::UsageKind;
+use crate::log::{Usage, UsageKind};
 use crate::plan::cleanup::{Remedy, RemedyAction, RowName, outside_name};
 use crate::plan::volumes::{FileUsage, LogUsage, Past, VolumeFacts, VolumeReport, VolumeRow};
 use crate::present::volumes::VolumesFacts;
@@ -38,25 +38,23 @@ pub(crate) struct Polling {
 }
 
 /// What the next refresh must compute again.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum Outdated {
     Nothing,
     Space,
+    #[default]
     Everything,
 }
 
 /// The selection, order and filter of the Volumes pane, and the sums that it draws.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct VolumesView {
     /// The log dir that is open; `None` shows all log dirs.
     pub open: Option<PathBuf>,
     /// The path from the open log dir to the rows on screen.
     pub path: Vec<UsageKey>,
-    /// The order of the log dirs.
-    pub of_dirs: VolumeSort,
-    /// The order of the contents of a log dir.
-    pub of_items: VolumeSort,
+    pub(super) sorts: VolumeSorts,
     /// The filter of the rows on screen.
     pub filter: Filter,
     /// Whether a walk is under way.
@@ -79,53 +77,22 @@ pub struct VolumesView {
     pub(crate) is_sampled: bool,
     dir_selected: Option<PathBuf>,
     selected: Option<UsageKey>,
-    marks: BTreeMap<(PathBuf, Vec<UsageKey>), u64>,
-    dirs: Vec<usize>,
+    /// The marked items with their allocated bytes.
+    marks: BTreeMap<MarkedItem, u64>,
+    /// The log dirs on screen, as indexes into the report.
+    pub(super) dirs: Vec<usize>,
     items: Vec<UsageItem>,
-    item_data: Vec<ItemData>,
     /// The allocated bytes of all items together.
-    items_total: u64,
-    volumes: Vec<VolumeSums>,
-    notes: Vec<DirNotes>,
+    pub(super) items_total: u64,
+    /// The file systems, in the order of the configuration.
+    pub(super) volumes: Vec<VolumeSums>,
+    /// The notes on each row of the report.
+    pub(super) notes: Vec<DirNotes>,
     outdated: Outdated,
 }
 
-impl Default for VolumesView {
-    fn default() -> Self {
-        let [of_dirs, of_items] = [VolumeColumn::Name, VolumeColumn::Bytes].map(VolumeSort::natural);
-        Self {
-            open: None,
-            path: Vec::new(),
-            of_dirs,
-            of_items,
-            filter: Filter::default(),
-            is_reading: false,
-            error: None,
-            files: None,
-            outside: BTreeMap::new(),
-            polling: Polling::default(),
-            samples: Samples::default(),
-            loads: Loads::default(),
-            past: None,
-            counted: BTreeMap::new(),
-            reclaimable: BTreeMap::new(),
-            is_sampled: false,
-            dir_selected: None,
-            selected: None,
-            marks: BTreeMap::new(),
-            dirs: Vec::new(),
-            items: Vec::new(),
-            item_data: Vec::new(),
-            items_total: 0,
-            volumes: Vec::new(),
-            notes: Vec::new(),
-            outdated: Outdated::Everything,
-        }
-    }
-}
-
 impl VolumesView {
-    /// The files are counted again once the usage has changed by 1/N of the volume, because only a walk tells whose they are.
+    /// The files are counted again once the usage has changed by 1/N of the volume, because only a walk shows whose they are.
     pub(crate) const RECOUNT_SHARE: u64 = 100;
 
     /// Makes the next refresh rebuild the rows.
@@ -156,37 +123,14 @@ impl VolumesView {
         }
     }
 
-    /// Returns the log dirs on screen, as indexes into the report.
-    pub(crate) fn dirs(&self) -> &[usize] {
-        &self.dirs
-    }
-
     /// Returns the contents of what is open.
     pub fn items(&self) -> &[UsageItem] {
         &self.items
     }
 
-    /// Returns an item with the sizes of its records.
-    pub(crate) fn item(&self, index: usize) -> Option<(&UsageItem, ItemData)> {
-        Some((self.items.get(index)?, *self.item_data.get(index)?))
-    }
-
-    pub(crate) fn items_total(&self) -> u64 {
-        self.items_total
-    }
-
-    /// Returns the file systems, in the order of the configuration.
-    pub(crate) fn volumes(&self) -> &[VolumeSums] {
-        &self.volumes
-    }
-
     /// Returns the file system of the log dir at `row` of the report.
     pub(crate) fn volume_of(&self, row: usize) -> Option<&VolumeSums> {
         self.volumes.iter().find(|volume| volume.rows.contains(&row))
-    }
-
-    pub(crate) fn notes_of(&self, row: usize) -> Option<&DirNotes> {
-        self.notes.get(row)
     }
 
     /// Returns the bytes that are proved safe to delete in `rows`, or `None` unless all of them were checked.
@@ -196,12 +140,12 @@ impl VolumesView {
 
     /// Returns the order of the rows on screen.
     pub fn sort(&self) -> VolumeSort {
-        if self.open.is_some() { self.of_items } else { self.of_dirs }
+        if self.open.is_some() { self.sorts.of_items } else { self.sorts.of_dirs }
     }
 
     /// Returns the order of the rows on screen, for changing it.
     pub(crate) fn sort_mut(&mut self) -> &mut VolumeSort {
-        if self.open.is_some() { &mut self.of_items } else { &mut self.of_dirs }
+        if self.open.is_some() { &mut self.sorts.of_items } else { &mut self.sorts.of_dirs }
     }
 
     /// Returns the columns that the rows on screen can be sorted by.
@@ -240,8 +184,7 @@ impl VolumesView {
                     counted.saturating_sub(space.used()) > space.total / Self::RECOUNT_SHARE
                 });
         }
-        let notes = report.rows.iter().map(|row| DirNotes::of(report, row));
-        self.notes = notes.collect();
+        self.notes = report.rows.iter().map(|row| DirNotes::of(report, row)).collect();
         self.dirs = self.sorted_dirs(report);
     }
 
@@ -252,20 +195,19 @@ impl VolumesView {
             self.open.is_some() || self.filter.lets_pass(texts.into_iter())
         };
         let mut rows: Vec<_> = report.rows.iter().enumerate().filter(passes).collect();
-        self.of_dirs.sort_dirs(&mut rows, &self.loads);
+        self.sorts.of_dirs.sort_dirs(&mut rows, &self.loads);
         rows.into_iter().map(|(index, _)| index).collect()
     }
 
     fn refresh_items(&mut self, report: &VolumeReport) {
-        let row = self.open.as_ref().and_then(|open| row_of(report, open));
-        let entries = row.map(|row| entries_of(row, &self.path, self.files.as_ref()));
-        let mut entries = entries.unwrap_or_default();
-        if let Some(row) = row {
+        let mut entries = Vec::new();
+        if let Some(row) = self.open.as_ref().and_then(|open| row_of(report, open)) {
+            entries = entries_of(row, &self.path, self.files.as_ref());
             self.add_outside(report, row, &mut entries);
         }
-        entries.retain(|entry| self.filter.lets_pass(std::iter::once(&*entry.item.name())));
-        self.of_items.sort_entries(&mut entries);
-        (self.items, self.item_data) = entries.into_iter().map(|entry| (entry.item, entry.data)).unzip();
+        entries.retain(|entry| self.filter.lets_pass(std::iter::once(&*entry.name())));
+        self.sorts.of_items.sort_entries(&mut entries);
+        self.items = entries;
         self.items_total = self.items.iter().map(|item| item.usage.allocated).sum();
         for item in &self.items {
             let mark = self.mark_of(item);
@@ -341,7 +283,7 @@ impl VolumesView {
         if matches!(self.path.last(), Some(UsageKey::Topic(_)))
             && let [only] = entries_of(row, &self.path, None).as_slice()
         {
-            self.path.push(only.item.key.clone());
+            self.path.push(only.key.clone());
         }
         match self.path.last() {
             Some(UsageKey::Log(name)) => Some((dir, name.clone())),
@@ -397,9 +339,9 @@ impl VolumesView {
         true
     }
 
-    fn mark_of(&self, item: &UsageItem) -> Option<(PathBuf, Vec<UsageKey>)> {
+    fn mark_of(&self, item: &UsageItem) -> Option<MarkedItem> {
         let path = self.path.iter().chain([&item.key]).cloned().collect();
-        Some((self.open.clone()?, path))
+        Some(MarkedItem { log_dir: self.open.clone()?, path })
     }
 
     /// Marks or unmarks the item under the cursor, and moves to the next one.
@@ -407,32 +349,27 @@ impl VolumesView {
         let Some(item) = self.item_cursor().and_then(|at| self.items.get(at)) else {
             return;
         };
-        let (Some(mark), bytes) = (self.mark_of(item), item.usage.allocated) else {
-            return;
-        };
+        let Some(mark) = self.mark_of(item) else { return };
         if self.marks.remove(&mark).is_none() {
             // A mark covers everything inside it.
-            self.marks.retain(|(dir, path), _| *dir != mark.0 || !path.starts_with(&mark.1));
-            self.marks.insert(mark, bytes);
+            self.marks.retain(|inner, _| !mark.contains(&inner.log_dir, &inner.path));
+            self.marks.insert(mark, item.usage.allocated);
         }
         self.move_by(report, 1);
     }
 
     fn has_mark_over(&self, dir: &Path, path: &[UsageKey]) -> bool {
-        let mut marks = self.marks.keys();
-        marks.any(|(marked_dir, marked)| marked_dir == dir && path.starts_with(marked))
+        self.marks.keys().any(|mark| mark.contains(dir, path))
     }
 
     /// Returns whether an item on screen is marked, or is inside something that is marked.
     pub(crate) fn is_marked(&self, item: &UsageItem) -> bool {
-        let mark = self.mark_of(item);
-        mark.is_some_and(|(dir, path)| self.has_mark_over(&dir, &path))
+        self.mark_of(item).is_some_and(|mark| self.has_mark_over(&mark.log_dir, &mark.path))
     }
 
     /// Returns the marks in the log dirs that `is_wanted` accepts.
     pub(crate) fn marks_in(&self, is_wanted: impl Fn(&Path) -> bool) -> Vec<MarkedItem> {
-        let marks = self.marks.keys().filter(|(dir, _)| is_wanted(dir)).cloned();
-        marks.map(|(log_dir, path)| MarkedItem { log_dir, path }).collect()
+        self.marks.keys().filter(|mark| is_wanted(&mark.log_dir)).cloned().collect()
     }
 
     /// Returns the topic under the cursor, unless the cursor is on one of its partitions.
@@ -455,11 +392,10 @@ impl VolumesView {
 
     /// Returns the number of marks and their allocated bytes.
     pub fn marked(&self) -> (u64, u64) {
-        let is_outermost = |((dir, path), _): &(&(PathBuf, Vec<UsageKey>), &u64)| {
-            let parent = path.split_last().map(|(_, parent)| parent);
-            !self.has_mark_over(dir, parent.unwrap_or_default())
-        };
-        let outermost = self.marks.iter().filter(is_outermost);
+        let outermost = self.marks.iter().filter(|(mark, _)| {
+            let parent = mark.path.split_last().map_or_default(|(_, parent)| parent);
+            !self.has_mark_over(&mark.log_dir, parent)
+        });
         let bytes = outermost.map(|(_, bytes)| *bytes).fold(0, u64::saturating_add);
         (self.marks.len() as u64, bytes)
     }
@@ -474,14 +410,14 @@ impl VolumesView {
     }
 
     /// Adds the rest of the volume to the `entries` of the log dir, so that they add up to the used space.
-    fn add_outside(&self, report: &VolumeReport, row: &VolumeRow, entries: &mut Vec<SummedItem>) {
+    fn add_outside(&self, report: &VolumeReport, row: &VolumeRow, entries: &mut Vec<UsageItem>) {
         let other_bytes = row.foreign.unwrap_or(0);
         if self.path.is_empty() {
-            if other_bytes > 0 && entries.iter().all(|entry| entry.item.key != OTHER_FILES) {
-                entries.push(SummedItem::new(OTHER_FILES));
+            if other_bytes > 0 && entries.iter().all(|entry| entry.key != OTHER_FILES) {
+                entries.push(UsageItem::new(OTHER_FILES));
             }
-            for entry in entries.iter_mut().filter(|entry| entry.item.key == OTHER_FILES) {
-                entry.item.usage.allocated = entry.item.usage.allocated.max(other_bytes);
+            for entry in entries.iter_mut().filter(|entry| entry.key == OTHER_FILES) {
+                entry.usage.allocated = entry.usage.allocated.max(other_bytes);
             }
             entries.extend(other_log_dirs(report, row));
         }
@@ -490,11 +426,10 @@ impl VolumesView {
         };
         let listed = self.outside.get(&dir);
         for file in listed.into_iter().flatten().flatten() {
-            let mut entry = SummedItem::new(UsageKey::Entry(file.name.clone()));
-            (entry.item.usage, entry.item.written_at) = (file.usage, Some(file.written_at));
-            entries.push(entry);
+            let key = UsageKey::Entry(file.name.clone());
+            entries.push(UsageItem { usage: file.usage, written_at: Some(file.written_at), ..UsageItem::new(key) });
         }
-        let counted = entries.iter().map(|entry| entry.item.usage.allocated).sum();
+        let counted = entries.iter().map(|entry| entry.usage.allocated).sum();
         let rest = if self.path.len() == 1 { other_bytes.saturating_sub(counted) } else { 0 };
         let (name, note) = match listed {
             None => ("(counting)", format!("Counting the files in {dir}")),
@@ -515,8 +450,8 @@ pub(crate) fn row_of<'a>(report: &'a VolumeReport, dir: &Path) -> Option<&'a Vol
     report.rows.iter().find(|row| row.facts.dir == dir)
 }
 
-/// A marked item.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// An item that a cleanup should delete first.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct MarkedItem {
     pub(crate) log_dir: PathBuf,
     pub(crate) path: Vec<UsageKey>,
@@ -563,7 +498,7 @@ pub(crate) fn path_of_dir(kind: UsageKind, dir_name: &str) -> Vec<UsageKey> {
     vec![UsageKey::Kind(kind), UsageKey::Topic(topic), UsageKey::Log(dir_name.to_owned())]
 }
 
-fn other_log_dirs(report: &VolumeReport, row: &VolumeRow) -> Option<SummedItem> {
+fn other_log_dirs(report: &VolumeReport, row: &VolumeRow) -> Option<UsageItem> {
     let volume = row.facts.volume.as_ref()?;
     let is_other = |other: &&VolumeRow| other.facts.volume.as_ref() == Some(volume) && other.facts.dir != row.facts.dir;
     let others = report.rows.iter().filter(is_other);
@@ -573,16 +508,15 @@ fn other_log_dirs(report: &VolumeReport, row: &VolumeRow) -> Option<SummedItem> 
 }
 
 /// Returns an entry that only accounts for bytes.
-fn bytes_only_entry(name: &str, bytes: u64, note: String) -> SummedItem {
-    let mut entry = SummedItem::new(UsageKey::File(name.to_owned()));
-    (entry.item.usage.allocated, entry.item.note) = (bytes, Some(note));
-    entry
+fn bytes_only_entry(name: &str, bytes: u64, note: String) -> UsageItem {
+    let usage = Usage { allocated: bytes, ..Usage::default() };
+    UsageItem { usage, note: Some(note), ..UsageItem::new(UsageKey::File(name.to_owned())) }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::log::{Usage, UsageByKind};
+    use crate::log::UsageByKind;
     use crate::plan::volumes::{DirUsage, ForeignEntry, LogUsage, Written};
 
     fn log(name: &str, kind: UsageKind, allocated: u64) -> LogUsage {

@@ -67,7 +67,7 @@ pub(crate) struct VolumeSums {
     pub(crate) stale: u64,
     /// The bytes that are not Kafka's; `None` until all of Kafka's files are counted.
     pub(crate) other: Option<u64>,
-    /// Whether much was deleted since the files were counted. Only the next walk tells from which part.
+    /// Whether much was deleted since the files were counted. Only the next walk shows from which part.
     pub(crate) has_shrunk: bool,
     pub(crate) largest: Vec<TopicUsage>,
     pub(crate) history: Option<UsageHistory>,
@@ -76,8 +76,7 @@ pub(crate) struct VolumeSums {
 impl VolumeSums {
     /// Groups the log dirs by file system, in the order of the configuration.
     pub(super) fn all(report: &VolumeReport) -> Vec<Self> {
-        let firsts = report.rows.iter().enumerate();
-        let firsts = firsts.filter(|(_, row)| row.shares_with.is_none());
+        let firsts = report.rows.iter().enumerate().filter(|(_, row)| row.shares_with.is_none());
         let group = |(first, head): (usize, &VolumeRow)| {
             let is_member = |(index, row): &(usize, &VolumeRow)| {
                 *index == first || row.shares_with.as_ref() == Some(&head.facts.dir)
@@ -86,8 +85,7 @@ impl VolumeSums {
             let (rows, dirs): (Vec<usize>, Vec<&VolumeRow>) = members.unzip();
             let kafka: u64 = dirs.iter().map(|row| row.kafka()).sum();
             let stale: u64 = dirs.iter().map(|row| row.leftovers().allocated).sum();
-            let of_users = dirs.iter().map(|row| row.kinds.of(UsageKind::Topics));
-            let of_users: u64 = of_users.map(|usage| usage.allocated).sum();
+            let of_users: u64 = dirs.iter().map(|row| row.kinds.of(UsageKind::Topics).allocated).sum();
             let preallocated: u64 = dirs.iter().map(|row| row.facts.preallocated(|_| true)).sum();
             let for_system: u64 = dirs.iter().map(|row| row.facts.preallocated(|kind| kind != UsageKind::Topics)).sum();
             Self {
@@ -133,23 +131,20 @@ impl VolumeSums {
             Some(volume) => (Measure::Volume, space.used(), samples.of(volume)),
             None => (Measure::Volume, space.used(), &[][..]),
         };
-        let sources = HistorySources { past, samples, now: report.at, current };
-        self.history = UsageHistory::of(measure, sources);
+        self.history = UsageHistory::of(measure, HistorySources { past, samples, now: report.at, current });
     }
 }
 
 fn largest(dirs: &[&VolumeRow]) -> Vec<TopicUsage> {
-    let mut topics: BTreeMap<String, (u64, u64)> = BTreeMap::new();
-    let logs = dirs.iter().flat_map(|row| &row.facts.usage.logs);
-    for log in logs.filter(|log| !log.elsewhere) {
+    let mut topics: BTreeMap<String, TopicUsage> = BTreeMap::new();
+    for log in dirs.iter().flat_map(|row| &row.facts.usage.logs).filter(|log| !log.elsewhere) {
         if let UsageKind::Topics | UsageKind::Internal | UsageKind::Metadata = log.kind {
             let sums = topics.entry(topic_of(log)).or_default();
-            sums.0 = sums.0.saturating_add(log.usage.of(log.kind).allocated);
-            sums.1 = sums.1.saturating_add(log.written.day);
+            sums.allocated = sums.allocated.saturating_add(log.usage.of(log.kind).allocated);
+            sums.written = sums.written.saturating_add(log.written.day);
         }
     }
-    let usage = |(name, (allocated, written))| TopicUsage { name, allocated, written };
-    let mut topics: Vec<TopicUsage> = topics.into_iter().map(usage).collect();
+    let mut topics: Vec<_> = topics.into_iter().map(|(name, sums)| TopicUsage { name, ..sums }).collect();
     topics.order_by_key(|topic| Reverse(topic.allocated));
     topics.truncate(MAX_LARGEST);
     topics

@@ -35,7 +35,7 @@ use crate::dashboard::kit::view::{
 use crate::dashboard::panes::segments::view::partition;
 use crate::dashboard::panes::volumes;
 use crate::dashboard::panes::volumes::state::VolumesView;
-use crate::dashboard::panes::volumes::state::items::{ItemData, UsageItem, UsageKey, VolumeColumn};
+use crate::dashboard::panes::volumes::state::items::{UsageItem, UsageKey, VolumeColumn, VolumeSort};
 use crate::dashboard::panes::volumes::state::usage::VolumeSums;
 use crate::dashboard::screen::keymap::{self, Binding, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
 use crate::dashboard::screen::pane::Pane;
@@ -106,8 +106,7 @@ impl Pane for VolumesPane {
         if view.open.is_some() {
             render_contents(&mut self.items, state, theme, area, buf);
         } else {
-            let page = LogDirsPage { state, facts, theme };
-            page.render(&mut self.dirs, area, buf);
+            LogDirsPage { state, facts, theme }.render(&mut self.dirs, area, buf);
         }
     }
 
@@ -116,8 +115,7 @@ impl Pane for VolumesPane {
             Some(_) => self.items.page(),
             None => self.dirs.page(),
         };
-        let tables: [&[Binding]; 2] = [&KEYS, &keymap::MOVES];
-        tables.iter().find_map(|table| keymap::find(table, key, page))
+        keymap::find(&KEYS, key, page).or_else(|| keymap::find(&keymap::MOVES, key, page))
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {
@@ -159,16 +157,16 @@ impl<'a> LogDirsPage<'a> {
             Prose::default().text(text, theme.text).render(inner, buf);
             return;
         };
-        let rows = cells(view.dirs().len()).min((area.height / 4).max(2));
+        let rows = cells(view.dirs.len()).min((area.height / 4).max(2));
         let [upper, lower] = split(area, rows + 3);
         let inner = top.render(theme, upper, buf);
         self.volume(selected, lower, buf);
         let rows = Rows {
             columns: &self.columns(),
-            len: view.dirs().len(),
+            len: view.dirs.len(),
             cursor: view.dir_cursor(&self.facts.report),
             row: |at: usize| {
-                let cells = view.dirs().get(at).and_then(|&index| self.cells(index));
+                let cells = view.dirs.get(at).and_then(|&index| self.cells(index));
                 TableRow::new(cells.unwrap_or_default())
             },
         };
@@ -176,12 +174,8 @@ impl<'a> LogDirsPage<'a> {
     }
 
     fn columns(&self) -> Vec<Column> {
-        let sort = self.state.view.volumes.of_dirs;
-        // The column that decides the order is never dropped.
-        let number = |title: &str, column, drop_order| {
-            let drop_order = if sort.column == column { 0 } else { drop_order };
-            Column::number(title).sorted(order(sort, column)).optional(drop_order)
-        };
+        let sort = self.state.view.volumes.sorts.of_dirs;
+        let number = |title, column, drop_order| number_column(sort, title, column, drop_order);
         let by_name = if sort.direction == Direction::Turned { order(sort, VolumeColumn::Name) } else { None };
         vec![
             Column::name("LOG DIR").sorted(by_name),
@@ -205,7 +199,7 @@ impl<'a> LogDirsPage<'a> {
         let volume = view.volume_of(index)?;
         let plain = |text: String| Cell::text(text, theme.text);
         let (urgency, condition) = volumes::text::condition(row);
-        let kafka = match view.notes_of(index)?.has_unreadable_parts {
+        let kafka = match view.notes.get(index)?.has_unreadable_parts {
             true => UNKNOWN.to_owned(),
             false if row.facts.usage.is_whole => text::bytes(row.kafka()),
             false => format!("{}+", text::bytes(row.kafka())),
@@ -279,7 +273,7 @@ impl<'a> LogDirsPage<'a> {
         let available = usize::from(inner.height).saturating_sub(lines.len());
         // The table says that a volume is full, and the details have the routine notes.
         let full = row.full_finding();
-        let findings = view.notes_of(index).into_iter().flat_map(|notes| &notes.findings);
+        let findings = view.notes.get(index).into_iter().flat_map(|notes| &notes.findings);
         let findings: Vec<Finding> = findings
             .filter(|finding| finding.severity > Severity::Routine && Some(*finding) != full.as_ref())
             .cloned()
@@ -358,18 +352,18 @@ fn render_contents(table: &mut DataTable, state: &State, theme: &Theme, area: Re
     let filter = view.filter.is_active().then(|| format!("/{}", view.filter.text()));
     let names = dir.chain(view.path.iter().map(UsageKey::name)).chain(filter);
     let top = names.fold(frame(state, theme), |frame, name| frame.inside(&name));
-    let total = format!("{} on disk", text::bytes(view.items_total()));
+    let total = format!("{} on disk", text::bytes(view.items_total));
     let top = top.headline(match view.marked() {
         (0, _) => Span::raw(total),
         (marks, bytes) => Span::styled(format!("{marks} marked, {}", text::bytes(bytes)), theme.marked),
     });
     let cursor = view.item_cursor();
-    let Some((item, data)) = cursor.and_then(|at| view.item(at)) else {
+    let Some(item) = cursor.and_then(|at| view.items().get(at)) else {
         let inner = top.render(theme, area, buf);
         Prose::default().text(no_items_text(view), theme.text).render(inner, buf);
         return;
     };
-    let detail = item_detail(item, data, theme);
+    let detail = item_detail(item, theme);
     let height = detail.height(PaneFrame::inner_width(area.width)).max(MIN_DETAIL_HEIGHT);
     let [upper, lower] = split(area, area.height.saturating_sub(height.saturating_add(1)));
     let inner = top.render(theme, upper, buf);
@@ -379,8 +373,8 @@ fn render_contents(table: &mut DataTable, state: &State, theme: &Theme, area: Re
         columns: &item_columns(view),
         len: view.items().len(),
         cursor,
-        row: |at: usize| match view.item(at) {
-            Some((item, data)) => TableRow::new(item_cells(item, data, state, theme)).marked(view.is_marked(item)),
+        row: |at: usize| match view.items().get(at) {
+            Some(item) => TableRow::new(item_cells(item, state, theme)).marked(view.is_marked(item)),
             None => TableRow::new(Vec::new()),
         },
     };
@@ -392,13 +386,15 @@ fn render_contents(table: &mut DataTable, state: &State, theme: &Theme, area: Re
     }
 }
 
+/// Returns a column of numbers. The one that decides the order is never dropped.
+fn number_column(sort: VolumeSort, title: &str, column: VolumeColumn, drop_order: u8) -> Column {
+    let drop_order = if sort.column == column { 0 } else { drop_order };
+    Column::number(title).sorted(order(sort, column)).optional(drop_order)
+}
+
 fn item_columns(view: &VolumesView) -> Vec<Column> {
-    let sort = view.of_items;
-    // The column that decides the order is never dropped.
-    let number = |title: &str, column, drop_order| {
-        let drop_order = if sort.column == column { 0 } else { drop_order };
-        Column::number(title).sorted(order(sort, column)).optional(drop_order)
-    };
+    let sort = view.sorts.of_items;
+    let number = |title, column, drop_order| number_column(sort, title, column, drop_order);
     vec![
         Column::name("NAME").sorted(order(sort, VolumeColumn::Name)),
         number("ON DISK", VolumeColumn::Bytes, 0),
@@ -411,7 +407,7 @@ fn item_columns(view: &VolumesView) -> Vec<Column> {
     ]
 }
 
-fn item_cells<'a>(item: &UsageItem, data: ItemData, state: &State, theme: &'a Theme) -> Vec<Cell<'a>> {
+fn item_cells<'a>(item: &UsageItem, state: &State, theme: &'a Theme) -> Vec<Cell<'a>> {
     let view = &state.view.volumes;
     let plain = |text: String| Cell::text(text, theme.text);
     let or_dash = |text: Option<String>| text.map_or_else(|| Cell::text("-", theme.dim), plain);
@@ -422,14 +418,14 @@ fn item_cells<'a>(item: &UsageItem, data: ItemData, state: &State, theme: &'a Th
         _ => theme.bar,
     };
     let bytes = item.usage.allocated;
-    let total = view.items_total();
+    let total = view.items_total;
     vec![
         Cell::text(item.name(), if item.note.is_some() { theme.warn } else { theme.text }),
         plain(text::bytes(bytes)),
         Cell::drawn(move |width| size_bar(bytes, total, width, style, theme)),
         parts::share_cell(bytes, total, theme),
-        or_dash((item.segments > 0).then(|| text::bytes(data.log_bytes))),
-        parts::growth_cell(data.written, theme),
+        or_dash((item.segments > 0).then(|| text::bytes(item.log_bytes))),
+        parts::growth_cell(item.written, theme),
         or_dash(file_count(item).map(text::count)),
         or_dash(item.written_at.map(|at| text::age(at, state.now))),
     ]
@@ -441,7 +437,7 @@ fn file_count(item: &UsageItem) -> Option<u64> {
 }
 
 /// Explains the sizes of the selected item, and what it is.
-fn item_detail(item: &UsageItem, data: ItemData, theme: &Theme) -> Prose {
+fn item_detail(item: &UsageItem, theme: &Theme) -> Prose {
     let mut prose = Prose::default();
     let label = |text: &'static str| Span::styled(text, theme.heading());
     let size = text::bytes(item.usage.allocated);
@@ -449,11 +445,11 @@ fn item_detail(item: &UsageItem, data: ItemData, theme: &Theme) -> Prose {
     if item.segments > 0 {
         let on_disk = format!("{size} allocated by {files}, with indexes and in whole blocks");
         prose.labelled(label("ON DISK"), Span::raw(on_disk));
-        let size = text::bytes(data.log_bytes);
+        let size = text::bytes(item.log_bytes);
         let size = format!("{size} in .log files, as the other panes show it");
         prose.labelled(label("SIZE"), Span::raw(size));
-        if data.preallocated > 0 {
-            let size = text::bytes(data.preallocated);
+        if item.preallocated > 0 {
+            let size = text::bytes(item.preallocated);
             prose.text(format!("The file system has preallocated {size} for segments to grow into."), theme.text);
         }
     } else if file_count(item).is_some() {

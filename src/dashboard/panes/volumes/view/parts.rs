@@ -50,10 +50,9 @@ struct Part {
 /// Splits the used space of a volume into the parts of its bar. Bytes written since the last count are "uncounted".
 fn parts(volume: &VolumeSums, theme: &Theme) -> Vec<Part> {
     let space = volume.space;
+    let part = |name, bytes, glyph, style| Part { name, bytes, glyph, style };
     if volume.has_shrunk {
-        return vec![Part {
-            name: "uncounted", bytes: space.map(|space| space.used()), glyph: '▒', style: theme.dim
-        }];
+        return vec![part("uncounted", space.map(|space| space.used()), '▒', theme.dim)];
     }
     let counted = volume.kafka().saturating_add(volume.other.unwrap_or(0));
     let uncounted = space.map(|space| space.used().saturating_sub(counted));
@@ -61,16 +60,16 @@ fn parts(volume: &VolumeSums, theme: &Theme) -> Vec<Part> {
     let is_notable = space.is_some_and(|space| volume.preallocated > space.total / PREALLOCATED_SHARE);
     let preallocated = if is_notable { volume.preallocated } else { 0 };
     let topics = volume.topics.saturating_sub(volume.system).saturating_sub(preallocated);
+    let shows_uncounted = volume.other.is_none() || uncounted.is_some_and(is_large);
     let parts = [
-        Some(("topics", Some(topics), '█', used_style(volume, theme))),
-        is_large(volume.system).then_some(("system", Some(volume.system), '█', theme.dim)),
-        Some(("preallocated", Some(preallocated), '▄', theme.dim)),
-        Some(("stale Kafka files", Some(volume.stale), '▓', theme.warn)),
-        (volume.other).map(|bytes| ("other files", Some(bytes), '▒', theme.busy)),
-        (volume.other.is_none() || uncounted.is_some_and(is_large)).then_some(("uncounted", uncounted, '▒', theme.dim)),
+        Some(part("topics", Some(topics), '█', used_style(volume, theme))),
+        is_large(volume.system).then(|| part("system", Some(volume.system), '█', theme.dim)),
+        Some(part("preallocated", Some(preallocated), '▄', theme.dim)),
+        Some(part("stale Kafka files", Some(volume.stale), '▓', theme.warn)),
+        volume.other.map(|bytes| part("other files", Some(bytes), '▒', theme.busy)),
+        shows_uncounted.then(|| part("uncounted", uncounted, '▒', theme.dim)),
     ];
-    let part = |(name, bytes, glyph, style)| Part { name, bytes, glyph, style };
-    parts.into_iter().flatten().map(part).collect()
+    parts.into_iter().flatten().collect()
 }
 
 /// Returns the stacked bar of a volume.
@@ -79,11 +78,8 @@ pub(super) fn bar(volume: &VolumeSums, width: u16, theme: &Theme) -> Vec<Span<'s
         let width = usize::from(width);
         return vec![Span::styled(format!("{:<width$}", "size unknown"), theme.warn)];
     };
-    let parts = parts(volume, theme).into_iter();
-    let parts: Vec<_> = parts
-        .map(|part| (part.bytes.unwrap_or(0), part.glyph, part.style))
-        .chain([(space.free, '░', theme.bar_rest)])
-        .collect();
+    let used = parts(volume, theme).into_iter().map(|part| (part.bytes.unwrap_or(0), part.glyph, part.style));
+    let parts: Vec<_> = used.chain([(space.free, '░', theme.bar_rest)]).collect();
     stacked_bar(&parts, width)
 }
 
@@ -179,17 +175,17 @@ pub(super) fn pictures(
     area: Rect,
     buf: &mut Buffer,
 ) {
-    if area.width < SIDE_BY_SIDE || area.height < MIN_CHART_HEIGHT || volume.history.is_none() {
-        let mut outlook = Prose::default();
-        if let Some(forecast) = projection {
-            add_outlook(&mut outlook, forecast, theme);
-        }
-        return largest(volume, theme, outlook.render(area, buf), buf);
+    let fits_chart = area.width >= SIDE_BY_SIDE && area.height >= MIN_CHART_HEIGHT;
+    if fits_chart && let Some(history) = &volume.history {
+        let [left, right] = Layout::horizontal([Constraint::Fill(1); 2]).spacing(3).areas(area);
+        largest(volume, theme, left, buf);
+        return render_history(volume, history, projection, theme, right, buf);
     }
-    let halves = Layout::horizontal([Constraint::Fill(1); 2]).spacing(3);
-    let [left, right] = halves.areas(area);
-    largest(volume, theme, left, buf);
-    render_history(volume, projection, theme, right, buf);
+    let mut outlook = Prose::default();
+    if let Some(forecast) = projection {
+        add_outlook(&mut outlook, forecast, theme);
+    }
+    largest(volume, theme, outlook.render(area, buf), buf);
 }
 
 /// Returns the rows that the largest topics can fill.
@@ -277,14 +273,12 @@ pub(super) fn trend(volume: &VolumeSums, width: u16, theme: &Theme) -> Option<Ve
 /// dotted. The projection continues it, on a time scale of its own.
 fn render_history(
     volume: &VolumeSums,
+    history: &UsageHistory,
     projection: Option<&VolumeForecast>,
     theme: &Theme,
     area: Rect,
     buf: &mut Buffer,
 ) {
-    let Some(history) = &volume.history else {
-        return;
-    };
     let area = history_caption(history, projection, theme).render(area, buf);
     let projection = if history.measure == Measure::Volume { projection } else { None };
     let whole = match history.measure {

@@ -39,7 +39,7 @@ impl Summary for VolumesSummary {
     }
 
     fn height(&self, state: &State, width: u16) -> Height {
-        let volumes = state.view.volumes.volumes();
+        let volumes = &state.view.volumes.volumes;
         let count = cells(volumes.len());
         let rows = volumes.iter().map(parts::largest_height).max();
         let pictures = match rows {
@@ -56,8 +56,7 @@ impl Summary for VolumesSummary {
             parts::empty_text(state, theme).render(area, buf);
             return;
         };
-        let content = Content { state, facts, theme, width: area.width };
-        content.render(area, buf);
+        Content { state, facts, theme, width: area.width }.render(area, buf);
     }
 }
 
@@ -71,7 +70,7 @@ struct Content<'a> {
 impl Content<'_> {
     fn render(&self, area: Rect, buf: &mut Buffer) {
         let view = &self.state.view.volumes;
-        let mut volumes: Vec<&VolumeSums> = view.volumes().iter().collect();
+        let mut volumes: Vec<&VolumeSums> = view.volumes.iter().collect();
         let Some(&worst) = volumes.iter().min_by_key(|volume| Reverse(self.need(volume))) else {
             return;
         };
@@ -93,12 +92,10 @@ impl Content<'_> {
         // The sizes give way to the largest topics.
         let is_spacious = usize::from(area.height) >= 2 * volumes.len() + SPACIOUS_ROWS;
         let has_sizes = volumes.len() == 1 && is_spacious;
-        let legend = parts::legend(worst, has_sizes, self.width, self.theme);
-        let legend = take(legend);
+        let legend = take(parts::legend(worst, has_sizes, self.width, self.theme));
         let trends =
             if has_chart { Vec::new() } else { volumes.iter().map(|volume| self.trend(volume, indent)).collect() };
-        let trends = take(trends);
-        let mut trends = trends.into_iter();
+        let mut trends = take(trends).into_iter();
         let mut lines = Vec::new();
         for (bar, volume) in self.bars(&volumes).into_iter().zip(&volumes) {
             let first = volume.dirs(&self.facts.report).next();
@@ -117,7 +114,7 @@ impl Content<'_> {
 
     /// Draws the largest topics and the chart of one volume, under its name if there are several.
     fn pictures(&self, volume: &VolumeSums, mut area: Rect, buf: &mut Buffer) {
-        if self.state.view.volumes.volumes().len() > 1 {
+        if self.state.view.volumes.volumes.len() > 1 {
             if area.height < 3 {
                 return;
             }
