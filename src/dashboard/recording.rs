@@ -59,18 +59,17 @@ impl Fact {
 
 /// Returns what is known already, for a recording that begins in the middle.
 pub(crate) fn known(world: &World) -> Vec<Fact> {
-    let broker = world.broker.clone().map(|broker| Fact::Broker(Box::new(broker)));
-    let startup = world.startup.as_ref().map(|startup| Fact::Boot(Box::new(startup.whole())));
-    let listed = world.listed.map(|_| Fact::Listed(listing(&world.logs)));
-    let cluster = world.cluster.facts.clone();
-    let cluster = cluster.map(|facts| Fact::Cluster(Box::new(facts)));
-    let all = broker.into_iter().chain(listed).chain(startup);
-    let past = world.past_startups.clone().map(Box::new).map(Fact::PastBoots);
-    let volumes = world.volumes.as_deref().and_then(Fact::of_volumes);
-    let hidden = Some(&world.cluster.hidden).filter(|hidden| !hidden.is_empty());
-    let hidden = hidden.cloned().map(Fact::HiddenTopics);
-    let all = all.chain(past).chain(volumes);
-    all.chain(hidden).chain(cluster).collect()
+    let hidden = &world.cluster.hidden;
+    let facts = [
+        world.broker.clone().map(|broker| Fact::Broker(Box::new(broker))),
+        world.listed.map(|_| Fact::Listed(listing(&world.logs))),
+        world.startup.as_ref().map(|startup| Fact::Boot(Box::new(startup.whole()))),
+        world.past_startups.clone().map(|history| Fact::PastBoots(Box::new(history))),
+        world.volumes.as_deref().and_then(Fact::of_volumes),
+        (!hidden.is_empty()).then(|| Fact::HiddenTopics(hidden.clone())),
+        world.cluster.facts.clone().map(|facts| Fact::Cluster(Box::new(facts))),
+    ];
+    facts.into_iter().flatten().collect()
 }
 
 /// Rebuilds the listing of the log dirs from the dashboard's rows.

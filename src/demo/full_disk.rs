@@ -1,10 +1,10 @@
 //! The full-disk demo: the embedded broker with its first log dir on a full tmpfs, and the files that typically fill a
 //! volume.
 
-use std::fs::{self, FileTimes};
+use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::tree::{DemoError, DemoTree, append_batch};
+use super::tree::{DemoError, DemoTree, append_batch, entries, find_partition, is_segment, write_file};
 use crate::disk::{VolumeSpace, files, mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
 use crate::format::file_name::PARTITION_METADATA;
 use crate::format::partition_metadata::PartitionMetadataFile;
@@ -21,7 +21,6 @@ const IDS: [&str; 3] =
 /// The demo and its volume.
 #[derive(Debug)]
 pub struct FullDisk {
-    /// The paths, version and clock of the demo broker.
     pub tree: DemoTree,
     /// The volume of the first log dir.
     pub volume: FullVolume,
@@ -55,10 +54,6 @@ impl Drop for FullVolume {
 
 /// Unpacks a broker with `write` into the empty `folder`. If the user may mount, the first log dir is a private tmpfs,
 /// filled with deleted and stray partitions and a heap dump. `finish` makes the last writes.
-///
-/// # Errors
-///
-/// Fails if a file cannot be written.
 pub fn fill_disk(
     folder: &Path,
     write: fn(&Path) -> Result<DemoTree, DemoError>,
@@ -82,11 +77,11 @@ pub fn fill_disk(
 }
 
 fn add_stale_files(tree: &DemoTree, dir: &Path) -> Result<(), DemoError> {
-    let clicks = find(tree, "clicks-0")?;
+    let clicks = find_partition(tree, "clicks")?;
     for (partition, id) in (0..).zip(IDS) {
         copy_log(&clicks, &dir.join(format!("old-clicks-{partition}.{id}-delete")))?;
     }
-    let metrics = find(tree, "metrics-0")?;
+    let metrics = find_partition(tree, "metrics")?;
     let [id, ..] = IDS;
     let stray = dir.join(format!("returns-0.{id}-stray"));
     copy_log(&metrics, &stray)?;
@@ -95,40 +90,14 @@ fn add_stale_files(tree: &DemoTree, dir: &Path) -> Result<(), DemoError> {
     let topic_record = [&[1, 2, 0][..], b"\x08returns", &metadata.topic_id.0, &[0]].concat();
     let remove_topic_record = [&[1, 9, 0][..], &metadata.topic_id.0, &[0]].concat();
     append_batch(tree, &[topic_record, remove_topic_record])?;
-    let path = stray.join(PARTITION_METADATA);
-    files::write(&path, metadata.encode()).map_err(DemoError::at(&path))?;
+    write_file(&stray.join(PARTITION_METADATA), metadata.encode())?;
     // Segments that were awaiting deletion when the broker was killed.
-    let telemetry = find(tree, "telemetry-0")?;
-    let log = first_log(&telemetry)?;
-    let holder = first_partition(dir)?;
-    let deleted = holder.join("00000000000000000000.log.deleted");
-    copy_file(&log, &deleted)?;
+    let segment = entries(&find_partition(tree, "telemetry")?)?.into_iter().find(|path| is_segment(path));
+    let segment = segment.ok_or(DemoError::Missing("segment to copy as a stale file"))?;
+    copy_file(&segment, &first_partition(dir)?.join("00000000000000000000.log.deleted"))?;
     let dump = dir.join("java_pid812.hprof");
-    files::write(&dump, vec![0x4a; DUMP]).map_err(DemoError::at(&dump))?;
-    let then = FileTimes::new().set_modified(modified(&log)?);
-    let file = files::edit(&dump).map_err(DemoError::at(&dump))?;
-    file.set_times(then).map_err(DemoError::at(&dump))
-}
-
-/// Finds a partition dir, in whichever log dir it is.
-fn find(tree: &DemoTree, name: &str) -> Result<PathBuf, DemoError> {
-    let mut dirs = tree.log_dirs.iter().map(|dir| dir.join(name));
-    dirs.find(|dir| dir.is_dir()).ok_or(DemoError::Missing("topic to copy as a stale partition"))
-}
-
-fn entries(dir: &Path) -> Result<Vec<PathBuf>, DemoError> {
-    let mut found = Vec::new();
-    for entry in fs::read_dir(dir).map_err(DemoError::at(dir))? {
-        found.push(entry.map_err(DemoError::at(dir))?.path());
-    }
-    found.sort();
-    Ok(found)
-}
-
-fn first_log(dir: &Path) -> Result<PathBuf, DemoError> {
-    let is_log = |path: &PathBuf| path.extension().is_some_and(|suffix| suffix == "log");
-    let mut files = entries(dir)?.into_iter();
-    files.find(is_log).ok_or(DemoError::Missing("segment to copy as a stale file"))
+    write_file(&dump, vec![0x4a; DUMP])?;
+    copy_time(&segment, &dump)
 }
 
 /// Returns the first partition dir of a topic.
@@ -137,8 +106,7 @@ fn first_partition(dir: &Path) -> Result<PathBuf, DemoError> {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         path.is_dir() && !name.starts_with("__") && !name.contains('.')
     };
-    let mut dirs = entries(dir)?.into_iter();
-    dirs.find(is_topic).ok_or(DemoError::Missing("partition"))
+    entries(dir)?.into_iter().find(is_topic).ok_or(DemoError::Missing("partition"))
 }
 
 /// Copies a partition's segments and small files with their modification times. The indexes are mostly holes and are
@@ -156,12 +124,10 @@ fn copy_log(from: &Path, to: &Path) -> Result<(), DemoError> {
 
 fn copy_file(from: &Path, to: &Path) -> Result<(), DemoError> {
     fs::read(from).and_then(|bytes| files::write(to, bytes)).map_err(DemoError::at(to))?;
-    let times = FileTimes::new().set_modified(modified(from)?);
-    let file = files::edit(to).map_err(DemoError::at(to))?;
-    file.set_times(times).map_err(DemoError::at(to))
+    copy_time(from, to)
 }
 
-fn modified(path: &Path) -> Result<std::time::SystemTime, DemoError> {
-    let metadata = fs::metadata(path).map_err(DemoError::at(path))?;
-    metadata.modified().map_err(DemoError::at(path))
+fn copy_time(from: &Path, to: &Path) -> Result<(), DemoError> {
+    let modified = from.metadata().and_then(|metadata| metadata.modified()).map_err(DemoError::at(from))?;
+    files::edit(to).and_then(|file| file.set_modified(modified)).map_err(DemoError::at(to))
 }

@@ -6,11 +6,10 @@
 use std::fs;
 use std::io::Write as _;
 use std::os::unix::fs::FileExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::tree::find_partition;
-use super::tree::{DemoError, DemoTree, append_batch, write_crashed};
+use super::tree::{DemoError, DemoTree, append_batch, entries, find_partition, is_segment, write_crashed, write_file};
 use crate::disk::{VolumeSpace, files};
 use crate::format::file_name::{
     FileKind, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, segment_file_name,
@@ -100,8 +99,7 @@ pub fn write_large(
     for topic in TOPICS {
         let source = read_topic(&tree, topic)?;
         let len = usize::try_from(segment).unwrap_or(usize::MAX);
-        let mut template =
-            Template::new(&source.records, len, LIMITS).ok_or(DemoError::Missing("batch that can be repeated"))?;
+        let mut template = Template::new(&source.records, len).ok_or(DemoError::Missing("batch that can be repeated"))?;
         for partition in (FIRST_PARTITION..).take(usize::try_from(PARTITIONS).unwrap_or(0)) {
             let at = usize::try_from(number).unwrap_or(0) % tree.log_dirs.len().max(1);
             let Some(dir) = tree.log_dirs.get(at) else {
@@ -128,14 +126,8 @@ struct SourceTopic {
 
 fn read_topic(tree: &DemoTree, topic: &str) -> Result<SourceTopic, DemoError> {
     let dir = find_partition(tree, topic)?;
-    let mut logs: Vec<PathBuf> = fs::read_dir(&dir)
-        .map_err(DemoError::at(&dir))?
-        .filter_map(|entry| Some(entry.ok()?.path()))
-        .filter(|path| path.extension().is_some_and(|suffix| suffix == "log"))
-        .collect();
-    logs.sort();
     let mut records = Vec::new();
-    for path in logs {
+    for path in entries(&dir)?.into_iter().filter(|path| is_segment(path)) {
         // The last batch may be torn. Everything from the first invalid batch on is ignored.
         records.extend(fs::read(&path).map_err(DemoError::at(&path))?);
     }
@@ -163,9 +155,9 @@ impl PartitionWriter<'_> {
         damage: AddedDamage,
     ) -> Result<Offset, DemoError> {
         files::create_dir(dir, 0o777).map_err(DemoError::at(dir))?;
-        write(&dir.join(PARTITION_METADATA), &source.metadata)?;
+        write_file(&dir.join(PARTITION_METADATA), &source.metadata)?;
         let epochs = leader_epoch_checkpoint::encode(&[EpochEntry { epoch: LeaderEpoch(0), start_offset: Offset(0) }]);
-        write(&dir.join(LEADER_EPOCH_CHECKPOINT), &epochs)?;
+        write_file(&dir.join(LEADER_EPOCH_CHECKPOINT), &epochs)?;
         let mut base = Offset(0);
         let mut left = usize::try_from(size).unwrap_or(usize::MAX);
         let mut segment = 0;
@@ -177,7 +169,7 @@ impl PartitionWriter<'_> {
             if len == 0 {
                 break;
             }
-            let last = left - len < template.bytes().len() / 8;
+            let last = left - len < template.bytes.len() / 8;
             template.move_to(base);
             let here = match damage {
                 AddedDamage::Flipped if segment == 1 => damage,
@@ -187,7 +179,7 @@ impl PartitionWriter<'_> {
             write_segment(dir, template, base, len, last, here)?;
             if base.0 > 0 {
                 let path = dir.join(segment_file_name(base, FileKind::Snapshot));
-                write(&path, &producer_snapshot::encode(&[]))?;
+                write_file(&path, producer_snapshot::encode(&[]))?;
             }
             // The broker never acknowledged a batch that it did not finish writing.
             base = base.plus(match here {
@@ -217,7 +209,7 @@ fn write_segment(
 ) -> Result<(), DemoError> {
     let path = dir.join(segment_file_name(base, FileKind::Log));
     let file = files::create(&path, files::SHARED).map_err(DemoError::at(&path))?;
-    let bytes = template.bytes().get(..len).unwrap_or_default();
+    let bytes = template.bytes.get(..len).unwrap_or_default();
     let damaged = || -> std::io::Result<()> {
         (&file).write_all(bytes)?;
         match damage {
@@ -232,36 +224,24 @@ fn write_segment(
         }
     };
     damaged().map_err(DemoError::at(&path))?;
-    let offsets: Vec<u8> = offset_index::decode(&template.offset_index)
+    let offsets: Vec<_> = offset_index::decode(&template.offset_index)
         .filter(|entry| usize::try_from(entry.position).is_ok_and(|at| at < len))
-        .fold(Vec::new(), |mut out, entry| {
-            entry.encode_into(&mut out);
-            out
-        });
+        .collect();
     let index = dir.join(segment_file_name(base, FileKind::Index));
     let times = dir.join(segment_file_name(base, FileKind::TimeIndex));
     if !last {
-        write(&index, &offsets)?;
-        return write(&times, &template.time_index);
+        write_file(&index, offset_index::encode(&offsets))?;
+        return write_file(&times, &template.time_index);
     }
     let size = u64::from(LIMITS.segment_index_bytes.unsigned_abs());
-    write_sparse(&index, &offsets, size)?;
-    let newest = offset_index::decode(&offsets).last().map_or(0, |entry| entry.relative_offset);
-    let entries: Vec<u8> = time_index::decode(&template.time_index)
-        .filter(|entry| entry.relative_offset <= newest)
-        .fold(Vec::new(), |mut out, entry| {
-            entry.encode_into(&mut out);
-            out
-        });
-    write_sparse(&times, &entries, size / 12 * 12)
-}
-
-fn write(path: &Path, bytes: &[u8]) -> Result<(), DemoError> {
-    files::write(path, bytes).map_err(DemoError::at(path))
+    write_sparse(&index, &offset_index::encode(&offsets), size)?;
+    let newest = offsets.last().map_or(0, |entry| entry.relative_offset);
+    let kept: Vec<_> = time_index::decode(&template.time_index).filter(|entry| entry.relative_offset <= newest).collect();
+    write_sparse(&times, &time_index::encode(&kept), size / 12 * 12)
 }
 
 fn write_sparse(path: &Path, bytes: &[u8], len: u64) -> Result<(), DemoError> {
-    write(path, bytes)?;
+    write_file(path, bytes)?;
     files::edit(path).and_then(|file| file.set_len(len)).map_err(DemoError::at(path))
 }
 
@@ -273,7 +253,7 @@ fn add_high_watermarks(tree: &DemoTree, ends: &[Vec<(TopicPartition, Offset)>]) 
         let bytes = fs::read(&path).unwrap_or_default();
         let known = OffsetCheckpoint::parse(&bytes).unwrap_or_default();
         let checkpoint = OffsetCheckpoint::new([known.entries(), ends].concat());
-        write(&path, &checkpoint.encode())?;
+        write_file(&path, checkpoint.encode())?;
     }
     Ok(())
 }
@@ -321,7 +301,7 @@ fn partition_record(topic_id: Uuid, partition: i32) -> Vec<u8> {
 }
 
 /// A segment that repeats real batches.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Template {
     bytes: Vec<u8>,
     /// The position of each batch, and its base offset relative to the segment's.
@@ -336,15 +316,9 @@ struct Template {
 impl Template {
     /// Fills a segment of at most `len` bytes with those batches of `source` that have no producer id. Returns `None`
     /// if none fits.
-    fn new(source: &[u8], len: usize, limits: SegmentLimits) -> Option<Self> {
+    fn new(source: &[u8], len: usize) -> Option<Self> {
         let tape = plain_batches(source);
-        let mut this = Self {
-            bytes: Vec::with_capacity(len),
-            batches: Vec::new(),
-            offsets: 0,
-            offset_index: Vec::new(),
-            time_index: Vec::new(),
-        };
+        let mut this = Self { bytes: Vec::with_capacity(len), ..Self::default() };
         for (header, batch) in tape.iter().cycle() {
             if this.bytes.len() + batch.len() > len {
                 break;
@@ -359,7 +333,7 @@ impl Template {
         }
         (!this.batches.is_empty()).then(|| {
             this.move_to(Offset(0));
-            this.add_indexes(limits);
+            this.add_indexes();
             this
         })
     }
@@ -372,10 +346,6 @@ impl Template {
                 field.copy_from_slice(&offset);
             }
         }
-    }
-
-    fn bytes(&self) -> &[u8] {
-        &self.bytes
     }
 
     /// Returns the byte count and offset count of the complete batches within the first `max_len` bytes.
@@ -393,8 +363,8 @@ impl Template {
         behind.map_or(0, |(at, _)| *at)
     }
 
-    fn add_indexes(&mut self, limits: SegmentLimits) {
-        let mut scanner = SegmentScanner::new(Offset(0), self.bytes.len() as u64, limits);
+    fn add_indexes(&mut self) {
+        let mut scanner = SegmentScanner::new(Offset(0), self.bytes.len() as u64, LIMITS);
         loop {
             let from = usize::try_from(scanner.position().0).unwrap_or(usize::MAX);
             match scanner.feed(self.bytes.get(from..).unwrap_or_default()) {

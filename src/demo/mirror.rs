@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::tree::{DemoError, DemoTree, about, point_to};
+use super::tree::{DemoError, DemoTree, about, broker_in};
 use crate::disk::unpack;
 use crate::terms::Timestamp;
 
@@ -24,18 +24,12 @@ pub struct DemoMirror {
 }
 
 /// Unpacks both clusters into the empty `folder`.
-///
-/// # Errors
-///
-/// Fails if a file cannot be written.
 pub fn write_mirror(folder: &Path) -> Result<DemoMirror, DemoError> {
     unpack(MIRROR, folder)?;
     let (kafka_version, now) = about(folder)?;
     let dirs = |name: &str| ["data1", "data2"].map(|dir| folder.join(name).join(dir)).to_vec();
-    let config = folder.join("primary").join("server.properties");
-    point_to(&config, &dirs("primary"))?;
     Ok(DemoMirror {
-        tree: DemoTree { config, log_dirs: dirs("primary"), kafka_version, now: Timestamp(now.0 + NOTICED_AFTER_MS) },
+        tree: broker_in(&folder.join("primary"), kafka_version, Timestamp(now.0 + NOTICED_AFTER_MS))?,
         mm2: folder.join("mm2.properties"),
         clusters: ["primary", "secondary"].map(|name| (name.to_owned(), dirs(name))).to_vec(),
     })

@@ -6,12 +6,13 @@
 //! - The lost metadata: a node that is its own only voter has lost its metadata log.
 //! - Retention: the larger partitions exceed a size limit.
 
-use std::fs;
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use super::full_disk::FullVolume;
 use super::marker::DemoMarker;
-use super::tree::{DemoError, DemoTree, point_to, read_properties, set_properties, unpack_broker};
+use super::tree::{DemoError, DemoTree, broker_in, point_to, read_properties, required, set_properties, unpack_broker};
 use crate::disk::{enter_user_namespace, files, mount_private_tmpfs, remount_read_only, unpack};
 use crate::format::file_name::DirName;
 use crate::terms::{KafkaVersion, Timestamp};
@@ -40,10 +41,6 @@ const RETENTION_BYTES: &str = "200000";
 ///
 /// The folder is marked as a demo. Commands that run on it use the demo's clock, which starts now at [`DemoTree::now`].
 /// They get the recorded answers of the other brokers and open no network connection.
-///
-/// # Errors
-///
-/// A file cannot be written.
 pub fn write_broker(folder: &Path) -> Result<DemoTree, DemoError> {
     write_with_answers(BROKER_ARCHIVE, folder)
 }
@@ -57,9 +54,6 @@ pub(crate) fn write_only_copy(folder: &Path) -> Result<DemoTree, DemoError> {
 
 /// Unpacks the broker of [`write_broker`] without its damage: corrects the flipped bit, and trims the three tails where Kafka does.
 pub(crate) fn write_undamaged(folder: &Path) -> Result<DemoTree, DemoError> {
-    use std::fs::File;
-    use std::os::unix::fs::FileExt as _;
-
     let tree = write_broker(folder)?;
     let edit = |partition: &str, base: u32, change: fn(&File) -> std::io::Result<()>| {
         let path = folder.join(format!("{partition}/{base:020}.log"));
@@ -91,8 +85,7 @@ pub(crate) fn write_no_leader(folder: &Path) -> Result<DemoTree, DemoError> {
 fn write_with_answers(archive: &[u8], folder: &Path) -> Result<DemoTree, DemoError> {
     let mut tree = unpack_broker(archive, folder)?;
     let about = read_properties(&folder.join("about.properties"))?;
-    let recorded_at = about.get("recorded.at").and_then(|text| text.parse().ok());
-    tree.now = Timestamp(recorded_at.ok_or(DemoError::Missing("recorded.at"))?);
+    tree.now = Timestamp(required(&about, "recorded.at")?);
     let marker = DemoMarker { clock_start: Some(tree.now), host: Some(HOST.to_owned()), ..DemoMarker::default() };
     marker.write(folder)?;
     Ok(tree)
@@ -131,10 +124,7 @@ pub(crate) fn keep_only(folder: &Path, log_dir: &str) -> Result<(), DemoError> {
 /// Unpacks the node that has lost its metadata log into the empty `folder`.
 pub(crate) fn write_lost_metadata(folder: &Path) -> Result<DemoTree, DemoError> {
     unpack(METADATA_ARCHIVE, folder)?;
-    let log_dirs = vec![folder.join("data1"), folder.join("data2")];
-    let config = folder.join("server.properties");
-    point_to(&config, &log_dirs)?;
-    Ok(DemoTree { config, log_dirs, kafka_version: KafkaVersion::new(4, 4, 0), now: LOST_METADATA_TIME })
+    broker_in(folder, KafkaVersion::new(4, 4, 0), LOST_METADATA_TIME)
 }
 
 /// Unpacks the broker of the main demo without its damage, and with a `log.retention.bytes` that its larger partitions

@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
+use std::str::FromStr;
 
 use crate::disk::{DiskError, files, unpack};
 use crate::format::file_name::{FileKind, segment_file_name};
@@ -85,6 +86,11 @@ pub fn write_crashed(folder: &Path) -> Result<DemoTree, DemoError> {
 pub(super) fn unpack_broker(archive: &[u8], folder: &Path) -> Result<DemoTree, DemoError> {
     unpack(archive, folder)?;
     let (kafka_version, now) = about(folder)?;
+    broker_in(folder, kafka_version, now)
+}
+
+/// Points the configuration in `folder` at the two log dirs beside it.
+pub(super) fn broker_in(folder: &Path, kafka_version: KafkaVersion, now: Timestamp) -> Result<DemoTree, DemoError> {
     let log_dirs = vec![folder.join("data1"), folder.join("data2")];
     let config = folder.join("server.properties");
     point_to(&config, &log_dirs)?;
@@ -94,13 +100,27 @@ pub(super) fn unpack_broker(archive: &[u8], folder: &Path) -> Result<DemoTree, D
 /// Reads the Kafka version and the demo time that an archive records.
 pub(super) fn about(folder: &Path) -> Result<(KafkaVersion, Timestamp), DemoError> {
     let about = read_properties(&folder.join("about.properties"))?;
-    let kafka_version = about
-        .get("kafka.version")
-        .and_then(|version| version.parse().ok())
-        .ok_or(DemoError::Missing("kafka.version"))?;
-    let killed: i64 =
-        about.get("killed.at").and_then(|time| time.parse().ok()).ok_or(DemoError::Missing("killed.at"))?;
-    Ok((kafka_version, Timestamp(killed + AFTER_KILL_MS)))
+    Ok((required(&about, "kafka.version")?, Timestamp(required::<i64>(&about, "killed.at")? + AFTER_KILL_MS)))
+}
+
+pub(super) fn required<T: FromStr>(about: &Properties, key: &'static str) -> Result<T, DemoError> {
+    about.get(key).and_then(|text| text.parse().ok()).ok_or(DemoError::Missing(key))
+}
+
+pub(super) fn write_file(path: &Path, bytes: impl AsRef<[u8]>) -> Result<(), DemoError> {
+    files::write(path, bytes).map_err(DemoError::at(path))
+}
+
+/// Returns the entries of `dir`, sorted.
+pub(super) fn entries(dir: &Path) -> Result<Vec<PathBuf>, DemoError> {
+    let listed = fs::read_dir(dir).and_then(|listed| listed.map(|entry| Ok(entry?.path())).collect());
+    let mut paths: Vec<PathBuf> = listed.map_err(DemoError::at(dir))?;
+    paths.sort();
+    Ok(paths)
+}
+
+pub(super) fn is_segment(path: &Path) -> bool {
+    path.extension().is_some_and(|suffix| suffix == "log")
 }
 
 pub(super) fn read_properties(path: &Path) -> Result<Properties, DemoError> {
@@ -124,17 +144,14 @@ pub(super) fn set_properties(config: &Path, values: &[(&str, &str)]) -> Result<(
     let text = properties.encode("the demo's log dirs");
     // A dashboard may be reading the file.
     let new = config.with_extension("new");
-    files::write(&new, text).map_err(DemoError::at(&new))?;
+    write_file(&new, text)?;
     files::rename(&new, config).map_err(DemoError::at(config))
 }
 
 /// Returns the directory of partition 0 of `topic`.
 pub(super) fn find_partition(tree: &DemoTree, topic: &str) -> Result<PathBuf, DemoError> {
-    tree.log_dirs
-        .iter()
-        .map(|dir| dir.join(format!("{topic}-0")))
-        .find(|dir| dir.is_dir())
-        .ok_or(DemoError::Missing("topic to repeat"))
+    let mut dirs = tree.log_dirs.iter().map(|dir| dir.join(format!("{topic}-0")));
+    dirs.find(|dir| dir.is_dir()).ok_or(DemoError::Missing("topic to repeat"))
 }
 
 /// Appends one batch with a record for each of `values`. The segment keeps its modification time.

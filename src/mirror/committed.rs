@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::content::InternalRecord;
 use crate::format::batch::Frame;
 use crate::format::control_record::{ControlType, decode_end_txn_marker};
-use crate::format::legacy_message::MessageSet;
+use crate::format::legacy_message::{MessageRef, MessageSet};
 use crate::format::record::{Record, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, crc_matches};
 use crate::format::txn_index::AbortedTxn;
@@ -18,8 +18,9 @@ const MAX_WAITING_BYTES: usize = 64 << 20;
 /// Extracts the committed records from a partition's batches, which must be pushed in offset order.
 pub(crate) struct CommittedRecords {
     transactions: TransactionFilter,
-    log_end_offset: Option<Offset>,
-    newest_timestamp: Option<Timestamp>,
+    pub(crate) log_end_offset: Option<Offset>,
+    /// The largest timestamp of a batch.
+    pub(crate) newest_timestamp: Option<Timestamp>,
 }
 
 impl CommittedRecords {
@@ -44,15 +45,6 @@ impl CommittedRecords {
     /// Raises the log end offset to at least `offset`.
     pub(crate) fn reaches(&mut self, offset: Offset) {
         self.log_end_offset = self.log_end_offset.max(Some(offset));
-    }
-
-    pub(crate) fn log_end_offset(&self) -> Option<Offset> {
-        self.log_end_offset
-    }
-
-    /// Returns the largest timestamp of a batch.
-    pub(crate) fn newest_timestamp(&self) -> Option<Timestamp> {
-        self.newest_timestamp
     }
 
     /// Returns the number of records of open transactions that were dropped because the buffer was full.
@@ -88,8 +80,7 @@ impl CommittedRecords {
             let marker = decode_end_txn_marker(batch).map_err(|error| error.to_string())?;
             if let Some(marker) = marker {
                 let commit = marker.control_type == ControlType::Commit;
-                let offset = header.base_offset;
-                self.transactions.on_marker(producer, offset, commit, on_record);
+                self.transactions.on_marker(producer, header.base_offset, commit, on_record);
             }
             return Ok(());
         }
@@ -101,12 +92,8 @@ impl CommittedRecords {
             let record = record.map_err(|error| error.to_string())?;
             let Some(key) = record.key else { continue };
             if !transactional || self.transactions.on_record(producer, &record) {
-                on_record(&InternalRecord {
-                    offset: record.offset,
-                    timestamp: record.timestamp,
-                    key,
-                    value: record.value,
-                });
+                let Record { offset, timestamp, value, .. } = record;
+                on_record(&InternalRecord { offset, timestamp, key, value });
             }
         }
         Ok(())
@@ -124,12 +111,8 @@ impl CommittedRecords {
         for message in set.messages() {
             self.newest_timestamp = self.newest_timestamp.max(Some(message.timestamp));
             if let Some(key) = message.key {
-                on_record(&InternalRecord {
-                    offset: message.offset,
-                    timestamp: message.timestamp,
-                    key,
-                    value: message.value,
-                });
+                let MessageRef { offset, timestamp, value, .. } = message;
+                on_record(&InternalRecord { offset, timestamp, key, value });
             }
         }
         Ok(())

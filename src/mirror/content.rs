@@ -11,7 +11,7 @@ use super::connect_file::last_cause;
 use super::properties::masked;
 use super::syncs::{SyncsFacts, Thinning};
 use crate::format::FormatError;
-use crate::format::connect_record::{ConnectStatus, SourcePosition, connect_status, connector_config};
+use crate::format::connect_record::{SourcePosition, connect_status, connector_config};
 use crate::format::group_record::{ClassicGroupValue, GroupRecordKey, OffsetCommitValue};
 use crate::format::mirror_record::{MirrorCheckpoint, MirrorHeartbeat, OffsetSync};
 use crate::terms::{LeaderEpoch, Offset, Timestamp};
@@ -30,11 +30,8 @@ pub struct InternalRecord<'a> {
 /// A kind of internal topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum InternalTopic {
-    /// MirrorMaker 2's offset syncs.
     OffsetSyncs,
-    /// MirrorMaker 2's checkpoints.
     Checkpoints,
-    /// MirrorMaker 2's heartbeats.
     Heartbeats,
     /// The source offsets of Connect's source connectors.
     Positions,
@@ -250,15 +247,7 @@ impl InternalTopicContent {
                 Ok(())
             }
             Folded::Configs(configs) => {
-                match connector_config(record.key, record.value) {
-                    Some((name, Some(properties))) => {
-                        configs.insert(name, properties.into_iter().map(masked).collect());
-                    }
-                    Some((name, None)) => {
-                        configs.remove(&name);
-                    }
-                    None => {}
-                }
+                push_config(configs, record);
                 Ok(())
             }
             Folded::Statuses(statuses) => {
@@ -272,26 +261,38 @@ impl InternalTopicContent {
             self.first_error.get_or_insert_with(|| format!("record at offset {}: {error}", record.offset));
         }
     }
+
+    /// Describes the records that could not be decoded. A heartbeats topic with other content is an ordinary user
+    /// topic, so it has no such problem.
+    pub(crate) fn decoding_problem(&self) -> Option<String> {
+        if matches!(self.folded, Folded::Heartbeats(_)) {
+            return None;
+        }
+        let error = self.first_error.as_ref()?;
+        Some(format!("{} of {} records could not be decoded; first error: {error}", self.undecodable, self.records))
+    }
 }
 
 /// Sets or removes a value. A topic without partitions is removed too.
 fn put<T>(values: &mut ByPartition<T>, topic: &str, partition: i32, value: Option<T>) {
-    match value {
-        Some(value) => {
-            if let Some(partitions) = values.get_mut(topic) {
-                partitions.insert(partition, value);
-            } else {
-                values.insert(topic.to_owned(), BTreeMap::from([(partition, value)]));
+    match (values.get_mut(topic), value) {
+        (Some(partitions), Some(value)) => _ = partitions.insert(partition, value),
+        (None, Some(value)) => _ = values.insert(topic.to_owned(), BTreeMap::from([(partition, value)])),
+        (Some(partitions), None) => {
+            partitions.remove(&partition);
+            if partitions.is_empty() {
+                values.remove(topic);
             }
         }
-        None => {
-            if let Some(partitions) = values.get_mut(topic) {
-                partitions.remove(&partition);
-                if partitions.is_empty() {
-                    values.remove(topic);
-                }
-            }
-        }
+        (None, None) => {}
+    }
+}
+
+fn push_config(configs: &mut BTreeMap<String, BTreeMap<String, String>>, record: &InternalRecord<'_>) {
+    match connector_config(record.key, record.value) {
+        Some((name, Some(properties))) => _ = configs.insert(name, properties.into_iter().map(masked).collect()),
+        Some((name, None)) => _ = configs.remove(&name),
+        None => {}
     }
 }
 
@@ -312,13 +313,7 @@ fn push_checkpoint(checkpoints: &mut ByGroup<CheckpointFact>, record: &InternalR
         *known = fact;
         return Ok(());
     }
-    let fact = fact(Offset(i64::MIN));
-    if !checkpoints.contains_key(group) {
-        checkpoints.insert(group.to_owned(), BTreeMap::new());
-    }
-    if let Some(topics) = checkpoints.get_mut(group) {
-        put(topics, topic, partition, fact);
-    }
+    put(checkpoints.entry(group.to_owned()).or_default(), topic, partition, fact(Offset(i64::MIN)));
     Ok(())
 }
 
@@ -357,34 +352,24 @@ fn push_status(statuses: &mut Vec<StatusFact>, record: &InternalRecord<'_>) {
     let Some((connector, task, status)) = connect_status(record.key, record.value) else {
         return;
     };
-    let known = statuses.iter().position(|fact| fact.connector == connector && fact.task == task);
-    let fact = status.map(|status| status_fact(connector, task, status, record.timestamp));
-    match (known, fact) {
-        (Some(at), Some(mut fact)) => {
-            if let Some(old) = statuses.get_mut(at) {
-                // A restart's record has no version.
-                fact.version = fact.version.or_else(|| old.version.take());
-                *old = fact;
-            }
-        }
-        (Some(at), None) => {
-            statuses.remove(at);
-        }
-        (None, Some(fact)) => statuses.push(fact),
-        (None, None) => {}
-    }
-}
-
-fn status_fact(connector: String, task: Option<i32>, status: ConnectStatus, timestamp: Timestamp) -> StatusFact {
-    let cause = status.trace.as_deref().and_then(last_cause);
-    StatusFact {
+    let is_same = |fact: &StatusFact| fact.connector == connector && fact.task == task;
+    let Some(status) = status else {
+        return statuses.retain(|fact| !is_same(fact));
+    };
+    let known = statuses.iter_mut().find(|fact| is_same(fact));
+    let fact = StatusFact {
         connector,
         task,
         state: status.state,
-        cause,
+        cause: status.trace.as_deref().and_then(last_cause),
         worker_id: status.worker_id,
-        version: status.version,
-        timestamp,
+        // A restart's record has no version.
+        version: status.version.or_else(|| known.as_ref()?.version.clone()),
+        timestamp: record.timestamp,
+    };
+    match known {
+        Some(known) => *known = fact,
+        None => statuses.push(fact),
     }
 }
 
@@ -393,37 +378,26 @@ fn push_group(groups: &mut BTreeMap<String, GroupFacts>, record: &InternalRecord
     let key = GroupRecordKey::decode(record.key)?;
     match key {
         GroupRecordKey::Commit { group, topic, partition } => {
-            let fact = match record.value {
-                Some(value) => Some(commit(value, record)?),
-                None => None,
-            };
+            let fact = record.value.map(|value| commit(value, record)).transpose()?;
             let commits = &mut facts_of(groups, group).commits;
-            let newer = commits
-                .get(topic)
-                .and_then(|partitions| partitions.get(&partition))
-                .is_some_and(|known| known.record_offset > record.offset);
-            if !newer {
+            let known = commits.get(topic).and_then(|partitions| partitions.get(&partition));
+            if known.is_none_or(|known| known.record_offset <= record.offset) {
                 put(commits, topic, partition, fact);
             }
         }
-        GroupRecordKey::Classic { group } => match record.value {
-            Some(value) => {
-                let value = ClassicGroupValue::decode(value)?;
-                let facts = facts_of(groups, group);
-                facts.protocol_type = Some(value.protocol_type.to_owned());
-                facts.members = value.members.into_iter().map(str::to_owned).collect();
-                facts.state_timestamp = value.current_state_timestamp;
-            }
-            None => forget(groups, group),
-        },
-        GroupRecordKey::Consumer { group } => match record.value {
-            Some(_) => {
-                let facts = facts_of(groups, group);
-                facts.protocol_type = Some("consumer".to_owned());
-                facts.state_timestamp = Some(record.timestamp);
-            }
-            None => forget(groups, group),
-        },
+        GroupRecordKey::Classic { group } if let Some(value) = record.value => {
+            let value = ClassicGroupValue::decode(value)?;
+            let facts = facts_of(groups, group);
+            facts.protocol_type = Some(value.protocol_type.to_owned());
+            facts.members = value.members.into_iter().map(str::to_owned).collect();
+            facts.state_timestamp = value.current_state_timestamp;
+        }
+        GroupRecordKey::Consumer { group } if record.value.is_some() => {
+            let facts = facts_of(groups, group);
+            facts.protocol_type = Some("consumer".to_owned());
+            facts.state_timestamp = Some(record.timestamp);
+        }
+        GroupRecordKey::Classic { group } | GroupRecordKey::Consumer { group } => forget(groups, group),
         GroupRecordKey::Member { group, member } => {
             let members = &mut facts_of(groups, group).members;
             members.retain(|known| known != member);
@@ -433,8 +407,9 @@ fn push_group(groups: &mut BTreeMap<String, GroupFacts>, record: &InternalRecord
         }
         GroupRecordKey::Other { .. } => {}
     }
-    let known = key.group().and_then(|group| Some((group, groups.get(group)?)));
-    if let Some((group, _)) = known.filter(|(_, facts)| **facts == GroupFacts::default()) {
+    if let Some(group) = key.group()
+        && groups.get(group) == Some(&GroupFacts::default())
+    {
         groups.remove(group);
     }
     Ok(())

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::facts::{MirrorClusterFacts, MirrorFacts};
+use super::facts::MirrorFacts;
 use super::flow::{Flow, FlowState};
 use super::lag::{PartitionLag, flow_status};
-use super::syncs::{PartitionSyncs, SyncEventKind, SyncPair};
+use super::syncs::{PartitionSyncs, SyncEvent, SyncEventKind, SyncPair};
 use super::translate::partition_syncs;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
@@ -116,19 +116,15 @@ fn comparable(
     let target = facts.clusters.get(&flow.name.target)?;
     let remote = lag.remote_topic.as_deref()?;
     // A source that was recreated or truncated no longer has the copied records.
-    let lost = syncs.last.upstream >= end
-        || syncs.events.iter().any(|event| match event.kind {
-            SyncEventKind::UpstreamRewind => event.after.upstream < start || event.after.upstream.0 == 0,
-            _ => false,
-        });
-    let keeps = |cluster: &MirrorClusterFacts, topic: &str, key: &str, word: &str| {
-        let value = cluster.topic_setting(topic, key);
-        value.is_none_or(|value| !value.contains(word))
+    let is_recreation = |event: &SyncEvent| {
+        event.kind == SyncEventKind::UpstreamRewind && (event.after.upstream < start || event.after.upstream.0 == 0)
     };
+    let lost = syncs.last.upstream >= end || syncs.events.iter().any(is_recreation);
+    let lacks = |setting: Option<&str>, word: &str| setting.is_none_or(|value| !value.contains(word));
     // Compaction removes single records. Transforms and `LogAppendTime` change them.
     let same = source.metadata.is_some()
-        && keeps(source, &lag.topic, "cleanup.policy", "compact")
-        && keeps(target, remote, "message.timestamp.type", "LogAppendTime")
+        && lacks(source.topic_setting(&lag.topic, "cleanup.policy"), "compact")
+        && lacks(target.topic_setting(remote, "message.timestamp.type"), "LogAppendTime")
         && flow.value("transforms").is_none_or(str::is_empty);
     let first = syncs.history.iter().find(|pair| pair.upstream >= start)?;
     (same && !lost).then_some((first.downstream, syncs.last.downstream))

@@ -11,7 +11,7 @@ use super::content::{ByPartition, InternalTopic};
 use super::facts::{MirrorClusterFacts, MissingPartition};
 use super::filter::FilterResult;
 use super::flow::{Flow, FlowState, SyncsLocation};
-use super::known_flows::{OwnTopic, flows_of_connectors, own_topic, version_of};
+use super::known_flows::{NEWEST_KNOWN, OwnTopic, flows_of_connectors, own_topic, version_of};
 use super::policy::ReplicationPolicy;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
@@ -46,19 +46,16 @@ pub(crate) fn copied_to(facts: &MirrorClusterFacts) -> Vec<CopiedTo> {
     let mut all = vec![];
     for name in facts.topics() {
         let mirror = alias(name);
-        let Some(syncs) = facts.offset_syncs(name) else {
-            continue;
-        };
-        if is_a_source(facts, mirror) {
-            continue;
+        if let Some(syncs) = facts.offset_syncs(name)
+            && !is_a_source(facts, mirror)
+        {
+            let mut partitions = ByPartition::new();
+            for (topic, of_topic) in &syncs.partitions {
+                let last = of_topic.iter().map(|(partition, syncs)| (*partition, syncs.last.upstream));
+                partitions.insert(topic.clone(), last.collect());
+            }
+            all.push(CopiedTo { mirror: mirror.to_owned(), partitions, last_sync: syncs.newest() });
         }
-        let mut partitions = ByPartition::new();
-        for (topic, of_topic) in &syncs.partitions {
-            let last = of_topic.iter();
-            let last = last.map(|(partition, syncs)| (*partition, syncs.last.upstream));
-            partitions.insert(topic.clone(), last.collect());
-        }
-        all.push(CopiedTo { mirror: mirror.to_owned(), partitions, last_sync: syncs.newest() });
     }
     all
 }
@@ -85,9 +82,7 @@ fn alias(name: &str) -> &str {
 /// Returns whether a flow from `alias` stores its syncs on this cluster, its target. Those syncs describe the other
 /// cluster's topics.
 fn is_a_source(facts: &MirrorClusterFacts, alias: &str) -> bool {
-    let all = facts.connectors();
-    let mut configs = all.iter().map(|(_, _, config)| config);
-    configs.any(|config| {
+    facts.connectors().iter().any(|(_, _, config)| {
         let value = |key: &str| config.get(key).map(|text| text.trim());
         value("source.cluster.alias") == Some(alias)
             && value("offset-syncs.topic.location").is_some_and(|place| place.eq_ignore_ascii_case("target"))
@@ -163,7 +158,7 @@ fn is_data(policy: &ReplicationPolicy, topic: &str) -> bool {
 }
 
 fn default_policy() -> ReplicationPolicy {
-    ReplicationPolicy::default_of(version_of(None, None).0)
+    ReplicationPolicy::default_of(NEWEST_KNOWN)
 }
 
 /// Returns whether any flow could copy `topic` under the default policy.
@@ -180,14 +175,10 @@ pub(crate) fn shows_a_mirror(topic: &str) -> bool {
 /// Returns the possible mirrors that have no offset syncs on this cluster. It uses the topics that
 /// [`records_copy_progress`] selects.
 pub(crate) fn hidden_mirrors(facts: &MirrorClusterFacts) -> Vec<HiddenMirror> {
-    let with_syncs: BTreeSet<String> = copied_to(facts)
-        .into_iter()
-        .map(|copied| copied.mirror)
-        .chain(unread_syncs(facts).into_iter().filter_map(|missing| {
-            let (alias, _) = own_topic(&missing.topic)?;
-            Some(alias.to_owned())
-        }))
-        .collect();
+    let mut with_syncs: BTreeSet<String> = copied_to(facts).into_iter().map(|copied| copied.mirror).collect();
+    for missing in unread_syncs(facts) {
+        with_syncs.extend(own_topic(&missing.topic).map(|(alias, _)| alias.to_owned()));
+    }
     let (version, _) = version_of(Some(facts), None);
     let back = flows_of_connectors(facts, version);
     let brings_data = |flow: &Flow| flow.state != FlowState::HeartbeatOnly;
@@ -199,11 +190,8 @@ pub(crate) fn hidden_mirrors(facts: &MirrorClusterFacts) -> Vec<HiddenMirror> {
         };
         let is_known = |flow: &Flow| flow.name.source == alias;
         if !with_syncs.contains(alias) && !back.iter().any(is_known) {
-            hidden.push(HiddenMirror {
-                mirror: alias.to_owned(),
-                why: MirrorEvidence::ConfigsUnknown(topic.to_owned()),
-                back: None,
-            });
+            let why = MirrorEvidence::ConfigsUnknown(topic.to_owned());
+            hidden.push(HiddenMirror { mirror: alias.to_owned(), why, back: None });
         }
     }
     for flow in back {
@@ -227,6 +215,7 @@ mod tests {
     use crate::format::mirror_record::OffsetSync;
     use crate::mirror::content::Folded;
     use crate::mirror::facts::{MirrorClusterMetadata, TopicMetadata};
+    use crate::mirror::syncs::SyncsFacts;
     use crate::mirror::{InternalRecord, InternalTopicContent, MirrorLogFacts, Thinning};
 
     fn log(topic: InternalTopic, folded: Folded) -> MirrorLogFacts {

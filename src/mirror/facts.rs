@@ -1,13 +1,13 @@
 //! What krescue has read about the clusters of MirrorMaker 2, with its source and age. The rest of `mirror` computes
 //! from these facts. They can be saved as JSON on several hosts and merged, and any part may be absent.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::content::{
-    ByPartition, CheckpointFact, Folded, GroupFacts, HeartbeatFact, InternalTopic, InternalTopicContent, Positions,
-    StatusFact,
+    ByGroup, ByPartition, CheckpointFact, Folded, GroupFacts, HeartbeatFact, InternalTopic, InternalTopicContent,
+    Positions, StatusFact,
 };
 use super::copy_inspection::{CopyFact, TransactionalIds};
 use super::properties::MirrorProperties;
@@ -53,7 +53,6 @@ pub struct MirrorClusterFacts {
     /// The transactional ids of the producers, if they were read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transactional_ids: Option<TransactionalIds>,
-    /// The problems in reading the facts.
     pub findings: Vec<FactFinding>,
 }
 
@@ -110,17 +109,15 @@ pub struct AclFact {
 
 impl AclFact {
     /// Returns whether the ACL applies to `topic`.
-    pub(super) fn applies_to(&self, topic: &str) -> bool {
-        match (self.prefixed, self.topic.as_str()) {
-            (true, prefix) => topic.starts_with(prefix),
-            (false, "*") => true,
-            (false, name) => name == topic,
-        }
+    fn applies_to(&self, topic: &str) -> bool {
+        if self.prefixed { topic.starts_with(&self.topic) } else { self.topic == "*" || self.topic == topic }
     }
+}
 
-    pub(super) fn covers_write(&self) -> bool {
-        matches!(self.operation.as_str(), "WRITE" | "ALL")
-    }
+/// Returns the principals of those `rules` that concern writes to `topic`.
+pub(super) fn write_principals<'a>(rules: impl Iterator<Item = &'a AclFact>, topic: &str) -> BTreeSet<&'a str> {
+    let on_writes = rules.filter(|rule| rule.applies_to(topic) && matches!(rule.operation.as_str(), "WRITE" | "ALL"));
+    on_writes.map(|rule| rule.principal.as_str()).collect()
 }
 
 /// A producer that a partition's leader has state for.
@@ -163,7 +160,6 @@ pub struct MirrorClusterMetadata {
     /// The host of each broker's first listener, if the metadata log was read.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub hosts: BTreeMap<i32, String>,
-    /// The topics, by name.
     pub topics: BTreeMap<String, TopicMetadata>,
 }
 
@@ -200,13 +196,6 @@ pub struct MirrorLogFacts {
     pub content: Option<InternalTopicContent>,
 }
 
-impl MirrorLogFacts {
-    /// Returns the key by which the more up-to-date of two replicas is chosen.
-    fn rank(&self) -> (Option<LeaderEpoch>, Offset) {
-        (self.leader_epoch, self.log_end_offset)
-    }
-}
-
 impl MirrorFacts {
     /// Merges the facts of another host. Of two replicas, the one with the higher leader epoch and log end offset wins.
     pub(crate) fn merge(&mut self, other: Self) {
@@ -215,8 +204,18 @@ impl MirrorFacts {
         }
         self.unreached.extend(other.unreached);
         for (alias, facts) in other.clusters {
-            self.clusters.entry(alias).or_default().merge(facts);
+            self.merge_cluster(&alias, facts);
         }
+    }
+
+    /// Returns the groups of the cluster `alias`; `None` if they were not read.
+    pub(crate) fn groups_of(&self, alias: &str) -> Option<BTreeMap<&str, &GroupFacts>> {
+        self.clusters.get(alias)?.groups()
+    }
+
+    /// Returns what the cluster `alias` has reported, if it is running.
+    pub(super) fn live(&self, alias: &str) -> Option<&LiveFacts> {
+        self.clusters.get(alias)?.live.as_ref()
     }
 
     pub(crate) fn merge_cluster(&mut self, alias: &str, facts: MirrorClusterFacts) {
@@ -252,11 +251,9 @@ impl MirrorClusterFacts {
     /// Adds a replica, unless the known one is at least as up to date.
     pub fn put(&mut self, topic: &str, partition: i32, log: MirrorLogFacts) {
         let logs = self.logs.entry(topic.to_owned()).or_default();
-        match logs.get(&partition) {
-            Some(known) if known.rank() >= log.rank() => {}
-            _ => {
-                logs.insert(partition, log);
-            }
+        let rank = |log: &MirrorLogFacts| (log.leader_epoch, log.log_end_offset);
+        if logs.get(&partition).is_none_or(|known| rank(known) < rank(&log)) {
+            logs.insert(partition, log);
         }
     }
 
@@ -321,8 +318,11 @@ impl MirrorClusterFacts {
         self.log(topic, partition)?.content.as_ref()
     }
 
-    fn contents<'a>(&'a self, topic: &str) -> impl Iterator<Item = &'a InternalTopicContent> + use<'a> {
-        self.logs.get(topic).into_iter().flat_map(BTreeMap::values).filter_map(|log| log.content.as_ref())
+    /// Returns the folded records of each partition that was read, with its topic.
+    fn all_folded(&self) -> impl Iterator<Item = (&str, &Folded)> {
+        self.logs.iter().flat_map(|(topic, partitions)| {
+            partitions.values().filter_map(|log| Some((topic.as_str(), &log.content.as_ref()?.folded)))
+        })
     }
 
     /// Returns the offset syncs in a topic; only its partition 0 is ever read.
@@ -333,15 +333,13 @@ impl MirrorClusterFacts {
         }
     }
 
-    /// Returns the content of a topic of checkpoints.
-    pub fn checkpoints(&self, topic: &str) -> Option<&BTreeMap<String, ByPartition<CheckpointFact>>> {
+    pub fn checkpoints(&self, topic: &str) -> Option<&ByGroup<CheckpointFact>> {
         match &self.content(topic, 0)?.folded {
             Folded::Checkpoints(checkpoints) => Some(checkpoints),
             _ => None,
         }
     }
 
-    /// Returns the newest heartbeats of a topic.
     pub fn heartbeats(&self, topic: &str) -> &[HeartbeatFact] {
         match self.content(topic, 0).map(|content| &content.folded) {
             Some(Folded::Heartbeats(heartbeats)) => heartbeats,
@@ -351,7 +349,7 @@ impl MirrorClusterFacts {
 
     /// Returns the positions of the flow from `source`. Finding them visits every log, so do it once for many lookups.
     pub(super) fn positions_of(&self, source: &str) -> Positions<'_> {
-        let found = self.all_contents().filter_map(|content| match &content.folded {
+        let found = self.all_folded().filter_map(|(_, folded)| match folded {
             Folded::Positions(positions) => positions.get(source),
             _ => None,
         });
@@ -366,12 +364,9 @@ impl MirrorClusterFacts {
     /// Returns the connectors' configurations, each with its topic.
     pub fn connectors(&self) -> Vec<(&str, &str, &BTreeMap<String, String>)> {
         let mut connectors = vec![];
-        for (topic, partitions) in &self.logs {
-            for log in partitions.values() {
-                if let Some(Folded::Configs(configs)) = log.content.as_ref().map(|content| &content.folded) {
-                    let here = configs.iter();
-                    connectors.extend(here.map(|(name, config)| (topic.as_str(), name.as_str(), config)));
-                }
+        for (topic, folded) in self.all_folded() {
+            if let Folded::Configs(configs) = folded {
+                connectors.extend(configs.iter().map(|(name, config)| (topic, name.as_str(), config)));
             }
         }
         connectors
@@ -379,15 +374,11 @@ impl MirrorClusterFacts {
 
     /// Returns the states of connectors and tasks in topics that `is_wanted` picks.
     pub(crate) fn statuses(&self, is_wanted: impl Fn(&str) -> bool) -> Vec<&StatusFact> {
-        let topics = self.logs.keys().filter(|topic| is_wanted(topic));
-        topics
-            .flat_map(|topic| self.contents(topic))
-            .filter_map(|content| match &content.folded {
-                Folded::Statuses(statuses) => Some(statuses),
-                _ => None,
-            })
-            .flatten()
-            .collect()
+        let found = self.all_folded().filter_map(|(topic, folded)| match folded {
+            Folded::Statuses(statuses) if is_wanted(topic) => Some(statuses),
+            _ => None,
+        });
+        found.flatten().collect()
     }
 
     /// Returns the groups; `None` if neither a running cluster nor `__consumer_offsets` was read.
@@ -395,9 +386,8 @@ impl MirrorClusterFacts {
         if let Some(groups) = &self.live_groups {
             return Some(groups.iter().map(|(name, group)| (name.as_str(), group)).collect());
         }
-        self.logs.get(GROUPS_TOPIC)?;
         let mut all = BTreeMap::new();
-        for content in self.contents(GROUPS_TOPIC) {
+        for content in self.logs.get(GROUPS_TOPIC)?.values().filter_map(|log| log.content.as_ref()) {
             if let Folded::Groups(groups) = &content.folded {
                 all.extend(groups.iter().map(|(name, group)| (name.as_str(), group)));
             }
@@ -413,11 +403,6 @@ impl MirrorClusterFacts {
         configured.or_else(|| beats.map(|beat| beat.target.clone()))
     }
 
-    fn all_contents(&self) -> impl Iterator<Item = &InternalTopicContent> {
-        let logs = self.logs.values().flat_map(BTreeMap::values);
-        logs.filter_map(|log| log.content.as_ref())
-    }
-
     /// Returns the partitions of internal topics that are in the metadata but were not read.
     pub fn missing(&self) -> Vec<MissingPartition> {
         let mut missing = vec![];
@@ -426,13 +411,9 @@ impl MirrorClusterFacts {
             if groups || InternalTopic::of(topic).is_none() {
                 continue;
             }
-            for (partition, brokers) in &metadata.replicas {
-                if self.log(topic, *partition).is_none() {
-                    missing.push(MissingPartition {
-                        topic: topic.clone(),
-                        partition: *partition,
-                        brokers: brokers.clone(),
-                    });
+            for (&partition, brokers) in &metadata.replicas {
+                if self.log(topic, partition).is_none() {
+                    missing.push(MissingPartition { topic: topic.clone(), partition, brokers: brokers.clone() });
                 }
             }
         }
@@ -446,9 +427,7 @@ pub(crate) const GROUPS_TOPIC: &str = "__consumer_offsets";
 /// A partition of an internal topic that was not read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MissingPartition {
-    /// The name of the internal topic.
     pub topic: String,
-    /// The number of the partition that was not read.
     pub partition: i32,
     /// The brokers that hold it, by the metadata.
     pub brokers: Vec<i32>,

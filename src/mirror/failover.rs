@@ -92,11 +92,9 @@ pub struct FailoverPosition {
     pub checkpoint: Option<Offset>,
     /// The resume offset; `None` if it is unknown.
     pub position: Option<Offset>,
-    /// The origin of `position`.
     pub source: Option<PositionSource>,
     /// The maximum number of offsets replayed; `None` if it is unknown.
     pub read_again: Option<u64>,
-    /// The caveats about `position`.
     pub notes: Vec<PositionNote>,
 }
 
@@ -112,17 +110,17 @@ impl FailoverPosition {
 ///
 /// Groups with checkpoints are included, so there are results even if the source's disks are lost.
 pub fn failover_positions(facts: &MirrorFacts, flow: &Flow) -> Vec<FailoverPosition> {
-    let source = facts.clusters.get(&flow.name.source);
+    let groups =
+        ClusterGroups { source: facts.groups_of(&flow.name.source), target: facts.groups_of(&flow.name.target) };
     let target = facts.clusters.get(&flow.name.target);
     let mut places: BTreeSet<(String, String, i32)> = BTreeSet::new();
-    for (name, group) in source.and_then(MirrorClusterFacts::groups).unwrap_or_default() {
+    for (&name, group) in groups.source.iter().flatten() {
         if !is_consumer_group(group) || flow.filter_group(name).known() == Some(false) {
             continue;
         }
         for (topic, partitions) in &group.commits {
             if flow.filter_topic(topic).known() != Some(false) {
-                let here = partitions.keys();
-                places.extend(here.map(|partition| (name.to_owned(), topic.clone(), *partition)));
+                places.extend(partitions.keys().map(|partition| (name.to_owned(), topic.clone(), *partition)));
             }
         }
     }
@@ -138,19 +136,19 @@ pub fn failover_positions(facts: &MirrorFacts, flow: &Flow) -> Vec<FailoverPosit
                 if is_from_source { view.policy.upstream(remote) } else { None }
             });
             let Some(topic) = upstream else { continue };
-            let here = partitions.keys();
-            places.extend(here.map(|partition| (name.clone(), topic.to_owned(), *partition)));
+            places.extend(partitions.keys().map(|partition| (name.clone(), topic.to_owned(), *partition)));
         }
     }
-    let groups = ClusterGroups {
-        source: source.and_then(MirrorClusterFacts::groups),
-        target: target.and_then(MirrorClusterFacts::groups),
-    };
     places
         .into_iter()
         .filter_map(|(group, topic, partition)| position(facts, flow, checkpointer, &groups, &group, &topic, partition))
         .map(|position| require_partition(target, position))
         .collect()
+}
+
+/// Returns the groups that have a position for which `is_wanted` holds.
+pub(crate) fn groups_with(positions: &[FailoverPosition], is_wanted: fn(&FailoverPosition) -> bool) -> BTreeSet<&str> {
+    positions.iter().filter(|position| is_wanted(position)).map(|position| position.group.as_str()).collect()
 }
 
 /// Removes the offset from a position whose partition does not exist on the target. Kafka rejects a whole reset that
@@ -231,25 +229,18 @@ fn position(
     let best = candidates.into_iter().max_by(|a, b| a.0.cmp(&b.0).then(b.1.cmp(&a.1)));
     let chosen = match (trusted, best) {
         (Some(commit), _) if notes.contains(&PositionNote::Active) => Some((commit, PositionSource::TargetCommit)),
-        (Some(commit), Some(best)) if commit > best.0 => {
-            if rewound {
-                notes.push(PositionNote::Rewound);
-                Some(best)
-            } else if upstream.is_some() {
-                notes.push(PositionNote::TargetAhead);
-                Some(best)
-            } else {
-                Some((commit, PositionSource::TargetCommit))
-            }
+        (Some(commit), Some(best)) if commit > best.0 && (rewound || upstream.is_some()) => {
+            notes.push(if rewound { PositionNote::Rewound } else { PositionNote::TargetAhead });
+            Some(best)
         }
-        (Some(commit), Some(best)) if commit == best.0 => Some((commit, PositionSource::TargetCommit)),
+        (Some(commit), Some(best)) if commit < best.0 => Some(best),
         // The group was rewound to before every sync, so its target commit would skip records.
         (Some(_), None) if stale => {
             notes.push(PositionNote::Rewound);
             None
         }
-        (Some(commit), None) => Some((commit, PositionSource::TargetCommit)),
-        (_, best) => best,
+        (Some(commit), _) => Some((commit, PositionSource::TargetCommit)),
+        (None, best) => best,
     };
     let target = facts.clusters.get(&flow.name.target);
     let log = target.and_then(|target| target.log(&remote_topic, partition));

@@ -62,10 +62,7 @@ impl NamePattern {
     pub fn item_that_matches(&self, name: &str) -> Option<&str> {
         let compile = || self.items.iter().map(|item| whole_match(item).ok()).collect();
         let mut each = self.items.iter().zip(self.each.get_or_init(compile));
-        let found = each.find(|(_, item)| {
-            let item = item.as_ref();
-            item.is_some_and(|item| item.is_match(name).unwrap_or(false))
-        });
+        let found = each.find(|(_, regex)| regex.as_ref().is_some_and(|regex| regex.is_match(name).unwrap_or(false)));
         found.map(|(item, _)| item.as_str())
     }
 
@@ -101,9 +98,9 @@ fn illegal_repetition(pattern: &str) -> Option<usize> {
             ']' => classes = classes.saturating_sub(1),
             '{' if classes == 0 => {
                 let (count, _) = rest.as_str().split_once('}').unwrap_or_default();
-                let (least, most) = count.split_once(',').unwrap_or((count, ""));
+                let (min, max) = count.split_once(',').unwrap_or((count, ""));
                 let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-                if least.is_empty() || !digits(least) || !digits(most) {
+                if min.is_empty() || !digits(min) || !digits(max) {
                     return Some(at);
                 }
             }
@@ -120,11 +117,8 @@ pub(crate) enum FilterResult {
     Yes,
     /// No item of the inclusion matches.
     NotIncluded,
-    /// An item of the exclusion matches.
-    Excluded {
-        /// The matching item, if one matches by itself.
-        item: Option<String>,
-    },
+    /// The exclusion matches. `item` is the one that matches by itself, if there is one.
+    Excluded { item: Option<String> },
     /// The filter cannot be evaluated.
     Unknown,
 }
@@ -149,12 +143,10 @@ pub struct NameFilter {
 }
 
 impl NameFilter {
-    /// Compiles both lists.
     pub fn parse(include: &str, exclude: &str) -> Self {
         Self { include: NamePattern::parse(include), exclude: NamePattern::parse(exclude) }
     }
 
-    /// Applies the filter to `name`.
     pub(crate) fn takes(&self, name: &str) -> FilterResult {
         let (Ok(include), Ok(exclude)) = (&self.include, &self.exclude) else {
             return FilterResult::Unknown;

@@ -75,10 +75,7 @@ pub enum FlowConfigOrigin {
     /// A properties file.
     File(String),
     /// Connect's config topic on the target, which holds the configuration in effect.
-    Connectors {
-        /// The name of Connect's config topic.
-        topic: String,
-    },
+    Connectors { topic: String },
     /// No configuration was found, so the release's defaults apply.
     Defaults,
 }
@@ -96,11 +93,8 @@ pub enum SyncsLocation {
 /// A flow and its configuration.
 #[derive(Debug, Clone)]
 pub struct Flow {
-    /// The source and target aliases.
     pub name: FlowName,
-    /// Whether it runs.
     pub state: FlowState,
-    /// Where the configuration is from.
     pub origin: FlowConfigOrigin,
     /// The Kafka release whose defaults and rules apply.
     pub version: KafkaVersion,
@@ -110,9 +104,7 @@ pub struct Flow {
     pub topics: NameFilter,
     /// Which groups get checkpoints.
     pub groups: NameFilter,
-    /// The policy that names remote topics.
     pub policy: ReplicationPolicy,
-    /// The cluster that stores the offset syncs.
     pub syncs_location: SyncsLocation,
 }
 
@@ -129,10 +121,7 @@ pub enum TopicVerdict {
     /// No item of `topics` matches.
     NotIncluded,
     /// An item of `topics.exclude` matches.
-    Excluded {
-        /// The item of `topics.exclude` that matches.
-        item: Option<String>,
-    },
+    Excluded { item: Option<String> },
     /// A pattern, a filter class or a policy cannot be evaluated.
     Unknown,
 }
@@ -192,7 +181,6 @@ impl Flow {
         Self { name, state, origin, version, config, topics, groups, policy, syncs_location }
     }
 
-    /// Returns the value of `key`.
     pub fn value(&self, key: &str) -> Option<&str> {
         self.config.get(key).map(|setting| setting.value.trim())
     }
@@ -227,6 +215,12 @@ impl Flow {
     /// Returns a numeric setting; `None` if its value is not a number.
     pub fn number(&self, key: &str, default: i64) -> Option<i64> {
         self.value(key).map_or(Some(default), |value| value.parse().ok())
+    }
+
+    /// Returns whether the worker on the target supports exactly-once, according to `file`.
+    pub(super) fn has_exactly_once(&self, file: &MirrorProperties) -> bool {
+        let support = file.value(&format!("{}.exactly.once.source.support", self.name.target));
+        support.is_some_and(|value| value.eq_ignore_ascii_case("enabled") || value.eq_ignore_ascii_case("preparing"))
     }
 
     /// Returns whether the filter class in `key` is Kafka's default.
@@ -345,20 +339,17 @@ fn policy(name: &FlowName, config: &BTreeMap<String, ConfigValue>, version: Kafk
 /// Returns every ordered pair of a file's clusters with its configuration and state.
 pub fn flows_of_file(file: &MirrorProperties, version: KafkaVersion) -> Vec<Flow> {
     let aliases = file.aliases();
-    let pairs = aliases
-        .iter()
-        .flat_map(|source| aliases.iter().map(move |target| (source, target)))
-        .filter(|(source, target)| source != target);
-    pairs
-        .map(|(source, target)| {
-            let name = FlowName::new(source, target);
+    let mut flows = vec![];
+    for source in &aliases {
+        for target in aliases.iter().filter(|target| *target != source) {
             let config = file.connector_config(source, target);
             let origin = FlowConfigOrigin::File(file.file.clone());
-            let mut flow = Flow::new(name, FlowState::Off, origin, config, version);
+            let mut flow = Flow::new(FlowName::new(source, target), FlowState::Off, origin, config, version);
             flow.state = state(file, &flow);
-            flow
-        })
-        .collect()
+            flows.push(flow);
+        }
+    }
+    flows
 }
 
 /// Derives the state from whether the pair gets a worker and from how its connectors read `enabled`.

@@ -9,7 +9,7 @@ use super::flow::{Flow, FlowConfigOrigin, FlowName, FlowState, flows_of_file};
 use crate::terms::{KafkaVersion, Order};
 
 /// The release that is assumed without evidence: the newest whose MirrorMaker 2 was compared with krescue.
-const NEWEST_KNOWN: KafkaVersion = KafkaVersion::new(4, 3, 1);
+pub(super) const NEWEST_KNOWN: KafkaVersion = KafkaVersion::new(4, 3, 1);
 /// The release that is assumed if the connector statuses have no version.
 const WITHOUT_VERSION: KafkaVersion = KafkaVersion::new(3, 9, 1);
 
@@ -54,11 +54,8 @@ pub(crate) fn version_of(
         return (given, VersionSource::Given);
     }
     let statuses = target.map_or_else(Vec::new, |target| target.statuses(|_| true));
-    let reported = statuses
-        .iter()
-        .filter(|status| status.version.is_some())
-        .max_by_key(|status| status.timestamp)
-        .and_then(|status| status.version.as_ref()?.parse().ok());
+    let newest = statuses.iter().filter(|status| status.version.is_some()).max_by_key(|status| status.timestamp);
+    let reported = newest.and_then(|status| status.version.as_ref()?.parse().ok());
     match reported {
         Some(version) => (version, VersionSource::Status),
         None if statuses.is_empty() => (NEWEST_KNOWN, VersionSource::Assumed),
@@ -91,8 +88,7 @@ pub fn known_flows(facts: &MirrorFacts, given: Option<KafkaVersion>) -> Vec<Flow
         for name in seen_flows(alias, cluster) {
             flows.entry(name.clone()).or_insert_with(|| {
                 let (version, _) = version_of(facts.clusters.get(&name.target), given);
-                let origin = FlowConfigOrigin::Defaults;
-                Flow::new(name, FlowState::Active, origin, BTreeMap::new(), version)
+                Flow::new(name, FlowState::Active, FlowConfigOrigin::Defaults, BTreeMap::new(), version)
             });
         }
     }

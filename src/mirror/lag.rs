@@ -47,10 +47,8 @@ impl FlowStatus {
         (known.sum(), unknown.count())
     }
 
-    /// Returns how many topics are copied.
     pub(crate) fn copied_topics(&self) -> usize {
-        let copied = |verdict: &TopicVerdict| verdict.is_copied() == Some(true);
-        self.topics.iter().filter(|(_, verdict)| copied(verdict)).count()
+        self.topics.iter().filter(|(_, verdict)| verdict.is_copied() == Some(true)).count()
     }
 
     /// Checks whether a connector or a task has failed.
@@ -98,6 +96,13 @@ pub struct PartitionLag {
     pub newest_written: Option<Timestamp>,
 }
 
+impl PartitionLag {
+    /// Returns the partition's name on the source.
+    pub(crate) fn name(&self) -> String {
+        format!("{}-{}", self.topic, self.partition)
+    }
+}
+
 /// The margin until retention deletes the first uncopied record. A field is `None` if everything is copied, if its
 /// limit does not apply, or if the record or the limit is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -129,14 +134,11 @@ impl MirrorHeadroom {
 /// The retention limit that deletes a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RetainedBy {
-    /// Time-based retention: `retention.ms`.
     Time,
-    /// Size-based retention: `retention.bytes`.
     Size,
 }
 
 impl RetainedBy {
-    /// Returns the display name.
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Time => "time",
@@ -152,19 +154,13 @@ pub fn flow_status(facts: &MirrorFacts, flow: &Flow) -> FlowStatus {
     let syncs = facts.clusters.get(syncs_alias);
     let topics = topics(facts, flow);
     let heartbeats = flow.remote_topic(HEARTBEATS);
-    let beat = |topic: &str| {
-        let beats = target.map_or(&[][..], |target| target.heartbeats(topic));
-        beats.iter()
-    };
-    let checkpoints = flow.checkpoints_topic();
-    let workers = format!("{}-mm2", flow.name.source);
+    let beat = |topic: &str| target.map_or(&[][..], |target| target.heartbeats(topic)).iter();
+    let checkpoints = target.and_then(|target| target.content(&flow.checkpoints_topic(), 0));
     FlowStatus {
         partitions: if flow.state == FlowState::Active { partitions(facts, flow, &topics) } else { vec![] },
         topics,
         last_sync: syncs.and_then(|cluster| cluster.offset_syncs(&syncs_topic)).and_then(SyncsFacts::newest),
-        last_checkpoint: target
-            .and_then(|target| target.content(&checkpoints, 0))
-            .and_then(|content| content.newest_timestamp),
+        last_checkpoint: checkpoints.and_then(|content| content.newest_timestamp),
         heartbeat: heartbeats.iter().flat_map(|topic| beat(topic)).map(|beat| beat.timestamp).max(),
         worker_heartbeat: beat(HEARTBEATS)
             .filter(|heartbeat| heartbeat.source == flow.name.source && heartbeat.target == flow.name.target)
@@ -172,22 +168,22 @@ pub fn flow_status(facts: &MirrorFacts, flow: &Flow) -> FlowStatus {
             .max(),
         tasks: with_reported_failures(flow, target.map_or_else(Vec::new, |cluster| tasks(flow, cluster))),
         hops: target.map_or_else(BTreeMap::new, |target| hops(flow, target)),
-        workers: target
-            .and_then(MirrorClusterFacts::groups)
-            .map(|groups| groups.get(workers.as_str()).map_or(0, |group| group.members.len())),
+        workers: worker_count(facts, flow),
     }
+}
+
+/// Returns how many members the group of a dedicated MirrorMaker 2 has; `None` if the target's groups are not known.
+pub(super) fn worker_count(facts: &MirrorFacts, flow: &Flow) -> Option<usize> {
+    let groups = facts.groups_of(&flow.name.target)?;
+    Some(groups.get(format!("{}-mm2", flow.name.source).as_str()).map_or(0, |group| group.members.len()))
 }
 
 /// Adds the failures that the configuration file reports. They replace the stored states of the same tasks.
 fn with_reported_failures(flow: &Flow, stored: Vec<StatusFact>) -> Vec<StatusFact> {
-    let reported = flow.config.iter();
-    let mut all: Vec<StatusFact> = reported
-        .filter(|(key, _)| key.ends_with(FAILURE_KEY))
-        .filter_map(|(_, json)| serde_json::from_str(&json.value).ok())
-        .collect();
+    let reported = flow.config.iter().filter(|(key, _)| key.ends_with(FAILURE_KEY));
+    let mut all: Vec<StatusFact> = reported.filter_map(|(_, json)| serde_json::from_str(&json.value).ok()).collect();
     let failed: BTreeSet<_> = all.iter().map(|status| (status.connector.clone(), status.task)).collect();
-    let others = stored.into_iter();
-    all.extend(others.filter(|status| !failed.contains(&(status.connector.clone(), status.task))));
+    all.extend(stored.into_iter().filter(|status| !failed.contains(&(status.connector.clone(), status.task))));
     all
 }
 
@@ -250,29 +246,23 @@ fn topics(facts: &MirrorFacts, flow: &Flow) -> Vec<(String, TopicVerdict)> {
 }
 
 fn partitions(facts: &MirrorFacts, flow: &Flow, topics: &[(String, TopicVerdict)]) -> Vec<PartitionLag> {
-    let positions = positions(facts, flow);
+    let target = facts.clusters.get(&flow.name.target);
+    let positions = target.map_or_default(|cluster| cluster.positions_of(&flow.name.source));
     let mut all = vec![];
     for (topic, verdict) in topics {
         if verdict.is_copied() != Some(true) {
             continue;
         }
         let remote = flow.remote_topic(topic);
-        let mut numbers: Vec<i32> = vec![];
+        let mut numbers = BTreeSet::new();
         for (alias, name) in [(&flow.name.source, Some(topic)), (&flow.name.target, remote.as_ref())] {
             if let (Some(cluster), Some(name)) = (facts.clusters.get(alias), name) {
                 numbers.extend(cluster.partitions(name));
             }
         }
-        numbers.sort_unstable();
-        numbers.dedup();
         all.extend(numbers.into_iter().map(|partition| lag(facts, flow, &positions, topic, partition)));
     }
     all
-}
-
-fn positions<'a>(facts: &'a MirrorFacts, flow: &Flow) -> Positions<'a> {
-    let target = facts.clusters.get(&flow.name.target);
-    target.map_or_default(|cluster| cluster.positions_of(&flow.name.source))
 }
 
 fn lag(facts: &MirrorFacts, flow: &Flow, positions: &Positions<'_>, topic: &str, partition: i32) -> PartitionLag {
@@ -301,11 +291,8 @@ fn lag(facts: &MirrorFacts, flow: &Flow, positions: &Positions<'_>, topic: &str,
         copied,
         behind: behind(from, copied, is_tracked),
         behind_at_most: behind(from, certain, is_tracked),
-        headroom: match (from, copied) {
-            (Some((start, _)), Some(copied)) => Some(copied.0 + 1 - start.0),
-            _ => None,
-        },
-        retention: headroom(facts, flow, topic, partition, copied),
+        headroom: from.zip(copied).map(|((start, _), copied)| copied.0 + 1 - start.0),
+        retention: headroom(facts, flow, topic, partition, copied).unwrap_or_default(),
         newest_copied: target.and_then(|log| log.newest_timestamp),
         newest_written: source.and_then(|log| log.newest_timestamp),
     }
@@ -336,36 +323,32 @@ fn behind(from: Option<(Offset, Offset)>, copied: Option<Offset>, is_tracked: bo
         // A recreated source ends before the copied offset of the old one.
         Some(copied) if copied >= end => return None,
         Some(copied) => copied.0.max(start.0 - 1),
-        None if is_tracked => start.0 - 1,
-        None if start == end => start.0 - 1,
+        None if is_tracked || start == end => start.0 - 1,
         None => return None,
     };
     u64::try_from(end.0 - 1 - last).ok()
 }
 
 /// Returns the headroom of a partition of the source that is copied up to `copied`.
-fn headroom(facts: &MirrorFacts, flow: &Flow, topic: &str, partition: i32, copied: Option<Offset>) -> MirrorHeadroom {
-    let find = || {
-        let source = facts.clusters.get(&flow.name.source)?;
-        let first = source.uncopied.get(topic)?.get(&partition)?;
-        // The record has been copied since it was looked up.
-        if copied.is_some_and(|copied| first.offset <= copied) {
-            return None;
-        }
-        let policy = source.topic_setting(topic, "cleanup.policy");
-        if policy.is_some_and(|policy| !policy.contains("delete")) {
-            return None;
-        }
-        let limit = |key: &str| {
-            let limit: Option<i64> = source.topic_setting(topic, key)?.parse().ok();
-            limit.filter(|limit| *limit >= 0)
-        };
-        let newest = source.log(topic, partition)?.newest_timestamp;
-        let by_default = source.topic_setting(topic, "retention.ms").is_none();
-        let keeps_ms = limit("retention.ms").or(by_default.then_some(DEFAULT_RETENTION_MS));
-        Some(MirrorHeadroom { by_default, ..headroom_of_record(first, keeps_ms, limit("retention.bytes"), newest) })
-    };
-    find().unwrap_or_default()
+fn headroom(
+    facts: &MirrorFacts,
+    flow: &Flow,
+    topic: &str,
+    partition: i32,
+    copied: Option<Offset>,
+) -> Option<MirrorHeadroom> {
+    let source = facts.clusters.get(&flow.name.source)?;
+    let first = source.uncopied.get(topic)?.get(&partition)?;
+    let was_copied_since = copied >= Some(first.offset);
+    let deletes = source.topic_setting(topic, "cleanup.policy").is_none_or(|policy| policy.contains("delete"));
+    if was_copied_since || !deletes {
+        return None;
+    }
+    let limit = |key: &str| source.topic_setting(topic, key)?.parse::<i64>().ok().filter(|limit| *limit >= 0);
+    let newest = source.log(topic, partition)?.newest_timestamp;
+    let by_default = source.topic_setting(topic, "retention.ms").is_none();
+    let keeps_ms = limit("retention.ms").or(by_default.then_some(DEFAULT_RETENTION_MS));
+    Some(MirrorHeadroom { by_default, ..headroom_of_record(first, keeps_ms, limit("retention.bytes"), newest) })
 }
 
 fn headroom_of_record(

@@ -33,7 +33,7 @@ pub(crate) use copy_progress::{
 pub(crate) use facts::{
     FACTS_SCHEMA, FactFinding, FactSource, GROUPS_TOPIC, MissingPartition, ProducerFact, UncopiedFact,
 };
-pub(crate) use failover::FailoverPosition;
+pub(crate) use failover::{FailoverPosition, groups_with};
 pub(crate) use filter::FilterResult;
 pub(crate) use known_flows::{VersionSource, known_flows, version_of};
 pub(crate) use lag::{FlowStatus, PartitionLag};

@@ -1,15 +1,12 @@
 //! The names of *remote topics*, MirrorMaker 2's copies on a target, under Kafka's two `ReplicationPolicy` classes. By
 //! default, topic `orders` of cluster `a` becomes `a.orders`.
 
-use serde::{Deserialize, Serialize};
-
 use crate::terms::KafkaVersion;
 
-/// The name of the heartbeats topic.
 pub(crate) const HEARTBEATS: &str = "heartbeats";
 
 /// A policy and its separators.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicationPolicy {
     pub class: PolicyClass,
     /// The text between the alias and the topic.
@@ -21,16 +18,12 @@ pub struct ReplicationPolicy {
 }
 
 /// The class of a policy.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PolicyClass {
     /// `DefaultReplicationPolicy`: alias, separator, topic.
     Default,
-    /// `IdentityReplicationPolicy`: the same name, except for heartbeats.
-    Identity {
-        /// The alias that counts as the source of every topic.
-        source: Option<String>,
-    },
+    /// `IdentityReplicationPolicy`: the same name, except for heartbeats. `source` counts as the source of every topic.
+    Identity { source: Option<String> },
     /// A custom class, whose topic names cannot be predicted.
     Other(String),
 }
@@ -77,11 +70,12 @@ impl ReplicationPolicy {
 
     /// Returns the name that `topic` has on the cluster where it was created.
     pub(crate) fn original<'a>(&'a self, topic: &'a str) -> &'a str {
-        let mut name = topic;
-        while let Some(upstream) = self.upstream(name).filter(|upstream| *upstream != name) {
-            name = upstream;
-        }
-        name
+        self.earlier_names(topic).last().unwrap_or(topic)
+    }
+
+    /// Returns `topic`, and then its name on each cluster that it was copied from.
+    fn earlier_names<'a>(&'a self, topic: &'a str) -> impl Iterator<Item = &'a str> {
+        std::iter::successors(Some(topic), |&name| self.upstream(name).filter(|upstream| *upstream != name))
     }
 
     /// Splits as `String.split` does, which drops empty parts at the end.
@@ -90,26 +84,13 @@ impl ReplicationPolicy {
             let mut starts = topic.char_indices().skip(1);
             return starts.next().and_then(|(second, _)| topic.get(..second));
         }
-        let (prefix, mut rest) = topic.split_once(&self.separator)?;
-        while let Some(shorter) = rest.strip_prefix(&self.separator) {
-            rest = shorter;
-        }
-        (!rest.is_empty()).then_some(prefix)
+        let (prefix, rest) = topic.split_once(&self.separator)?;
+        (!rest.trim_start_matches(&self.separator).is_empty()).then_some(prefix)
     }
 
     /// Returns whether a flow to `target` would copy `topic` back to a cluster that it came from.
     pub fn is_cycle(&self, topic: &str, target: &str) -> bool {
-        let mut name = topic;
-        loop {
-            match self.source(name) {
-                None => return false,
-                Some(source) if source == target => return true,
-                Some(_) => match self.upstream(name).filter(|upstream| *upstream != name) {
-                    Some(upstream) => name = upstream,
-                    None => return false,
-                },
-            }
-        }
+        self.earlier_names(topic).map_while(|name| self.source(name)).any(|source| source == target)
     }
 
     /// Returns whether the name is that of an internal topic, which is never copied.

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::content::InternalTopic;
 use super::deployment::Deployment;
-use super::facts::{AclFact, Acls, MirrorClusterFacts, MirrorFacts};
-use super::failover::{FailoverPosition, PositionNote, failover_positions};
+use super::facts::{AclFact, Acls, MirrorClusterFacts, MirrorFacts, write_principals};
+use super::failover::{FailoverPosition, PositionNote, failover_positions, groups_with};
 use super::filter::FilterResult;
 use super::flow::{Flow, FlowConfigOrigin, FlowName, FlowState};
 use super::known_flows::known_flows;
@@ -30,7 +30,6 @@ pub(crate) const RESET_FROM_FILE: &str = "kafka-consumer-groups.sh --bootstrap-s
 /// One step of the checklist.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PromoteStep {
-    /// The action to take.
     pub title: &'static str,
     /// The reason for the step and for its position in the list.
     pub why: String,
@@ -40,24 +39,31 @@ pub struct PromoteStep {
     pub lines: Vec<String>,
 }
 
+impl PromoteStep {
+    /// Returns a step without commands.
+    fn new(title: &'static str, why: impl Into<String>, facts: Vec<String>) -> Self {
+        Self { title, why: why.into(), facts, lines: vec![] }
+    }
+}
+
 /// Returns the steps of a promotion in their order. `set_offsets` are the lines of the step that sets the groups' offsets.
 pub fn checklist(facts: &MirrorFacts, flow: &Flow, now: Timestamp, set_offsets: Vec<String>) -> Vec<PromoteStep> {
     let positions = failover_positions(facts, flow);
+    let status = flow_status(facts, flow);
     vec![
-        stop_step(facts, flow),
-        losses_step(facts, flow),
+        stop_step(flow, &status),
+        losses_step(flow, &status),
         set_groups_step(&positions, set_offsets),
         subscribe_step(flow, &positions),
-        write_access_step(facts, flow),
+        write_access_step(facts, flow, &status),
         expiry_step(facts, flow, &positions, now),
         start_producers_step(flow),
         target_only_step(facts, flow),
-        failback_step(facts, flow, &positions),
+        failback_step(facts, flow, &status, &positions),
     ]
 }
 
-fn stop_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
-    let status = flow_status(facts, flow);
+fn stop_step(flow: &Flow, status: &FlowStatus) -> PromoteStep {
     let workers = match status.workers {
         None => "unknown whether a worker is running: the target's groups were not read".to_owned(),
         Some(0) => format!("no worker of {} is a member of {}-mm2", flow.name, flow.name.source),
@@ -66,67 +72,42 @@ fn stop_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
         }
     };
     let deployment = Deployment::of(flow);
-    let sync = flow.bool("sync.group.offsets.enabled", false) == Some(true);
-    PromoteStep {
-        title: "stop the flow",
-        why: if sync {
-            "group sync is on, so it would advance groups on the target again and recreate \
-             deleted ones"
-                .to_owned()
-        } else {
-            "records that it still copies would land after new records from producers".to_owned()
-        },
-        // The workers of a Connect cluster have a group of their own.
-        facts: (!deployment.is_connect()).then_some(workers).into_iter().collect(),
-        lines: vec![deployment.stop(&flow.name)],
-    }
+    let why = if flow.bool("sync.group.offsets.enabled", false) == Some(true) {
+        "group sync is on, so it would advance groups on the target again and recreate deleted ones"
+    } else {
+        "records that it still copies would land after new records from producers"
+    };
+    // The workers of a Connect cluster have a group of their own.
+    let notes = if deployment.is_connect() { vec![] } else { vec![workers] };
+    PromoteStep { lines: vec![deployment.stop(&flow.name)], ..PromoteStep::new("stop the flow", why, notes) }
 }
 
-fn losses_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
-    let status = flow_status(facts, flow);
+fn losses_step(flow: &Flow, status: &FlowStatus) -> PromoteStep {
+    let source = &flow.name.source;
     let (behind, unknown) = status.behind();
     let known = status.partitions.len() - unknown;
     let mut notes = vec![];
     if known > 0 {
-        notes.push(format!(
-            "{} of {} not copied ({} compared)",
-            counted(behind, "record"),
-            flow.name.source,
-            counted(known, "partition")
-        ));
+        let records = counted(behind, "record");
+        notes.push(format!("{records} of {source} not copied ({} compared)", counted(known, "partition")));
     }
     if unknown > 0 {
-        notes.push(format!("unknown for {}: pass the log dirs of {}", counted(unknown, "partition"), flow.name.source));
+        notes.push(format!("unknown for {}: pass the log dirs of {source}", counted(unknown, "partition")));
     }
-    for lag in status.partitions.iter().filter(|lag| lag.behind.is_some_and(|behind| behind > 0)) {
-        notes.push(format!(
-            "{}-{}: {} records, starting at offset {}",
-            lag.topic,
-            lag.partition,
-            lag.behind.unwrap_or(0),
-            lag.copied.map_or_else(|| "the first".to_owned(), |offset| offset.plus(1).to_string())
-        ));
+    for lag in &status.partitions {
+        if let Some(behind @ 1..) = lag.behind {
+            let first = lag.copied.map_or_else(|| "the first".to_owned(), |offset| offset.plus(1).to_string());
+            notes.push(format!("{}: {behind} records, starting at offset {first}", lag.name()));
+        }
     }
-    PromoteStep {
-        title: "check what is lost",
-        why: "records that were not copied exist only on the source's disks, so keep those disks".to_owned(),
-        facts: notes,
-        lines: vec![],
-    }
+    let why = "records that were not copied exist only on the source's disks, so keep those disks";
+    PromoteStep::new("check what is lost", why, notes)
 }
 
 fn set_groups_step(positions: &[FailoverPosition], set_offsets: Vec<String>) -> PromoteStep {
-    let groups: BTreeSet<&str> = positions.iter().map(|failover| failover.group.as_str()).collect();
-    let without: BTreeSet<&str> = positions
-        .iter()
-        .filter(|failover| failover.position.is_none())
-        .map(|failover| failover.group.as_str())
-        .collect();
-    let active: BTreeSet<&str> = positions
-        .iter()
-        .filter(|failover| failover.notes.contains(&PositionNote::Active))
-        .map(|failover| failover.group.as_str())
-        .collect();
+    let groups = groups_with(positions, |_| true);
+    let without = groups_with(positions, |failover| failover.position.is_none());
+    let active = groups_with(positions, |failover| failover.notes.contains(&PositionNote::Active));
     let mut notes = vec![format!("a resume offset is known for {}", counted(groups.len() - without.len(), "group"))];
     if !without.is_empty() {
         notes.push(format!("no resume offset in some partitions: {}", list(&without)));
@@ -134,12 +115,8 @@ fn set_groups_step(positions: &[FailoverPosition], set_offsets: Vec<String>) -> 
     if !active.is_empty() {
         notes.push(format!("active on the target, not changed: {}", list(&active)));
     }
-    PromoteStep {
-        title: "set the group offsets",
-        why: "stop all consumers first: Kafka rejects a reset of a group with members".to_owned(),
-        facts: notes,
-        lines: set_offsets,
-    }
+    let why = "stop all consumers first: Kafka rejects a reset of a group with members";
+    PromoteStep { lines: set_offsets, ..PromoteStep::new("set the group offsets", why, notes) }
 }
 
 fn subscribe_step(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
@@ -150,25 +127,17 @@ fn subscribe_step(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
         }
         read.entry((&position.topic, &position.remote_topic)).or_default().insert(&position.group);
     }
-    let renamed = !flow.policy.keeps_names();
-    PromoteStep {
-        title: "start the consumers",
-        why: if renamed {
-            "remote topics have different names; subscribe to both names or to a pattern, so that \
-             new records are read too"
-                .to_owned()
-        } else {
-            "remote topics have the same names as on the source".to_owned()
-        },
-        facts: read
-            .iter()
-            .map(|((topic, remote), groups)| format!("topic {topic} is {remote}, read by {}", list(groups)))
-            .collect(),
-        lines: vec![],
-    }
+    let why = if flow.policy.keeps_names() {
+        "remote topics have the same names as on the source"
+    } else {
+        "remote topics have different names; subscribe to both names or to a pattern, so that new records are read too"
+    };
+    let notes =
+        read.iter().map(|((topic, remote), groups)| format!("topic {topic} is {remote}, read by {}", list(groups)));
+    PromoteStep::new("start the consumers", why, notes.collect())
 }
 
-fn write_access_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
+fn write_access_step(facts: &MirrorFacts, flow: &Flow, status: &FlowStatus) -> PromoteStep {
     let source = &flow.name.source;
     let target = &flow.name.target;
     let add = |who: &str, topic: &str| {
@@ -199,40 +168,29 @@ fn write_access_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
             (vec![format!("everyone who can write on {source} can also write on {target}")], vec![])
         }
         WriteAccess::Missing(missing) => {
-            let each = || {
-                let topics = missing.iter();
-                topics.flat_map(|(topic, who)| who.iter().map(move |who| (who, topic)))
-            };
+            let each = || missing.iter().flat_map(|(topic, who)| who.iter().map(move |who| (who, topic)));
             let more = each().count().saturating_sub(SHOWN_RIGHTS);
             let mut lines: Vec<String> = each().take(SHOWN_RIGHTS).map(|(who, topic)| add(who, topic)).collect();
             if more > 0 {
                 lines.push(format!("# and {more} more"));
             }
-            let notes = missing.iter().map(|(topic, who)| {
-                let who: BTreeSet<&str> = who.iter().map(String::as_str).collect();
-                format!("topic {topic}: {} can write on {source} but not on {target}", list(&who))
-            });
+            let notes = missing
+                .iter()
+                .map(|(topic, who)| format!("topic {topic}: {} can write on {source} but not on {target}", list(who)));
             (notes.collect(), lines)
         }
     };
-    notes.extend(rights_on_target(facts, flow));
-    PromoteStep {
-        title: "grant producers write access",
-        why: "MirrorMaker 2 copies only READ ACLs of topics: no WRITE, and no ACLs on groups, \
-             prefixes or *"
-            .to_owned(),
-        facts: notes,
-        lines,
-    }
+    notes.extend(rights_on_target(facts, flow, status));
+    let why = "MirrorMaker 2 copies only READ ACLs of topics: no WRITE, and no ACLs on groups, prefixes or *";
+    PromoteStep { lines, ..PromoteStep::new("grant producers write access", why, notes) }
 }
 
 /// Says when the commits of idle groups expire on the target, counted from their last commit or change of state.
 fn expiry_step(facts: &MirrorFacts, flow: &Flow, positions: &[FailoverPosition], now: Timestamp) -> PromoteStep {
-    let target = facts.clusters.get(&flow.name.target);
-    let groups = target.and_then(MirrorClusterFacts::groups);
-    let configured_ms = target.and_then(|cluster| cluster.live.as_ref()).and_then(|live| live.offsets_retention_ms);
+    let groups = facts.groups_of(&flow.name.target);
+    let configured_ms = facts.live(&flow.name.target).and_then(|live| live.offsets_retention_ms);
     let keeps = configured_ms.unwrap_or(RETENTION_MS);
-    let names: BTreeSet<&str> = positions.iter().map(|position| position.group.as_str()).collect();
+    let names = groups_with(positions, |_| true);
     let mut due: Vec<(i64, &str)> = vec![];
     let mut time_unknown: BTreeSet<&str> = BTreeSet::new();
     for (name, group) in groups.iter().flatten() {
@@ -243,9 +201,7 @@ fn expiry_step(facts: &MirrorFacts, flow: &Flow, positions: &[FailoverPosition],
         let newest = commits.filter_map(|commit| commit.timestamp).max();
         match newest.max(group.state_timestamp) {
             Some(since) => due.push((since.0.saturating_add(keeps), name)),
-            None => {
-                time_unknown.insert(name);
-            }
+            None => _ = time_unknown.insert(name),
         }
     }
     due.sort_unstable();
@@ -286,35 +242,23 @@ fn expiry_step(facts: &MirrorFacts, flow: &Flow, positions: &[FailoverPosition],
             list(&time_unknown)
         ));
     }
-    PromoteStep {
-        title: "act before offsets expire",
-        why: "once the flow is stopped, nothing renews the offsets of groups without members".to_owned(),
-        facts: notes,
-        lines: vec![],
-    }
+    let why = "once the flow is stopped, nothing renews the offsets of groups without members";
+    PromoteStep::new("act before offsets expire", why, notes)
 }
 
 fn start_producers_step(flow: &Flow) -> PromoteStep {
-    let renamed = !flow.policy.keeps_names();
-    PromoteStep {
-        title: "start the producers",
-        why: if renamed {
-            format!(
-                "write to the original topic names, not those that begin with {}{}: the reverse \
-                 flow never copies those",
-                flow.name.source, flow.policy.separator
-            )
-        } else {
-            "use the same topic names; stop this flow before the reverse flow starts, or the two \
-             copy in an endless loop"
-                .to_owned()
-        },
-        facts: vec![],
-        lines: vec![],
-    }
+    let why = if flow.policy.keeps_names() {
+        "use the same topic names; stop this flow before the reverse flow starts, or the two copy in an endless loop"
+    } else {
+        &format!(
+            "write to the original topic names, not those that begin with {}{}: the reverse flow never copies those",
+            flow.name.source, flow.policy.separator
+        )
+    };
+    PromoteStep::new("start the producers", why, vec![])
 }
 
-fn list(names: &BTreeSet<&str>) -> String {
+fn list(names: &BTreeSet<impl std::fmt::Display>) -> String {
     const SHOWN: usize = 12;
     short_list(names, SHOWN)
 }
@@ -335,10 +279,7 @@ enum WriteAccess {
 /// Compares write access for the topics that a flow copies. After a failover, producers use the source's topic names on
 /// the target.
 fn write_rights(facts: &MirrorFacts, flow: &Flow) -> WriteAccess {
-    let rules = |alias: &str| {
-        let live = facts.clusters.get(alias)?.live.as_ref()?;
-        live.acls.as_ref()
-    };
+    let rules = |alias: &str| facts.live(alias)?.acls.as_ref();
     let source = &flow.name.source;
     let target = &flow.name.target;
     let there = match rules(target) {
@@ -368,44 +309,31 @@ fn write_rights(facts: &MirrorFacts, flow: &Flow) -> WriteAccess {
 
 /// Describes who can write to the remote topics and to their original names. It uses only the target's ACLs, because
 /// the source's are unavailable after a disaster.
-fn rights_on_target(facts: &MirrorFacts, flow: &Flow) -> Vec<String> {
+fn rights_on_target(facts: &MirrorFacts, flow: &Flow, status: &FlowStatus) -> Vec<String> {
     let alias = &flow.name.target;
-    let live = facts.clusters.get(alias).and_then(|cluster| cluster.live.as_ref());
-    let Some(Acls::Rules(rules)) = live.and_then(|live| live.acls.as_ref()) else {
+    let Some(Acls::Rules(rules)) = facts.live(alias).and_then(|live| live.acls.as_ref()) else {
         return vec![];
     };
-    let lags = flow_status(facts, flow).partitions;
-    let topics: BTreeSet<&str> = lags
-        .iter()
-        .filter(|lag| !flow.policy.is_heartbeats(&lag.topic))
-        .flat_map(|lag| lag.remote_topic.iter().chain([&lag.topic]))
-        .map(String::as_str)
-        .collect();
     let mut by_writers: BTreeMap<BTreeSet<&str>, BTreeSet<&str>> = BTreeMap::new();
+    let lags = status.partitions.iter().filter(|lag| !flow.policy.is_heartbeats(&lag.topic));
+    let topics: BTreeSet<&String> = lags.flat_map(|lag| lag.remote_topic.iter().chain([&lag.topic])).collect();
     for topic in topics {
         by_writers.entry(writers(rules, topic)).or_default().insert(topic);
     }
-    by_writers
-        .iter()
-        .map(|(who, topics)| {
-            let topics = list(topics);
-            if who.is_empty() {
-                format!("on {alias}, no ACL grants WRITE on {topics}")
-            } else {
-                format!("on {alias}, only {} can WRITE to {topics}", list(who))
-            }
-        })
-        .collect()
+    let notes = by_writers.iter().map(|(who, topics)| {
+        if who.is_empty() {
+            format!("on {alias}, no ACL grants WRITE on {}", list(topics))
+        } else {
+            format!("on {alias}, only {} can WRITE to {}", list(who), list(topics))
+        }
+    });
+    notes.collect()
 }
 
 /// Returns who may write to a topic.
 fn writers<'a>(rules: &'a [AclFact], topic: &str) -> BTreeSet<&'a str> {
-    let who = |allows: bool| -> BTreeSet<&str> {
-        let rules = rules.iter().filter(|rule| rule.allows == allows);
-        rules.filter(|rule| rule.applies_to(topic) && rule.covers_write()).map(|rule| rule.principal.as_str()).collect()
-    };
-    let denied = who(false);
-    let mut allowed = who(true);
+    let denied = write_principals(rules.iter().filter(|rule| !rule.allows), topic);
+    let mut allowed = write_principals(rules.iter().filter(|rule| rule.allows), topic);
     allowed.retain(|who| !denied.contains(who) && !denied.contains("User:*"));
     allowed
 }
@@ -425,17 +353,10 @@ fn target_only_step(facts: &MirrorFacts, flow: &Flow) -> PromoteStep {
         own.join(", ")
     }];
     if flow.policy.keeps_names() && !own.is_empty() && !facts.clusters.contains_key(source) {
-        notes.push(format!(
-            "remote topics keep their names, so some of these may be copies: pass the log dirs of \
-             {source}"
-        ));
+        notes.push(format!("remote topics keep their names, so some of these may be copies: pass the log dirs of {source}"));
     }
-    PromoteStep {
-        title: "check topics that only the target has",
-        why: "topics created on the target reach the source only through the reverse flow".to_owned(),
-        facts: notes,
-        lines: vec![],
-    }
+    let why = "topics created on the target reach the source only through the reverse flow";
+    PromoteStep::new("check topics that only the target has", why, notes)
 }
 
 /// Returns the target's topics that are neither internal nor copies of this flow.
@@ -461,7 +382,7 @@ fn own_topics<'a>(facts: &'a MirrorFacts, flow: &Flow) -> Vec<&'a str> {
 }
 
 /// Returns the step that sets up the reverse flow.
-fn failback_step(facts: &MirrorFacts, flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
+fn failback_step(facts: &MirrorFacts, flow: &Flow, status: &FlowStatus, positions: &[FailoverPosition]) -> PromoteStep {
     let FlowName { source, target } = &flow.name;
     let name = FlowName::new(target, source);
     let flows = known_flows(facts, Some(flow.version));
@@ -471,14 +392,10 @@ fn failback_step(facts: &MirrorFacts, flow: &Flow, positions: &[FailoverPosition
     let mut notes = vec![match reverse {
         Some(_) if runs => format!("{name} is already ACTIVE"),
         Some(reverse) => format!("{name} is not set up: it is {}", reverse.state),
-        None => format!(
-            "the settings of {name} are unknown (pass --mm2 FILE): keep any topics that it \
-             already lists"
-        ),
+        None => format!("the settings of {name} are unknown (pass --mm2 FILE): keep any topics that it already lists"),
     }];
 
     // Producers write to the original names of the copied topics, and to the target's own topics.
-    let status = flow_status(facts, flow);
     let copied = status.partitions.iter().map(|lag| lag.topic.as_str());
     let mut written: BTreeSet<&str> = copied.chain(own_topics(facts, flow)).collect();
     let is_alias = |alias: &str| alias == source || flows.iter().any(|flow| flow.name.source == alias);
@@ -493,7 +410,7 @@ fn failback_step(facts: &MirrorFacts, flow: &Flow, positions: &[FailoverPosition
     if !excluded.is_empty() {
         notes.push(format!("its topics.exclude excludes {}", list(&excluded)));
     }
-    notes.extend(failback_notes(flow, &status, positions));
+    notes.extend(failback_notes(flow, status, positions));
 
     let deployment = Deployment::of(flow);
     let set = |key: &'static str, value: &str| {
@@ -519,12 +436,8 @@ fn failback_step(facts: &MirrorFacts, flow: &Flow, positions: &[FailoverPosition
     if reverse.and_then(|reverse| reverse.bool("sync.group.offsets.enabled", false)) != Some(true) {
         lines.push(set("sync.group.offsets.enabled", "true"));
     }
-    PromoteStep {
-        title: "fail back once the source is up again",
-        why: format!("records written on {target} in the meantime must reach {source}"),
-        facts: notes,
-        lines,
-    }
+    let why = format!("records written on {target} in the meantime must reach {source}");
+    PromoteStep { lines, ..PromoteStep::new("fail back once the source is up again", why, notes) }
 }
 
 /// Returns a `topics` value for a properties file: the list of `reverse` plus `written`. Returns `None` if nothing
@@ -574,10 +487,7 @@ fn failback_notes(flow: &Flow, status: &FlowStatus, positions: &[FailoverPositio
          both names",
         flow.policy.separator
     ));
-    notes.push(format!(
-        "progress on remote topics is not synced back: on {source}, groups resume at their old \
-         offsets"
-    ));
+    notes.push(format!("progress on remote topics is not synced back: on {source}, groups resume at their old offsets"));
     let lags = status.partitions.iter();
     let copied: BTreeMap<_, _> = lags.filter_map(|lag| Some(((&lag.topic, lag.partition), lag.copied?))).collect();
     let mut again: BTreeMap<&str, Option<i64>> = BTreeMap::new();

@@ -17,7 +17,7 @@ use crate::format::properties::{Properties, Property};
 use crate::terms::Order;
 
 /// The top-level keys that reach every flow: those of MirrorMaker 2's connectors, and Connect's generic connector keys.
-const TOP_LEVEL: &[&str] = &[
+pub(super) const FLOW_KEYS: &[&str] = &[
     "enabled",
     "topics",
     "topics.exclude",
@@ -156,16 +156,8 @@ impl MirrorProperties {
                 lines
             });
             let (key, value) = masked((entry.key.clone(), entry.value.clone()));
-            by_key.insert(
-                &entry.key,
-                MirrorProperty {
-                    key,
-                    value,
-                    line: entry.line,
-                    earlier_lines,
-                    lost_backslash: loses_backslash(&lines, entry.line),
-                },
-            );
+            let lost_backslash = loses_backslash(&lines, entry.line);
+            by_key.insert(&entry.key, MirrorProperty { key, value, line: entry.line, earlier_lines, lost_backslash });
         }
         // A hidden key has another place in the order.
         let mut properties: Vec<MirrorProperty> = by_key.into_values().collect();
@@ -173,12 +165,19 @@ impl MirrorProperties {
         Self { file: file.into(), properties }
     }
 
-    /// Returns the property `key`.
     pub fn get(&self, key: &str) -> Option<&MirrorProperty> {
-        self.properties
-            .binary_search_by(|property| property.key.as_str().cmp(key))
-            .ok()
-            .and_then(|at| self.properties.get(at))
+        let index = self.properties.binary_search_by(|property| property.key.as_str().cmp(key)).ok()?;
+        self.properties.get(index)
+    }
+
+    /// Returns the value of `key` without the spaces around it.
+    pub(super) fn value(&self, key: &str) -> Option<&str> {
+        self.get(key).map(|property| property.value.trim())
+    }
+
+    /// Returns `FILE:LINE`.
+    pub(super) fn place(&self, line: usize) -> String {
+        format!("{}:{line}", self.file)
     }
 
     /// Returns the aliases in the order of the file, each once.
@@ -223,6 +222,11 @@ impl MirrorProperties {
         self.properties.iter().filter_map(move |property| Some((property.key.strip_prefix(prefix)?, property)))
     }
 
+    /// Returns whether the workers of a dedicated MirrorMaker 2 can reach each other.
+    pub(super) fn has_internal_rest(&self) -> bool {
+        self.is_loosely_true("dedicated.mode.enable.internal.rest") == Some(true)
+    }
+
     /// Returns whether `key` is `true` as the flow activation reads it: case is ignored, but spaces are not trimmed.
     /// Returns `None` if the key is not set.
     pub(crate) fn is_loosely_true(&self, key: &str) -> Option<bool> {
@@ -253,12 +257,7 @@ fn loses_backslash(lines: &[&[u8]], first: usize) -> bool {
 
 /// Returns whether a top-level key reaches every flow.
 pub(crate) fn reaches_every_flow(key: &str) -> bool {
-    TOP_LEVEL.contains(&key) || TOP_LEVEL_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
-}
-
-/// Returns the keys that mean something for a flow.
-pub(crate) fn flow_keys() -> impl Iterator<Item = &'static str> {
-    TOP_LEVEL.iter().copied()
+    FLOW_KEYS.contains(&key) || TOP_LEVEL_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
 }
 
 /// Returns the effective settings of the admin client of cluster `alias`.
@@ -317,7 +316,7 @@ pub(super) fn masked((key, value): (String, String)) -> (String, String) {
 }
 
 fn shown_value<'a>(key: &'a str, value: &'a str) -> &'a str {
-    let mut prefixes = flow_keys().chain(MODEL_KEYS).filter_map(|known| key.strip_suffix(known));
+    let mut prefixes = FLOW_KEYS.iter().copied().chain(MODEL_KEYS).filter_map(|known| key.strip_suffix(known));
     if prefixes.any(|prefix| prefix.is_empty() || prefix.ends_with('.') && !may_hold_secret(prefix)) {
         value
     } else {

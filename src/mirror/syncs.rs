@@ -84,7 +84,6 @@ pub enum SyncEventKind {
 }
 
 impl SyncsFacts {
-    /// Creates an empty set of syncs.
     pub fn new(thinning: Thinning) -> Self {
         Self { thinning, partitions: HashMap::default() }
     }
@@ -165,8 +164,7 @@ impl PartitionSyncs {
 
     /// Returns the last truncation or recreation of the target. Its earlier offsets now refer to other records.
     pub(crate) fn last_reset(&self) -> Option<&SyncEvent> {
-        let mut events = self.events.iter();
-        events.rfind(|event| event.after.downstream < event.before.downstream)
+        self.events.iter().rfind(|event| event.after.downstream < event.before.downstream)
     }
 
     /// Returns the last sync at or before `commit` in the history, which has more syncs than MirrorMaker 2 keeps.
@@ -208,7 +206,6 @@ pub struct SyncPair {
 }
 
 impl SyncPair {
-    /// Returns the pair of both offsets.
     pub const fn new(upstream: i64, downstream: i64) -> Self {
         Self { upstream: Offset(upstream), downstream: Offset(downstream) }
     }
@@ -248,23 +245,14 @@ struct Slot {
 }
 
 /// The translation of a commit.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Translated {
     /// There is no sync of the partition.
     NoSync,
     /// Every retained sync is newer than the commit (Kafka's −1), so no checkpoint is emitted.
-    TooOld {
-        /// The oldest retained sync.
-        oldest: SyncPair,
-    },
-    /// The commit is at or after a sync.
-    At {
-        /// The offset on the target.
-        downstream: Offset,
-        /// The sync that the translation used.
-        pair: SyncPair,
-    },
+    TooOld { oldest: SyncPair },
+    /// The commit is at or after the sync `pair`, which translates it to `downstream`.
+    At { downstream: Offset, pair: SyncPair },
 }
 
 impl Translated {
@@ -312,7 +300,7 @@ impl SyncStore {
     /// more, because the records in between may not have been copied. Releases up to 3.4.0 extrapolate from the newest
     /// sync instead.
     pub(crate) fn translate(&self, commit: Offset) -> Translated {
-        let (Some(newest), Some(oldest)) = (self.slots.first(), self.slots.last()) else {
+        let Some(oldest) = self.slots.last() else {
             return Translated::NoSync;
         };
         let found = self.slots.iter().find(|slot| slot.pair.upstream <= commit);
@@ -321,12 +309,7 @@ impl SyncStore {
             return Translated::TooOld { oldest: pair };
         }
         let ahead = commit.0.saturating_sub(pair.upstream.0);
-        let step = if self.thinning == Thinning::Latest {
-            debug_assert_eq!(newest.pair, pair);
-            ahead
-        } else {
-            ahead.min(1)
-        };
+        let step = if self.thinning == Thinning::Latest { ahead } else { ahead.min(1) };
         Translated::At { downstream: Offset(pair.downstream.0.saturating_add(step)), pair }
     }
 
@@ -421,15 +404,9 @@ struct PackedStore {
 
 impl Serialize for SyncStore {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut slots: Vec<(u64, (i64, i64, usize))> = vec![];
-        for slot in &self.slots {
-            match slots.last_mut() {
-                Some((record, (_, _, count))) if *record == slot.record => *count += 1,
-                _ => slots.push((slot.record, (slot.pair.upstream.0, slot.pair.downstream.0, 1))),
-            }
-        }
-        PackedStore { thinning: self.thinning, slots: slots.into_iter().map(|(_, slot)| slot).collect() }
-            .serialize(serializer)
+        let runs = self.slots.chunk_by(|a, b| a.record == b.record);
+        let slots = runs.filter_map(|run| run.first().map(|slot| (slot.pair.upstream.0, slot.pair.downstream.0, run.len())));
+        PackedStore { thinning: self.thinning, slots: slots.collect() }.serialize(serializer)
     }
 }
 

@@ -4,7 +4,7 @@
 //! as at its startup, and then its rule for writing checkpoints is applied.
 
 use super::content::{CheckpointFact, GroupFacts};
-use super::facts::{MirrorClusterFacts, MirrorFacts};
+use super::facts::MirrorFacts;
 use super::filter::FilterResult;
 use super::flow::{Flow, FlowState};
 use super::syncs::{PartitionSyncs, SyncPair, Translated};
@@ -57,10 +57,8 @@ pub enum TranslationReason {
 /// Why a flow's commits cannot be translated at all.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CannotTranslate {
-    /// Nothing is known of the source.
     #[error("cluster \"{0}\" is unknown")]
     NoCluster(String),
-    /// The source's groups are not known.
     #[error("the groups of cluster \"{0}\" are unknown: no partition of __consumer_offsets was read")]
     NoGroups(String),
     #[error("{0}")]
@@ -73,8 +71,9 @@ pub fn translations(facts: &MirrorFacts, flow: &Flow) -> Result<Vec<Translation>
     if flow.state != FlowState::Active {
         return Ok(vec![]);
     }
-    let source = cluster(facts, &flow.name.source)?;
-    let groups = source.groups().ok_or_else(|| CannotTranslate::NoGroups(flow.name.source.clone()))?;
+    let alias = &flow.name.source;
+    let source = facts.clusters.get(alias).ok_or_else(|| CannotTranslate::NoCluster(alias.clone()))?;
+    let groups = source.groups().ok_or_else(|| CannotTranslate::NoGroups(alias.clone()))?;
     let mut all = vec![];
     for (name, group) in groups {
         if !is_consumer_group(group) || !passes(&flow.filter_group(name), "groups", name, flow)? {
@@ -85,19 +84,12 @@ pub fn translations(facts: &MirrorFacts, flow: &Flow) -> Result<Vec<Translation>
                 continue;
             }
             for (partition, commit) in partitions {
-                let place = (name, topic.as_str(), *partition);
-                let mut translation = translate(facts, flow, place, commit.offset);
-                translation.committed_at = commit.timestamp;
-                all.push(translation);
+                let translation = translate(facts, flow, (name, topic, *partition), commit.offset);
+                all.push(Translation { committed_at: commit.timestamp, ..translation });
             }
         }
     }
     Ok(all)
-}
-
-fn cluster<'a>(facts: &'a MirrorFacts, alias: &str) -> Result<&'a MirrorClusterFacts, CannotTranslate> {
-    let known = facts.clusters.get(alias);
-    known.ok_or_else(|| CannotTranslate::NoCluster(alias.to_owned()))
 }
 
 /// Returns whether Kafka lists the group as a consumer group. A group of Connect workers, for example, is not one.
@@ -146,7 +138,6 @@ pub fn translate(
             Some(Translated::At { pair, .. }) => TranslationReason::BehindSync(pair),
         },
     };
-    let known = syncs.flatten();
     Translation {
         group: group.to_owned(),
         topic: topic.to_owned(),
@@ -158,7 +149,7 @@ pub fn translate(
         checkpoint,
         downstream,
         why,
-        read_again: downstream.and_then(|at| read_again(known, commit, at)),
+        read_again: downstream.and_then(|at| read_again(syncs.flatten(), commit, at)),
     }
 }
 

@@ -16,7 +16,7 @@ use tracing::Instrument as _;
 
 use crate::client::{
     Client, ClientError, ClusterMetadata, Committed, ConfigOrigin, ConfigResource, Fetched, ListedGroup, OffsetResult,
-    OffsetSpec, PartitionMetadata, Recipient,
+    OffsetSpec, Recipient,
 };
 use crate::format::batch::{HEADER_UP_TO_MAGIC, frame};
 use crate::format::group_record::partition_of_group;
@@ -57,9 +57,6 @@ pub(crate) struct LiveRequest<'a> {
 /// Reads everything that the MirrorMaker 2 model can use from a cluster.
 ///
 /// A broker's refusal becomes a finding, and the fact stays unknown.
-///
-/// # Errors
-///
 /// Fails if no broker answers.
 pub(crate) async fn read_live_facts(
     client: &Client,
@@ -99,9 +96,9 @@ async fn read_facts(client: &Client, request: LiveRequest<'_>) -> Result<MirrorC
         add_finding(&mut facts, "topics", text);
     }
     read_configs(client, &mut facts).await?;
-    read_ends(client, &described, &mut facts).await?;
-    read_contents(client, &described, request.thinning, &mut facts).await?;
-    read_groups(client, &mut facts).await?;
+    read_ends(client, &described, &mut facts).await;
+    read_contents(client, &described, request.thinning, &mut facts).await;
+    read_groups(client, &mut facts).await;
     read_commit_times(client, &described, &mut facts).await;
     facts.live = Some(LiveFacts {
         auto_create: auto_create(client).await,
@@ -164,11 +161,7 @@ async fn read_configs(client: &Client, facts: &mut MirrorClusterFacts) -> Result
 }
 
 /// Asks each leader for the start offset, the high watermark and the newest timestamp of its partitions.
-async fn read_ends(
-    client: &Client,
-    described: &ClusterMetadata,
-    facts: &mut MirrorClusterFacts,
-) -> Result<(), ClientError> {
+async fn read_ends(client: &Client, described: &ClusterMetadata, facts: &mut MirrorClusterFacts) {
     for (leader, partitions) in described.by_leader() {
         let starts = client.offsets(leader, OffsetSpec::LogStart, &partitions).await;
         let ends = client.offsets(leader, OffsetSpec::HighWatermark, &partitions).await;
@@ -201,18 +194,13 @@ async fn read_ends(
     }
     for (partition, known) in &described.partitions {
         if known.leader.is_none() {
-            add_finding(facts, partition.to_string(), leaderless(known));
+            let cause = known.error.map_or_default(|error| format!(": {error}"));
+            add_finding(facts, partition.to_string(), format!("its state is unknown because it has no leader{cause}"));
         }
     }
     for (topic, error) in &described.refused {
         add_finding(facts, topic, format!("cannot describe the topic: {error}"));
     }
-    Ok(())
-}
-
-fn leaderless(known: &PartitionMetadata) -> String {
-    let cause = known.error.map_or_else(String::new, |error| format!(": {error}"));
-    format!("its state is unknown because it has no leader{cause}")
 }
 
 /// Returns the facts of a leader's log of which only the offsets are known.
@@ -237,8 +225,7 @@ async fn auto_create(client: &Client) -> Option<bool> {
 /// Returns the shortest offset retention of all brokers, in ms; `None` if a broker does not report it.
 async fn offsets_retention(client: &Client) -> Option<i64> {
     let values = broker_settings(client, "offsets.retention.minutes").await?;
-    let minutes = values.iter().map(|value| value.parse::<i64>().ok());
-    let minutes: Option<Vec<i64>> = minutes.collect();
+    let minutes: Option<Vec<i64>> = values.iter().map(|value| value.parse().ok()).collect();
     Some(minutes?.into_iter().min()?.saturating_mul(60_000))
 }
 
@@ -255,15 +242,7 @@ async fn broker_settings(client: &Client, key: &str) -> Option<Vec<String>> {
     Some(values)
 }
 
-/// Returns the offset at which the last `most` offsets of a partition start.
-fn tail_start(start: Offset, end: Offset, most: i64) -> Offset {
-    start.max(Offset(end.0.saturating_sub(most)))
-}
-
 /// Reads the first uncopied records, the producers and the ACLs that `request` asks for. Refused facts stay unknown.
-///
-/// # Errors
-///
 /// Fails if no broker answers.
 pub(crate) async fn read_details(
     client: &Client,
@@ -357,11 +336,7 @@ fn bytes_from(bytes: u64, log: &MirrorLogFacts, first: Offset) -> u64 {
 }
 
 /// Reads every group. If none could be listed because of an error or ACLs, the groups stay unknown.
-///
-/// # Errors
-///
-/// Never fails: a broker's refusal becomes a finding.
-async fn read_groups(client: &Client, facts: &mut MirrorClusterFacts) -> Result<(), ClientError> {
+async fn read_groups(client: &Client, facts: &mut MirrorClusterFacts) {
     let listing = client.all_groups().await;
     let is_whole = listing.hidden.is_none() && listing.failures.is_empty();
     if let Some(reason) = listing.hidden {
@@ -373,9 +348,7 @@ async fn read_groups(client: &Client, facts: &mut MirrorClusterFacts) -> Result<
     let mut groups = BTreeMap::new();
     for (broker, group) in listing.groups {
         match read_group(client, broker, &group).await {
-            Ok(read) => {
-                groups.insert(group.id, read);
-            }
+            Ok(read) => _ = groups.insert(group.id, read),
             Err(error) => add_finding(facts, format!("group {}", group.id), error.in_one_line()),
         }
     }
@@ -383,7 +356,6 @@ async fn read_groups(client: &Client, facts: &mut MirrorClusterFacts) -> Result<
     if is_whole || !groups.is_empty() {
         facts.live_groups = Some(groups);
     }
-    Ok(())
 }
 
 async fn read_group(client: &Client, broker: i32, group: &ListedGroup) -> Result<GroupFacts, ClientError> {
@@ -397,12 +369,9 @@ async fn read_group(client: &Client, broker: i32, group: &ListedGroup) -> Result
         // members.
         facts.members = client.members(broker, &group.id).await.unwrap_or_default();
     }
-    for commit in client.commits(broker, &group.id, None).await? {
-        let Committed { partition, offset, leader_epoch, metadata } = commit;
-        facts.commits.entry(partition.topic).or_default().insert(
-            partition.partition,
-            CommitFact { offset, leader_epoch, metadata, timestamp: None, record_offset: Offset(0) },
-        );
+    for Committed { partition, offset, leader_epoch, metadata } in client.commits(broker, &group.id, None).await? {
+        let commit = CommitFact { offset, leader_epoch, metadata, timestamp: None, record_offset: Offset(0) };
+        facts.commits.entry(partition.topic).or_default().insert(partition.partition, commit);
     }
     Ok(facts)
 }
@@ -428,13 +397,8 @@ async fn read_commit_times(client: &Client, described: &ClusterMetadata, facts: 
             tracing::debug!(target: "mirror", %partition, "Skipped the commit times because the partition is too long.");
             continue;
         }
-        let topic = InternalTopic::Groups;
-        let thinning = Thinning::default();
-        let read = read_content(client, topic, thinning, leader, &partition, start..end).await;
-        if read.error.is_some() {
-            continue;
-        }
-        if let (Folded::Groups(stored), Some(groups)) = (read.content.folded, &mut facts.live_groups) {
+        let read = read_content(client, InternalTopic::Groups, Thinning::default(), leader, &partition, start..end).await;
+        if let (None, Folded::Groups(stored), Some(groups)) = (read.error, read.content.folded, &mut facts.live_groups) {
             take_times(groups, &stored);
         }
     }
@@ -461,11 +425,8 @@ fn take_times(groups: &mut BTreeMap<String, GroupFacts>, stored: &BTreeMap<Strin
         group.state_timestamp = from.state_timestamp;
         for (topic, partitions) in &mut group.commits {
             for (partition, commit) in partitions {
-                let same = from
-                    .commits
-                    .get(topic)
-                    .and_then(|partitions| partitions.get(partition))
-                    .filter(|stored_commit| stored_commit.offset == commit.offset);
+                let stored_commit = from.commits.get(topic).and_then(|partitions| partitions.get(partition));
+                let same = stored_commit.filter(|stored_commit| stored_commit.offset == commit.offset);
                 commit.timestamp = same.and_then(|stored_commit| stored_commit.timestamp);
             }
         }
@@ -475,9 +436,6 @@ fn take_times(groups: &mut BTreeMap<String, GroupFacts>, stored: &BTreeMap<Strin
 /// Reads only the internal topics that show what was copied from a cluster.
 ///
 /// An unreadable topic is left out, with a finding.
-///
-/// # Errors
-///
 /// Fails if no broker answers.
 pub(crate) async fn read_copied(client: &Client, now: Timestamp) -> Result<MirrorClusterFacts, ClientError> {
     let mut described = client.metadata(None).await?;
@@ -491,73 +449,48 @@ pub(crate) async fn read_copied(client: &Client, now: Timestamp) -> Result<Mirro
             facts.put(&partition.topic, partition.partition, leader_log(leader, known.leader_epoch, start, end));
         }
     }
-    read_contents(client, &described, Thinning::default(), &mut facts).await?;
+    read_contents(client, &described, Thinning::default(), &mut facts).await;
     Ok(facts)
 }
 
 async fn start_and_end(client: &Client, leader: i32, partition: &TopicPartition) -> Option<(Offset, Offset)> {
     let one = std::slice::from_ref(partition);
-    let mut ends = [None; 2];
-    for (place, special) in ends.iter_mut().zip([OffsetSpec::LogStart, OffsetSpec::HighWatermark]) {
-        let mut answers = client.offsets(leader, special, one).await.ok()?;
-        *place = answers.remove(partition)?.ok().flatten();
-    }
-    let [start, end] = ends;
-    start.zip(end)
+    let start = client.offsets(leader, OffsetSpec::LogStart, one).await.ok()?.remove(partition)?;
+    let end = client.offsets(leader, OffsetSpec::HighWatermark, one).await.ok()?.remove(partition)?;
+    Some((start.ok()??, end.ok()??))
 }
 
 /// Reads every internal topic of MirrorMaker 2 and Connect. Group offsets come from the coordinators instead.
 ///
-/// # Errors
-///
-/// Never fails: an unreadable partition becomes a finding, and the records read so far are kept.
+/// An unreadable partition becomes a finding, and the records read so far are kept.
 async fn read_contents(
     client: &Client,
     described: &ClusterMetadata,
     thinning: Thinning,
     facts: &mut MirrorClusterFacts,
-) -> Result<(), ClientError> {
+) {
     for (partition, known) in &described.partitions {
-        if partition.topic == GROUPS_TOPIC {
-            continue;
-        }
-        let topic = InternalTopic::of(&partition.topic);
-        let (Some(topic), Some(leader)) = (topic, known.leader) else {
-            continue;
-        };
-        let Some(log) = facts.log(&partition.topic, partition.partition) else {
+        let topic = InternalTopic::of(&partition.topic).filter(|topic| *topic != InternalTopic::Groups);
+        let log = facts.log(&partition.topic, partition.partition);
+        let (Some(topic), Some(leader), Some(log)) = (topic, known.leader, log) else {
             continue;
         };
         let start = log.log_start_offset;
         let end = log.log_end_offset;
         let from = match topic {
-            InternalTopic::Heartbeats => tail_start(start, end, MAX_HEARTBEAT_OFFSETS),
+            InternalTopic::Heartbeats => start.max(Offset(end.0.saturating_sub(MAX_HEARTBEAT_OFFSETS))),
             _ => start,
         };
         let reader = read_content(client, topic, thinning, leader, partition, from..end).await;
-        if let Some(error) = reader.error {
-            let text = format!("could not be read to its end: {}", error.in_one_line());
-            add_finding(facts, partition.to_string(), text);
-        }
-        for text in reader.left_out {
-            add_finding(facts, partition.to_string(), text);
-        }
-        let content = reader.content;
-        if topic != InternalTopic::Heartbeats
-            && let Some(error) = &content.first_error
-        {
-            let text = format!(
-                "{} of {} records could not be decoded; first error: {error}",
-                content.undecodable, content.records
-            );
+        let failure = reader.error.map(|error| format!("could not be read to its end: {}", error.in_one_line()));
+        for text in failure.into_iter().chain(reader.left_out).chain(reader.content.decoding_problem()) {
             add_finding(facts, partition.to_string(), text);
         }
         let logs = facts.logs.get_mut(&partition.topic);
         if let Some(log) = logs.and_then(|logs| logs.get_mut(&partition.partition)) {
-            log.content = Some(content);
+            log.content = Some(reader.content);
         }
     }
-    Ok(())
 }
 
 /// Reads the offsets `range` of a partition of `topic`. The records read before an error are kept.
@@ -649,7 +582,7 @@ impl ContentReader {
                 let text = format!("skipped the batch at offset {}: {text}", framed.offset);
                 self.left_out.push(text);
             }
-            next = next.max(framed.offset.plus(1)).max(self.records.log_end_offset().unwrap_or(next));
+            next = next.max(framed.offset.plus(1)).max(self.records.log_end_offset.unwrap_or(next));
             rest = after;
         }
         next
@@ -659,8 +592,6 @@ impl ContentReader {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::mirror::CommitFact;
-    use crate::terms::{Offset, Timestamp};
 
     fn group(offset: i64, timestamp: Option<i64>, members: &[&str]) -> GroupFacts {
         let commit = CommitFact {

@@ -285,11 +285,6 @@ fn has_segments(dir: &Path) -> Result<bool, OpError> {
     Ok(listed.map_err(unreadable)?.has_segments())
 }
 
-/// Returns the partition that `target` names, if it has the form of one.
-fn as_partition(target: &str) -> Option<TopicPartition> {
-    parse_partition(target).ok()
-}
-
 /// Returns a directory that was named by its path. A directory whose name is not Kafka's is the partition `target`.
 fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
     if !has_segments(dir)? {
@@ -313,7 +308,7 @@ fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
                 .code(ErrorCode::PartitionNotFound)
                 .hint(format!("Run: {}", CommandLine::export().target(&dir))));
         }
-        (None, _) => target.and_then(as_partition).ok_or_else(|| {
+        (None, _) => target.and_then(|target| parse_partition(target).ok()).ok_or_else(|| {
             OpError::usage(format!("the name of {} does not show its partition", dir.display()))
                 .hint(format!("Run: {}", CommandLine::export().target(Placeholder::TopicPartition).from(&dir)))
         })?,
@@ -322,23 +317,21 @@ fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
 }
 
 fn is_match(partition: &TopicPartition, target: &str) -> bool {
-    partition.topic == target.trim_end_matches(':') || as_partition(target).as_ref() == Some(partition)
+    partition.topic == target.trim_end_matches(':') || parse_partition(target).is_ok_and(|named| named == *partition)
 }
 
 /// Checks that `found` has partitions of exactly one topic. Errors call the searched folders `place`.
 fn matching(found: Replicas, target: &str, place: &str) -> Result<Replicas, OpError> {
     let topics: BTreeSet<&str> = found.keys().map(|partition| partition.topic.as_str()).collect();
-    match (topics.len(), as_partition(target)) {
+    match (topics.len(), parse_partition(target).ok()) {
         (0, _) => Err(OpError::usage(format!("no segments of {target} are in {place}"))
             .code(ErrorCode::PartitionNotFound)
             .hint("Check the name. For a copy, pass --from DIR. For the quarantine, pass --plan HASH.")),
         (2.., Some(TopicPartition { topic, partition })) => {
+            let export = |name: String| CommandLine::export().target(name);
             Err(OpError::usage(format!("the name {target} is both a topic and a partition"))
-                .hint(format!("For the topic, run: {}", CommandLine::export().target(format!("{target}:"))))
-                .hint(format!(
-                    "For the partition, run: {}",
-                    CommandLine::export().target(format!("{topic}:{partition}"))
-                )))
+                .hint(format!("For the topic, run: {}", export(format!("{target}:"))))
+                .hint(format!("For the partition, run: {}", export(format!("{topic}:{partition}")))))
         }
         _ => Ok(found),
     }

@@ -49,16 +49,14 @@ impl Recorder {
                 .code(ErrorCode::InsideLogDir)
                 .hint("Choose a path outside the log dirs. Unexpected files there can make Kafka fail."));
         }
-        let file = files::create_new(&path, files::SHARED);
-        let file = file.map_err(|error| {
+        let file = files::create_new(&path, files::SHARED).map_err(|error| {
             OpError::usage(format!("cannot record to {}", path.display()))
                 .code(ErrorCode::FileUnwritable)
                 .because(&error)
                 .hint("Choose a file that does not exist yet, in a writable directory.")
         })?;
         let mut recorder = Self { path, file: BufWriter::new(file), waiting: None, written: None, cluster_due: None };
-        let written = recorder.write(&Header::new(host, at));
-        written.map_err(|error| recorder.write_error(&error))?;
+        recorder.write(&Header::new(host, at)).map_err(|error| recorder.write_error(&error))?;
         Ok(recorder)
     }
 
@@ -75,10 +73,6 @@ impl Recorder {
     }
 
     /// Records a fact that was observed at `at`, unless it comes too soon after the last of its kind.
-    ///
-    /// # Errors
-    ///
-    /// The file cannot be written.
     pub(crate) fn take(&mut self, at: Timestamp, fact: Fact) -> io::Result<()> {
         if let Fact::Cluster(facts) = &fact {
             if self.cluster_due.is_some_and(|due| at < due) {
@@ -144,10 +138,6 @@ impl Recording {
     }
 
     /// Reads a recording. An incomplete last line is skipped. `name` is used in errors.
-    ///
-    /// # Errors
-    ///
-    /// The source cannot be read or is not a recording.
     pub fn read(source: impl Read, name: &str) -> Result<Self, OpError> {
         let wrong = |line: usize, why: &str| {
             OpError::usage(format!("cannot replay {name}, line {line}: {why}"))
@@ -165,10 +155,8 @@ impl Recording {
             line.clear();
             number += 1;
             let read = source.by_ref().take(limits::RECORDING_LINE.bytes()).read_until(b'\n', &mut line);
-            match read {
-                Ok(0) => break,
-                Ok(_) => {}
-                Err(error) => return Err(wrong(number, "the read failed").because(&error)),
+            if read.map_err(|error| wrong(number, "the read failed").because(&error))? == 0 {
+                break;
             }
             let is_whole = line.last() == Some(&b'\n');
             if !is_whole && line.len() == limits::RECORDING_LINE.len() {

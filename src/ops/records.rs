@@ -23,7 +23,7 @@ use crate::engine::{
 use crate::format::control_record::{ControlType, decode_end_txn_marker};
 use crate::format::file_name::DirName;
 use crate::format::legacy_message::MessageSet;
-use crate::format::record::{Record, Records, plain_records};
+use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::HEADER_LEN;
 use crate::present::records::decode::decoded;
 use crate::present::records::{
@@ -89,7 +89,7 @@ impl PartitionRecords {
         let mut segment = self.source.segment_of(offset);
         loop {
             let mut rows = WindowCollector::new(&self.source, offset, grain);
-            self.browse((segment, offset), stop, &mut |base, part| rows.take(base, &part));
+            self.browse(segment, offset, stop, &mut |base, part| rows.take(base, &part));
             if segment == 0 || !rows.lacks_earlier() || stop.load(Ordering::Relaxed) {
                 return Some(rows.finish(segment > 0));
             }
@@ -99,11 +99,12 @@ impl PartitionRecords {
 
     fn browse(
         &self,
-        start: (usize, Offset),
+        first: usize,
+        offset: Offset,
         stop: &AtomicBool,
         visit: &mut dyn FnMut(Offset, ExportPart<'_>) -> ControlFlow<()>,
     ) {
-        self.source.browse((&RealStorage, &self.limiter), start, &mut |segment, part| {
+        self.source.browse(&RealStorage, &self.limiter, first, offset, &mut |segment, part| {
             if stop.load(Ordering::Relaxed) {
                 return ControlFlow::Break(());
             }
@@ -112,10 +113,10 @@ impl PartitionRecords {
     }
 
     /// Returns the offset of the first matching record from `from` on.
-    fn find(&self, from: Offset, stop: &AtomicBool, matches: &dyn Fn(&Fields<'_>) -> bool) -> Option<Offset> {
+    fn find(&self, from: Offset, stop: &AtomicBool, matches: &dyn Fn(&ExportedRecord<'_>) -> bool) -> Option<Offset> {
         let mut found = None;
         let topic = &self.source.partition.topic;
-        self.browse((self.source.segment_of(from), from), stop, &mut |_, part| {
+        self.browse(self.source.segment_of(from), from, stop, &mut |_, part| {
             // A batch that cannot be decoded has no match.
             let _ = each_record(topic, &part, &mut |record| {
                 if found.is_none() && record.offset >= from && matches(record) {
@@ -152,8 +153,7 @@ impl PartitionRecords {
             below_log_start: false,
         };
         sink.lines.start(&self.source.partition).map_err(failed)?;
-        let counts = self.source.export(&RealStorage, &self.limiter, &filter, &mut sink);
-        let counts = counts.map_err(failed)?;
+        let counts = self.source.export(&RealStorage, &self.limiter, &filter, &mut sink).map_err(failed)?;
         let skipped = sink.skipped;
         sink.lines.flush().map_err(failed)?;
         partial.file.sync_all().map_err(failed)?;
@@ -171,24 +171,8 @@ impl PartitionRecords {
     }
 }
 
-/// A record of any format. Kafka's own records are decoded to text.
-struct Fields<'a> {
-    offset: Offset,
-    timestamp: Timestamp,
-    key: Option<&'a [u8]>,
-    value: Option<&'a [u8]>,
-    /// The record that has the headers; `None` for magic 0 and 1.
-    stored: Option<Record<'a>>,
-}
-
-impl<'a> Fields<'a> {
-    fn headers(&self) -> impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)> {
-        self.stored.iter().flat_map(Record::headers)
-    }
-}
-
-/// Passes each record of a batch to `visit`, or returns why it cannot be decoded.
-fn each_record(topic: &str, part: &ExportPart<'_>, visit: &mut dyn FnMut(&Fields<'_>)) -> Result<(), String> {
+/// Passes each record of a batch to `visit`, or returns why it cannot be decoded. Kafka's own records are passed as text.
+fn each_record(topic: &str, part: &ExportPart<'_>, visit: &mut dyn FnMut(&ExportedRecord<'_>)) -> Result<(), String> {
     let limit = limits::DECOMPRESSED_BATCH.len();
     match *part {
         ExportPart::Batch { header, bytes, .. } => {
@@ -200,25 +184,17 @@ fn each_record(topic: &str, part: &ExportPart<'_>, visit: &mut dyn FnMut(&Fields
             for record in Records::new(header, &plain).flatten() {
                 let (key, value) = decoded(topic, header, &record).unzip();
                 let value = value.flatten();
-                visit(&Fields {
-                    offset: record.offset,
-                    timestamp: record.timestamp,
+                visit(&ExportedRecord {
                     key: key.as_deref().map(str::as_bytes).or(record.key),
                     value: value.as_deref().map(str::as_bytes).or(record.value),
-                    stored: Some(record),
+                    ..ExportedRecord::of_record(header, record)
                 });
             }
         }
-        ExportPart::Legacy { bytes, .. } => {
+        ExportPart::Legacy { header, bytes, .. } => {
             let set = MessageSet::decode(bytes, limit).map_err(|error| error.to_string())?;
             for message in set.messages() {
-                visit(&Fields {
-                    offset: message.offset,
-                    timestamp: message.timestamp,
-                    key: message.key,
-                    value: message.value,
-                    stored: None,
-                });
+                visit(&ExportedRecord::of_message(header, message));
             }
         }
         _ => {}
@@ -302,19 +278,13 @@ impl<'a> WindowCollector<'a> {
         }
     }
 
-    fn data(&self, record: &Fields<'_>) -> RecordData {
+    fn data(&self, record: &ExportedRecord<'_>) -> RecordData {
         let is_anchor = record.offset >= self.anchor && self.window.entries.is_empty();
         let limit = if is_anchor { FULL_LEN } else { PREVIEW_LEN };
-        let header = |(name, value)| {
-            let name = Payload::new(Some(name), PREVIEW_LEN);
-            (name, Payload::new(value, PREVIEW_LEN))
-        };
+        let header = |(name, value)| (Payload::new(Some(name), PREVIEW_LEN), Payload::new(value, PREVIEW_LEN));
         let payload = |shown: Option<&[u8]>, stored: Option<&[u8]>| {
-            Payload::new(shown, limit).of_topic(&self.source.partition.topic).decoded_from(if stored == shown {
-                None
-            } else {
-                stored
-            })
+            let decoded_from = if stored == shown { None } else { stored };
+            Payload::new(shown, limit).of_topic(&self.source.partition.topic).decoded_from(decoded_from)
         };
         RecordData {
             timestamp: record.timestamp,
@@ -339,10 +309,8 @@ impl<'a> WindowCollector<'a> {
             Some(_) => format!("at {}", offsets_text(first, last)),
             None => format!("from {}", offsets_text(first, Some(first))),
         };
-        let size = skipped.bytes.map(|bytes| format!(" ({})", text::bytes(bytes)));
-        let cause = skipped.cause.as_ref().map(|cause| format!(": {cause}"));
-        let size = size.unwrap_or_default();
-        let cause = cause.unwrap_or_default();
+        let size = skipped.bytes.map_or_default(|bytes| format!(" ({})", text::bytes(bytes)));
+        let cause = skipped.cause.as_ref().map_or_default(|cause| format!(": {cause}"));
         let content = WindowRowContent::Damage(format!("{what} {place}{size}{cause}."));
         self.add(segment, (first, last.unwrap_or(Offset(i64::MAX)).max(first)), content);
     }
@@ -374,7 +342,7 @@ impl<'a> WindowCollector<'a> {
             entries,
             has_earlier: self.window.has_earlier || has_earlier_segment,
             has_later: self.window.has_later,
-            log_start: self.source.log_start(),
+            log_start: self.source.log_start,
         }
     }
 }

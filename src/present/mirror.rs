@@ -5,7 +5,7 @@
 //! results, and problems with the data that was read. The requests for a failover are here because both front ends
 //! make them.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use serde::Serialize;
@@ -14,7 +14,7 @@ use crate::mirror::rate::{FlowRate, LagTrend};
 use crate::mirror::{
     FailoverPosition, Flow, FlowName, FlowState, FlowStatus, Lint, LintSeverity, MirrorClusterFacts, MirrorFacts,
     MissingPartition, PartitionLag, PositionNote, PositionSource, Translation, TranslationReason, VersionSource,
-    failover_positions, flow_status, lint_with_version, version_of,
+    failover_positions, flow_status, groups_with, lint_with_version, version_of,
 };
 use crate::present::text::{age, bytes, count, duration, offset, plural, span};
 use crate::terms::command_line::CommandWord;
@@ -28,10 +28,6 @@ const MAX_WORST: usize = 40;
 
 /// The text for a number that could not be determined.
 pub(crate) const UNKNOWN: &str = "unknown";
-
-/// Explains why the REPLAYED column can be unknown.
-pub(crate) const REPLAYED_UNKNOWN: &str =
-    "REPLAYED is unknown if the commit on the source, the resume offset or an earlier offset sync is missing.";
 
 /// The state of MirrorMaker 2.
 #[derive(Debug, Clone, Default)]
@@ -67,33 +63,26 @@ impl MirrorState {
     /// Computes everything that the pane shows from `facts`. `given` is the version that the user named.
     pub fn new(facts: &MirrorFacts, flows: &[Flow], given: Option<KafkaVersion>) -> Self {
         let found = lint_with_version(facts, flows, given.is_some());
-        let line = |alias: &str, source: &str| format!("{alias}: {source}");
         let sources = facts.clusters.iter().flat_map(|(alias, cluster)| {
-            let places =
-                cluster.sources.iter().map(|source| format!("{} on {}", source.places.join(", "), source.host));
-            places.map(move |source| line(alias, &source))
+            cluster.sources.iter().map(move |source| format!("{alias}: {} on {}", source.places.join(", "), source.host))
         });
-        let unreached: Vec<_> = facts.unreached.keys().map(|alias| line(alias, "no broker answers")).collect();
+        let unreached: Vec<_> = facts.unreached.keys().map(|alias| format!("{alias}: no broker answers")).collect();
         let read = facts.clusters.values().flat_map(|cluster| &cluster.sources);
+        let flows = flows.iter().map(|flow| MirrorFlow {
+            name: flow.name.clone(),
+            state: flow.state,
+            version: version_of(facts.clusters.get(&flow.name.target), given),
+            status: flow_status(facts, flow),
+            positions: failover_positions(facts, flow),
+        });
         Self {
-            flows: flows
-                .iter()
-                .map(|flow| MirrorFlow {
-                    name: flow.name.clone(),
-                    state: flow.state,
-                    version: version_of(facts.clusters.get(&flow.name.target), given),
-                    status: flow_status(facts, flow),
-                    positions: failover_positions(facts, flow),
-                })
-                .collect(),
+            flows: flows.collect(),
             silent: found.silent.len(),
             lints: merge_repeated(found.lints),
             sources: unreached.iter().cloned().chain(sources).collect(),
             unreached,
-            words: vec![],
-            living: vec![],
             read_at: read.map(|source| source.read_at).min(),
-            clock: None,
+            ..Self::default()
         }
     }
 
@@ -111,9 +100,7 @@ impl MirrorState {
 /// One flow.
 #[derive(Debug, Clone)]
 pub struct MirrorFlow {
-    /// The source and the target.
     pub name: FlowName,
-    /// Whether the flow runs.
     pub state: FlowState,
     /// The version of MirrorMaker 2, and how it is known.
     pub version: (KafkaVersion, VersionSource),
@@ -121,13 +108,6 @@ pub struct MirrorFlow {
     pub status: FlowStatus,
     /// The offsets at which the consumer groups would resume.
     pub positions: Vec<FailoverPosition>,
-}
-
-impl MirrorFlow {
-    /// Returns what the flow does, to follow its name in a sentence.
-    pub(crate) fn state_text(&self) -> &'static str {
-        flow_state(self.state)
-    }
 }
 
 /// Merges findings with the same text about the same flow, so that fifty groups do not hide another finding.
@@ -142,14 +122,12 @@ fn merge_repeated(lints: Vec<Lint>) -> Vec<Lint> {
             None => all.push((lint, 0)),
         }
     }
-    all.into_iter()
-        .map(|(mut lint, more)| {
-            if let (Some(place), true) = (&mut lint.place, more > 0) {
-                *place = format!("{place} and {more} more");
-            }
-            lint
-        })
-        .collect()
+    for (lint, more) in &mut all {
+        if let (Some(place), 1..) = (&mut lint.place, *more) {
+            *place = format!("{place} and {more} more");
+        }
+    }
+    all.into_iter().map(|(lint, _)| lint).collect()
 }
 
 /// The state of MirrorMaker 2, or why it could not be read.
@@ -179,6 +157,15 @@ impl FailoverLoss {
             Self::Exactly(records) => (records, false),
             Self::AtLeast(records) => (records, true),
             Self::Unknown => (0, true),
+        }
+    }
+
+    pub(crate) fn records_text(self) -> String {
+        match self {
+            Self::Exactly(0) => "no records".to_owned(),
+            Self::Exactly(number) => records(number),
+            Self::AtLeast(number) => format!("at least {}", records(number)),
+            Self::Unknown => "an unknown number of records".to_owned(),
         }
     }
 
@@ -212,6 +199,10 @@ pub(crate) fn purged(lag: &PartitionLag) -> u64 {
     lag.headroom.map_or(0, |headroom| headroom.min(0).unsigned_abs())
 }
 
+fn total_purged(status: &FlowStatus) -> u64 {
+    status.partitions.iter().map(purged).fold(0, u64::saturating_add)
+}
+
 /// The sums of one flow.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct FlowFigures {
@@ -241,7 +232,7 @@ impl FlowFigures {
         Self {
             worst: worst.iter().take(MAX_WORST).map(|(index, _)| *index).collect(),
             loss: FailoverLoss::of_flow(status),
-            purged: lags.clone().map(purged).fold(0, u64::saturating_add),
+            purged: total_purged(status),
             max_behind: lags.filter_map(|lag| lag.behind).max().unwrap_or(0),
             topics: status.copied_topics() as u64,
             groups: flow.positions.iter().map(of_group).collect(),
@@ -314,19 +305,17 @@ pub(crate) fn read_problems(facts: &MirrorFacts) -> Vec<MirrorFinding> {
     let mut findings = vec![];
     for (alias, cause) in &facts.unreached {
         let text = format!("the cluster could not be read, so the result leaves it out: {cause}");
-        findings.push(MirrorFinding::warning("cluster_unreachable", text).at(alias).with_next(format!(
-            "if the cluster is down, read its log dirs instead: --cluster {alias}=DIR[,DIR]",
-            alias = shell::quote_display(&alias)
-        )));
+        let next = format!("if the cluster is down, read its log dirs instead: --cluster {}=DIR[,DIR]", shell::quote(alias));
+        findings.push(MirrorFinding::warning("cluster_unreachable", text).at(alias).with_next(next));
     }
     for (alias, cluster) in &facts.clusters {
         for finding in &cluster.findings {
-            findings.push(
-                MirrorFinding::warning("unreadable", &finding.text)
-                    .at(format!("{alias} {}", finding.place))
-                    .with_next(format!(
-                        "the result may be incomplete. Read another replica too, or the running cluster: --cluster {alias}=HOST:PORT", alias = shell::quote_display(&alias))),
+            let next = format!(
+                "the result may be incomplete. Read another replica too, or the running cluster: --cluster {}=HOST:PORT",
+                shell::quote(alias)
             );
+            let place = format!("{alias} {}", finding.place);
+            findings.push(MirrorFinding::warning("unreadable", &finding.text).at(place).with_next(next));
         }
         for missing in cluster.missing() {
             findings.push(missing_partition(alias, cluster, &missing));
@@ -341,8 +330,7 @@ fn missing_partition(alias: &str, cluster: &MirrorClusterFacts, missing: &Missin
         let source = cluster.sources.iter().find(|source| source.node_id == Some(*id));
         let topic = cluster.topic(&missing.topic);
         let dir = topic.and_then(|topic| topic.directories.get(&missing.partition)?.get(id));
-        let dir = dir
-            .map_or_else(String::new, |dir| format!(", in the log dir whose meta.properties has directory.id={dir}"));
+        let dir = dir.map_or_default(|dir| format!(", in the log dir whose meta.properties has directory.id={dir}"));
         let host = cluster.metadata.as_ref().and_then(|metadata| metadata.hosts.get(id));
         let host = host.map_or("unknown host", String::as_str);
         match source {
@@ -363,7 +351,6 @@ fn missing_partition(alias: &str, cluster: &MirrorClusterFacts, missing: &Missin
 /// A request to change the offsets of the groups on a flow's target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailoverRequest {
-    /// The flow on whose target the offsets change.
     pub flow: FlowName,
     pub act: FailoverAction,
 }
@@ -372,12 +359,8 @@ impl FailoverRequest {
     pub(crate) fn label(&self) -> String {
         let target = &self.flow.target;
         match &self.act {
-            FailoverAction::Set(groups) if groups.is_empty() => {
-                format!("Set the offsets of all idle groups on {target}")
-            }
-            FailoverAction::Set(groups) => {
-                format!("Set the offsets of {} on {target}", groups.join(", "))
-            }
+            FailoverAction::Set(groups) if groups.is_empty() => format!("Set the offsets of all idle groups on {target}"),
+            FailoverAction::Set(groups) => format!("Set the offsets of {} on {target}", groups.join(", ")),
             FailoverAction::Restore => format!("Restore the previous offsets on {target}"),
         }
     }
@@ -407,7 +390,7 @@ pub(crate) enum OffsetFiles {
 }
 
 /// Returns what a flow does, to follow its name in a sentence.
-fn flow_state(state: FlowState) -> &'static str {
+pub(crate) fn flow_state(state: FlowState) -> &'static str {
     match state {
         FlowState::Active => "copies records",
         FlowState::HeartbeatOnly => "writes heartbeats but copies no records",
@@ -434,9 +417,8 @@ pub(crate) fn flow_headline(flow: &Flow, status: &FlowStatus) -> String {
     }
     let lag = match FailoverLoss::of_flow(status) {
         FailoverLoss::Exactly(0) => "has no lag".to_owned(),
-        FailoverLoss::Exactly(lag) => format!("is {} behind", records(lag)),
-        FailoverLoss::AtLeast(lag) => format!("is at least {} behind", records(lag)),
         FailoverLoss::Unknown => "its lag is unknown".to_owned(),
+        lag => format!("is {} behind", lag.records_text()),
     };
     if status.has_failed() {
         return format!("{name} has a FAILED task, and {lag}.");
@@ -465,38 +447,23 @@ pub(crate) fn rate_text(rate: &FlowRate) -> String {
 
 /// Returns one sentence with the records that a failover loses.
 pub(crate) fn failover_headline(flow: &Flow, status: &FlowStatus) -> String {
-    let source = &flow.name.source;
-    let target = &flow.name.target;
-    let lost = match FailoverLoss::of_flow(status) {
-        FailoverLoss::Exactly(0) => {
-            return format!("Every record that is still on {source} has been copied to {target}.");
-        }
-        FailoverLoss::Exactly(lost) => records(lost),
-        FailoverLoss::AtLeast(lost) => format!("at least {}", records(lost)),
-        FailoverLoss::Unknown => "an unknown number of records".to_owned(),
-    };
-    format!("A failover to {target} loses {lost} not copied from {source}.")
+    let FlowName { source, target } = &flow.name;
+    match FailoverLoss::of_flow(status) {
+        FailoverLoss::Exactly(0) => format!("Every record that is still on {source} has been copied to {target}."),
+        loss => format!("A failover to {target} loses {} not copied from {source}.", loss.records_text()),
+    }
 }
 
 /// Returns a sentence about the offsets that retention deleted before they were copied, if there are any.
 pub(crate) fn purged_text(flow: &Flow, status: &FlowStatus) -> Option<String> {
-    let lags = status.partitions.iter();
-    let total = lags.map(purged).fold(0, u64::saturating_add);
-    (total > 0).then(|| {
-        format!(
-            "Retention on {} already deleted {} that had not been copied.",
-            flow.name.source,
-            plural(total, "offset", "offsets")
-        )
-    })
+    let total = total_purged(status);
+    let offsets = plural(total, "offset", "offsets");
+    (total > 0).then(|| format!("Retention on {} already deleted {offsets} that had not been copied.", flow.name.source))
 }
 
 /// Returns a sentence with the number of groups that have a resume offset in each of their partitions.
 pub(crate) fn groups_headline(positions: &[FailoverPosition]) -> String {
-    let groups = |keep: fn(&&FailoverPosition) -> bool| {
-        let names: BTreeSet<&str> = positions.iter().filter(keep).map(|position| position.group.as_str()).collect();
-        names.len() as u64
-    };
+    let groups = |is_wanted| groups_with(positions, is_wanted).len() as u64;
     match (groups(|_| true), groups(|position| position.position.is_none())) {
         (0, _) => "No committed offsets or checkpoints were found for this flow.".to_owned(),
         (all, 0) => format!("All resume offsets are known for {}.", plural(all, "group", "groups")),
@@ -586,13 +553,11 @@ fn records(number: u64) -> String {
 
 /// Describes how far a partition is copied, and when retention deletes the rest.
 pub(crate) fn partition_text(lag: &PartitionLag, now: Timestamp) -> String {
-    let remote = lag.remote_topic.as_ref();
-    let remote = remote.map(|topic| format!("The copy is {topic}-{}.", lag.partition));
+    let remote = lag.remote_topic.as_ref().map(|topic| format!("The copy is {topic}-{}.", lag.partition));
     let progress = match (lag.behind, lag.behind_at_most) {
-        (Some(0), Some(max @ 1..)) => format!(
-            "The log ends show that everything is copied. The offset syncs do not confirm the last {}.",
-            plural(max, "record", "records")
-        ),
+        (Some(0), Some(max @ 1..)) => {
+            format!("The log ends show that everything is copied. The offset syncs do not confirm the last {}.", records(max))
+        }
         (Some(0), _) => "Everything on the source is copied.".to_owned(),
         (Some(behind), _) => {
             let written = lag.newest_written.filter(|at| at.0 >= 0);
@@ -607,14 +572,9 @@ pub(crate) fn partition_text(lag: &PartitionLag, now: Timestamp) -> String {
         format!("Retention deleted {offsets} before they were copied.")
     });
     let deadline = lag.retention.first().map(|(at, by)| {
-        let when = match span(now, at) {
-            None => "now".to_owned(),
-            Some(left) => format!("in {left} at the earliest"),
-        };
-        let assumed = lag.retention.is_assumed().then_some(" (assuming Kafka's default of 7 days)");
-        let by = by.label();
-        let assumed = assumed.unwrap_or_default();
-        format!("Retention by {by} may delete uncopied records {when}{assumed}.")
+        let when = span(now, at).map_or_else(|| "now".to_owned(), |left| format!("in {left} at the earliest"));
+        let assumed = if lag.retention.is_assumed() { " (assuming Kafka's default of 7 days)" } else { "" };
+        format!("Retention by {} may delete uncopied records {when}{assumed}.", by.label())
     });
     let space = lag.retention.bytes.map(|left| {
         let left = bytes(u64::try_from(left).unwrap_or(0));

@@ -41,7 +41,6 @@ pub struct Header {
     recording: u32,
     /// The release of krescue that recorded.
     pub krescue: String,
-    /// The host that was recorded.
     pub host: String,
     pub at: Timestamp,
 }
@@ -52,11 +51,7 @@ impl Header {
         Self { recording: LAYOUT, krescue: env!("CARGO_PKG_VERSION").to_owned(), host: host.to_owned(), at }
     }
 
-    /// Parses the first line.
-    ///
-    /// # Errors
-    ///
-    /// The line is not a header, or its format version is not supported.
+    /// Parses the first line, unless its format version is not supported.
     pub fn parse(line: &str) -> Result<Self, String> {
         let header: Self = serde_json::from_str(line).map_err(|_| "the file has no recording header".to_owned())?;
         if (OLDEST..=LAYOUT).contains(&header.recording) {
@@ -89,7 +84,6 @@ pub enum Fact {
         dir_name: Option<String>,
         finding: Box<Finding>,
     },
-    /// The result of a verify.
     Verified(Verified),
     /// A sample of the running cluster.
     Cluster(#[serde(deserialize_with = "ClusterFacts::read_recorded")] Box<ClusterFacts>),
@@ -127,17 +121,13 @@ pub struct Recorded {
 
 impl Recorded {
     /// Parses a line after the header. Returns `None` for a kind of fact that only a newer krescue knows.
-    ///
-    /// # Errors
-    ///
-    /// The line is not a valid fact.
     pub fn parse(line: &str) -> Result<Option<Self>, String> {
         let wrong = match serde_json::from_str(line) {
             Ok(recorded) => return Ok(Some(recorded)),
             Err(error) => error.to_string(),
         };
         match serde_json::from_str::<Other>(line) {
-            Ok(other) if other.kind.len() == 1 && !KINDS.iter().any(|kind| other.has(kind)) => Ok(None),
+            Ok(other) if other.kind.len() == 1 && !KINDS.iter().any(|kind| other.kind.contains_key(*kind)) => Ok(None),
             _ => Err(wrong),
         }
     }
@@ -150,12 +140,6 @@ struct Other {
     _at: Timestamp,
     #[serde(flatten)]
     kind: BTreeMap<String, serde_json::Value>,
-}
-
-impl Other {
-    fn has(&self, kind: &str) -> bool {
-        self.kind.contains_key(kind)
-    }
 }
 
 /// The result of a verify.

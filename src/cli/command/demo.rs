@@ -154,7 +154,8 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     if has_running_job(folder.path()) {
         volume.into_iter().for_each(FullVolume::keep);
         let kept = folder.keep();
-        report(&format!("a job is still running, so the demo's folder was kept: {}", kept.display()));
+        let text = format!("a job is still running, so the demo's folder was kept: {}", kept.display());
+        let _ = writeln!(output::stderr(), "krescue: {text}");
     }
     Ok(exit)
 }
@@ -242,10 +243,6 @@ fn demo_context(global: &GlobalArgs, tree: DemoTree, folder: &Path, capacities: 
     Ok(context)
 }
 
-fn report(text: &str) {
-    let _ = writeln!(output::stderr(), "krescue: {text}");
-}
-
 /// Returns the pane that a scenario opens on, and its hint.
 fn start_of(scenario: Scenario) -> Start {
     let (pane, hint) = match scenario {
@@ -329,18 +326,14 @@ fn skip_to_recovery(mut recording: Recording) -> Recording {
 fn create_folder(scenario: Scenario) -> Result<(TempDir, Option<fs::File>), OpError> {
     let parent = parent_folder(scenario);
     remove_abandoned(&parent);
-    tempfile::Builder::new()
-        .prefix(&format!("{FOLDER_PREFIX}{}-", std::process::id()))
-        .tempdir_in(&parent)
-        .map(|folder| {
-            let lock = lock(folder.path());
-            (folder, lock)
-        })
-        .map_err(|error| {
-            OpError::failed(format!("cannot create a folder in {}", parent.display()))
-                .code(ErrorCode::FileUnwritable)
-                .because(&error)
-        })
+    let prefix = format!("{FOLDER_PREFIX}{}-", std::process::id());
+    let folder = tempfile::Builder::new().prefix(&prefix).tempdir_in(&parent).map_err(|error| {
+        OpError::failed(format!("cannot create a folder in {}", parent.display()))
+            .code(ErrorCode::FileUnwritable)
+            .because(&error)
+    })?;
+    let lock = lock(folder.path());
+    Ok((folder, lock))
 }
 
 fn lock(folder: &Path) -> Option<fs::File> {
@@ -372,11 +365,8 @@ fn parent_folder(scenario: Scenario) -> PathBuf {
 fn remove_abandoned(parent: &Path) {
     for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
         let name = entry.file_name();
-        let pid = name
-            .to_str()
-            .and_then(|name| name.strip_prefix(FOLDER_PREFIX))
-            .and_then(|rest| rest.split('-').next())
-            .and_then(|pid| pid.parse::<u32>().ok());
+        let rest = name.to_str().and_then(|name| name.strip_prefix(FOLDER_PREFIX));
+        let pid = rest.and_then(|rest| rest.split('-').next()?.parse::<u32>().ok());
         let is_dead = pid.is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists());
         if is_dead && lock(&entry.path()).is_some() && !has_running_job(&entry.path()) {
             // Another user's folder stays. Without the marker, only an empty one is known to be a demo's.
@@ -457,12 +447,8 @@ fn with_operator<T>(folder: &Path, show: impl FnOnce() -> T) -> T {
                 && let Some(log_dir) = target()
             {
                 match keep_only(folder, log_dir) {
-                    Ok(()) => {
-                        tracing::info!(target: "krescue", "The demo set log.dirs to {log_dir} for you.");
-                    }
-                    Err(error) => {
-                        tracing::warn!(target: "krescue", "The demo cannot edit log.dirs: {error}");
-                    }
+                    Ok(()) => tracing::info!(target: "krescue", "The demo set log.dirs to {log_dir} for you."),
+                    Err(error) => tracing::warn!(target: "krescue", "The demo cannot edit log.dirs: {error}"),
                 }
                 return;
             }

@@ -356,28 +356,22 @@ fn skipped_text(skipped: &Skipped) -> String {
     let producer = skipped.producer_id.unwrap_or(-1);
     let what = match skipped.reason {
         SkipReason::Corrupt => format!("Skipped {size} of corrupt data with {offsets}"),
-        SkipReason::TornTail => {
-            format!("Skipped {size} of incomplete data at the end of the log, with {offsets}")
-        }
+        SkipReason::TornTail => format!("Skipped {size} of incomplete data at the end of the log, with {offsets}"),
         SkipReason::Missing => format!("No segment has {offsets}"),
         SkipReason::Unreadable => format!("Cannot read {offsets}"),
         SkipReason::Undecodable => format!("Skipped a batch with {offsets} that cannot be decoded"),
-        SkipReason::OpenTransaction => {
-            format!("Skipped the open transaction of producer {producer} in {offsets}")
-        }
-        SkipReason::UnknownTransaction => {
-            format!(
-                "Skipped the records of producer {producer} in {offsets}, because their transaction's marker may be lost"
-            )
-        }
+        SkipReason::OpenTransaction => format!("Skipped the open transaction of producer {producer} in {offsets}"),
+        SkipReason::UnknownTransaction => format!(
+            "Skipped the records of producer {producer} in {offsets}, because their transaction's marker may be lost"
+        ),
     };
     let place = match (&skipped.file, skipped.position) {
         (Some(file), Some(position)) => format!(" ({}, byte {position})", file.display()),
         (Some(file), None) => format!(" ({})", file.display()),
         (None, _) => String::new(),
     };
-    let cause = skipped.cause.as_ref().map(|cause| format!(": {cause}"));
-    format!("{what}{place}{}.", cause.unwrap_or_default())
+    let cause = skipped.cause.as_ref().map_or_default(|cause| format!(": {cause}"));
+    format!("{what}{place}{cause}.")
 }
 
 /// A JSON line of the report on standard error.

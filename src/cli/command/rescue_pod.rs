@@ -6,11 +6,11 @@ use std::io::{self, IsTerminal as _, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args as ClapArgs;
-use serde::Serialize;
 use serde_json::Value;
 
 use crate::cli::args::GlobalArgs;
 use crate::cli::output;
+use crate::cli::report::JsonReport;
 use crate::ops::rescue_pod::{RescuePod, RescueRequest, RunAs, plugin};
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::settings::SettingFlags;
@@ -75,12 +75,6 @@ fn parse_user(text: &str) -> Result<RunAs, String> {
     Ok(RunAs { user: id(user)?, group: group.map(id).transpose()? })
 }
 
-#[derive(Serialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
-enum Line<'a> {
-    RescuePod(&'a RescuePod),
-}
-
 pub(in crate::cli) fn rescue_pod(
     args: &RescuePodArgs,
     global: &GlobalArgs,
@@ -101,15 +95,13 @@ pub(in crate::cli) fn rescue_pod(
     let instructions = instructions(&rescue);
     let manifest = yaml(&rescue.manifest);
     // A line break in a value would end a comment, and add to the manifest.
-    let lines = instructions.iter().map(String::as_str).chain(manifest.iter().map(String::as_str));
-    if lines.flat_map(str::chars).any(is_unprintable) {
+    if instructions.iter().chain(&manifest).any(|line| line.contains(is_unprintable)) {
         return Err(OpError::usage("a name or a path in the pod contains a control character")
             .code(ErrorCode::FileInvalid)
             .hint("Use the unchanged output of: kubectl get pod NAME -o json"));
     }
     if args.json {
-        serde_json::to_writer(&mut *out, &Line::RescuePod(&rescue)).map_err(io::Error::from)?;
-        writeln!(out)?;
+        JsonReport::new(out).line_of("rescue_pod", &rescue)?;
         return Ok(rescue.exit());
     }
     for line in &instructions {

@@ -19,7 +19,7 @@ use self::reader::ExportReader;
 use self::source::AsListed;
 use self::transactions::{Lookahead, Uncommitted, UncommittedBatches, is_transactional_data};
 use crate::disk::{DiskError, DiskView as _, ReadRateLimiter, Storage};
-use crate::format::legacy_message::{LegacyHeader, MessageSet};
+use crate::format::legacy_message::{LegacyHeader, MessageRef, MessageSet};
 use crate::format::record::{Record, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType};
 use crate::terms::{Offset, Timestamp, limits};
@@ -56,10 +56,21 @@ pub(crate) struct ExportedRecord<'a> {
     pub(crate) key: Option<&'a [u8]>,
     pub(crate) value: Option<&'a [u8]>,
     /// The record that has the headers; `None` for magic 0 and 1.
-    stored: Option<Record<'a>>,
+    pub(crate) stored: Option<Record<'a>>,
 }
 
 impl<'a> ExportedRecord<'a> {
+    pub(crate) fn of_record(header: &BatchHeader, record: Record<'a>) -> Self {
+        let Record { offset, timestamp, key, value, .. } = record;
+        let timestamp_type = Some(header.attributes.timestamp_type());
+        Self { offset, timestamp, timestamp_type, key, value, stored: Some(record) }
+    }
+
+    pub(crate) fn of_message(header: &LegacyHeader, message: MessageRef<'a>) -> Self {
+        let MessageRef { offset, timestamp, key, value } = message;
+        Self { offset, timestamp, timestamp_type: header.timestamp_type(), key, value, stored: None }
+    }
+
     /// Returns each header's name, and its value unless that is null.
     pub(crate) fn headers(&self) -> impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)> {
         self.stored.iter().flat_map(Record::headers)
@@ -318,10 +329,7 @@ impl Export<'_> {
         {
             return Ok(None);
         }
-        let failed = |cause: String| {
-            let offsets = (Some(header.base_offset), Some(header.next_offset()));
-            Ok(Some(undecodable(offsets, cause)))
-        };
+        let failed = |cause| Ok(Some(undecodable(Some(header.base_offset), header.next_offset(), cause)));
         let payload = bytes.get(HEADER_LEN..).unwrap_or_default();
         let plain = match plain_records(header, payload, limits::DECOMPRESSED_BATCH.len()) {
             Ok(plain) => plain,
@@ -349,14 +357,7 @@ impl Export<'_> {
                 self.exclude(header, excluded);
                 continue;
             }
-            self.emit(&ExportedRecord {
-                offset: record.offset,
-                timestamp: record.timestamp,
-                timestamp_type: Some(header.attributes.timestamp_type()),
-                key: record.key,
-                value: record.value,
-                stored: Some(record),
-            })?;
+            self.emit(&ExportedRecord::of_record(header, record))?;
         }
         Ok(None)
     }
@@ -365,21 +366,11 @@ impl Export<'_> {
     fn message(&mut self, header: &LegacyHeader, bytes: &[u8]) -> io::Result<Option<Skipped>> {
         let set = match MessageSet::decode(bytes, limits::DECOMPRESSED_BATCH.len()) {
             Ok(set) => set,
-            Err(error) => {
-                let offsets = (None, Some(header.offset.plus(1)));
-                return Ok(Some(undecodable(offsets, error.to_string())));
-            }
+            Err(error) => return Ok(Some(undecodable(None, header.offset.plus(1), error.to_string()))),
         };
         for message in set.messages() {
             if self.selects(message.offset, message.timestamp) {
-                self.emit(&ExportedRecord {
-                    offset: message.offset,
-                    timestamp: message.timestamp,
-                    timestamp_type: header.timestamp_type(),
-                    key: message.key,
-                    value: message.value,
-                    stored: None,
-                })?;
+                self.emit(&ExportedRecord::of_message(header, message))?;
             }
         }
         Ok(None)
@@ -423,6 +414,6 @@ impl Export<'_> {
     }
 }
 
-fn undecodable((first, next): (Option<Offset>, Option<Offset>), cause: String) -> Skipped {
-    Skipped { cause: Some(cause), ..Skipped::offsets(SkipReason::Undecodable, first, next) }
+fn undecodable(first: Option<Offset>, next: Offset, cause: String) -> Skipped {
+    Skipped { cause: Some(cause), ..Skipped::offsets(SkipReason::Undecodable, first, Some(next)) }
 }

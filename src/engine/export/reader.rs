@@ -161,10 +161,8 @@ impl<'a> ExportReader<'a> {
     /// Returns the loss of the offsets from the last batch up to `end`, if there are any.
     fn missing_before(&self, end: Offset) -> Option<ExportPart<'static>> {
         let first = self.next_offset.filter(|first| *first < end)?;
-        Some(ExportPart::Lost {
-            skipped: Skipped::offsets(SkipReason::Missing, Some(first), Some(end)),
-            may_hide_marker: true,
-        })
+        let skipped = Skipped::offsets(SkipReason::Missing, Some(first), Some(end));
+        Some(ExportPart::Lost { skipped, may_hide_marker: true })
     }
 
     /// Returns the loss of the offsets after the last piece, or of all if there is no piece.
@@ -260,8 +258,7 @@ impl<'a> ExportReader<'a> {
                     let bytes = file.read(position, header.size());
                     if bytes.len() as u64 == header.size() && is_new(header.last_offset()) {
                         self.advance(&header);
-                        let header = &header;
-                        pass(visit, ExportPart::Batch { header, position, bytes })?;
+                        pass(visit, ExportPart::Batch { header: &header, position, bytes })?;
                     }
                     position + header.size()
                 }

@@ -102,7 +102,7 @@ pub(crate) struct ExportSource {
     /// Whether intact batches are exported although they may be another log's, or may have other offsets.
     pub(crate) keeps_ambiguous: bool,
     pub(super) pieces: Vec<ExportPiece>,
-    pub(super) log_start: Option<Offset>,
+    pub(crate) log_start: Option<Offset>,
     pub(super) high_watermark: Option<Offset>,
     pub(super) recovery_point: Option<Offset>,
     /// The cleaner's checkpoint; `None` if nothing shows that the log is compacted.
@@ -168,13 +168,8 @@ impl ExportSource {
                 _ => continue,
             };
             if !stat.as_ref().is_ok_and(|stat| stat.kind == DiskEntryKind::Dir) {
-                pieces.push(ExportPiece {
-                    base_offset,
-                    kind,
-                    path: dir.join(file),
-                    len: len(stat),
-                    failure: stat.as_ref().err().map(|error| error.source.to_string()),
-                });
+                let failure = stat.as_ref().err().map(|error| error.source.to_string());
+                pieces.push(ExportPiece { base_offset, kind, path: dir.join(file), len: len(stat), failure });
             }
         }
         // As in Kafka, a `.cleaned` file marks each `.swap` from its offset on as unfinished.
@@ -225,10 +220,6 @@ impl ExportSource {
         next.map(|piece| piece.base_offset)
     }
 
-    pub(crate) fn log_start(&self) -> Option<Offset> {
-        self.log_start
-    }
-
     /// Returns the index of the segment that holds `offset`, or of the nearest one.
     pub(crate) fn segment_of(&self, offset: Offset) -> usize {
         let after = self.pieces.partition_point(|piece| piece.base_offset <= offset);
@@ -240,8 +231,10 @@ impl ExportSource {
     /// It enters the segment with the index `first` shortly before `offset`. [`ExportPart::Gap`] shows that it skipped bytes.
     pub(crate) fn browse(
         &self,
-        (storage, limiter): (&dyn Storage, &ReadRateLimiter),
-        (first, offset): (usize, Offset),
+        storage: &dyn Storage,
+        limiter: &ReadRateLimiter,
+        first: usize,
+        offset: Offset,
         visit: &mut dyn FnMut(Offset, ExportPart<'_>) -> ControlFlow<()>,
     ) {
         let mut reader = ExportReader::new(storage, limiter, self, first);

@@ -14,7 +14,7 @@ use super::records::{each_batch, segments_in};
 use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
 use crate::engine::read::log_end::log_end;
 use crate::engine::retention::last_written_time;
-use crate::format::record::{Records, plain_records};
+use crate::format::record::{Record, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType, crc_matches};
 use crate::format::transaction_record::transactional_id;
 use crate::mirror::{
@@ -63,6 +63,7 @@ pub(crate) fn read_copies(
     }
 }
 
+/// Returns the partition dir of a replica on `host`. Paths in another host's facts are not valid here.
 fn dir_of(log: &MirrorLogFacts, host: &str) -> Option<PathBuf> {
     (log.host == host && !log.dir.is_empty()).then(|| PathBuf::from(&log.dir))
 }
@@ -160,17 +161,11 @@ impl RecordHashes {
             self.markers.insert(header.base_offset);
             return Ok(());
         }
-        let Some(payload) = batch.get(HEADER_LEN..) else {
-            return Ok(());
-        };
-        let plain = plain_records(header, payload, limits::WHOLE_BATCH.len()).map_err(|error| error.to_string())?;
-        for record in Records::new(header, &plain) {
-            let record = record.map_err(|error| error.to_string())?;
+        each_record(header, batch, |record| {
             let mut hasher = DefaultHasher::new();
             (record.timestamp.0, record.key, record.value).hash(&mut hasher);
             self.hashes.insert(record.offset, hasher.finish());
-        }
-        Ok(())
+        })
     }
 
     /// Checks whether the `count` records before `offset` equal the `count` records that start at it.
@@ -182,6 +177,16 @@ impl RecordHashes {
         let from = self.hashes.range(offset..).take(count);
         count > 0 && before.len() == count && from.map(|(_, hash)| *hash).eq(before)
     }
+}
+
+/// Passes the records of a batch to `on_record`, up to the first that cannot be decoded.
+fn each_record(header: &BatchHeader, batch: &[u8], mut on_record: impl FnMut(Record<'_>)) -> Result<(), String> {
+    let payload = batch.get(HEADER_LEN..).unwrap_or_default();
+    let plain = plain_records(header, payload, limits::WHOLE_BATCH.len()).map_err(|error| error.to_string())?;
+    for record in Records::new(header, &plain) {
+        on_record(record.map_err(|error| error.to_string())?);
+    }
+    Ok(())
 }
 
 /// Compares the mirrored records from `first` to `last` with the whole source; `None` if the source is too large.
@@ -226,8 +231,7 @@ fn newest_segments(storage: &dyn Storage, dir: &Path) -> Result<(Vec<(Offset, St
         }
         first = index;
     }
-    let taken = segments.drain(first..);
-    let taken: Vec<_> = taken.map(|(base, name, _)| (base, name)).collect();
+    let taken = segments.drain(first..).map(|(base, name, _)| (base, name)).collect();
     Ok((taken, segments.is_empty()))
 }
 
@@ -287,34 +291,17 @@ fn transactional_ids(
             if header.attributes.is_control() {
                 return Ok(());
             }
-            let payload = batch.get(HEADER_LEN..).unwrap_or_default();
-            let plain = plain_records(header, payload, limits::WHOLE_BATCH.len()).map_err(|error| error.to_string())?;
-            for record in Records::new(header, &plain) {
-                let record = record.map_err(|error| error.to_string())?;
-                match transactional_id(record.key.unwrap_or_default(), record.value) {
-                    Ok(Some((id, Some(producer)))) => {
-                        by_id.insert(id.to_owned(), producer.0);
-                    }
-                    Ok(Some((id, None))) => {
-                        by_id.remove(id);
-                    }
-                    Ok(None) | Err(_) => {}
-                }
-            }
-            Ok(())
+            each_record(header, batch, |record| match transactional_id(record.key.unwrap_or_default(), record.value) {
+                Ok(Some((id, Some(producer)))) => _ = by_id.insert(id.to_owned(), producer.0),
+                Ok(Some((id, None))) => _ = by_id.remove(id),
+                Ok(None) | Err(_) => {}
+            })
         });
         is_complete &= done.ok()?;
     }
-    let by_producer = by_id.into_iter().map(|(id, producer)| (producer, id));
-    Some(TransactionalIds {
-        by_producer: by_producer.collect(),
-        complete: is_complete && knows_partition_count(cluster),
-    })
-}
-
-/// Checks whether the metadata has the partition count of `__transaction_state`.
-fn knows_partition_count(cluster: &MirrorClusterFacts) -> bool {
-    cluster.topic(TRANSACTIONS).is_some()
+    let by_producer = by_id.into_iter().map(|(id, producer)| (producer, id)).collect();
+    let knows_partition_count = cluster.topic(TRANSACTIONS).is_some();
+    Some(TransactionalIds { by_producer, complete: is_complete && knows_partition_count })
 }
 
 /// Finds the segment with the first record that is not mirrored yet, in each requested partition that `facts` locates
@@ -326,13 +313,8 @@ pub(crate) fn read_uncopied(
     facts: &mut MirrorClusterFacts,
 ) {
     for (partition, first) in &request.uncopied {
-        let log = facts.log(&partition.topic, partition.partition);
-        // Paths in another host's facts are not valid here.
-        let here = log.filter(|log| log.host == host && !log.dir.is_empty());
-        let Some(dir) = here.map(|log| log.dir.clone()) else {
-            continue;
-        };
-        if let Some((timestamp, bytes)) = segment_of(storage, Path::new(&dir), *first) {
+        let dir = facts.log(&partition.topic, partition.partition).and_then(|log| dir_of(log, host));
+        if let Some((timestamp, bytes)) = dir.and_then(|dir| segment_of(storage, &dir, *first)) {
             let here = facts.uncopied.entry(partition.topic.clone()).or_default();
             let fact = UncopiedFact { offset: *first, timestamp, bytes_behind: Some(bytes) };
             here.insert(partition.partition, fact);
@@ -353,10 +335,8 @@ fn segment_of(storage: &dyn Storage, dir: &Path, offset: Offset) -> Option<(Time
     };
     // The active segment's time index may lack its final entry, so read its last batch too.
     let at_end = || {
-        let manner = ReadOptions::unlimited(true);
-        let mut buffer = WindowBuffer::default();
-        let end = log_end(storage, &dir.join(name), *base, manner, &mut buffer).ok()?;
-        end.newest_timestamp()
+        let end = log_end(storage, &dir.join(name), *base, ReadOptions::unlimited(true), &mut WindowBuffer::default());
+        end.ok()?.newest_timestamp()
     };
     let is_last = at >= bases.len();
     let indexed = in_index();

@@ -56,20 +56,12 @@ pub struct FactsRequest<'a> {
 /// Reads a cluster's facts from the log dirs of this host.
 ///
 /// While the broker is running, reads are limited to 50 MiB/s and leave the page cache as it is. An unreadable
-/// partition becomes a finding.
-///
-/// # Errors
-///
-/// A log dir cannot be listed.
+/// partition becomes a finding, and only a log dir that cannot be listed is an error.
 pub fn read_cluster_facts(storage: &dyn Storage, request: FactsRequest<'_>) -> Result<MirrorClusterFacts, DiskError> {
     read_facts(storage, request, &|_| true, None)
 }
 
 /// Reads only the topics that [`crate::mirror::copied_to`] needs to determine how far mirrors have copied the cluster.
-///
-/// # Errors
-///
-/// A log dir cannot be listed.
 pub(crate) fn read_copied_facts(
     storage: &dyn Storage,
     request: FactsRequest<'_>,
@@ -151,7 +143,7 @@ impl LogDirReader<'_> {
     fn meta_properties(&mut self) {
         let path = self.path.join(META_PROPERTIES);
         let Ok(bytes) = read_whole(self.storage, &path, limits::SMALL_FILE.bytes()) else {
-            return self.finding(path.display().to_string(), "missing, so the cluster of this log dir is unknown");
+            return self.finding(&path, "missing, so the cluster of this log dir is unknown");
         };
         if let Ok(meta) = MetaProperties::parse(&bytes) {
             if let Some(source) = self.facts.sources.first_mut() {
@@ -160,7 +152,7 @@ impl LogDirReader<'_> {
             let known = self.facts.cluster_id.clone();
             if known.is_some() && known != meta.cluster_id {
                 let text = "it belongs to a different cluster than the previous log dirs";
-                self.finding(path.display().to_string(), text);
+                self.finding(&path, text);
             }
             self.facts.cluster_id = known.or(meta.cluster_id);
         }
@@ -172,7 +164,7 @@ impl LogDirReader<'_> {
             match read_metadata_dir(self.storage, &path, None) {
                 Ok(Some(folded)) => self.facts.metadata = Some(metadata(&folded.image)),
                 Ok(None) => {}
-                Err(error) => self.finding(path.display().to_string(), error.message()),
+                Err(error) => self.finding(&path, error.message()),
             }
             return;
         }
@@ -182,7 +174,7 @@ impl LogDirReader<'_> {
         match self.log(&path, partition) {
             Ok(Some(log)) => self.facts.put(&partition.topic, partition.partition, log),
             Ok(None) => {}
-            Err(error) => self.finding(path.display().to_string(), error.message()),
+            Err(error) => self.finding(&path, error.message()),
         }
     }
 
@@ -200,9 +192,7 @@ impl LogDirReader<'_> {
                     bytes += entry.stat.len;
                     segments.push((offset, entry.name));
                 }
-                PartitionFile::Segment { kind: FileKind::TxnIndex, .. } => {
-                    txn_indexes.push(entry.name);
-                }
+                PartitionFile::Segment { kind: FileKind::TxnIndex, .. } => txn_indexes.push(entry.name),
                 _ => {}
             }
         }
@@ -256,32 +246,21 @@ impl LogDirReader<'_> {
             InternalTopic::Groups => overwritten_heads(path, &self.storage.list(path)?),
             _ => BTreeMap::new(),
         };
-        let read = RecordReader {
-            storage: self.storage,
-            manner: self.manner,
-            buffer: self.buffer,
-            records: CommittedRecords::on_disk(aborted, first_dirty),
-            skipped_heads,
-        }
-        .read(path, segments, self.tail, &mut |record| {
+        let records = CommittedRecords::on_disk(aborted, first_dirty);
+        let mut reader =
+            RecordReader { storage: self.storage, manner: self.manner, buffer: self.buffer, records, skipped_heads };
+        let skipped = reader.read(path, segments, self.tail, &mut |record| {
             if record.offset >= start {
                 content.push(record);
             }
         })?;
-        log.log_end_offset = read.log_end_offset.unwrap_or(log.log_start_offset);
-        log.newest_timestamp = read.newest_timestamp;
-        for (file, text) in read.findings {
-            self.finding(path.join(file).display().to_string(), text);
+        log.log_end_offset = reader.records.log_end_offset.unwrap_or(start);
+        log.newest_timestamp = reader.records.newest_timestamp;
+        for (file, text) in skipped {
+            self.finding(&path.join(file), text);
         }
-        if let Some(error) = &content.first_error {
-            let text = format!(
-                "{} of {} records could not be decoded; first error: {error}",
-                content.undecodable, content.records
-            );
-            // A heartbeats topic with other content is an ordinary user topic.
-            if topic != InternalTopic::Heartbeats {
-                self.finding(path.display().to_string(), text);
-            }
+        if let Some(text) = content.decoding_problem() {
+            self.finding(path, text);
         }
         log.content = Some(content);
         Ok(())
@@ -294,19 +273,15 @@ impl LogDirReader<'_> {
         entries.last().map(|entry| entry.epoch)
     }
 
-    fn finding(&mut self, place: String, text: impl Into<String>) {
-        self.facts.findings.push(FactFinding { place, text: text.into() });
+    fn finding(&mut self, path: &Path, text: impl Into<String>) {
+        self.facts.findings.push(FactFinding { place: path.display().to_string(), text: text.into() });
     }
 }
 
 fn metadata(image: &MetadataImage) -> MirrorClusterMetadata {
     let topics = image.topics().map(|(name, topic)| {
-        let replicas = topic
-            .partitions
-            .numbered()
-            .iter()
-            .map(|(partition, state)| (*partition, state.replicas.to_vec()))
-            .collect();
+        let replicas =
+            topic.partitions.numbered().iter().map(|(partition, state)| (*partition, state.replicas.to_vec())).collect();
         let directories = if InternalTopic::of(name).is_some() {
             topic.partitions.numbered().iter().map(|(partition, state)| (*partition, directories(state))).collect()
         } else {
@@ -414,8 +389,7 @@ pub(crate) fn read_commits(
     for (group, known) in facts.groups().unwrap_or_default() {
         for (topic, partitions) in &known.commits {
             for (number, commit) in partitions {
-                let partition = TopicPartition::new(topic, *number);
-                let of_partition = commits.committed.entry(partition).or_default();
+                let of_partition = commits.committed.entry(TopicPartition::new(topic, *number)).or_default();
                 of_partition.insert(group.to_owned(), commit.offset);
             }
         }

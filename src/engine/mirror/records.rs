@@ -9,18 +9,7 @@ use crate::engine::retention::last_position_before;
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::mirror::{CommittedRecords, InternalRecord};
-use crate::terms::{Offset, Timestamp, limits};
-
-/// The result of reading one partition.
-#[derive(Debug, Default)]
-pub(super) struct ReadLog {
-    /// The offset after the last batch.
-    pub(super) log_end_offset: Option<Offset>,
-    /// The timestamp of the last batch.
-    pub(super) newest_timestamp: Option<Timestamp>,
-    /// The file name and a message for each part that was skipped.
-    pub(super) findings: Vec<(String, String)>,
-}
+use crate::terms::{Offset, limits};
 
 /// Reads segments one after the other.
 pub(super) struct RecordReader<'a> {
@@ -36,30 +25,31 @@ impl RecordReader<'_> {
     /// Reads the segments of `dir` in order, and passes each committed record that has a key to `on_record`.
     ///
     /// A corrupt batch is skipped and reported. Bytes that cannot be framed as a batch end their segment. With
-    /// `tail`, only about that many bytes at the end of the log are read.
+    /// `tail`, only about that many bytes at the end of the log are read. Returns the file name and a message for each
+    /// part that was skipped.
     pub(super) fn read(
         &mut self,
         dir: &Path,
         segments: &[(Offset, String)],
         tail: Option<u64>,
         on_record: &mut dyn FnMut(&InternalRecord<'_>),
-    ) -> Result<ReadLog, DiskError> {
-        let mut read = ReadLog::default();
+    ) -> Result<Vec<(String, String)>, DiskError> {
+        let mut findings = vec![];
         let start = tail.and_then(|bytes| self.start_of_tail(dir, segments, bytes));
         let (first, mut position) = start.unwrap_or_default();
         for (base, name) in segments.iter().skip(first) {
             self.records.reaches(*base);
             position = position.max(self.skipped_heads.get(base).copied().unwrap_or(0));
-            self.segment(&dir.join(name), name, position, &mut read, on_record)?;
+            let on_batch: &mut OnBatch<'_> = &mut |framed, batch| self.records.push(framed, batch, on_record);
+            let skipped = each_batch_from(self.storage, &dir.join(name), position, self.manner, self.buffer, on_batch)?;
+            findings.extend(skipped.into_iter().map(|text| (name.clone(), text)));
             position = 0;
         }
-        read.log_end_offset = self.records.log_end_offset();
-        read.newest_timestamp = self.records.newest_timestamp();
         if self.records.dropped() > 0 {
             let text = format!("skipped {} records of open transactions: too many to buffer", self.records.dropped());
-            read.findings.push((dir.display().to_string(), text));
+            findings.push((dir.display().to_string(), text));
         }
-        Ok(read)
+        Ok(findings)
     }
 
     /// Returns the number of the segment and the position of a batch that at least `bytes` follow.
@@ -76,30 +66,9 @@ impl RecordReader<'_> {
         }
         None
     }
-
-    fn segment(
-        &mut self,
-        path: &Path,
-        name: &str,
-        position: u64,
-        read: &mut ReadLog,
-        on_record: &mut dyn FnMut(&InternalRecord<'_>),
-    ) -> Result<(), DiskError> {
-        let records = &mut self.records;
-        let skipped = each_batch_from(self.storage, path, position, self.manner, self.buffer, &mut |framed, batch| {
-            records.push(framed, batch, on_record)
-        })?;
-        let named = skipped.into_iter().map(|text| (name.to_owned(), text));
-        read.findings.extend(named);
-        Ok(())
-    }
 }
 
 /// Returns the base offset, file name and length of each segment in a partition directory, in offset order.
-///
-/// # Errors
-///
-/// The directory cannot be listed.
 pub(in crate::engine) fn segments_in(
     storage: &dyn Storage,
     dir: &Path,
@@ -121,10 +90,6 @@ pub(super) type OnBatch<'a> = dyn FnMut(Frame, &[u8]) -> Result<(), String> + 'a
 /// Passes each batch of the segment at `path` to `on_batch`, and returns a message for each part that was skipped.
 ///
 /// A batch that `on_batch` rejects is skipped. Bytes that cannot be framed as a batch end the segment.
-///
-/// # Errors
-///
-/// The file cannot be read.
 pub(in crate::engine) fn each_batch(
     storage: &dyn Storage,
     path: &Path,

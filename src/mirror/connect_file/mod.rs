@@ -68,8 +68,7 @@ pub struct ConnectFileError {
 
 impl ConnectFileError {
     fn new(line: usize, cause: impl Into<String>) -> Self {
-        let cause = cause.into();
-        Self { line, cause }
+        Self { line, cause: cause.into() }
     }
 }
 
@@ -138,10 +137,8 @@ impl Found {
                     self.add_document(&document)?;
                 }
             } else if part.text.contains("{\"") || part.text.trim_end().ends_with('{') {
-                return Err(ConnectFileError::new(
-                    part.line,
-                    "the JSON object that starts here is incomplete or malformed",
-                ));
+                let cause = "the JSON object that starts here is incomplete or malformed";
+                return Err(ConnectFileError::new(part.line, cause));
             }
         }
         Ok(())
@@ -248,11 +245,8 @@ impl Found {
             }
         }
         let entries = file.into_iter().map(|(key, (value, line))| Property { key, value, line });
-        Ok(ConnectFile {
-            properties: Properties { entries: entries.collect() },
-            version: self.version,
-            halted: self.halted,
-        })
+        let properties = Properties { entries: entries.collect() };
+        Ok(ConnectFile { properties, version: self.version, halted: self.halted })
     }
 
     /// Merges the settings of a flow's connectors. Each key comes from the connector that reads it.

@@ -54,8 +54,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
 
 fn place(rules: &Rules<'_>, flow: &Flow, key: &str) -> Option<String> {
     let line = flow.config.get(key)?.line?;
-    let file = rules.facts.properties.as_ref()?;
-    Some(format!("{}:{line}", file.file))
+    Some(rules.facts.properties.as_ref()?.place(line))
 }
 
 /// Reports filter patterns that do not compile, are split at a comma, or name only the prefix of a topic.
@@ -68,22 +67,14 @@ fn patterns(rules: &mut Rules<'_>, flow: &Flow) {
     ] {
         let at = place(rules, flow, key);
         if let Err(error) = pattern {
-            let text = format!(
-                "{key}: {error}. Either the connector fails, or krescue cannot determine what it \
-                 matches."
-            );
+            let text = format!("{key}: {error}. Either the connector fails, or krescue cannot determine what it matches.");
             rules.add_for_flow("E-RE-SYNTAX", flow, at.clone(), text, "Fix the pattern, using Java regex syntax.");
         }
         let raw = flow.value(key).unwrap_or_default();
         if raw.contains('{') && raw.split(',').any(|part| part.contains('{') && !part.contains('}')) {
             let text = format!("{key}: the list is split at the comma inside {{m,n}}.");
-            rules.add_for_flow(
-                "W-RE-COMMA",
-                flow,
-                at.clone(),
-                text,
-                "Write the pattern without a comma, such as [0-9][0-9]?",
-            );
+            let next = "Write the pattern without a comma, such as [0-9][0-9]?";
+            rules.add_for_flow("W-RE-COMMA", flow, at.clone(), text, next);
         }
         if key != "topics" {
             continue;
@@ -114,14 +105,8 @@ fn separators(rules: &mut Rules<'_>, flow: &Flow) {
     let at = place(rules, flow, "replication.policy.separator");
     if separator.is_empty() {
         let text = "The separator is empty, so the alias cannot be separated from the topic name.";
-        rules.add_for_flow(
-            "E-SEP-EMPTY",
-            flow,
-            at,
-            text,
-            "Set replication.policy.separator to a string that no alias contains.",
-        );
-        return;
+        let next = "Set replication.policy.separator to a string that no alias contains.";
+        return rules.add_for_flow("E-SEP-EMPTY", flow, at, text, next);
     }
     if separator.trim() != separator {
         let text = format!("The separator \"{separator}\" contains spaces, which topic names do not allow.");
@@ -170,33 +155,19 @@ fn numbers(rules: &mut Rules<'_>, flow: &Flow) {
     if flow.bool("sync.group.offsets.enabled", false) == Some(false) {
         let text = "Group offsets are not synced to the target. After a failover, each group starts \
              according to auto.offset.reset.";
-        rules.add_for_flow(
-            "I-NOSYNC",
-            flow,
-            None,
-            text,
-            format!(
-                "Set {}, or use {}.",
-                setting(flow, "sync.group.offsets.enabled", true),
-                CommandLine::mirror_failover()
-            ),
-        );
+        let change = setting(flow, "sync.group.offsets.enabled", true);
+        let next = format!("Set {change}, or use {}.", CommandLine::mirror_failover());
+        rules.add_for_flow("I-NOSYNC", flow, None, text, next);
     }
     if flow.syncs_location == SyncsLocation::Source {
         let text = "The offset syncs are stored on the source and are lost with it. Checkpoints remain.";
-        rules.add_for_flow(
-            "W-LOC",
-            flow,
-            None,
-            text,
-            format!("For disaster recovery, set {}.", setting(flow, "offset-syncs.topic.location", "target")),
-        );
+        let next = format!("For disaster recovery, set {}.", setting(flow, "offset-syncs.topic.location", "target"));
+        rules.add_for_flow("W-LOC", flow, None, text, next);
     }
-    let isolation = flow.value("source.consumer.isolation.level");
+    let key = "source.consumer.isolation.level";
     let eos = flow.value("target.cluster.exactly.once.source.support").unwrap_or_default();
-    if eos.eq_ignore_ascii_case("enabled") && isolation != Some("read_committed") {
+    if eos.eq_ignore_ascii_case("enabled") && flow.value(key) != Some("read_committed") {
         let text = "Records of aborted transactions are copied, even with exactly-once.";
-        let key = "source.consumer.isolation.level";
         let next = format!("Set {}.", setting(flow, key, "read_committed"));
         rules.add_for_flow("W-EOS-ISO", flow, None, text, next);
     }
@@ -220,10 +191,8 @@ fn version(rules: &mut Rules<'_>, flow: &Flow) {
             rules.add_for_flow("W-VER", flow, None, text, next);
         }
         VersionSource::Assumed => {
-            rules.skip(
-                &["W-VER"],
-                "MirrorMaker 2's version (--mm2-version): before 3.7, groups may skip or replay records",
-            );
+            let missing = "MirrorMaker 2's version (--mm2-version): before 3.7, groups may skip or replay records";
+            rules.skip(&["W-VER"], missing);
         }
     }
 }
@@ -237,8 +206,8 @@ fn drift(rules: &mut Rules<'_>, flow: &Flow) {
         let missing = format!("mm2-configs.{}.internal on {}", flow.name.source, flow.name.target);
         return rules.skip(&["W-CONF-DRIFT"], missing);
     };
-    let in_force = flows_of_connectors(target, flow.version);
-    let Some(other) = in_force.iter().find(|active| active.name == flow.name) else {
+    let stored = flows_of_connectors(target, flow.version);
+    let Some(other) = stored.iter().find(|active| active.name == flow.name) else {
         return;
     };
     for key in [
@@ -253,23 +222,17 @@ fn drift(rules: &mut Rules<'_>, flow: &Flow) {
         "offset.lag.max",
         "sync.group.offsets.enabled",
     ] {
-        let file = flow.value(key);
-        let force = other.value(key);
-        if file != force {
-            let word = |value: Option<&str>| value.map_or_else(|| "not set".to_owned(), |text| format!("\"{text}\""));
-            let at = place(rules, flow, key);
-            let text = format!("{key} is {} in the file but {} in effect.", word(file), word(force));
-            rules.add_for_flow(
-                "W-CONF-DRIFT",
-                flow,
-                at,
-                text,
-                if Deployment::of(flow).is_connect() {
-                    "Apply the file to the Connect cluster, or export the running configuration again."
-                } else {
-                    "Restart MirrorMaker 2, and check for a second process that uses another file."
-                },
-            );
+        let in_file = flow.value(key);
+        let in_effect = other.value(key);
+        if in_file != in_effect {
+            let shown = |value: Option<&str>| value.map_or_else(|| "not set".to_owned(), |text| format!("\"{text}\""));
+            let text = format!("{key} is {} in the file but {} in effect.", shown(in_file), shown(in_effect));
+            let next = if Deployment::of(flow).is_connect() {
+                "Apply the file to the Connect cluster, or export the running configuration again."
+            } else {
+                "Restart MirrorMaker 2, and check for a second process that uses another file."
+            };
+            rules.add_for_flow("W-CONF-DRIFT", flow, place(rules, flow, key), text, next);
         }
     }
 }
@@ -278,25 +241,16 @@ fn drift(rules: &mut Rules<'_>, flow: &Flow) {
 fn pairs(rules: &mut Rules<'_>) {
     let flows: BTreeMap<&FlowName, &Flow> = rules.active().map(|flow| (&flow.name, flow)).collect();
     let all: Vec<&Flow> = flows.values().copied().collect();
-    let mixed = all.windows(2).find(|pair| match pair {
-        [a, b] => {
-            let class = |flow: &Flow| std::mem::discriminant(&flow.policy.class);
-            a.policy.separator != b.policy.separator || class(a) != class(b)
-        }
-        _ => false,
-    });
+    let class = |flow: &Flow| std::mem::discriminant(&flow.policy.class);
+    let mixed = all.array_windows().find(|[a, b]| a.policy.separator != b.policy.separator || class(a) != class(b));
     if let Some([a, b]) = mixed {
         let text = format!("{} and {} use different topic naming policies, so cycles go undetected.", a.name, b.name);
-        rules.add(
-            "W-POLICY-MIX",
-            None,
-            text,
-            if Deployment::of(a).is_connect() {
-                "Give all connectors the same replication.policy.* settings."
-            } else {
-                "Set replication.policy.* once, at the top level."
-            },
-        );
+        let next = if Deployment::of(a).is_connect() {
+            "Give all connectors the same replication.policy.* settings."
+        } else {
+            "Set replication.policy.* once, at the top level."
+        };
+        rules.add("W-POLICY-MIX", None, text, next);
     }
     for flow in all {
         if flow.name.source >= flow.name.target {
@@ -306,29 +260,16 @@ fn pairs(rules: &mut Rules<'_>) {
         let Some(back) = flows.get(&back) else {
             continue;
         };
+        let both = format!("{} and {}", flow.name, back.name);
         if flow.policy.keeps_names() && back.policy.keeps_names() && may_take_the_same(rules, flow, back) {
-            let text = format!(
-                "{} and {} both keep topic names, so they copy each other's records in an endless \
-                 loop.",
-                flow.name, back.name
-            );
-            rules.add_for_flow(
-                "E-LOOP-IDENTITY",
-                flow,
-                None,
-                text,
-                "Mirror different topics in each direction, or use the default policy.",
-            );
+            let text = format!("{both} both keep topic names, so they copy each other's records in an endless loop.");
+            let next = "Mirror different topics in each direction, or use the default policy.";
+            rules.add_for_flow("E-LOOP-IDENTITY", flow, None, text, next);
         }
         if flow.syncs_location != back.syncs_location {
-            let text = format!("{} and {} write their offset syncs to the same topic.", flow.name, back.name);
-            rules.add_for_flow(
-                "W-SYNCS-SHARED",
-                flow,
-                None,
-                text,
-                "Set offset-syncs.topic.location to the same value for both.",
-            );
+            let text = format!("{both} write their offset syncs to the same topic.");
+            let next = "Set offset-syncs.topic.location to the same value for both.";
+            rules.add_for_flow("W-SYNCS-SHARED", flow, None, text, next);
         }
     }
 }
@@ -378,12 +319,8 @@ fn shared_copies(rules: &mut Rules<'_>) {
              be translated.",
             names.join(" and ")
         );
-        rules.add(
-            "E-REMOTE-SHARED",
-            Some(format!("{first} on {target}")),
-            text,
-            "Mirror different topics, or use a policy that adds the source alias to topic names.",
-        );
+        let next = "Mirror different topics, or use a policy that adds the source alias to topic names.";
+        rules.add("E-REMOTE-SHARED", Some(format!("{first} on {target}")), text, next);
     }
     let keeping_names: Vec<&Flow> = rules.active().filter(|flow| flow.policy.keeps_names()).collect();
     for flow in &keeping_names {
@@ -391,8 +328,7 @@ fn shared_copies(rules: &mut Rules<'_>) {
             .iter()
             .any(|other| other.name.target == flow.name.target && other.name.source != flow.name.source);
         if beside && rules.cluster(&flow.name.source).is_none() {
-            let missing = format!("the topics of {} (pass its log dirs)", flow.name.source);
-            rules.skip(&["E-REMOTE-SHARED"], missing);
+            rules.skip_without_topics(&["E-REMOTE-SHARED"], &flow.name.source);
         }
     }
 }
@@ -420,9 +356,8 @@ fn same_cluster(rules: &mut Rules<'_>) {
         let mut address = split_list(&property.value);
         address.sort();
         if let Some(other) = by_address.insert(address, alias.clone()) {
-            let place = Some(format!("{}:{}", file.file, property.line));
             let text = format!("The clusters {other} and {alias} have the same bootstrap.servers.");
-            rules.add("E-SAME-CLUSTER", place, text, "List each cluster only once.");
+            rules.add("E-SAME-CLUSTER", Some(file.place(property.line)), text, "List each cluster only once.");
         }
     }
 }
@@ -434,27 +369,20 @@ fn replication_factors(rules: &mut Rules<'_>, flow: &Flow) {
         let missing = format!("the configuration of {} (pass --mm2 FILE)", flow.name);
         return rules.skip(&["E-RF"], missing);
     }
-    let syncs_on = flow.offset_syncs_topic().0.to_owned();
-    let of_flow = |key| flow.number(key, if key == "replication.factor" { 2 } else { 3 });
-    let mut factors: Vec<(&str, Option<i64>, &str)> = [
-        ("replication.factor", target.as_str()),
-        ("checkpoints.topic.replication.factor", target),
-        ("heartbeats.topic.replication.factor", target),
-        ("offset-syncs.topic.replication.factor", &syncs_on),
-    ]
-    .map(|(key, alias)| (key, of_flow(key), alias))
-    .to_vec();
-    factors.retain(|(key, ..)| match *key {
-        "checkpoints.topic.replication.factor" => flow.emits_checkpoints(),
-        "heartbeats.topic.replication.factor" => flow.emits_heartbeats(),
-        _ => true,
-    });
+    let of_flow = |key: &'static str, default, alias| (key, flow.number(key, default), alias);
+    let mut factors = vec![of_flow("replication.factor", 2, target.as_str())];
+    if flow.emits_checkpoints() {
+        factors.push(of_flow("checkpoints.topic.replication.factor", 3, target));
+    }
+    if flow.emits_heartbeats() {
+        factors.push(of_flow("heartbeats.topic.replication.factor", 3, target));
+    }
+    factors.push(of_flow("offset-syncs.topic.replication.factor", 3, flow.offset_syncs_topic().0));
     // Connect's own topics take the cluster's keys or the top-level ones. Without the file their settings are unknown.
     if let Some(file) = &rules.facts.properties {
         for key in WORKER_FACTORS {
-            let value = file.get(&format!("{target}.{key}")).or_else(|| file.get(key));
-            let factor = value.map_or(Some(3), |property| property.value.trim().parse().ok());
-            factors.push((key, factor, target));
+            let value = file.value(&format!("{target}.{key}")).or_else(|| file.value(key));
+            factors.push((key, value.map_or(Some(3), |value| value.parse().ok()), target));
         }
     }
     for (key, factor, alias) in factors {
@@ -474,12 +402,8 @@ fn replication_factors(rules: &mut Rules<'_>, flow: &Flow) {
                 counted(brokers, "broker")
             );
             let next = match (Deployment::of(flow), WORKER_FACTORS.contains(&key)) {
-                (Deployment::Strimzi, true) => {
-                    format!("Set {key}: {brokers} in the config of the cluster {target}.")
-                }
-                (Deployment::Strimzi | Deployment::Connect, false) => {
-                    format!("Set {}.", setting(flow, key, brokers))
-                }
+                (Deployment::Strimzi, true) => format!("Set {key}: {brokers} in the config of the cluster {target}."),
+                (Deployment::Strimzi | Deployment::Connect, false) => format!("Set {}.", setting(flow, key, brokers)),
                 _ => format!("Set {key} = {brokers} or less."),
             };
             rules.add_for_flow("E-RF", flow, at, text, next);
@@ -499,73 +423,51 @@ fn connector_agreement(rules: &mut Rules<'_>) {
             continue;
         };
         if let Some(checkpoint) = MirrorConnector::Checkpoint.view(rules.facts, flow) {
+            let pair = ConnectorPair { source: &source, connector: MirrorConnector::Checkpoint, other: &checkpoint };
             let effect = "Checkpoints and group sync use topic names that the source connector does not write";
-            policy_agreement(rules, POLICY_SPLIT, &source, MirrorConnector::Checkpoint, &checkpoint, effect);
-            syncs_location_agreement(rules, &source, &checkpoint);
+            pair.check_policy(rules, POLICY_SPLIT, effect);
+            if source.syncs_location != checkpoint.syncs_location {
+                let effect = "The checkpoint connector reads offset syncs on the wrong cluster";
+                pair.report(rules, "E-SYNCS-SPLIT", "offset-syncs.topic.location", "source", effect);
+            }
         }
         if let Some(heartbeat) = MirrorConnector::Heartbeat.view(rules.facts, flow) {
-            let effect = "This matters only if a policy renames the heartbeats topic";
-            policy_agreement(rules, "I-POLICY-SPLIT", &source, MirrorConnector::Heartbeat, &heartbeat, effect);
+            let pair = ConnectorPair { source: &source, connector: MirrorConnector::Heartbeat, other: &heartbeat };
+            pair.check_policy(rules, "I-POLICY-SPLIT", "This matters only if a policy renames the heartbeats topic");
         }
     }
 }
 
-fn policy_agreement(
-    rules: &mut Rules<'_>,
-    code: &'static str,
-    source: &Flow,
+/// One flow, as its source connector and as the `other` connector are configured.
+struct ConnectorPair<'a> {
+    source: &'a Flow,
     connector: MirrorConnector,
-    other: &Flow,
-    effect: &str,
-) {
-    let ours = &source.policy;
-    let theirs = &other.policy;
-    let (key, default) = if ours.class != theirs.class {
-        ("replication.policy.class", "DefaultReplicationPolicy")
-    } else if ours.separator != theirs.separator {
-        ("replication.policy.separator", ".")
-    } else if ours.internal_separator != theirs.internal_separator {
-        ("replication.policy.internal.topic.separator.enabled", "true")
-    } else {
-        return;
-    };
-    let difference = difference(key, default, source, connector, other);
-    rules.add_for_flow(
-        code,
-        source,
-        Some(connector.class().to_owned()),
-        format!("{difference}. {effect}"),
-        format!("Give {} the same {key} as the source connector.", connector.class()),
-    );
+    other: &'a Flow,
 }
 
-fn syncs_location_agreement(rules: &mut Rules<'_>, source: &Flow, checkpoint: &Flow) {
-    if source.syncs_location == checkpoint.syncs_location {
-        return;
+impl ConnectorPair<'_> {
+    fn check_policy(&self, rules: &mut Rules<'_>, code: &'static str, effect: &str) {
+        let ours = &self.source.policy;
+        let theirs = &self.other.policy;
+        if ours.class != theirs.class {
+            self.report(rules, code, "replication.policy.class", "DefaultReplicationPolicy", effect);
+        } else if ours.separator != theirs.separator {
+            self.report(rules, code, "replication.policy.separator", ".", effect);
+        } else if ours.internal_separator != theirs.internal_separator {
+            self.report(rules, code, "replication.policy.internal.topic.separator.enabled", "true", effect);
+        }
     }
-    let key = "offset-syncs.topic.location";
-    let connector = MirrorConnector::Checkpoint;
-    let difference = difference(key, "source", source, connector, checkpoint);
-    rules.add_for_flow(
-        "E-SYNCS-SPLIT",
-        source,
-        Some(connector.class().to_owned()),
-        format!("{difference}. The checkpoint connector reads offset syncs on the wrong cluster"),
-        format!("Give {} the same {key} as the source connector.", connector.class()),
-    );
-}
 
-/// Describes the values of `key` in the source connector and in another one.
-fn difference(key: &str, default: &str, source: &Flow, connector: MirrorConnector, other: &Flow) -> String {
-    let shown = |flow: &Flow| match flow.config.get(key) {
-        Some(set) => format!("{:?}", set.value),
-        None => format!("{default:?} (the default)"),
-    };
-    format!(
-        "{key} is {} in {} and {} in {}",
-        shown(source),
-        MirrorConnector::Source.class(),
-        shown(other),
-        connector.class()
-    )
+    /// Reports that the connectors have different values of `key`.
+    fn report(&self, rules: &mut Rules<'_>, code: &'static str, key: &str, default: &str, effect: &str) {
+        let shown = |flow: &Flow| match flow.config.get(key) {
+            Some(set) => format!("{:?}", set.value),
+            None => format!("{default:?} (the default)"),
+        };
+        let class = self.connector.class();
+        let of_source = format!("{} in {}", shown(self.source), MirrorConnector::Source.class());
+        let text = format!("{key} is {of_source} and {} in {class}. {effect}", shown(self.other));
+        let next = format!("Give {class} the same {key} as the source connector.");
+        rules.add_for_flow(code, self.source, Some(class.to_owned()), text, next);
+    }
 }

@@ -1,14 +1,14 @@
 //! Lint rules for MirrorMaker 2's copying itself: lost records, recreated topics, other writers, failed tasks, and
 //! records that are large enough to make a task fail. A *sync* pairs a record's offsets on the source and the target.
 
-use super::Rules;
+use super::{NEXT_AFTER_OTHER_WRITER, NEXT_AFTER_RECOPY, Rules};
 use crate::format::quantity::counted;
 use crate::mirror::connect_file::oversized_record;
 use crate::mirror::content::{InternalTopic, StatusFact};
 use crate::mirror::deployment::{Deployment, setting};
 use crate::mirror::flow::Flow;
 use crate::mirror::lag::{PartitionLag, flow_status};
-use crate::mirror::syncs::{PartitionSyncs, SyncEventKind, SyncPair};
+use crate::mirror::syncs::{PartitionSyncs, SyncEvent, SyncEventKind, SyncPair};
 use crate::mirror::translate::partition_syncs;
 use crate::terms::shell;
 
@@ -33,10 +33,8 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
             rules.skip(&["W-REBUILT", "W-PARTS", "W-FOREIGN-ARITH"], format!("the log dirs of {}", flow.name.target));
         }
         if rules.cluster(&flow.name.source).is_none() {
-            rules.skip(
-                &["E-PURGED", "W-RECREATED", "W-PARTS", "W-MAXREQ"],
-                format!("the log dirs of {}", flow.name.source),
-            );
+            let missing = format!("the log dirs of {}", flow.name.source);
+            rules.skip(&["E-PURGED", "W-RECREATED", "W-PARTS", "W-MAXREQ"], missing);
         }
         let (alias, topic) = flow.offset_syncs_topic();
         if rules.cluster(alias).and_then(|cluster| cluster.offset_syncs(&topic)).is_none() {
@@ -56,10 +54,6 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
     }
 }
 
-fn at(lag: &PartitionLag) -> String {
-    format!("{}-{}", lag.topic, lag.partition)
-}
-
 /// Compares the last copied offset with the ends of both logs, to find recreated topics and records that expired.
 fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
     let copied = lag.position.max(lag.last_sync.map(|pair| pair.upstream));
@@ -70,7 +64,7 @@ fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
                 "The source topic was recreated and is copied again from its start: offset {copied} \
                  was copied, but the source ends at {end}."
             );
-            rules.add_for_flow("W-RECREATED", flow, Some(at(lag)), text, NEXT_AFTER_RECREATION);
+            rules.add_for_flow("W-RECREATED", flow, Some(lag.name()), text, NEXT_AFTER_RECREATION);
         } else if copied.0 + 1 < start.0 {
             let lost = start.0 - copied.0 - 1;
             let text = format!(
@@ -79,7 +73,7 @@ fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
                 copied.0 + 1,
                 start.0 - 1
             );
-            rules.add_for_flow("E-PURGED", flow, Some(at(lag)), text, NEXT_AFTER_EXPIRY);
+            rules.add_for_flow("E-PURGED", flow, Some(lag.name()), text, NEXT_AFTER_EXPIRY);
         }
     }
     if let (Some(position), Some((_, end)), Some(pair)) = (lag.position, lag.target, lag.last_sync)
@@ -90,46 +84,31 @@ fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
             "The target topic was recreated, and its lost records are not copied again: offset \
              {position} counts as copied, but the target ends at {end}."
         );
-        rules.add_for_flow("W-REBUILT", flow, Some(at(lag)), text, NEXT_AFTER_REBUILD);
+        rules.add_for_flow("W-REBUILT", flow, Some(lag.name()), text, NEXT_AFTER_REBUILD);
     }
 }
 
 /// Reports the anomalies between consecutive offset syncs, such as an offset that went back or jumped ahead.
 fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &PartitionSyncs) {
     for event in &syncs.events {
-        let before = event.before;
-        let after = event.after;
+        let SyncEvent { before, after, .. } = *event;
         let pairs =
             format!("syncs ({},{}) then ({},{})", before.upstream, before.downstream, after.upstream, after.downstream);
         let up = after.upstream.0 - before.upstream.0;
         match event.kind {
             SyncEventKind::DownstreamReset => {
-                let text = format!(
-                    "The target was truncated or recreated, so checkpoints past its end are \
-                     wrong: {pairs}."
-                );
-                rules.add_for_flow(
-                    "W-DOWN-RESET",
-                    flow,
-                    Some(at(lag)),
-                    text,
-                    "Compare both partitions. Records that the target lost are not copied again.",
-                );
+                let text = format!("The target was truncated or recreated, so checkpoints past its end are wrong: {pairs}.");
+                let next = "Compare both partitions. Records that the target lost are not copied again.";
+                rules.add_for_flow("W-DOWN-RESET", flow, Some(lag.name()), text, next);
                 rebuilt(rules, flow, lag, &pairs, after);
             }
             SyncEventKind::UpstreamRewind if after.upstream.0 == 0 && before.upstream.0 > 0 => {
                 let text = format!("The source was recreated and copied from its start: {pairs}.");
-                rules.add_for_flow("W-RECREATED", flow, Some(at(lag)), text, NEXT_AFTER_RECREATION);
+                rules.add_for_flow("W-RECREATED", flow, Some(lag.name()), text, NEXT_AFTER_RECREATION);
             }
             SyncEventKind::UpstreamRewind => {
                 let text = format!("A task restarted and copied records again: {pairs}.");
-                rules.add_for_flow(
-                    "I-RECOPY",
-                    flow,
-                    Some(at(lag)),
-                    text,
-                    "Make sure that consumers on the target can handle duplicates.",
-                );
+                rules.add_for_flow("I-RECOPY", flow, Some(lag.name()), text, NEXT_AFTER_RECOPY);
             }
             SyncEventKind::Gap => {
                 let source = rules.cluster(&flow.name.source);
@@ -143,7 +122,7 @@ fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partit
                          unless they are transaction markers.",
                         up - 1
                     );
-                    rules.add_for_flow("W-GAP", flow, Some(at(lag)), text, NEXT_AFTER_EXPIRY);
+                    rules.add_for_flow("W-GAP", flow, Some(lag.name()), text, NEXT_AFTER_EXPIRY);
                 }
             }
             // The rules in `other_writers` report an excess together with its writer.
@@ -163,7 +142,7 @@ fn rebuilt(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, pairs: &str, 
         "The target was recreated and lacks {missing} offsets that the source still has and that \
          count as copied: {pairs}."
     );
-    rules.add_for_flow("W-REBUILT", flow, Some(at(lag)), text, NEXT_AFTER_REBUILD);
+    rules.add_for_flow("W-REBUILT", flow, Some(lag.name()), text, NEXT_AFTER_REBUILD);
 }
 
 /// Reports more records after the last sync on the target than on the source. A restart cannot explain them: it would
@@ -181,13 +160,7 @@ fn tail(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partitio
              but {up} on the source.",
             lag.remote_topic.as_deref().unwrap_or("it")
         );
-        rules.add_for_flow(
-            "W-FOREIGN-ARITH",
-            flow,
-            Some(at(lag)),
-            text,
-            "Find the producer and revoke its write access. Translated offsets there skip records.",
-        );
+        rules.add_for_flow("W-FOREIGN-ARITH", flow, Some(lag.name()), text, NEXT_AFTER_OTHER_WRITER);
     }
 }
 
@@ -199,28 +172,19 @@ fn partitions(rules: &mut Rules<'_>, flow: &Flow) {
         let Some(remote) = flow.copy_of(topic) else {
             continue;
         };
-        let counts = [source.partitions(topic).len(), target.partitions(&remote).len()];
-        let text = match counts {
-            [_, 0] => format!("Topic {remote} does not exist on {}.", flow.name.target),
-            [from, to] if to < from => {
-                format!("The source topic has {from} partitions, but {remote} has {to}.")
-            }
-            [from, to] if to > from => {
-                format!(
-                    "Partitions were added on the target: {remote} has {to}, but the source topic \
-                     has {from}."
-                )
-            }
-            _ => continue,
+        let from = source.partitions(topic).len();
+        let to = target.partitions(&remote).len();
+        let text = if to == 0 {
+            format!("Topic {remote} does not exist on {}.", flow.name.target)
+        } else if to < from {
+            format!("The source topic has {from} partitions, but {remote} has {to}.")
+        } else if to > from {
+            format!("Partitions were added on the target: {remote} has {to}, but the source topic has {from}.")
+        } else {
+            continue;
         };
-        rules.add_for_flow(
-            "W-PARTS",
-            flow,
-            Some(topic.to_owned()),
-            text,
-            "Wait for refresh.topics.interval.seconds. If the difference remains, check the \
-             source connector.",
-        );
+        let next = "Wait for refresh.topics.interval.seconds. If the difference remains, check the source connector.";
+        rules.add_for_flow("W-PARTS", flow, Some(topic.to_owned()), text, next);
     }
 }
 
@@ -235,19 +199,16 @@ fn internal_policies(rules: &mut Rules<'_>, flow: &Flow) {
         };
         if cluster.topic(&topic).is_none() {
             let text = format!("Topic {topic} does not exist on {alias}. Without it, no group offsets are translated.");
-            rules.add_for_flow(
-                "W-CP-GONE",
-                flow,
-                Some(topic),
-                text,
-                format!("To recreate it as a compacted topic, {}.", Deployment::of(flow).restart()),
-            );
+            let next = format!("To recreate it as a compacted topic, {}.", Deployment::of(flow).restart());
+            rules.add_for_flow("W-CP-GONE", flow, Some(topic), text, next);
         } else if cluster.topic_config(&topic, "cleanup.policy") != Some("compact") {
-            let text = format!(
-                "Topic {topic} on {alias} is not compacted, so its records expire. A broker \
-                 auto-created it."
+            let text = format!("Topic {topic} on {alias} is not compacted, so its records expire. A broker auto-created it.");
+            let next = format!(
+                "Run kafka-configs.sh --bootstrap-server HOST:PORT --alter --entity-type topics {} \
+                 --add-config cleanup.policy=compact",
+                shell::quote_option("--entity-name", &topic)
             );
-            rules.add_for_flow("W-INT-POLICY", flow, Some(topic.clone()), text, format!("Run kafka-configs.sh --bootstrap-server HOST:PORT --alter --entity-type topics {topic} --add-config cleanup.policy=compact", topic = shell::quote_option("--entity-name", &topic)));
+            rules.add_for_flow("W-INT-POLICY", flow, Some(topic), text, next);
         }
     }
 }
@@ -267,22 +228,18 @@ fn failed_tasks(rules: &mut Rules<'_>, flow: &Flow, tasks: &[StatusFact]) {
             ),
             None => (status.connector.clone(), format!("The connector failed: {cause}")),
         };
-        let next = match oversized_record(cause) {
+        let mut next = match oversized_record(cause) {
             Some(bytes) => {
                 let accepted = large_topics(rules, flow).into_iter().map(|(_, size)| size);
                 let size = accepted.fold(bytes, i64::max);
                 format!("Set {}, then {restart}.", setting(flow, OVERRIDE_SIZE_KEY, size))
             }
-            None => {
-                format!("Fix the cause, then {restart}. A bad record would stop the task again.")
-            }
+            None => format!("Fix the cause, then {restart}. A bad record would stop the task again."),
         };
         // A status from a file has no time.
-        let next = if status.timestamp.0 < 0 {
-            format!("{next} This state is from the given file, so export that again afterward.")
-        } else {
-            next
-        };
+        if status.timestamp.0 < 0 {
+            next.push_str(" This state is from the given file, so export that again afterward.");
+        }
         rules.add_for_flow("E-TASK-FAILED", flow, Some(place), text, next);
     }
 }
@@ -290,15 +247,12 @@ fn failed_tasks(rules: &mut Rules<'_>, flow: &Flow, tasks: &[StatusFact]) {
 fn request_sizes(rules: &mut Rules<'_>, flow: &Flow) {
     let sent = request_size(rules, flow);
     let topics = large_topics(rules, flow);
-    let is_connect = Deployment::of(flow).is_connect();
-    let caveat = match (flow.value(OVERRIDE_SIZE_KEY), flow.value(TARGET_SIZE_KEY)) {
-        (None, Some(_)) if is_connect => format!(" {TARGET_SIZE_KEY} has no effect in Connect."),
-        _ => String::new(),
-    };
-    let unless = if is_connect && flow.value(OVERRIDE_SIZE_KEY).is_none() {
-        ", unless the worker sets producer.max.request.size"
+    let depends_on_worker = Deployment::of(flow).is_connect() && flow.value(OVERRIDE_SIZE_KEY).is_none();
+    let unless = if depends_on_worker { ", unless the worker sets producer.max.request.size" } else { "" };
+    let caveat = if depends_on_worker && flow.value(TARGET_SIZE_KEY).is_some() {
+        format!(" {TARGET_SIZE_KEY} has no effect in Connect.")
     } else {
-        ""
+        String::new()
     };
     let largest = topics.iter().map(|(_, size)| *size).fold(sent, i64::max);
     for (topic, size) in topics.into_iter().filter(|(_, size)| *size > sent) {
@@ -315,9 +269,7 @@ fn request_sizes(rules: &mut Rules<'_>, flow: &Flow) {
 fn request_size(rules: &Rules<'_>, flow: &Flow) -> i64 {
     // A dedicated MirrorMaker 2 passes the keys of a cluster to its worker too, but not those of a flow.
     let of_worker = match (Deployment::of(flow), &rules.facts.properties) {
-        (Deployment::Dedicated, Some(file)) => {
-            file.get(&format!("{}.producer.max.request.size", flow.name.target)).map(|property| property.value.trim())
-        }
+        (Deployment::Dedicated, Some(file)) => file.value(&format!("{}.producer.max.request.size", flow.name.target)),
         (Deployment::Dedicated, None) => flow.value(TARGET_SIZE_KEY),
         _ => None,
     };

@@ -5,11 +5,14 @@ use std::collections::BTreeMap;
 
 use super::Rules;
 use crate::format::quantity::{counted, short_list};
+use crate::mirror::content::GroupFacts;
 use crate::mirror::deployment::Deployment;
-use crate::mirror::facts::{GROUPS_TOPIC, MirrorClusterFacts};
+use crate::mirror::facts::GROUPS_TOPIC;
 use crate::mirror::failover::{PositionNote, failover_positions};
 use crate::mirror::filter::FilterResult;
 use crate::mirror::flow::Flow;
+use crate::mirror::lag::worker_count;
+use crate::mirror::properties::MirrorProperties;
 use crate::mirror::syncs::Translated;
 use crate::mirror::translate::{Translation, TranslationReason, is_consumer_group, translations};
 use crate::terms::CommandLine;
@@ -19,41 +22,27 @@ const MAX_LISTED: usize = 4;
 
 pub(super) fn apply(rules: &mut Rules<'_>) {
     for flow in rules.active() {
-        let source = rules.cluster(&flow.name.source).and_then(MirrorClusterFacts::groups);
+        let missing = |alias: &str| format!("the groups of {alias} (pass log dirs with {GROUPS_TOPIC})");
         if !flow.emits_checkpoints() {
-            rules.add_for_flow(
-                "I-CP-OFF",
-                flow,
-                None,
-                "The flow writes no checkpoints, so MirrorMaker 2 does not translate group \
-                 offsets.",
-                "If groups must fail over, run a MirrorCheckpointConnector with \
-                 emit.checkpoints.enabled=true.",
-            );
-        } else if source.is_some() {
-            left_out(rules, flow);
+            let text = "The flow writes no checkpoints, so MirrorMaker 2 does not translate group offsets.";
+            let next = "If groups must fail over, run a MirrorCheckpointConnector with emit.checkpoints.enabled=true.";
+            rules.add_for_flow("I-CP-OFF", flow, None, text, next);
+        } else if let Some(groups) = rules.facts.groups_of(&flow.name.source) {
+            left_out(rules, flow, groups);
             without_checkpoint(rules, flow);
         } else {
-            rules.skip(
-                &["W-GRP-EXCL", "W-GRP-TOPIC", "W-NO-CP"],
-                format!("the groups of {} (pass log dirs with {GROUPS_TOPIC})", flow.name.source),
-            );
+            rules.skip(&["W-GRP-EXCL", "W-GRP-TOPIC", "W-NO-CP"], missing(&flow.name.source));
         }
-        if rules.cluster(&flow.name.target).and_then(MirrorClusterFacts::groups).is_some() {
+        if let Some(workers) = worker_count(rules.facts, flow) {
             on_target(rules, flow);
+            several_workers(rules, flow, workers);
         } else {
-            rules.skip(
-                &["W-GRP-BUSY", "W-GRP-AHEAD", "W-GRP-NEG", "W-MULTI"],
-                format!("the groups of {} (pass log dirs with {GROUPS_TOPIC})", flow.name.target),
-            );
+            rules.skip(&["W-GRP-BUSY", "W-GRP-AHEAD", "W-GRP-NEG", "W-MULTI"], missing(&flow.name.target));
         }
     }
 }
 
-fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
-    let Some(groups) = rules.cluster(&flow.name.source).and_then(MirrorClusterFacts::groups) else {
-        return;
-    };
+fn left_out(rules: &mut Rules<'_>, flow: &Flow, groups: BTreeMap<&str, &GroupFacts>) {
     let deployment = Deployment::of(flow);
     // Groups that read the same topics share one finding.
     let mut reads_nothing: BTreeMap<Vec<&str>, Vec<&str>> = BTreeMap::new();
@@ -88,38 +77,22 @@ fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
             1 => format!("{why}{how} this group, so it gets no checkpoint."),
             count => format!("{why}{how} these {count} groups, so they get no checkpoint."),
         };
-        rules.add_for_flow(
-            "W-GRP-EXCL",
-            flow,
-            Some(short_list(&groups, MAX_LISTED)),
-            text,
-            format!(
-                "If the groups must fail over, include them with {} and {}.",
-                deployment.filter("groups"),
-                deployment.filter("groups.exclude")
-            ),
-        );
+        let [include, exclude] = ["groups", "groups.exclude"].map(|key| deployment.filter(key));
+        let next = format!("If the groups must fail over, include them with {include} and {exclude}.");
+        rules.add_for_flow("W-GRP-EXCL", flow, Some(short_list(&groups, MAX_LISTED)), text, next);
     }
     for (topics, groups) in reads_nothing {
-        let text = match &groups[..] {
-            [_] => "The group gets no checkpoint because none of the topics that it reads is copied.".to_owned(),
-            _ => format!(
-                "{} groups read only topics that are not copied ({}), so they get no checkpoint.",
-                groups.len(),
-                short_list(&groups, MAX_LISTED)
-            ),
-        };
-        let place = match &groups[..] {
-            [group] => (*group).to_owned(),
-            _ => short_list(&topics, MAX_LISTED),
-        };
-        rules.add_for_flow(
-            "W-GRP-TOPIC",
-            flow,
-            Some(place),
-            text,
-            format!("Add {} to the flow's {} setting.", short_list(&topics, MAX_LISTED), deployment.filter("topics")),
-        );
+        let topics = short_list(&topics, MAX_LISTED);
+        let next = format!("Add {topics} to the flow's {} setting.", deployment.filter("topics"));
+        if let [group] = groups[..] {
+            let text = "The group gets no checkpoint because none of the topics that it reads is copied.";
+            rules.add_for_flow("W-GRP-TOPIC", flow, Some(group.to_owned()), text, next);
+        } else {
+            let count = groups.len();
+            let groups = short_list(&groups, MAX_LISTED);
+            let text = format!("{count} groups read only topics that are not copied ({groups}), so they get no checkpoint.");
+            rules.add_for_flow("W-GRP-TOPIC", flow, Some(topics), text, next);
+        }
     }
 }
 
@@ -149,13 +122,8 @@ fn without_checkpoint(rules: &mut Rules<'_>, flow: &Flow) {
         let at = place(group, topic, first.partition, all.len());
         let more = others(all.len());
         let text = format!("Committed offset {} has no checkpoint{more}: {why}.", first.upstream);
-        rules.add_for_flow(
-            "W-NO-CP",
-            flow,
-            Some(at),
-            text,
-            "Let the group commit again, or reset it by timestamp on the target.",
-        );
+        let next = "Let the group commit again, or reset it by timestamp on the target.";
+        rules.add_for_flow("W-NO-CP", flow, Some(at), text, next);
     }
     if unknown {
         let (alias, topic) = flow.offset_syncs_topic();
@@ -179,7 +147,7 @@ fn others(count: usize) -> String {
 /// The affected partitions with their messages, by rule, group and topic.
 type ProblemsByTopic<'a> = BTreeMap<(&'static str, &'a str, &'a str), Vec<(i32, String)>>;
 
-/// Reports groups that are active on the target or have committed too far there, and workers that lack internal REST.
+/// Reports groups that are active on the target or have committed too far there.
 fn on_target(rules: &mut Rules<'_>, flow: &Flow) {
     let positions = failover_positions(rules.facts, flow);
     let mut busy: BTreeMap<&str, usize> = BTreeMap::new();
@@ -204,10 +172,7 @@ fn on_target(rules: &mut Rules<'_>, flow: &Flow) {
             && !is_busy
             && !failover.notes.contains(&PositionNote::BeyondEnd)
         {
-            let text = format!(
-                "The group's offset on the target is {commit}, ahead of the translated offset \
-                 {best}"
-            );
+            let text = format!("The group's offset on the target is {commit}, ahead of the translated offset {best}");
             add("W-GRP-AHEAD", text);
         }
         if let Some(end) = end.filter(|end| commit > *end) {
@@ -220,13 +185,8 @@ fn on_target(rules: &mut Rules<'_>, flow: &Flow) {
             "Group sync is rejected because the group has active members on the target ({}).",
             counted(partitions, "partition")
         );
-        rules.add_for_flow(
-            "W-GRP-BUSY",
-            flow,
-            Some(group.to_owned()),
-            text,
-            "Stop those consumers, unless they are part of the failover.",
-        );
+        let next = "Stop those consumers, unless they are part of the failover.";
+        rules.add_for_flow("W-GRP-BUSY", flow, Some(group.to_owned()), text, next);
     }
     for ((code, group, topic), all) in wrong {
         let Some((partition, text)) = all.first() else {
@@ -244,22 +204,15 @@ fn on_target(rules: &mut Rules<'_>, flow: &Flow) {
         };
         rules.add_for_flow(code, flow, at, format!("{text}{more}. {follows}."), next);
     }
-    let workers = format!("{}-mm2", flow.name.source);
-    let groups = rules.cluster(&flow.name.target).and_then(MirrorClusterFacts::groups).unwrap_or_default();
-    let members = groups.get(workers.as_str()).map_or(0, |group| group.members.len());
-    let rest =
-        rules.facts.properties.as_ref().and_then(|file| file.is_loosely_true("dedicated.mode.enable.internal.rest"));
-    if members > 1 && rest != Some(true) {
+}
+
+fn several_workers(rules: &mut Rules<'_>, flow: &Flow, workers: usize) {
+    if workers > 1 && !rules.facts.properties.as_ref().is_some_and(MirrorProperties::has_internal_rest) {
         let text = format!(
-            "{members} workers share {workers} without internal REST. Task changes from all but \
-             the leader are lost."
+            "{workers} workers share {}-mm2 without internal REST. Task changes from all but the leader are lost.",
+            flow.name.source
         );
-        rules.add_for_flow(
-            "W-MULTI",
-            flow,
-            None,
-            text,
-            "Set dedicated.mode.enable.internal.rest = true and configure listeners.",
-        );
+        let next = "Set dedicated.mode.enable.internal.rest = true and configure listeners.";
+        rules.add_for_flow("W-MULTI", flow, None, text, next);
     }
 }

@@ -3,7 +3,7 @@
 use super::Rules;
 use crate::mirror::deployment::CONNECTORS_KEY;
 use crate::mirror::flow::FlowState;
-use crate::mirror::properties::{MirrorProperties, MirrorProperty, flow_keys, reaches_every_flow};
+use crate::mirror::properties::{FLOW_KEYS, MirrorProperties, MirrorProperty, reaches_every_flow};
 use crate::terms::KafkaVersion;
 
 /// Common misspellings, with the intended key.
@@ -27,6 +27,9 @@ const WORKER_PREFIXES: [&str; 9] = [
     "worker",
     "config.providers",
 ];
+/// The keys of a flow that clients or workers have too, so that they take effect on a cluster.
+const ALSO_OF_CLUSTER: [&str; 6] =
+    ["security.protocol", "metric.reporters", "name", "key.converter", "value.converter", "header.converter"];
 /// The keys that take effect at the top level.
 const OWN: [&str; 8] = [
     "clusters",
@@ -65,7 +68,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
     flows(rules, file);
     let aliases = file.aliases();
     for property in &file.properties {
-        let place = || Some(format!("{}:{}", file.file, property.line));
+        let place = || Some(file.place(property.line));
         if let Some(earlier) = property.earlier_lines.last() {
             let text = format!("{} is also set on line {earlier}. The later value wins.", property.key);
             rules.add("W-TWICE", place(), text, "Remove one of them.");
@@ -101,7 +104,7 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
     for flow in rules.flows {
         let prefix = format!("{}.", flow.name);
         if let Some(enabled) = file.get(&format!("{prefix}enabled")) {
-            let place = || Some(format!("{}:{}", file.file, enabled.line));
+            let place = || Some(file.place(enabled.line));
             let trimmed = enabled.value.trim();
             let is_bool = ["true", "false"].iter().any(|word| trimmed.eq_ignore_ascii_case(word));
             if !is_bool {
@@ -115,14 +118,14 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
         }
         let set = file.below(&prefix).find(|(key, _)| *key != "enabled" && !key.starts_with("emit.heartbeats"));
         if let (FlowState::HeartbeatOnly, Some((key, property))) = (flow.state, set) {
-            let place = Some(format!("{}:{}", file.file, property.line));
+            let place = Some(file.place(property.line));
             let text = format!("{key} is set, but the flow copies no records. It only writes heartbeats.");
             let next = format!("Add {}.enabled = true {restart}.", flow.name);
             rules.add_for_flow("W-FLOW-HBONLY", flow, place, text, next);
         }
     }
     if let Some(enabled) = file.get("enabled").filter(|property| property.value.trim().eq_ignore_ascii_case("true")) {
-        let place = Some(format!("{}:{}", file.file, enabled.line));
+        let place = Some(file.place(enabled.line));
         let text = "This enables every pair of clusters, in both directions.";
         rules.add("W-ENABLED-GLOBAL", place, text, "Set enabled only for the flows that you want.");
     }
@@ -132,11 +135,9 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
         }
         let is_target = rules.flows.iter().any(|flow| flow.state != FlowState::Off && flow.name.target == alias);
         let text = if is_target {
-            "The cluster has no bootstrap.servers. The worker of a flow to it connects to \
-             localhost:9092."
+            "The cluster has no bootstrap.servers. The worker of a flow to it connects to localhost:9092."
         } else {
-            "The cluster has no bootstrap.servers. The connectors of a flow from it will not \
-             start."
+            "The cluster has no bootstrap.servers. The connectors of a flow from it will not start."
         };
         let next = if rules.flows.iter().any(|flow| flow.value(CONNECTORS_KEY).is_some()) {
             let role = if is_target { "target" } else { "source" };
@@ -150,7 +151,7 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
 
 /// Checks the spelling of one key, and whether it works in its scope: a flow (`A->B.`), a cluster (`A.`) or the top.
 fn key(rules: &mut Rules<'_>, file: &MirrorProperties, aliases: &[String], property: &MirrorProperty) {
-    let place = || Some(format!("{}:{}", file.file, property.line));
+    let place = || Some(file.place(property.line));
     let name = property.key.as_str();
     if let Some((source, rest)) = name.split_once("->") {
         let target = aliases.iter().find_map(|alias| rest.strip_prefix(alias.as_str())?.strip_prefix('.'));
@@ -158,12 +159,8 @@ fn key(rules: &mut Rules<'_>, file: &MirrorProperties, aliases: &[String], prope
         let key = if is_source_known { target } else { None };
         let Some(key) = key else {
             let text = format!("{name} is ignored: it names a cluster that is not one of {}.", aliases.join(", "));
-            return rules.add(
-                "E-FLOW-ALIAS",
-                place(),
-                text,
-                "Spell the aliases as in clusters. They are case-sensitive.",
-            );
+            let next = "Spell the aliases as in clusters. They are case-sensitive.";
+            return rules.add("E-FLOW-ALIAS", place(), text, next);
         };
         if let Some(producer) = key.strip_prefix("producer.")
             && !producer.starts_with("override.")
@@ -173,10 +170,7 @@ fn key(rules: &mut Rules<'_>, file: &MirrorProperties, aliases: &[String], prope
             let connectors = file.get(&format!("{source}->{target}.{CONNECTORS_KEY}"));
             let next = match connectors {
                 Some(_) => format!("Use producer.override.{producer} in the same connector."),
-                None => format!(
-                    "Use {target}.producer.{producer} or \
-                     {source}->{target}.producer.override.{producer}."
-                ),
+                None => format!("Use {target}.producer.{producer} or {source}->{target}.producer.override.{producer}."),
             };
             return rules.add("W-SCOPE", place(), text, next);
         }
@@ -184,21 +178,8 @@ fn key(rules: &mut Rules<'_>, file: &MirrorProperties, aliases: &[String], prope
     }
     let cluster = aliases.iter().find_map(|alias| Some((alias, name.strip_prefix(alias.as_str())?.strip_prefix('.')?)));
     if let Some((alias, key)) = cluster {
-        let of_connector = flow_keys().any(|known| known == key)
-            && ![
-                "security.protocol",
-                "metric.reporters",
-                "name",
-                "key.converter",
-                "value.converter",
-                "header.converter",
-            ]
-            .contains(&key);
-        if of_connector {
-            let text = format!(
-                "{key} has no effect on a cluster. Only client and Connect worker settings apply \
-                 there."
-            );
+        if FLOW_KEYS.contains(&key) && !ALSO_OF_CLUSTER.contains(&key) {
+            let text = format!("{key} has no effect on a cluster. Only client and Connect worker settings apply there.");
             rules.add("W-SCOPE", place(), text, format!("Set it on a flow: {alias}->OTHER.{key}"));
         }
         return;
@@ -224,7 +205,7 @@ fn key(rules: &mut Rules<'_>, file: &MirrorProperties, aliases: &[String], prope
 }
 
 fn spelling(rules: &mut Rules<'_>, property: &MirrorProperty, key: &str, place: Option<String>) {
-    if flow_keys().any(|known| known == key) {
+    if FLOW_KEYS.contains(&key) {
         return old_key(rules, property, key, place);
     }
     let slip = MISSPELLINGS.iter().find(|(slip, _)| *slip == key).map(|(_, right)| *right);
@@ -265,7 +246,7 @@ fn backslash_is_lost(property: &MirrorProperty) -> bool {
 
 /// Returns the first key of a flow that is at most two edits away from `key`.
 fn similar_key(key: &str) -> Option<&'static str> {
-    flow_keys().find(|known| strsim::levenshtein(known, key) <= 2)
+    FLOW_KEYS.iter().copied().find(|known| strsim::levenshtein(known, key) <= 2)
 }
 
 #[cfg(test)]

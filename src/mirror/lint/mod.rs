@@ -20,6 +20,11 @@ use crate::terms::Order;
 
 pub(crate) use config::POLICY_SPLIT;
 
+/// The next steps that rules in several modules share.
+const NEXT_AFTER_RECOPY: &str = "Make sure that consumers on the target can handle duplicates.";
+const NEXT_AFTER_OTHER_WRITER: &str =
+    "Find the producer and revoke its write access. Translated offsets there skip records.";
+
 /// The severity of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum LintSeverity {
@@ -27,7 +32,6 @@ pub(crate) enum LintSeverity {
     Error,
     /// The behavior is probably unintended.
     Warning,
-    /// The finding is informational.
     Info,
 }
 
@@ -67,7 +71,6 @@ pub struct SkippedLint {
 pub struct LintReport {
     /// The findings, most severe first.
     pub lints: Vec<Lint>,
-    /// The rules that were skipped because a fact is missing.
     pub silent: BTreeSet<SkippedLint>,
 }
 
@@ -94,13 +97,8 @@ impl<'a> Rules<'a> {
         text: impl Into<String>,
         next: impl Into<String>,
     ) {
-        self.report.lints.push(Lint {
-            code,
-            flow: Some(flow.name.clone()),
-            place,
-            text: text.into(),
-            next: next.into(),
-        });
+        let flow = Some(flow.name.clone());
+        self.report.lints.push(Lint { code, flow, place, text: text.into(), next: next.into() });
     }
 
     /// Records that the rules `codes` were skipped because the fact `missing` is unknown.
@@ -111,10 +109,14 @@ impl<'a> Rules<'a> {
         }
     }
 
+    /// Records that the rules `codes` were skipped because the topics of the cluster `alias` are unknown.
+    fn skip_without_topics(&mut self, codes: &[&'static str], alias: &str) {
+        self.skip(codes, format!("the topics of {alias} (pass its log dirs)"));
+    }
+
     /// Returns the flows that copy records.
     fn active(&self) -> impl Iterator<Item = &'a Flow> + use<'a> {
-        let flows = self.flows.iter();
-        flows.filter(|flow| flow.state == FlowState::Active)
+        self.flows.iter().filter(|flow| flow.state == FlowState::Active)
     }
 
     /// Returns how the version of `flow` is known.
@@ -122,7 +124,6 @@ impl<'a> Rules<'a> {
         version_of(self.cluster(&flow.name.target), self.is_version_given.then_some(flow.version)).1
     }
 
-    /// Returns what is known of a cluster.
     fn cluster(&self, alias: &str) -> Option<&'a MirrorClusterFacts> {
         self.facts.clusters.get(alias)
     }

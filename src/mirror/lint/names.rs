@@ -11,25 +11,23 @@ use crate::mirror::policy::{HEARTBEATS, PolicyClass};
 const MAX_NAME: usize = 249;
 /// The number of name collisions reported per flow.
 const SHOWN: usize = 20;
+/// The rules that need the topics of the source.
+const NEED_SOURCE_TOPICS: [&str; 8] = [
+    "W-FALSE-CYCLE",
+    "W-FALSE-REMOTE",
+    "W-HB-NAME",
+    "W-INTERNAL-NAME",
+    "W-NAME-LEN",
+    "W-NAME-COLLIDE",
+    "E-LOOP",
+    "W-RE-PARTIAL",
+];
 
 pub(super) fn apply(rules: &mut Rules<'_>) {
     for flow in rules.active() {
         heartbeats(rules, flow);
         let Some(source) = rules.cluster(&flow.name.source) else {
-            let missing = format!("the topics of {} (pass its log dirs)", flow.name.source);
-            rules.skip(
-                &[
-                    "W-FALSE-CYCLE",
-                    "W-FALSE-REMOTE",
-                    "W-HB-NAME",
-                    "W-INTERNAL-NAME",
-                    "W-NAME-LEN",
-                    "W-NAME-COLLIDE",
-                    "E-LOOP",
-                    "W-RE-PARTIAL",
-                ],
-                missing,
-            );
+            rules.skip_without_topics(&NEED_SOURCE_TOPICS, &flow.name.source);
             continue;
         };
         let topics = source.user_topics();
@@ -42,8 +40,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
 
 fn heartbeats(rules: &mut Rules<'_>, flow: &Flow) {
     let Some(target) = rules.cluster(&flow.name.target) else {
-        let missing = format!("the topics of {} (pass its log dirs)", flow.name.target);
-        return rules.skip(&["I-HB-MISSING"], missing);
+        return rules.skip_without_topics(&["I-HB-MISSING"], &flow.name.target);
     };
     if let Some(remote) = flow.remote_topic(HEARTBEATS)
         && target.log(&remote, 0).is_none()
@@ -63,28 +60,23 @@ fn check_topic(rules: &mut Rules<'_>, flow: &Flow, topic: &str) {
     let at = || Some(topic.to_owned());
     let policy = &flow.policy;
     let verdict = flow.topic(topic);
-    let upstream = policy.upstream(topic);
-    let is_default = policy.class == PolicyClass::Default;
-    if let (true, Some(source), Some(upstream)) = (is_default, policy.source(topic), upstream) {
-        let aliases = &rules.facts.clusters;
+    if policy.class == PolicyClass::Default
+        && let Some((source, upstream)) = policy.source(topic).zip(policy.upstream(topic))
+    {
         // A real remote topic has its original on the source cluster.
-        let original = aliases.get(source).map(|cluster| cluster.has_topic(upstream));
-        let known = aliases.get(source).is_some();
-        if verdict == TopicVerdict::Cycle && source == flow.name.target && original == Some(false) {
+        let lacks_original = rules.cluster(source).is_some_and(|cluster| !cluster.has_topic(upstream));
+        if verdict == TopicVerdict::Cycle && source == flow.name.target && lacks_original {
             let text = format!(
                 "The topic is never copied to {source}: it looks like a copy from there, but \
                  {source} has no {upstream}."
             );
             rules.add_for_flow("W-FALSE-CYCLE", flow, at(), text, "Rename the topic, or choose another separator.");
-        } else if known && original == Some(false) || source == flow.name.source {
+        } else if lacks_original || source == flow.name.source {
             let text = format!("The topic looks like a copy from {source} but is not one.");
             rules.add_for_flow("W-FALSE-REMOTE", flow, at(), text, "Rename the topic, or choose another separator.");
         }
         if upstream.strip_prefix(source).is_some_and(|rest| rest.starts_with(&policy.separator)) {
-            let text = format!(
-                "\"{source}\" appears twice in a row in the name, which indicates a replication \
-                 loop."
-            );
+            let text = format!("\"{source}\" appears twice in a row in the name, which indicates a replication loop.");
             rules.add_for_flow("E-LOOP", flow, at(), text, "Use the same alias for a cluster in every deployment.");
         }
     }
@@ -123,12 +115,9 @@ fn check_topic(rules: &mut Rules<'_>, flow: &Flow, topic: &str) {
 /// Reports remote topic names that collide with existing topics on the target.
 fn collisions(rules: &mut Rules<'_>, flow: &Flow, topics: &[&str]) {
     let Some(target) = rules.cluster(&flow.name.target) else {
-        return rules.skip(&["W-NAME-COLLIDE"], format!("the topics of {} (pass its log dirs)", flow.name.target));
+        return rules.skip_without_topics(&["W-NAME-COLLIDE"], &flow.name.target);
     };
-    let mut taken: BTreeMap<String, &str> = BTreeMap::new();
-    for topic in target.topics() {
-        taken.insert(topic.replace('.', "_"), topic);
-    }
+    let taken: BTreeMap<_, _> = target.topics().into_iter().map(|topic| (topic.replace('.', "_"), topic)).collect();
     let mut reported = 0;
     for topic in topics {
         let Some(remote) = flow.copy_of(topic) else {

@@ -4,9 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use super::Rules;
+use super::{NEXT_AFTER_OTHER_WRITER, NEXT_AFTER_RECOPY, Rules};
 use crate::format::quantity::short_list;
-use crate::mirror::copy_inspection::CopyFact;
+use crate::mirror::copy_inspection::{CopyFact, UnlikeFact};
 use crate::mirror::facts::MirrorClusterFacts;
 use crate::mirror::flow::Flow;
 use crate::mirror::lag::{PartitionLag, flow_status};
@@ -28,18 +28,14 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
         };
         let own = OwnProducers::of(rules, flow, target);
         for lag in flow_status(rules.facts, flow).partitions {
-            if lag.target.is_none() {
-                continue;
-            }
-            let Some(remote) = lag.remote_topic.as_deref() else {
+            let (Some(remote), Some(_)) = (&lag.remote_topic, lag.target) else {
                 continue;
             };
-            let copies = target.copies.get(remote);
-            let copy = copies.and_then(|copies| copies.get(&lag.partition));
+            let copy = target.copies.get(remote).and_then(|copies| copies.get(&lag.partition));
             let place = format!("{remote}-{}", lag.partition);
             let is_foreign = producers(rules, flow, &own, target, &lag, copy, &place);
             if let Some(copy) = copy {
-                codecs(rules, flow, target, copy, &place);
+                codecs(rules, flow, target.topic_setting(remote, "compression.type"), copy, &place);
             }
             let syncs = partition_syncs(rules.facts, flow, &lag.topic, lag.partition).flatten();
             let events = syncs.into_iter().flat_map(|syncs| &syncs.events);
@@ -51,10 +47,8 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
 }
 
 fn no_records(rules: &mut Rules<'_>, alias: &str) {
-    let missing = format!(
-        "the records of the remote topics on {alias} (pass its log dirs or --cluster \
-         {alias}=HOST:PORT)"
-    );
+    let missing =
+        format!("the records of the remote topics on {alias} (pass its log dirs or --cluster {alias}=HOST:PORT)");
     rules.skip(&["E-FOREIGN"], missing);
 }
 
@@ -70,14 +64,9 @@ struct OwnProducers<'a> {
 impl<'a> OwnProducers<'a> {
     fn of(rules: &Rules<'a>, flow: &Flow, target: &'a MirrorClusterFacts) -> Self {
         let file = rules.facts.properties.as_ref();
-        let value = |key: String| {
-            let property = file.and_then(|file| file.get(&key));
-            property.map(|property| property.value.trim().to_ascii_lowercase())
-        };
-        let alias = &flow.name.target;
-        let support = value(format!("{alias}.exactly.once.source.support"));
+        let is_true = |key: &str| file.and_then(|file| file.value(key)).is_some_and(|value| value.eq_ignore_ascii_case("true"));
         let idempotent = [
-            format!("{alias}.producer.enable.idempotence"),
+            format!("{}.producer.enable.idempotence", flow.name.target),
             format!("{}.producer.override.enable.idempotence", flow.name),
         ];
         let ids = target.transactional_ids.as_ref();
@@ -85,15 +74,9 @@ impl<'a> OwnProducers<'a> {
             let has = ids.by_producer.values().any(|id| id.contains(OWN_ID));
             (has || ids.complete).then_some(has)
         });
-        let by_file = file.map(|_| matches!(support.as_deref(), Some("enabled" | "preparing")));
-        Self {
-            exactly_once: match (by_file, by_ids) {
-                (Some(true), _) | (_, Some(true)) => Some(true),
-                _ => by_file.or(by_ids),
-            },
-            idempotent: idempotent.into_iter().any(|key| value(key).as_deref() == Some("true")),
-            ids,
-        }
+        let by_file = file.map(|file| flow.has_exactly_once(file));
+        // A `true` from either wins, and then a `false`.
+        Self { exactly_once: by_file.max(by_ids), idempotent: idempotent.iter().any(|key| is_true(key)), ids }
     }
 
     /// Returns whether a producer is not MirrorMaker 2's; `None` if it is unknown.
@@ -122,11 +105,8 @@ fn producers(
     place: &str,
 ) -> bool {
     let alias = &flow.name.target;
-    let live = target.live.as_ref();
-    let reported = lag.remote_topic.as_ref().and_then(|remote| {
-        let of_topic = live?.producers.get(remote)?;
-        of_topic.get(&lag.partition)
-    });
+    let of_topic = lag.remote_topic.as_ref().and_then(|remote| target.live.as_ref()?.producers.get(remote));
+    let reported = of_topic.and_then(|partitions| partitions.get(&lag.partition));
     if copy.is_none() && reported.is_none() {
         no_records(rules, alias);
         return false;
@@ -162,15 +142,10 @@ fn producers(
         };
         evidence.push(format!("a producer {whose} wrote to the topic ({})", short_list(&foreign, MAX_LISTED)));
     }
-    match copy.map(|copy| copy.unlike) {
-        Some(Some(unlike)) if unlike.unlike > 0 => evidence.push(format!(
-            "{} of {} records have no match on {}, the first at offset {}",
-            unlike.unlike,
-            unlike.compared,
-            flow.name.source,
-            unlike.first.map_or_else(|| "unknown".to_owned(), |offset| offset.to_string())
-        )),
-        _ => {}
+    if let Some(UnlikeFact { compared, unlike: unlike @ 1.., first }) = copy.and_then(|copy| copy.unlike) {
+        let source = &flow.name.source;
+        let first = first.map_or_else(|| "unknown".to_owned(), |offset| offset.to_string());
+        evidence.push(format!("{unlike} of {compared} records have no match on {source}, the first at offset {first}"));
     }
     if evidence.is_empty() {
         return false;
@@ -180,13 +155,11 @@ fn producers(
     true
 }
 
-/// Reports batches with a codec other than MirrorMaker 2's. This is weak evidence.
-fn codecs(rules: &mut Rules<'_>, flow: &Flow, target: &MirrorClusterFacts, copy: &CopyFact, place: &str) {
+/// Reports batches with a codec other than MirrorMaker 2's. This is weak evidence. `by_broker` is the topic's codec.
+fn codecs(rules: &mut Rules<'_>, flow: &Flow, by_broker: Option<&str>, copy: &CopyFact, place: &str) {
     let Some(file) = &rules.facts.properties else {
         return rules.skip(&["I-CODEC"], "MirrorMaker 2's compression type (pass --mm2 FILE)");
     };
-    let topic = place.rsplit_once('-').map_or(place, |(topic, _)| topic);
-    let by_broker = target.topic_setting(topic, "compression.type");
     if by_broker.is_some_and(|codec| codec != "producer") {
         return;
     }
@@ -194,8 +167,7 @@ fn codecs(rules: &mut Rules<'_>, flow: &Flow, target: &MirrorClusterFacts, copy:
         format!("{}.producer.override.compression.type", flow.name),
         format!("{}.producer.compression.type", flow.name.target),
     ];
-    let set = keys.iter().find_map(|key| file.get(key));
-    let configured = set.map_or("none", |property| property.value.trim());
+    let configured = keys.iter().find_map(|key| file.value(key)).unwrap_or("none");
     // A producer does not compress a batch that would not get smaller.
     let others = copy.codecs.iter().map(String::as_str);
     let others: Vec<&str> = others.filter(|codec| *codec != configured && *codec != "none").collect();
@@ -220,8 +192,7 @@ fn excess(
     event: &SyncEvent,
     is_foreign: bool,
 ) {
-    let before = event.before;
-    let after = event.after;
+    let SyncEvent { before, after, .. } = *event;
     let up = after.upstream.0.saturating_sub(before.upstream.0);
     let down = after.downstream.0.saturating_sub(before.downstream.0);
     let analysis = copy.and_then(|copy| copy.excesses.get(&after.downstream.0));
@@ -231,34 +202,22 @@ fn excess(
     if more <= 0 || (analysis.is_none() && own.exactly_once == Some(true)) {
         return;
     }
-    let at = Some(format!("{}-{}", lag.topic, lag.partition));
     let text = format!(
         "Between the syncs ({},{}) and ({},{}), the target received {more} more records than the \
          source had",
         before.upstream, before.downstream, after.upstream, after.downstream
     );
-    match analysis {
-        Some(analysis) if analysis.copied_again => rules.add_for_flow(
-            "I-RECOPY",
-            flow,
-            at,
-            format!("{text}. They are duplicates: a task restarted and copied them again."),
-            "Make sure that consumers on the target can handle duplicates.",
-        ),
-        Some(_) if is_foreign => {}
-        Some(_) => rules.add_for_flow(
-            "W-FOREIGN-ARITH",
-            flow,
-            at,
-            format!("{text}. They are not duplicates: another producer wrote them."),
-            "Find the producer and revoke its write access. Translated offsets there skip records.",
-        ),
-        None => rules.add_for_flow(
+    let (code, cause, next) = match analysis {
+        Some(analysis) if analysis.copied_again => {
+            ("I-RECOPY", "They are duplicates: a task restarted and copied them again", NEXT_AFTER_RECOPY)
+        }
+        Some(_) if is_foreign => return,
+        Some(_) => ("W-FOREIGN-ARITH", "They are not duplicates: another producer wrote them", NEXT_AFTER_OTHER_WRITER),
+        None => (
             "I-EXCESS",
-            flow,
-            at,
-            format!("{text}. Either a restart copied them again or another producer writes there."),
-            format!("Run {} with the target's log dirs to compare the records.", CommandLine::mirror_lint()),
+            "Either a restart copied them again or another producer writes there",
+            &*format!("Run {} with the target's log dirs to compare the records.", CommandLine::mirror_lint()),
         ),
-    }
+    };
+    rules.add_for_flow(code, flow, Some(lag.name()), format!("{text}. {cause}."), next);
 }

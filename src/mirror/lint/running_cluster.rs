@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::Rules;
 use crate::mirror::deployment::setting;
-use crate::mirror::facts::Acls;
+use crate::mirror::facts::{Acls, write_principals};
 use crate::mirror::flow::{Flow, FlowName};
 use crate::mirror::lag::flow_status;
 use crate::mirror::translate::translations;
@@ -22,65 +22,39 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
 fn auto_create(rules: &mut Rules<'_>, flow: &Flow) {
     let FlowName { source, target } = &flow.name;
     for alias in [source, target] {
-        let live = rules.cluster(alias).and_then(|cluster| cluster.live.as_ref());
-        match live.and_then(|live| live.auto_create) {
-            Some(true) => rules.add_for_flow(
-                "W-AUTOCREATE",
-                flow,
-                Some(alias.clone()),
-                "auto.create.topics.enable is on. A topic that is deleted while MirrorMaker 2 \
-                 runs comes back empty, with broker defaults. MirrorMaker 2's internal topics \
-                 come back uncompacted.",
-                "Set auto.create.topics.enable = false on the cluster's brokers.",
-            ),
+        match rules.facts.live(alias).and_then(|live| live.auto_create) {
+            Some(true) => {
+                let text = "auto.create.topics.enable is on. A topic that is deleted while MirrorMaker 2 runs comes back \
+                     empty, with broker defaults. MirrorMaker 2's internal topics come back uncompacted.";
+                let next = "Set auto.create.topics.enable = false on the cluster's brokers.";
+                rules.add_for_flow("W-AUTOCREATE", flow, Some(alias.clone()), text, next);
+            }
             Some(false) => {}
-            None => rules.skip(
-                &["W-AUTOCREATE"],
-                format!(
-                    "the broker settings of {alias} (pass --cluster {alias}=HOST:PORT)",
-                    alias = shell::quote_display(&alias)
-                ),
-            ),
+            None => rules.skip(&["W-AUTOCREATE"], from_running_cluster("the broker settings", alias)),
         }
     }
 }
 
+/// Describes a missing fact that only the running cluster `alias` reports.
+fn from_running_cluster(fact: &str, alias: &str) -> String {
+    format!("{fact} of {alias} (pass --cluster {alias}=HOST:PORT)", alias = shell::quote(alias))
+}
+
 fn acls(rules: &mut Rules<'_>, flow: &Flow) {
     let target = &flow.name.target;
-    let live = rules.cluster(target).and_then(|cluster| cluster.live.as_ref());
-    let all = match live.and_then(|live| live.acls.as_ref()) {
-        None => {
-            let missing = format!(
-                "the ACLs of {target} (pass --cluster {target}=HOST:PORT)",
-                target = shell::quote_display(&target)
-            );
-            return rules.skip(&["W-ACL-WRITE", "I-NO-AUTHZ"], missing);
-        }
+    let all = match rules.facts.live(target).and_then(|live| live.acls.as_ref()) {
+        None => return rules.skip(&["W-ACL-WRITE", "I-NO-AUTHZ"], from_running_cluster("the ACLs", target)),
         Some(Acls::NoAuthorizer) => {
-            return rules.add_for_flow(
-                "I-NO-AUTHZ",
-                flow,
-                Some(target.clone()),
-                "The cluster has no authorizer, so anyone can write to the remote topics.",
-                "Make sure that no producer uses the remote topic names.",
-            );
+            let text = "The cluster has no authorizer, so anyone can write to the remote topics.";
+            let next = "Make sure that no producer uses the remote topic names.";
+            return rules.add_for_flow("I-NO-AUTHZ", flow, Some(target.clone()), text, next);
         }
         Some(Acls::Rules(all)) => all,
     };
-    let remote: BTreeSet<String> = flow_status(rules.facts, flow)
-        .partitions
-        .into_iter()
-        .filter(|lag| lag.target.is_some())
-        .filter_map(|lag| lag.remote_topic)
-        .collect();
+    let on_target = flow_status(rules.facts, flow).partitions.into_iter().filter(|lag| lag.target.is_some());
+    let remote: BTreeSet<String> = on_target.filter_map(|lag| lag.remote_topic).collect();
     for topic in remote {
-        let mut who: Vec<&str> = all
-            .iter()
-            .filter(|rule| rule.allows && rule.applies_to(&topic) && rule.covers_write())
-            .map(|rule| rule.principal.as_str())
-            .collect();
-        who.sort_unstable();
-        who.dedup();
+        let who = Vec::from_iter(write_principals(all.iter().filter(|rule| rule.allows), &topic));
         // One principal is MirrorMaker 2 itself.
         if who.len() > 1 {
             let text = format!(
@@ -103,14 +77,9 @@ fn new_groups(rules: &mut Rules<'_>, flow: &Flow) {
     if flow.bool("refresh.groups.enabled", true) != Some(false) {
         return young_groups(rules, flow);
     }
-    rules.add_for_flow(
-        "I-GRP-REFRESH",
-        flow,
-        None,
-        "refresh.groups.enabled is false, so groups created after the connector started get no \
-         checkpoint.",
-        format!("Set {}.", setting(flow, "refresh.groups.enabled", true)),
-    );
+    let text = "refresh.groups.enabled is false, so groups created after the connector started get no checkpoint.";
+    let next = format!("Set {}.", setting(flow, "refresh.groups.enabled", true));
+    rules.add_for_flow("I-GRP-REFRESH", flow, None, text, next);
 }
 
 /// Reports groups without a checkpoint that committed less than one refresh interval before the source was read.
@@ -135,16 +104,9 @@ fn young_groups(rules: &mut Rules<'_>, flow: &Flow) {
     let mut groups: Vec<&String> = young.map(|translation| &translation.group).collect();
     groups.dedup();
     for group in groups {
-        rules.add_for_flow(
-            "I-GRP-REFRESH",
-            flow,
-            Some(group.clone()),
-            format!(
-                "The group has no checkpoint yet. MirrorMaker 2 checks for new groups every \
-                 {seconds} s."
-            ),
-            "Wait, or lower refresh.groups.interval.seconds.",
-        );
+        let text = format!("The group has no checkpoint yet. MirrorMaker 2 checks for new groups every {seconds} s.");
+        let next = "Wait, or lower refresh.groups.interval.seconds.";
+        rules.add_for_flow("I-GRP-REFRESH", flow, Some(group.clone()), text, next);
     }
 }
 
@@ -152,21 +114,10 @@ fn exactly_once(rules: &mut Rules<'_>, flow: &Flow) {
     let Some(file) = rules.facts.properties.as_ref() else {
         return rules.skip(&["W-EOS"], "MirrorMaker 2's properties file (--mm2 FILE)");
     };
-    let target = &flow.name.target;
-    let key = format!("{target}.exactly.once.source.support");
-    let support = file.get(&key).map(|property| property.value.trim().to_ascii_lowercase());
-    let rest = file.is_loosely_true("dedicated.mode.enable.internal.rest");
-    if matches!(support.as_deref(), Some("enabled" | "preparing")) && rest != Some(true) {
-        rules.add_for_flow(
-            "W-EOS",
-            flow,
-            None,
-            format!(
-                "{key} is on without internal REST. One node works, but a second node never \
-                 starts its tasks."
-            ),
-            "Set dedicated.mode.enable.internal.rest = true and configure listeners, or run only \
-             one node.",
-        );
+    if flow.has_exactly_once(file) && !file.has_internal_rest() {
+        let key = format!("{}.exactly.once.source.support", flow.name.target);
+        let text = format!("{key} is on without internal REST. One node works, but a second node never starts its tasks.");
+        let next = "Set dedicated.mode.enable.internal.rest = true and configure listeners, or run only one node.";
+        rules.add_for_flow("W-EOS", flow, None, text, next);
     }
 }

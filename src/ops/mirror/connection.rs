@@ -12,7 +12,6 @@ use crate::format::properties::Properties;
 use crate::mirror::{DetailRequest, FactFinding, MirrorClusterFacts, MirrorFacts, Thinning, client_properties};
 use crate::observe::mirror::{LiveRequest, read_details, read_live_facts};
 use crate::ops::cluster::connection::{BlockingClient, connector_of};
-use crate::ops::mirror::ClusterSource;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::present::text::duration;
 use crate::settings::{read_client_properties, resolve_client_properties};
@@ -60,10 +59,6 @@ impl TimeBudget {
 
 /// Connects to a running cluster. The security settings come from `--command-config`, or else from the cluster's keys
 /// in the MirrorMaker 2 configuration.
-///
-/// # Errors
-///
-/// The address or a client setting is invalid.
 pub(crate) fn connect(
     context: &Context,
     alias: &str,
@@ -77,17 +72,13 @@ fn client_for(context: &Context, alias: &str, address: &str, mm2: Option<&Proper
     let list = Address::parse_list(address)
         .map_err(|cause| OpError::usage(format!("--cluster {alias}={address}: {cause}")))?;
     let (properties, file) = match (&context.command_config, mm2) {
-        (Some(path), _) => {
-            let file = path.display().to_string();
-            (Some(read_client_properties(path)?), file)
-        }
+        (Some(path), _) => (Some(read_client_properties(path)?), path.display().to_string()),
         (None, Some(mm2)) => {
             let file = format!("the settings of {alias} in the MirrorMaker 2 configuration");
             let mut written = client_properties(mm2, alias);
             // `--cluster` gives the addresses.
             written.entries.retain(|property| property.key != "bootstrap.servers");
-            let resolved = resolve_client_properties(&written, mm2, Path::new(&file))?;
-            (Some(resolved), file)
+            (Some(resolve_client_properties(&written, mm2, Path::new(&file))?), file)
         }
         (None, None) => (None, String::new()),
     };
@@ -97,7 +88,7 @@ fn client_for(context: &Context, alias: &str, address: &str, mm2: Option<&Proper
 
 /// A running cluster that the command line names.
 pub(crate) struct NamedCluster<'a> {
-    pub(crate) place: &'a ClusterSource,
+    pub(crate) alias: &'a str,
     pub(crate) address: &'a str,
     /// The id that the other sources of its alias have, if any.
     pub(crate) cluster_id: Option<String>,
@@ -117,15 +108,15 @@ pub(crate) fn read(
     facts: &mut MirrorFacts,
     budget: &mut TimeBudget,
 ) -> Result<Option<BlockingClient>, OpError> {
-    let NamedCluster { place, address, cluster_id } = source;
+    let NamedCluster { alias, address, cluster_id } = source;
     let left = match budget.left() {
         Ok(left) => left,
         Err(why) => {
-            facts.unreached.insert(place.alias.clone(), why);
+            facts.unreached.insert(alias.to_owned(), why);
             return Ok(None);
         }
     };
-    let client = client_for(context, &place.alias, address, mm2)?;
+    let client = client_for(context, alias, address, mm2)?;
     let client = client.restricted(Vec::from_iter(cluster_id), None);
     let live = BlockingClient::of(client, "--cluster")?;
     let request = LiveRequest { address, now: context.now, thinning };
@@ -133,43 +124,36 @@ pub(crate) fn read(
     let reading = read_live_facts(&live.client, request);
     let read = live.run(async { tokio::time::timeout(left, reading).await });
     budget.spend(begin.elapsed(), matches!(read, Ok(Ok(_))));
-    match read {
+    let cause = match read {
         Ok(Ok(cluster)) => {
-            facts.merge_cluster(&place.alias, cluster);
-            Ok(Some(live))
+            facts.merge_cluster(alias, cluster);
+            return Ok(Some(live));
         }
-        Ok(Err(ClientError::OtherCluster { theirs, ours, .. })) => Err(two_clusters(&place.alias, &ours, &theirs)),
-        failed => {
-            let cause = match failed {
-                Ok(Err(error)) => error.in_one_line(),
-                _ => format!("reading it timed out after {}", duration(left.as_secs())),
-            };
-            facts.unreached.insert(place.alias.clone(), cause);
-            Ok(None)
-        }
-    }
+        Ok(Err(ClientError::OtherCluster { theirs, ours, .. })) => return Err(two_clusters(alias, &ours, &theirs)),
+        Ok(Err(error)) => error.in_one_line(),
+        Err(_) => format!("reading it timed out after {}", duration(left.as_secs())),
+    };
+    facts.unreached.insert(alias.to_owned(), cause);
+    Ok(None)
 }
 
 pub(crate) fn two_clusters(alias: &str, first: &str, second: &str) -> OpError {
-    OpError::refused(format!(
-        "the sources of alias {alias} belong to different clusters: {first} and {second}"
-    )).code(ErrorCode::ClusterMismatch)
-    .hint(format!(
+    let text = format!("the sources of alias {alias} belong to different clusters: {first} and {second}");
+    OpError::refused(text).code(ErrorCode::ClusterMismatch).hint(format!(
         "Check each --cluster {alias}=... and each --facts file. All sources of one alias must have the same cluster id."
     ))
 }
 
 /// Reads the details that depend on the flows. A failure becomes a finding.
-pub(crate) fn read_again(live: &BlockingClient, host: &DetailRequest, facts: &mut MirrorClusterFacts) {
-    if let Err(error) = live.run(read_details(&live.client, host, facts)) {
+pub(crate) fn read_again(live: &BlockingClient, request: &DetailRequest, facts: &mut MirrorClusterFacts) {
+    if let Err(error) = live.run(read_details(&live.client, request, facts)) {
         facts.findings.push(FactFinding { place: "brokers".to_owned(), text: error.in_one_line() });
     }
 }
 
 pub(crate) fn unreached(causes: &BTreeMap<String, String>) -> OpError {
     let mut error = OpError::failed("none of the clusters could be read").code(ErrorCode::ClusterUnreachable);
-    let causes = causes.iter();
-    error.causes = causes.map(|(alias, cause)| format!("cluster {alias}: {cause}")).collect();
+    error.causes = causes.iter().map(|(alias, cause)| format!("cluster {alias}: {cause}")).collect();
     error.hint("Check the addresses. If a cluster is down, read its log dirs instead: --cluster ALIAS=DIR[,DIR].")
 }
 

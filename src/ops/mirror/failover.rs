@@ -9,12 +9,12 @@ use std::fmt::Write as _;
 use std::ops::RangeFrom;
 use std::path::{Path, PathBuf};
 
-use super::left_out::{LeftOut, policy_finding, unknown_groups_finding, unknown_topics_finding, unverified_finding};
+use super::left_out::{LeftOut, policy_finding, unknown_groups_finding, unknown_topics_finding};
 use super::sources::{MirrorInspection, read_for_dashboard};
 use super::{ClusterLocation, MirrorSources};
 use crate::disk::files;
 use crate::mirror::{
-    FailoverPosition, Flow, FlowName, FlowStatus, PositionNote, checklist, failover_positions, flow_status,
+    FailoverPosition, Flow, FlowName, FlowStatus, MirrorClusterFacts, PositionNote, checklist, failover_positions, flow_status,
 };
 use crate::ops::admin::commands::command_config_option;
 use crate::ops::{Context, ErrorCode, OpError};
@@ -68,8 +68,7 @@ impl<'a> Failover<'a> {
 
     /// Returns the address of the target, if it was given as a running cluster.
     pub(crate) fn target_address(&self) -> Option<&'a str> {
-        let places = self.sources.cluster.iter();
-        let mut places = places.filter(|place| place.alias == self.flow.name.target);
+        let mut places = self.sources.cluster.iter().filter(|place| place.alias == self.flow.name.target);
         places.find_map(|place| match &place.at {
             ClusterLocation::Live(address) => Some(address.as_str()),
             ClusterLocation::LogDirs(_) => None,
@@ -93,13 +92,29 @@ impl<'a> Failover<'a> {
 
     /// Warns if the partitions in the CSV files could not be checked against the target.
     pub(crate) fn csv_finding(&self) -> Option<MirrorFinding> {
-        unverified_finding(self.known, self.flow, &self.positions)
+        let alias = &self.flow.name.target;
+        let is_unchecked = |row: &FailoverPosition| {
+            let exists = self.target_facts().and_then(|target| target.has_partition(&row.remote_topic, row.partition));
+            row.can_be_set() && exists.is_none()
+        };
+        if !self.positions.iter().any(is_unchecked) {
+            return None;
+        }
+        let text = format!(
+            "the topics of {alias} are unknown, so the CSV files may name partitions that do not exist there. \
+             Kafka's tool rejects such a file completely"
+        );
+        let next = format!("add a broker of the target: --cluster {}=HOST:PORT", shell::quote(alias));
+        Some(MirrorFinding::warning("target_topics_unknown", text).in_flow(self.flow).with_next(next))
+    }
+
+    pub(super) fn target_facts(&self) -> Option<&MirrorClusterFacts> {
+        self.known.facts.clusters.get(&self.flow.name.target)
     }
 
     /// Returns the warnings about offsets that are missing or uncertain.
     pub(crate) fn findings(&self) -> Vec<MirrorFinding> {
-        let known = self.known;
-        let flow = self.flow;
+        let Self { known, flow, .. } = *self;
         let mut findings = LeftOut::of_positions(&self.positions).findings(flow);
         findings.extend(policy_finding(known, flow));
         findings.extend(unknown_topics_finding(flow, &self.status));
@@ -156,10 +171,6 @@ pub(crate) struct Checklist {
 }
 
 /// Reads the clusters again, and returns the steps that switch the clients of `flow` to its target.
-///
-/// # Errors
-///
-/// A source cannot be read, the flow is gone, or a file cannot be written.
 pub(crate) fn failover_checklist(
     context: &Context,
     log_dirs: &[PathBuf],
@@ -168,22 +179,18 @@ pub(crate) fn failover_checklist(
 ) -> Result<Checklist, OpError> {
     let (sources, known) = read_for_dashboard(context, log_dirs)?;
     let failover = Failover::inspect(context, &sources, &known, flow, &[])?;
-    let (written, mut set_offsets) = match (files, failover.target_address()) {
-        (OffsetFiles::Write, _) => {
-            let (message, commands) = write_files(context, &failover)?;
-            (Some(message), commands)
-        }
-        (OffsetFiles::Skip, Some(_)) => {
-            let text = "In the failover plan, press f to set them, or press E to write them to files.";
-            (None, vec![text.to_owned()])
-        }
-        (OffsetFiles::Skip, None) => {
-            let text = "Close this list and press E to write them to files for kafka-consumer-groups.sh.";
-            (None, vec![text.to_owned()])
-        }
-    };
     let mut findings = read_problems(&known.facts);
-    findings.extend(written.as_ref().and_then(|_| failover.csv_finding()));
+    let (written, mut set_offsets) = if files == OffsetFiles::Write {
+        let (message, commands) = write_files(context, &failover)?;
+        findings.extend(failover.csv_finding());
+        (Some(message), commands)
+    } else {
+        let text = match failover.target_address() {
+            Some(_) => "In the failover plan, press f to set them, or press E to write them to files.",
+            None => "Close this list and press E to write them to files for kafka-consumer-groups.sh.",
+        };
+        (None, vec![text.to_owned()])
+    };
     findings.extend(failover.findings());
     set_offsets.extend(findings.iter().map(warning));
     let mut lines: Vec<String> = written.iter().cloned().collect();

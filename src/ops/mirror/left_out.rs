@@ -6,9 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::sources::MirrorInspection;
-use crate::mirror::{
-    FailoverPosition, Flow, FlowState, FlowStatus, MirrorClusterFacts, POLICY_SPLIT, PolicyClass, PositionNote, lint,
-};
+use crate::mirror::{FailoverPosition, Flow, FlowName, FlowState, FlowStatus, POLICY_SPLIT, PolicyClass, PositionNote, lint};
 use crate::present::mirror::MirrorFinding;
 use crate::present::text::plural;
 use crate::terms::{CommandLine, shell};
@@ -38,10 +36,7 @@ impl LeftOut {
         let target = &flow.name.target;
         let message = |((group, topic), partitions): (&(String, String), &BTreeSet<i32>)| {
             let numbers: Vec<String> = partitions.iter().map(ToString::to_string).collect();
-            let (noun, verb) = match numbers.len() {
-                1 => ("partition", "does"),
-                _ => ("partitions", "do"),
-            };
+            let (noun, verb) = if numbers.len() == 1 { ("partition", "does") } else { ("partitions", "do") };
             format!(
                 "left out for group {group:?}: {noun} {} of topic {topic:?} {verb} not exist on {target}",
                 numbers.join(", ")
@@ -51,40 +46,13 @@ impl LeftOut {
     }
 
     pub(super) fn findings(&self, flow: &Flow) -> Vec<MirrorFinding> {
+        let lint = CommandLine::mirror_lint();
+        let next = format!("if the group needs this topic, `{lint}` with the same options shows why it was not copied");
         let finding = |((group, topic), text): (&(String, String), String)| {
-            MirrorFinding::warning("not_on_target", text).in_flow(flow).at(format!("{group} {topic}")).with_next(
-                format!(
-                    "if the group needs this topic, `{}` with the same options shows why it was not copied",
-                    CommandLine::mirror_lint()
-                ),
-            )
+            MirrorFinding::warning("not_on_target", text).in_flow(flow).at(format!("{group} {topic}")).with_next(&next)
         };
         self.0.keys().zip(self.messages(flow)).map(finding).collect()
     }
-}
-
-/// Warns that some partitions of the CSV files could not be checked against the target.
-pub(super) fn unverified_finding(
-    known: &MirrorInspection,
-    flow: &Flow,
-    positions: &[FailoverPosition],
-) -> Option<MirrorFinding> {
-    let alias = &flow.name.target;
-    let target = known.facts.clusters.get(alias);
-    let is_unknown = |position: &FailoverPosition| {
-        let exists = target.and_then(|target| target.has_partition(&position.remote_topic, position.partition));
-        position.can_be_set() && exists.is_none()
-    };
-    positions.iter().any(is_unknown).then(|| {
-        let text = format!(
-            "the topics of {alias} are unknown, so the CSV files may name partitions that do not exist there. \
-             Kafka's tool rejects such a file completely"
-        );
-        MirrorFinding::warning("target_topics_unknown", text).in_flow(flow).with_next(format!(
-            "add a broker of the target: --cluster {alias}=HOST:PORT",
-            alias = shell::quote_display(&alias)
-        ))
-    })
 }
 
 /// Warns that the totals leave out topics for which it is unknown whether the flow copies them.
@@ -110,21 +78,19 @@ pub(crate) fn unknown_topics_finding(flow: &Flow, status: &FlowStatus) -> Option
 
 /// Warns that neither the source's groups nor the checkpoints were read, so that an empty result means nothing.
 pub(crate) fn unknown_groups_finding(known: &MirrorInspection, flow: &Flow) -> Option<MirrorFinding> {
-    let source = &flow.name.source;
-    let target = &flow.name.target;
+    let FlowName { source, target } = &flow.name;
     let topic = flow.checkpoints_topic();
-    let clusters = &known.facts.clusters;
-    let groups = clusters.get(source).and_then(MirrorClusterFacts::groups);
-    let checkpoints = clusters.get(target).and_then(|cluster| cluster.checkpoints(&topic));
-    (groups.is_none() && checkpoints.is_none()).then(|| {
-        let text = format!(
-            "the groups of this flow are unknown: neither the groups of {source} nor {topic} on {target} could be read"
-        );
-        MirrorFinding::warning("groups_unknown", text).in_flow(flow).with_next(format!(
-            "add the log dirs of the source: --cluster {source}=DIR[,DIR]",
-            source = shell::quote_display(&source)
-        ))
-    })
+    let checkpoints = known.facts.clusters.get(target).and_then(|cluster| cluster.checkpoints(&topic));
+    if known.facts.groups_of(source).is_some() || checkpoints.is_some() {
+        return None;
+    }
+    let text =
+        format!("the groups of this flow are unknown: neither the groups of {source} nor {topic} on {target} could be read");
+    Some(MirrorFinding::warning("groups_unknown", text).in_flow(flow).with_next(add_source_text(flow)))
+}
+
+pub(super) fn add_source_text(flow: &Flow) -> String {
+    format!("add the log dirs of the source: --cluster {}=DIR[,DIR]", shell::quote(&flow.name.source))
 }
 
 /// Warns that MirrorMaker 2's own checkpoints use other topic names than the ones shown.

@@ -46,10 +46,6 @@ pub(crate) fn make_failover_plan(context: &Context, request: &FailoverRequest) -
 }
 
 /// Returns a client for the cluster that `positions` are set on. It need not be this host's cluster.
-///
-/// # Errors
-///
-/// The address or a client setting is invalid.
 pub(crate) fn failover_client(context: &Context, positions: &GroupPositions) -> Result<LiveClient, OpError> {
     let (alias, address) = positions.target.split_once('=').ok_or_else(|| {
         OpError::failed("the stored plan has no address for the target cluster")
@@ -86,9 +82,7 @@ pub(crate) fn plan_matches(
 
 impl Failover<'_> {
     pub(crate) fn connect(&self) -> Result<BlockingClient, OpError> {
-        let alias = &self.flow.name.target;
-        let settings = self.known.settings.as_ref();
-        connect(self.context, alias, self.running_target()?, settings)
+        connect(self.context, &self.flow.name.target, self.running_target()?, self.known.settings.as_ref())
     }
 
     /// Plans to commit the resume offsets. Returns `None` if they are already committed.
@@ -110,10 +104,6 @@ impl Failover<'_> {
 
     fn left_out(&self) -> Vec<String> {
         LeftOut::of_positions(&self.positions).messages(self.flow)
-    }
-
-    fn target_facts(&self) -> Option<&MirrorClusterFacts> {
-        self.known.facts.clusters.get(&self.flow.name.target)
     }
 
     fn plan(
@@ -146,17 +136,16 @@ impl Failover<'_> {
     /// Returns the address of the target, which must have responded.
     fn running_target(&self) -> Result<&str, OpError> {
         let alias = &self.flow.name.target;
+        let option = format!("--cluster {}=HOST:PORT", shell::quote(alias));
         if let Some(cause) = self.known.facts.unreached.get(alias) {
             let text = format!("the cluster {alias} does not answer, so its offsets cannot be changed: {cause}");
-            return Err(OpError::failed(text).code(ErrorCode::ClusterUnreachable).hint(format!(
-                "Check the address in --cluster {alias}=HOST:PORT and that the cluster is running.",
-                alias = shell::quote_display(&alias)
-            )));
+            let hint = format!("Check the address in {option} and that the cluster is running.");
+            return Err(OpError::failed(text).code(ErrorCode::ClusterUnreachable).hint(hint));
         }
         self.target_address().ok_or_else(|| {
             OpError::usage(format!("cannot change offsets on {alias} without the address of a running broker"))
                 .code(ErrorCode::MirrorInput)
-                .hint(format!("Add --cluster {alias}=HOST:PORT.", alias = shell::quote_display(&alias)))
+                .hint(format!("Add {option}."))
         })
     }
 }
@@ -164,24 +153,17 @@ impl Failover<'_> {
 /// Returns the offsets that can be set and that differ from the groups' commits on the target.
 fn changes(target: Option<&MirrorClusterFacts>, positions: &[FailoverPosition]) -> Vec<GroupPosition> {
     let groups = target.and_then(MirrorClusterFacts::groups).unwrap_or_default();
-    let mut changes: Vec<GroupPosition> = positions
-        .iter()
-        .filter(|row| row.can_be_set())
-        .filter_map(|row| {
-            let partition = TopicPartition::new(row.remote_topic.clone(), row.partition);
-            let before = commit_of(groups.get(row.group.as_str()).copied(), &partition);
-            let to = row.position?;
-            if before.as_ref().is_some_and(|before| before.offset == to) {
-                return None;
-            }
-            Some(GroupPosition {
-                group: row.group.clone(),
-                partition,
-                to: SavedCommit { offset: to, leader_epoch: None, metadata: String::new() },
-                before,
-            })
-        })
-        .collect();
+    let mut changes = vec![];
+    for row in positions.iter().filter(|row| row.can_be_set()) {
+        let partition = TopicPartition::new(row.remote_topic.clone(), row.partition);
+        let before = commit_of(groups.get(row.group.as_str()).copied(), &partition);
+        if let Some(offset) = row.position
+            && before.as_ref().is_none_or(|before| before.offset != offset)
+        {
+            let to = SavedCommit { offset, leader_epoch: None, metadata: String::new() };
+            changes.push(GroupPosition { group: row.group.clone(), partition, to, before });
+        }
+    }
     changes.sort();
     changes
 }
@@ -211,10 +193,10 @@ fn last_change(
     cluster_id: Option<&String>,
 ) -> Result<(GroupPositions, String), OpError> {
     let dir = context.state_dir()?;
-    let in_force = AdminStore::new(&dir.value).active_changes();
+    let active = AdminStore::new(&dir.value).active_changes();
     let flow = flow.name.to_string();
     let of_flow = |act: &AdminAction| matches!(act, AdminAction::GroupPositions(positions) if positions.flow == flow);
-    let last = in_force.iter().rfind(|kept| kept.plan.cluster_id.as_ref() == cluster_id && of_flow(&kept.plan.act));
+    let last = active.iter().rfind(|kept| kept.plan.cluster_id.as_ref() == cluster_id && of_flow(&kept.plan.act));
     let found = last.and_then(|last| match last.plan.inverse()? {
         AdminAction::GroupPositions(act) => Some((act, last.hash.clone())),
         _ => None,

@@ -67,11 +67,7 @@ pub(crate) struct MirrorInspection {
 }
 
 impl MirrorInspection {
-    /// Returns a flow by its name.
-    ///
-    /// # Errors
-    ///
-    /// There is no such flow. The error lists the flows that exist.
+    /// Returns a flow by its name. The error lists the flows that exist.
     pub(crate) fn flow(&self, name: &FlowName) -> Result<&Flow, OpError> {
         let found = self.flows.iter().find(|flow| flow.name == *name);
         found.ok_or_else(|| {
@@ -93,8 +89,8 @@ impl MirrorInspection {
 
     /// Reads the records of the remote topics on this host. This reads far more data than all other facts together.
     pub(crate) fn inspect_copies(&mut self, context: &Context) {
-        let looks = copy_inspection_requests(&self.facts, &self.flows);
-        read_copies(&RealStorage, &looks, &context.host, &mut self.facts);
+        let requests = copy_inspection_requests(&self.facts, &self.flows);
+        read_copies(&RealStorage, &requests, &context.host, &mut self.facts);
     }
 
     /// Measures how fast the lagging flows between running clusters copy. Returns at once if no flow lags.
@@ -167,13 +163,9 @@ pub(crate) fn read(context: &Context, sources: &MirrorSources) -> Result<MirrorI
                 facts.merge_cluster(&place.alias, cluster);
             }
             ClusterLocation::Live(address) => {
-                let settings = settings.as_ref();
-                let source = connection::NamedCluster {
-                    place,
-                    address,
-                    cluster_id: known_cluster_id(&facts, sources, &place.alias),
-                };
-                let read = connection::read(context, source, settings, thinning, &mut facts, &mut budget)?;
+                let cluster_id = known_cluster_id(&facts, sources, &place.alias);
+                let source = connection::NamedCluster { alias: &place.alias, address, cluster_id };
+                let read = connection::read(context, source, settings.as_ref(), thinning, &mut facts, &mut budget)?;
                 clients.extend(read.map(|live| (place.alias.clone(), live)));
             }
         }
@@ -183,13 +175,13 @@ pub(crate) fn read(context: &Context, sources: &MirrorSources) -> Result<MirrorI
     }
     check_aliases(&facts)?;
     let flows = known_flows(&facts, version);
-    for (alias, host) in detail_requests(&facts, &flows) {
+    for (alias, request) in detail_requests(&facts, &flows) {
         let Some(cluster) = facts.clusters.get_mut(&alias) else {
             continue;
         };
         match clients.get(&alias) {
-            Some(client) => connection::read_again(client, &host, cluster),
-            None => read_uncopied(&RealStorage, &host, &context.host, cluster),
+            Some(client) => connection::read_again(client, &request, cluster),
+            None => read_uncopied(&RealStorage, &request, &context.host, cluster),
         }
     }
     Ok(MirrorInspection { facts, flows, version, settings, clients })
@@ -209,10 +201,7 @@ fn known_cluster_id(facts: &MirrorFacts, sources: &MirrorSources, alias: &str) -
     let read = facts.clusters.get(alias);
     read.and_then(|cluster| cluster.cluster_id.clone()).or_else(|| {
         let mut places = sources.cluster.iter().filter(|place| place.alias == alias);
-        places.find_map(|place| {
-            let cluster = ExpectedCluster::of_log_dirs(log_dirs_of(place));
-            cluster.id().map(str::to_owned)
-        })
+        places.find_map(|place| ExpectedCluster::of_log_dirs(log_dirs_of(place)).id().map(str::to_owned))
     })
 }
 
@@ -251,36 +240,25 @@ pub(super) fn read_for_dashboard(
     context: &Context,
     log_dirs: &[PathBuf],
 ) -> Result<(MirrorSources, MirrorInspection), OpError> {
-    let mut sources = context.mirror.clone();
-    let known = if sources.is_empty() {
-        sources
-            .cluster
-            .push(ClusterSource { alias: OWN_ALIAS.to_owned(), at: ClusterLocation::LogDirs(log_dirs.to_vec()) });
-        let mut known = read(context, &sources)?;
-        if let Some(own) = known.facts.clusters.remove(OWN_ALIAS) {
-            let alias = own.own_alias().unwrap_or_else(|| OWN_ALIAS.to_owned());
-            for place in &mut sources.cluster {
-                place.alias.clone_from(&alias);
-            }
-            known.facts.clusters.insert(alias, own);
-        }
-        known.flows = known_flows(&known.facts, None);
-        known
-    } else {
-        read(context, &sources)?
+    if !context.mirror.is_empty() {
+        return Ok((context.mirror.clone(), read(context, &context.mirror)?));
+    }
+    let named = |alias: &str| MirrorSources {
+        cluster: vec![ClusterSource { alias: alias.to_owned(), at: ClusterLocation::LogDirs(log_dirs.to_vec()) }],
+        ..context.mirror.clone()
     };
-    Ok((sources, known))
+    let mut known = read(context, &named(OWN_ALIAS))?;
+    let own = known.facts.clusters.remove(OWN_ALIAS).unwrap_or_default();
+    let alias = own.own_alias().unwrap_or_else(|| OWN_ALIAS.to_owned());
+    known.facts.clusters.insert(alias.clone(), own);
+    known.flows = known_flows(&known.facts, None);
+    Ok((named(&alias), known))
 }
 
 /// Reads the state for the dashboard from the sources in `context`, or from `log_dirs` if there are none.
-///
-/// # Errors
-///
-/// A source cannot be read.
 pub(crate) fn read_mirror(context: &Context, log_dirs: &[PathBuf]) -> Result<MirrorState, OpError> {
     let (sources, known) = read_for_dashboard(context, log_dirs)?;
-    let places = sources.cluster.iter();
-    let running = places.filter(|place| matches!(place.at, ClusterLocation::Live(_)));
+    let running = sources.cluster.iter().filter(|place| matches!(place.at, ClusterLocation::Live(_)));
     let mut state = MirrorState::new(&known.facts, &known.flows, known.version);
     known.add_trends(&mut state.lints);
     Ok(MirrorState {

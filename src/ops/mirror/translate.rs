@@ -3,14 +3,12 @@
 //! Each such pair of clusters is a *flow*. `crate::mirror` computes the offsets. This module selects the flows and the
 //! group, and explains why an offset has no translation.
 
-use super::left_out::{LeftOut, policy_finding};
+use super::left_out::{LeftOut, add_source_text, policy_finding};
 use super::sources::MirrorInspection;
-use crate::mirror::{
-    CannotTranslate, FilterResult, Flow, FlowName, FlowState, MirrorClusterFacts, Translation, translations,
-};
+use crate::mirror::{CannotTranslate, FilterResult, Flow, FlowName, FlowState, Translation, translations};
 use crate::ops::OpError;
 use crate::present::mirror::{FindingLevel, MirrorFinding};
-use crate::terms::{CommandLine, shell};
+use crate::terms::CommandLine;
 
 /// The translated offsets of one flow.
 pub(crate) struct FlowTranslations<'a> {
@@ -27,10 +25,6 @@ pub(crate) struct Translations<'a> {
 }
 
 /// Translates the offsets of `group` in the flow `only`. `None` selects all groups, or all active flows.
-///
-/// # Errors
-///
-/// The flow does not exist.
 pub(crate) fn translate<'a>(
     known: &'a MirrorInspection,
     only: Option<&FlowName>,
@@ -56,10 +50,7 @@ pub(crate) fn translate<'a>(
         flows.push(FlowTranslations { flow, translations: all, findings });
     }
     let untranslated = if has_commits { None } else { group };
-    Ok(Translations {
-        flows,
-        group_findings: untranslated.map_or_else(Vec::new, |group| why_untranslated(known, group)),
-    })
+    Ok(Translations { flows, group_findings: untranslated.map_or_default(|group| why_untranslated(known, group)) })
 }
 
 /// Removes the translated offsets of partitions that do not exist on the target, and returns those partitions.
@@ -87,9 +78,7 @@ fn cannot_translate(flow: &Flow, error: &CannotTranslate, was_requested: bool) -
             CommandLine::mirror_failover()
         ));
     }
-    let mut finding = MirrorFinding::warning("fact_missing", error.to_string())
-        .in_flow(flow)
-        .with_next(format!("add the log dirs of the source: --cluster {}=DIR[,DIR]", shell::quote(&flow.name.source)));
+    let mut finding = MirrorFinding::warning("fact_missing", error.to_string()).in_flow(flow).with_next(add_source_text(flow));
     // It is normal to pass only one cluster of a pair, which leaves the reverse flow without a source.
     if !was_requested {
         finding.severity = FindingLevel::Routine;
@@ -100,8 +89,7 @@ fn cannot_translate(flow: &Flow, error: &CannotTranslate, was_requested: bool) -
 fn why_untranslated(known: &MirrorInspection, group: &str) -> Vec<MirrorFinding> {
     let mut findings = vec![];
     for flow in &known.flows {
-        let source = known.facts.clusters.get(&flow.name.source);
-        let groups = source.and_then(MirrorClusterFacts::groups);
+        let groups = known.facts.groups_of(&flow.name.source);
         let Some(facts) = groups.and_then(|groups| groups.get(group).copied()) else {
             continue;
         };
@@ -112,10 +100,7 @@ fn why_untranslated(known: &MirrorInspection, group: &str) -> Vec<MirrorFinding>
                 format!("add the group to {name}.groups"),
             ),
             FilterResult::Excluded { item } => (
-                format!(
-                    "groups.exclude matches this group{}",
-                    item.map_or_else(String::new, |item| format!(" ({item})"))
-                ),
+                format!("groups.exclude matches this group{}", item.map_or_default(|item| format!(" ({item})"))),
                 format!("change {name}.groups.exclude so that it does not match"),
             ),
             _ if flow.state != FlowState::Active => (

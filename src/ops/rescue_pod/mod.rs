@@ -193,8 +193,7 @@ fn manifest(
     {
         set("nodeName", node.into());
     }
-    let mut metadata = Map::new();
-    metadata.insert("name".to_owned(), pod.rescue_name().into());
+    let mut metadata = Map::from_iter([("name".to_owned(), pod.rescue_name().into())]);
     metadata.extend(pod.namespace.map(|name| ("namespace".to_owned(), name.into())));
     metadata.insert("labels".to_owned(), json!({ "app.kubernetes.io/name": "krescue" }));
     Ok(json!({ "apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec }))

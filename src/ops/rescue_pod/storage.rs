@@ -313,12 +313,10 @@ impl Vendor {
         if self != Self::Strimzi {
             return None;
         }
-        let mut mounts = items(pod.container, "/volumeMounts").iter();
-        let dir = mounts.find_map(|mount| {
+        let (name, path) = items(pod.container, "/volumeMounts").iter().find_map(|mount| {
             let path = Path::new(text(mount, "/mountPath")?);
             path.ends_with(STRIMZI_CONFIG_DIR).then_some((mount.get("name")?, path))
-        });
-        let (name, path) = dir?;
+        })?;
         let mut volumes = items(pod.json, "/spec/volumes").iter();
         let volume = volumes.find(|volume| volume.get("name") == Some(name) && volume.get("configMap").is_some())?;
         Some(MountedConfig {

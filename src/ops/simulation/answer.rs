@@ -78,6 +78,7 @@ const TOPIC_RESOURCE: i8 = 2;
 /// Returns the response of `broker`, if `request` only reads and its API is simulated.
 pub(super) fn read(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
     let no_authorizer = DescribeAclsResponse::default().with_error_code(KafkaError::SECURITY_DISABLED.0);
+    let coordinator = FindCoordinatorResponse::default().with_node_id(BrokerId(controller(cluster)));
     on(request, |_: &ApiVersionsRequest| versions(cluster))
         .or_else(|| on(request, |request| metadata(cluster, request)))
         .or_else(|| on(request, |_: &DescribeTopicPartitionsRequest| eligible_replicas(cluster)))
@@ -86,9 +87,16 @@ pub(super) fn read(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<
         .or_else(|| nothing::<ListPartitionReassignmentsRequest>(request))
         .or_else(|| nothing::<ListTransactionsRequest>(request))
         .or_else(|| nothing::<DescribeGroupsRequest>(request))
-        .or_else(|| read_logs(cluster, broker, request))
-        .or_else(|| read_configs(cluster, request))
-        .or_else(|| read_groups(cluster, broker, request))
+        .or_else(|| on(request, |request| offsets(cluster, broker, request)))
+        .or_else(|| on(request, |request| epoch_ends(cluster, broker, request)))
+        .or_else(|| on(request, |request| fetch(cluster, broker, request)))
+        .or_else(|| on(request, |_: &DescribeLogDirsRequest| log_dirs(cluster, broker)))
+        .or_else(|| on(request, no_producers))
+        .or_else(|| on(request, |request| describe_configs(cluster, request)))
+        .or_else(|| on(request, |_: &DescribeClientQuotasRequest| quotas(cluster)))
+        .or_else(|| on(request, |_: &FindCoordinatorRequest| coordinator))
+        .or_else(|| on(request, |_: &ListGroupsRequest| list_groups(cluster, broker)))
+        .or_else(|| on(request, |request| fetch_commits(cluster, request)))
 }
 
 /// Applies a request that changes the cluster, and returns its response.
@@ -191,14 +199,6 @@ fn quorum(cluster: &Cluster) -> DescribeQuorumResponse {
         .with_high_watermark(end)
         .with_current_voters(voters.collect());
     DescribeQuorumResponse::default().with_topics(vec![TopicData::default().with_partitions(vec![log])])
-}
-
-fn read_logs(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
-    on(request, |request| offsets(cluster, broker, request))
-        .or_else(|| on(request, |request| epoch_ends(cluster, broker, request)))
-        .or_else(|| on(request, |request| fetch(cluster, broker, request)))
-        .or_else(|| on(request, |_: &DescribeLogDirsRequest| log_dirs(cluster, broker)))
-        .or_else(|| on(request, no_producers))
 }
 
 fn key(topic: &str, partition: i32) -> TopicPartition {
@@ -308,11 +308,8 @@ fn log_dirs(cluster: &Cluster, broker: i32) -> DescribeLogDirsResponse {
             let size = DescribeLogDirsPartition::default()
                 .with_partition_index(partition.partition)
                 .with_partition_size(replica.bytes().cast_signed());
-            Some(
-                DescribeLogDirsTopic::default()
-                    .with_name(TopicName(text(&partition.topic)))
-                    .with_partitions(vec![size]),
-            )
+            let topic = DescribeLogDirsTopic::default().with_name(TopicName(text(&partition.topic)));
+            Some(topic.with_partitions(vec![size]))
         });
         let (total, free) = if broker == cluster.id {
             VolumeSpace::of(dir).map_or((0, 0), |space| (space.total, space.free))
@@ -388,11 +385,6 @@ fn move_replica(cluster: &mut Cluster, partition: &TopicPartition, to: &Path) ->
         cluster.join(partition);
     }
     Ok(())
-}
-
-fn read_configs(cluster: &Cluster, request: &dyn Any) -> Option<Box<dyn Any>> {
-    on(request, |request| describe_configs(cluster, request))
-        .or_else(|| on(request, |_: &DescribeClientQuotasRequest| quotas(cluster)))
 }
 
 fn code(source: ConfigSource) -> i8 {
@@ -501,21 +493,10 @@ fn alter_quotas(cluster: &mut Cluster, request: &AlterClientQuotasRequest) -> Al
             let entity =
                 parts.map(|part| (part.entity_type.to_string(), part.entity_name.as_deref().map(str::to_owned)));
             let value = (!op.remove).then_some(op.value);
-            cluster.commit(encode::quota(&ClientQuotaRecord {
-                entity: entity.collect(),
-                key: op.key.to_string(),
-                value,
-            }));
+            cluster.commit(encode::quota(&ClientQuotaRecord { entity: entity.collect(), key: op.key.to_string(), value }));
         }
     }
     AlterClientQuotasResponse::default()
-}
-
-fn read_groups(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
-    let coordinator = FindCoordinatorResponse::default().with_node_id(BrokerId(controller(cluster)));
-    on(request, |_: &FindCoordinatorRequest| coordinator)
-        .or_else(|| on(request, |_: &ListGroupsRequest| list_groups(cluster, broker)))
-        .or_else(|| on(request, |request| fetch_commits(cluster, request)))
 }
 
 /// Returns the offset of each group and partition from `__consumer_offsets`, replaced by what krescue has committed.

@@ -199,12 +199,9 @@ fn open(cluster: &mut Cluster) -> Outcome {
         cluster.local.insert(partition.clone(), replica);
     }
     if cluster.image.broker(cluster.id).is_none() {
-        let own = cluster
-            .addresses()
-            .into_iter()
-            .find(|listener| listener.1 == cluster.id)
-            .ok_or("the broker has no listener")?;
-        let address = Address::parse(&own.0)?;
+        let own = cluster.addresses().into_iter().find(|(_, broker)| *broker == cluster.id);
+        let (address, _) = own.ok_or("the broker has no listener")?;
+        let address = Address::parse(&address)?;
         cluster.commit(encode::registration(cluster.id, cluster.image.next_offset.0, &address.host, address.port));
     }
     cluster.set_fenced(cluster.id, false);
@@ -301,13 +298,8 @@ impl SimulatedStartup {
     fn new(recovery: &RecoveryPlan, launch: &Launch, recovery_time: Duration) -> Self {
         let dirs = loaded_dirs(recovery, launch);
         let time = if dirs.iter().all(|dir| dir.is_clean) { CLEAN_TIME } else { recovery_time };
-        Self {
-            dirs,
-            losses: losses(recovery),
-            began: Instant::now(),
-            began_at: clock::now(),
-            total_ms: millis(time).max(1),
-        }
+        let total_ms = millis(time).max(1);
+        Self { dirs, losses: losses(recovery), began: Instant::now(), began_at: clock::now(), total_ms }
     }
 
     /// Returns the state now. Each log dir loads one partition after the other, at a constant rate.

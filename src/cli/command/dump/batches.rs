@@ -11,7 +11,7 @@ use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::checksum::{crc32_append, crc32c_append};
 use crate::format::compression::{Compression, DecompressError};
 use crate::format::control_record::decode_end_txn_marker;
-use crate::format::legacy_message::{LegacyError, LegacyHeader, MessageRef, MessageSet};
+use crate::format::legacy_message::{LegacyError, LegacyHeader, MessageSet};
 use crate::format::record::{Record, RecordError, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType};
 use crate::metadata::secrets::is_config_or_credential;
@@ -75,7 +75,7 @@ impl Walk<'_, '_> {
         let mut window = CachedRange::default();
         loop {
             let head = window.get(self.source, self.position, HEADER_LEN)?;
-            let left = self.source.len().saturating_sub(self.position);
+            let left = self.source.len.saturating_sub(self.position);
             let framed = match frame(head, left) {
                 Ok(framed) => framed,
                 Err(end) => return self.tail(end, left),
@@ -141,9 +141,45 @@ impl Walk<'_, '_> {
         }
         if self.depth == DumpDepth::Records {
             let payload = bytes.get(HEADER_LEN..).unwrap_or_default();
-            dump_records(&header, payload, self.kind, self.position, self.report)?;
+            self.dump_records(&header, payload)?;
         }
         Ok(())
+    }
+
+    /// Reports the records of the current batch.
+    fn dump_records(&mut self, header: &BatchHeader, payload: &[u8]) -> Result<(), OpError> {
+        let plain = match plain_records(header, payload, DECOMPRESSED_BATCH.len()) {
+            Ok(plain) => plain,
+            Err(error @ RecordError::Decompress(DecompressError::TooLarge { .. })) => {
+                return self.finding("batch_too_long", DumpSeverity::Warning, error.to_string());
+            }
+            Err(error) => return self.finding("record_invalid", DumpSeverity::Warning, error.to_string()),
+        };
+        for record in Records::new(header, &plain) {
+            match record {
+                Ok(record) => self.dump_record(header, record)?,
+                Err(error) => self.finding("record_invalid", DumpSeverity::Warning, error.to_string())?,
+            }
+        }
+        Ok(())
+    }
+
+    fn dump_record(&mut self, header: &BatchHeader, record: Record<'_>) -> Result<(), OpError> {
+        let is_control = header.attributes.is_control();
+        if !is_control && !is_metadata(self.kind, &record) {
+            let head = base_row("record", &record).with("sequence", record.sequence);
+            return Ok(self.report.row(&RecordRow::new(head, record.key, record.value, Some(Headers(record)), self.kind))?);
+        }
+        // The decoded fields take many times the size of the record.
+        if record.value.map_or(0, <[u8]>::len) > DUMPED_METADATA_RECORD.len() {
+            let text = format!("The record at offset {} is larger than the limit of {DUMPED_METADATA_RECORD}.", record.offset);
+            return self.finding("batch_too_long", DumpSeverity::Warning, text);
+        }
+        let row = if is_control { control_row(&record) } else { metadata_row(&record) };
+        match row {
+            Ok(row) => Ok(self.report.row(&row)?),
+            Err(text) => self.finding("record_invalid", DumpSeverity::Warning, text),
+        }
     }
 
     /// Reports a message of magic 0 or 1. `bytes` is the whole message, or only its header if it is too large.
@@ -174,7 +210,8 @@ impl Walk<'_, '_> {
                 for message in set.messages() {
                     self.records += 1;
                     if self.depth == DumpDepth::Records {
-                        dump_message(message, self.kind, self.report)?;
+                        let head = DumpRow::new("record").with("offset", message.offset).with("timestamp", message.timestamp);
+                        self.report.row(&RecordRow::new(head, message.key, message.value, None, self.kind))?;
                     }
                 }
                 Ok(())
@@ -236,7 +273,7 @@ impl Walk<'_, '_> {
         if left == 0 {
             return Ok(());
         }
-        if self.source.first_non_zero(self.position)? == self.source.len() {
+        if self.source.first_non_zero(self.position)? == self.source.len {
             let row = DumpRow::new("zeros").with("position", self.position);
             self.report.row(&row.with("bytes", left))?;
             let text = format!("The last batch is followed by {left} zero bytes.");
@@ -269,8 +306,7 @@ impl Walk<'_, '_> {
     }
 
     fn finding(&mut self, code: &'static str, severity: DumpSeverity, text: String) -> Result<(), OpError> {
-        self.report.finding(code, severity, self.position, text)?;
-        Ok(())
+        Ok(self.report.finding(code, severity, self.position, text)?)
     }
 }
 
@@ -285,54 +321,6 @@ fn timestamp_type_name(kind: TimestampType) -> &'static str {
     }
 }
 
-/// Reports the records of the batch at `position`.
-fn dump_records(
-    header: &BatchHeader,
-    payload: &[u8],
-    kind: RecordKind,
-    position: u64,
-    report: &mut DumpReport<'_>,
-) -> Result<(), OpError> {
-    let plain = match plain_records(header, payload, DECOMPRESSED_BATCH.len()) {
-        Ok(plain) => plain,
-        Err(error) => {
-            let code = match error {
-                RecordError::Decompress(DecompressError::TooLarge { .. }) => "batch_too_long",
-                _ => "record_invalid",
-            };
-            return Ok(report.finding(code, DumpSeverity::Warning, position, error.to_string())?);
-        }
-    };
-    let is_control = header.attributes.is_control();
-    for record in Records::new(header, &plain) {
-        let row = match record {
-            Err(error) => Err(error.to_string()),
-            Ok(record) if !is_control && !is_metadata(kind, &record) => {
-                let head = base_row("record", &record).with("sequence", record.sequence);
-                let headers = Some(Headers(|| record.headers()));
-                report.row(&RecordRow::new(head, record.key, record.value, headers, kind))?;
-                continue;
-            }
-            // The decoded fields take many times the size of the record.
-            Ok(record) if record.value.map_or(0, <[u8]>::len) > DUMPED_METADATA_RECORD.len() => {
-                let text = format!(
-                    "The record at offset {} is larger than the limit of {DUMPED_METADATA_RECORD}.",
-                    record.offset
-                );
-                report.finding("batch_too_long", DumpSeverity::Warning, position, text)?;
-                continue;
-            }
-            Ok(record) if is_control => control_row(&record),
-            Ok(record) => metadata_row(&record),
-        };
-        match row {
-            Ok(row) => report.row(&row)?,
-            Err(text) => report.finding("record_invalid", DumpSeverity::Warning, position, text)?,
-        }
-    }
-    Ok(())
-}
-
 /// Checks whether a record is decoded as KRaft metadata, which hides its secrets. The content counts too, because a
 /// metadata segment that was copied to another folder looks like one of a topic.
 fn is_metadata(kind: RecordKind, record: &Record<'_>) -> bool {
@@ -340,18 +328,8 @@ fn is_metadata(kind: RecordKind, record: &Record<'_>) -> bool {
     kind == RecordKind::Metadata || has_only_value && record.value.is_some_and(is_config_or_credential)
 }
 
-/// Reports a message of magic 0 or 1.
-fn dump_message(message: MessageRef<'_>, kind: RecordKind, report: &mut DumpReport<'_>) -> Result<(), OpError> {
-    let head = DumpRow::new("record").with("offset", message.offset).with("timestamp", message.timestamp);
-    let headers = None::<Headers<fn() -> std::iter::Empty<_>>>;
-    Ok(report.row(&RecordRow::new(head, message.key, message.value, headers, kind))?)
-}
-
-/// A header's name, and its value unless that is null.
-type Header<'a> = (&'a [u8], Option<&'a [u8]>);
-
 /// The row of a data record.
-struct RecordRow<'a, H> {
+struct RecordRow<'a> {
     /// The fields before the key.
     head: DumpRow,
     key: Option<&'a [u8]>,
@@ -359,15 +337,15 @@ struct RecordRow<'a, H> {
     /// Whether `head` has the fields of the key and of the value. Only JSON then has their bytes too.
     is_decoded: [bool; 2],
     /// `None` for magic 0 and 1, which have no headers.
-    headers: Option<Headers<H>>,
+    headers: Option<Headers<'a>>,
 }
 
-impl<'a, H> RecordRow<'a, H> {
+impl<'a> RecordRow<'a> {
     fn new(
         mut head: DumpRow,
         key: Option<&'a [u8]>,
         value: Option<&'a [u8]>,
-        headers: Option<Headers<H>>,
+        headers: Option<Headers<'a>>,
         kind: RecordKind,
     ) -> Self {
         let mut is_decoded = [false; 2];
@@ -393,7 +371,7 @@ impl<'a, H> RecordRow<'a, H> {
     }
 }
 
-impl<'a, H: Fn() -> I, I: Iterator<Item = Header<'a>>> Display for RecordRow<'a, H> {
+impl Display for RecordRow<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.head.fmt(f)?;
         for ((name, field), is_decoded) in self.fields().into_iter().zip(self.is_decoded) {
@@ -401,11 +379,11 @@ impl<'a, H: Fn() -> I, I: Iterator<Item = Header<'a>>> Display for RecordRow<'a,
                 write!(f, "  {name} {field}")?;
             }
         }
-        let Some(Headers(headers)) = &self.headers else {
+        let Some(Headers(record)) = &self.headers else {
             return Ok(());
         };
         f.write_str("  headers [")?;
-        for (index, [name, value]) in headers().map(Field::of_header).enumerate() {
+        for (index, [name, value]) in record.headers().map(Field::of_header).enumerate() {
             let comma = if index == 0 { "" } else { "," };
             write!(f, "{comma}[{name},{value}]")?;
         }
@@ -413,7 +391,7 @@ impl<'a, H: Fn() -> I, I: Iterator<Item = Header<'a>>> Display for RecordRow<'a,
     }
 }
 
-impl<'a, H: Fn() -> I, I: Iterator<Item = Header<'a>>> Serialize for RecordRow<'a, H> {
+impl Serialize for RecordRow<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(None)?;
         self.head.serialize_entries(&mut map)?;
@@ -427,12 +405,12 @@ impl<'a, H: Fn() -> I, I: Iterator<Item = Header<'a>>> Serialize for RecordRow<'
     }
 }
 
-/// A function that returns a record's headers.
-struct Headers<H>(H);
+/// The headers of a record.
+struct Headers<'a>(Record<'a>);
 
-impl<'a, H: Fn() -> I, I: Iterator<Item = Header<'a>>> Serialize for Headers<H> {
+impl Serialize for Headers<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_seq(self.0().map(Field::of_header))
+        serializer.collect_seq(self.0.headers().map(Field::of_header))
     }
 }
 
@@ -449,7 +427,7 @@ impl<'a> Field<'a> {
         bytes.map_or(Self::Null, |bytes| str::from_utf8(bytes).map_or(Self::Hex(hex_prefix, bytes), Self::Text))
     }
 
-    fn of_header((name, value): Header<'a>) -> [Self; 2] {
+    fn of_header((name, value): (&'a [u8], Option<&'a [u8]>)) -> [Self; 2] {
         [Self::of(Some(name), "0x"), Self::of(value, "0x")]
     }
 }

@@ -24,7 +24,7 @@ const PIECE: usize = 16 << 10;
 pub(super) struct DumpedFile {
     path: PathBuf,
     file: Box<dyn ReadAt>,
-    len: u64,
+    pub(super) len: u64,
 }
 
 impl DumpedFile {
@@ -35,10 +35,6 @@ impl DumpedFile {
         let len = file.file_len().map_err(|error| cannot(&DiskError::new(DiskAction::Stat, path, error)))?;
         file.advise_sequential();
         Ok(Self { path: path.to_owned(), file, len })
-    }
-
-    pub(super) fn len(&self) -> u64 {
-        self.len
     }
 
     /// Reads `count` bytes at `position`, or fewer at the end of the file.
@@ -84,7 +80,7 @@ pub(super) struct CachedRange {
 impl CachedRange {
     /// Returns `count` bytes at `position`, or fewer at the end of the file.
     pub(super) fn get(&mut self, source: &DumpedFile, position: u64, count: usize) -> Result<&[u8], OpError> {
-        let left = source.len().saturating_sub(position);
+        let left = source.len.saturating_sub(position);
         let count = usize::try_from(left).unwrap_or(count).min(count);
         let at = position.checked_sub(self.start).map(usize::try_from);
         let mut range = match at {
@@ -123,17 +119,13 @@ pub(super) struct DumpReport<'a> {
     out: &'a mut dyn Write,
     is_json: bool,
     file: String,
-    findings: u64,
+    pub(super) findings: u64,
 }
 
 impl<'a> DumpReport<'a> {
     /// Returns a report on the file called `file`.
     pub(super) fn new(out: &'a mut dyn Write, is_json: bool, file: String) -> Self {
         Self { out, is_json, file, findings: 0 }
-    }
-
-    pub(super) fn findings(&self) -> u64 {
-        self.findings
     }
 
     pub(super) fn row(&mut self, row: &(impl Display + Serialize)) -> io::Result<()> {
@@ -179,11 +171,7 @@ struct Pieces<'a> {
 impl fmt::Write for Pieces<'_> {
     fn write_str(&mut self, mut rest: &str) -> fmt::Result {
         while self.text.len() + rest.len() > PIECE {
-            let mut end = PIECE - self.text.len();
-            while !rest.is_char_boundary(end) {
-                end -= 1;
-            }
-            let (start, after) = rest.split_at(end);
+            let (start, after) = rest.split_at(rest.floor_char_boundary(PIECE - self.text.len()));
             self.written = write!(self.out, "{}{start}", self.text);
             self.written.as_ref().map_err(|_| fmt::Error)?;
             self.text.clear();

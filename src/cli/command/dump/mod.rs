@@ -195,13 +195,13 @@ pub fn dump(path: &Path, depth: DumpDepth, json: bool, out: &mut dyn Write) -> R
             .hint("krescue chooses the decoder by the name. Give the file the name that it had in the log dir, such as 00000000000000000000.log.")
     })?;
     let source = DumpedFile::open(path)?;
-    content.check_len(path, source.len())?;
+    content.check_len(path, source.len)?;
     let mut report = DumpReport::new(out, json, name);
     report.row(
         &DumpRow::new("file")
             .with("path", path.to_string_lossy().into_owned())
             .with("content", content.name())
-            .with("bytes", source.len()),
+            .with("bytes", source.len),
     )?;
     let summary = match content {
         Content::Segment { base_offset } => {
@@ -224,7 +224,7 @@ pub fn dump(path: &Path, depth: DumpDepth, json: bool, out: &mut dyn Write) -> R
         Content::CleanShutdown => clean_shutdown(&source, &mut report),
         Content::QuorumState => quorum_state(&source, &mut report),
     }?;
-    let findings = report.findings();
+    let findings = report.findings;
     let exit = if findings == 0 { Exit::Ok } else { Exit::Findings };
     report.row(&summary.with("findings", findings).with("exit", exit.code()))?;
     Ok(exit)
@@ -237,7 +237,7 @@ fn offset_index(
     report: &mut DumpReport<'_>,
 ) -> Result<DumpRow, OpError> {
     let mut last: Option<offset_index::OffsetEntry> = None;
-    let entries = each_entry(source, offset_index::ENTRY_LEN, report, |at, bytes, report| {
+    each_entry(source, offset_index::ENTRY_LEN, report, |at, bytes, report| {
         let Some(entry) = offset_index::decode(bytes).next() else {
             return Ok(());
         };
@@ -255,8 +255,7 @@ fn offset_index(
         }
         last = Some(entry);
         Ok(())
-    })?;
-    Ok(DumpRow::new("summary").with("entries", entries))
+    })
 }
 
 /// Reports the time index of the segment that begins at `base_offset`.
@@ -266,7 +265,7 @@ fn time_index(
     report: &mut DumpReport<'_>,
 ) -> Result<DumpRow, OpError> {
     let mut last: Option<time_index::TimeEntry> = None;
-    let entries = each_entry(source, time_index::ENTRY_LEN, report, |at, bytes, report| {
+    each_entry(source, time_index::ENTRY_LEN, report, |at, bytes, report| {
         let Some(entry) = time_index::decode(bytes).next() else {
             return Ok(());
         };
@@ -285,13 +284,12 @@ fn time_index(
         }
         last = Some(entry);
         Ok(())
-    })?;
-    Ok(DumpRow::new("summary").with("entries", entries))
+    })
 }
 
 fn txn_index(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
     let mut last: Option<Offset> = None;
-    let entries = each_entry(source, txn_index::ENTRY_LEN, report, |at, bytes, report| {
+    each_entry(source, txn_index::ENTRY_LEN, report, |at, bytes, report| {
         let Some(txn) = txn_index::decode(bytes).next() else {
             return Ok(());
         };
@@ -313,8 +311,7 @@ fn txn_index(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow
         }
         last = Some(txn.last_offset);
         Ok(())
-    })?;
-    Ok(DumpRow::new("summary").with("entries", entries))
+    })
 }
 
 fn absolute(base_offset: Option<Offset>, relative_offset: i32) -> Option<Offset> {
@@ -323,15 +320,16 @@ fn absolute(base_offset: Option<Offset>, relative_offset: i32) -> Option<Offset>
 
 /// Calls `f` with the position and bytes of each entry, and reports trailing zeros and an incomplete last entry.
 ///
-/// Returns the number of entries.
+/// Returns the summary.
 fn each_entry(
     source: &DumpedFile,
     entry_len: usize,
     report: &mut DumpReport<'_>,
     mut f: impl FnMut(u64, &[u8], &mut DumpReport<'_>) -> Result<(), OpError>,
-) -> Result<u64, OpError> {
+) -> Result<DumpRow, OpError> {
+    let summary = |entries: u64| DumpRow::new("summary").with("entries", entries);
     let step = entry_len as u64;
-    let whole = source.len() - source.len() % step;
+    let whole = source.len - source.len % step;
     let mut entries = 0_u64;
     let mut at = 0_u64;
     while at < whole {
@@ -343,10 +341,10 @@ fn each_entry(
             // An entry of zeros ends the index only if nothing but zeros follows: timestamp 0 is a valid first entry.
             if entry.iter().all(|byte| *byte == 0) {
                 let end = source.first_non_zero(at)?;
-                if end == source.len() {
+                if end == source.len {
                     let row = DumpRow::new("zeros").with("position", at);
                     report.row(&row.with("bytes", end - at))?;
-                    return Ok(entries);
+                    return Ok(summary(entries));
                 }
             }
             f(at, entry, report)?;
@@ -354,11 +352,11 @@ fn each_entry(
             at += step;
         }
     }
-    if whole < source.len() {
-        let text = format!("The file ends with an incomplete entry of {} bytes.", source.len() - whole);
+    if whole < source.len {
+        let text = format!("The file ends with an incomplete entry of {} bytes.", source.len - whole);
         report.finding("partial_entry", DumpSeverity::Warning, whole, text)?;
     }
-    Ok(entries)
+    Ok(summary(entries))
 }
 
 fn producer_snapshot(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
@@ -439,19 +437,18 @@ fn malformed(error: &CheckpointError, path: &Path, effect: &str, report: &mut Du
 
 fn meta_properties(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<DumpRow, OpError> {
     match MetaProperties::parse(&source.read_all()?) {
-        Ok(meta) => report.row(
-            &DumpRow::new("meta_properties")
-                .with(
-                    "version",
-                    match meta.version {
-                        MetaPropertiesVersion::V0 => 0,
-                        MetaPropertiesVersion::V1 => 1,
-                    },
-                )
+        Ok(meta) => {
+            let version = match meta.version {
+                MetaPropertiesVersion::V0 => 0,
+                MetaPropertiesVersion::V1 => 1,
+            };
+            let row = DumpRow::new("meta_properties")
+                .with("version", version)
                 .with("cluster_id", meta.cluster_id)
                 .with("node_id", meta.node_id)
-                .with("directory_id", meta.directory_id.map(|id| id.to_string())),
-        )?,
+                .with("directory_id", meta.directory_id.map(|id| id.to_string()));
+            report.row(&row)?;
+        }
         Err(error) => {
             let text = format!("{error}. Kafka would take the log dir offline.");
             report.finding("log_dir", DumpSeverity::Fatal, 0, text)?;
@@ -509,10 +506,7 @@ fn quorum_state(source: &DumpedFile, report: &mut DumpReport<'_>) -> Result<Dump
                 .with("voted_directory_id", state.voted_directory_id.map(|id| id.to_string()))
                 .with("current_voters", state.current_voters),
         )?,
-        Err(error) => {
-            let text = format!("{error}. Kafka would fail to start.");
-            report.finding("malformed", DumpSeverity::Fatal, 0, text)?;
-        }
+        Err(error) => report.finding("malformed", DumpSeverity::Fatal, 0, format!("{error}. Kafka would fail to start."))?,
     }
     Ok(DumpRow::new("summary"))
 }

@@ -180,21 +180,12 @@ struct Options {
 
 impl FromArgMatches for MirrorSources {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let mut sources = Self::default();
-        sources.update_from_arg_matches(matches)?;
-        Ok(sources)
+        let Options { mm2, cluster, facts, mm2_version } = Options::from_arg_matches(matches)?;
+        Ok(Self { mm2, cluster, facts, mm2_version })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        let options = Options::from_arg_matches(matches)?;
-        self.mm2 = options.mm2.or(self.mm2.take());
-        self.mm2_version = options.mm2_version.or(self.mm2_version);
-        if !options.cluster.is_empty() {
-            self.cluster = options.cluster;
-        }
-        if !options.facts.is_empty() {
-            self.facts = options.facts;
-        }
+        *self = Self::from_arg_matches(matches)?;
         Ok(())
     }
 }
@@ -212,22 +203,18 @@ impl ClapArgs for MirrorSources {
 fn parse_cluster(text: &str) -> Result<ClusterSource, String> {
     let form = || "expected ALIAS=DIR[,DIR] or ALIAS=HOST:PORT, such as primary=/data1,/data2".to_owned();
     let (alias, place) = text.split_once('=').ok_or_else(form)?;
-    let entries = place.split(',').map(str::trim);
-    let entries: Vec<&str> = entries.filter(|entry| !entry.is_empty()).collect();
+    let entries: Vec<&str> = place.split(',').map(str::trim).filter(|entry| !entry.is_empty()).collect();
     if alias.trim().is_empty() || entries.is_empty() {
         return Err(form());
     }
     // An entry that contains a slash or exists on disk is a directory.
     let is_dir = |entry: &&str| entry.contains('/') || Path::new(entry).is_dir();
-    let live = !entries.iter().any(is_dir) && Address::parse_list(place).is_ok();
-    Ok(ClusterSource {
-        alias: alias.trim().to_owned(),
-        at: if live {
-            ClusterLocation::Live(entries.join(","))
-        } else {
-            ClusterLocation::LogDirs(entries.into_iter().map(PathBuf::from).collect())
-        },
-    })
+    let at = if !entries.iter().any(is_dir) && Address::parse_list(place).is_ok() {
+        ClusterLocation::Live(entries.join(","))
+    } else {
+        ClusterLocation::LogDirs(entries.into_iter().map(PathBuf::from).collect())
+    };
+    Ok(ClusterSource { alias: alias.trim().to_owned(), at })
 }
 
 #[cfg(test)]

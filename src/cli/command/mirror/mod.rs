@@ -17,16 +17,16 @@ use std::path::PathBuf;
 
 use self::args::{FailoverArgs, MirrorArgs, MirrorCommand, PromoteArgs, TranslateArgs};
 use self::report::{
-    FlowLine, MirrorLine, MirrorReport, MirroredPartitionLine, MirroredTopicLine, PositionLine, PromoteStepLine,
-    SkippedCheckLine, TranslationLine,
+    FlowLine, MirrorReport, MirroredPartitionLine, MirroredTopicLine, PositionLine, PromoteStepLine, SkippedCheckLine,
+    TranslationLine,
 };
 use crate::cli::admin_run::AdminRun;
 use crate::cli::command::dashboard;
 use crate::cli::output::{self, Align, Style, Table, dim, name_some};
 use crate::mirror::rate::FlowRate;
 use crate::mirror::{
-    FailoverPosition, Flow, FlowConfigOrigin, FlowState, FlowStatus, PartitionLag, PromoteStep, RESET_FROM_FILE,
-    Translation, TranslationReason, checklist, flow_status, lint_with_version,
+    FailoverPosition, Flow, FlowConfigOrigin, FlowName, FlowState, FlowStatus, PartitionLag, PromoteStep,
+    RESET_FROM_FILE, Translation, TranslationReason, checklist, flow_status, lint_with_version,
 };
 use crate::ops::mirror::failover::{Failover, write_csv};
 use crate::ops::mirror::left_out::{unknown_groups_finding, unknown_topics_finding};
@@ -41,6 +41,10 @@ use crate::present::mirror::{
 };
 use crate::present::text::{capitalized, count, offset, plural, sentence};
 use crate::terms::{CommandLine, Offset, shell};
+
+const REPLAYED_LEGEND: &str = "REPLAYED is how many records the group reads a second time.";
+const REPLAYED_UNKNOWN: &str =
+    "REPLAYED is unknown if the commit on the source, the resume offset or an earlier offset sync is missing.";
 
 pub(in crate::cli) fn mirror(context: &Context, args: &MirrorArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if args.command.is_none() && !args.json && dashboard::has_terminal() {
@@ -59,8 +63,7 @@ pub(in crate::cli) fn mirror(context: &Context, args: &MirrorArgs, out: &mut dyn
         Some(MirrorCommand::Lint) => lint(report),
         Some(MirrorCommand::Promote(args)) => promote(report, args),
         Some(MirrorCommand::Facts) => {
-            serde_json::to_writer(&mut *out, &FactsObject::new(known.facts)).map_err(io::Error::from)?;
-            writeln!(out)?;
+            output::write_json_line(out, &FactsObject::new(known.facts))?;
             Ok(Exit::Ok)
         }
     }
@@ -69,8 +72,7 @@ pub(in crate::cli) fn mirror(context: &Context, args: &MirrorArgs, out: &mut dyn
 /// Runs `mirror flows`. Without `all_partitions`, the text lists only partitions that need attention.
 fn flows(mut report: MirrorReport<'_>, all_partitions: bool) -> Result<Exit, OpError> {
     let known = report.known;
-    let flows = known.flows.iter();
-    let all: Vec<_> = flows.map(|flow| (flow, flow_status(&known.facts, flow))).collect();
+    let all: Vec<_> = known.flows.iter().map(|flow| (flow, flow_status(&known.facts, flow))).collect();
     let rates = known.measure_rates();
     let rate = |flow: &Flow| rates.iter().find(|measured| measured.0.name == flow.name).map(|measured| measured.1);
     report.begin("mirror flows")?;
@@ -179,7 +181,7 @@ fn write_partitions(report: &mut MirrorReport<'_>, status: &FlowStatus, all: boo
     .indented(2);
     for lag in &lags {
         table.row(vec![
-            format!("{}-{}", lag.topic, lag.partition),
+            lag.name(),
             count_or_unknown(lag.behind),
             age_or_unknown(lag.newest_copied, now),
             mirror::retention_deadline(lag, now),
@@ -208,7 +210,7 @@ fn write_offset_ranges(report: &mut MirrorReport<'_>, lags: &[&PartitionLag]) ->
     .indented(2);
     for lag in lags {
         table.row(vec![
-            format!("{}-{}", lag.topic, lag.partition),
+            lag.name(),
             range(lag.source),
             offset_or_unknown(lag.copied),
             offset_or_unknown(lag.headroom.map(Offset)),
@@ -227,24 +229,23 @@ fn write_flow_lines(
     flow: &Flow,
     status: &FlowStatus,
     rate: Option<FlowRate>,
-) -> Result<(), OpError> {
-    let line = FlowLine::new(flow, status, rate, report.known.version_source(flow));
-    report.line(&MirrorLine::Flow(Box::new(line)))?;
+) -> io::Result<()> {
+    report.line("flow", &FlowLine::new(flow, status, rate, report.known.version_source(flow)))?;
     if flow.state != FlowState::Active {
         return Ok(());
     }
     for (topic, verdict) in &status.topics {
-        report.line(&MirrorLine::MirroredTopic(MirroredTopicLine {
+        let line = MirroredTopicLine {
             flow: flow.name.to_string(),
             topic: topic.clone(),
             remote_topic: flow.remote_topic(topic),
             copied: verdict.is_copied(),
             why: verdict.to_string(),
-        }))?;
+        };
+        report.line("mirrored_topic", &line)?;
     }
     for lag in &status.partitions {
-        let line = MirroredPartitionLine::new(flow.name.to_string(), lag);
-        report.line(&MirrorLine::MirroredPartition(Box::new(line)))?;
+        report.line("mirrored_partition", &MirroredPartitionLine::new(flow.name.to_string(), lag))?;
     }
     Ok(())
 }
@@ -258,8 +259,7 @@ fn lint(mut report: MirrorReport<'_>) -> Result<Exit, OpError> {
     if report.json {
         report.findings(findings)?;
         for skipped in &found.silent {
-            report
-                .line(&MirrorLine::Silent(SkippedCheckLine { code: skipped.code, missing: skipped.missing.clone() }))?;
+            report.line("silent", &SkippedCheckLine { code: skipped.code, missing: skipped.missing.clone() })?;
         }
         report.findings_and_sources(vec![])?;
         return report.end();
@@ -299,10 +299,7 @@ fn write_lint_headline(report: &mut MirrorReport<'_>, findings: &[MirrorFinding]
         (0, 0, 0) => (Style::Good, "No problems found.".to_owned()),
         (0, 0, _) => (Style::Plain, "No problems found by the checks that could run.".to_owned()),
         (0, ..) => (Style::Warning, format!("Found no errors and {warnings_text}.")),
-        _ => {
-            let errors = plural(errors, "error", "errors");
-            (Style::Danger, format!("Found {errors} and {warnings_text}."))
-        }
+        _ => (Style::Danger, format!("Found {} and {warnings_text}.", plural(errors, "error", "errors"))),
     };
     output::verdict::write(report.out, style, text)?;
     if skipped > 0 {
@@ -320,8 +317,7 @@ fn translate(mut report: MirrorReport<'_>, args: &TranslateArgs) -> Result<Exit,
     for translated in result.flows {
         if report.json {
             for translation in &translated.translations {
-                let line = TranslationLine::new(translated.flow.name.to_string(), translation);
-                report.line(&MirrorLine::Translation(line))?;
+                report.line("translation", &TranslationLine::new(translated.flow.name.to_string(), translation))?;
             }
             report.findings(translated.findings)?;
             continue;
@@ -342,11 +338,14 @@ fn translate(mut report: MirrorReport<'_>, args: &TranslateArgs) -> Result<Exit,
     report.findings_and_sources(findings)?;
     if let Some(flow) = first_flow {
         let name = flow.name.to_string();
-        let mut subcommand = vec!["failover", name.as_str()];
-        subcommand.extend(args.group.iter().flat_map(|group| ["--group", group.as_str()]));
-        report.suggest("See the best resume offsets for a failover:", &subcommand)?;
+        report.suggest("See the best resume offsets for a failover:", &failover_words(&name, args.group.as_slice()))?;
     }
     report.end()
+}
+
+/// Returns the subcommand `failover` for some `groups` of a flow.
+fn failover_words<'a>(flow: &'a str, groups: &'a [String]) -> Vec<&'a str> {
+    ["failover", flow].into_iter().chain(groups.iter().flat_map(|group| ["--group", group])).collect()
 }
 
 fn write_translations(report: &mut MirrorReport<'_>, flow: &Flow, all: &[Translation]) -> io::Result<()> {
@@ -387,8 +386,8 @@ fn write_translations(report: &mut MirrorReport<'_>, flow: &Flow, all: &[Transla
         CommandLine::mirror_failover()
     );
     let legend = [
-        Some("REPLAYED is how many records the group reads a second time."),
-        all.iter().any(|translation| translation.read_again.is_none()).then_some(mirror::REPLAYED_UNKNOWN),
+        Some(REPLAYED_LEGEND),
+        all.iter().any(|translation| translation.read_again.is_none()).then_some(REPLAYED_UNKNOWN),
         (translated > 0).then_some(
             "Clients that ask MirrorMaker 2 (RemoteClusterUtils) get the translated offsets once it writes its next checkpoint.",
         ),
@@ -399,9 +398,7 @@ fn write_translations(report: &mut MirrorReport<'_>, flow: &Flow, all: &[Transla
 
 /// Runs `mirror failover`. `--restore` and `--yes HASH` skip the report and go straight to the plan.
 fn failover(mut report: MirrorReport<'_>, args: &FailoverArgs) -> Result<Exit, OpError> {
-    let context = report.context;
-    let known = report.known;
-    let failover = Failover::inspect(context, report.sources, known, &args.flow, &args.group)?;
+    let failover = Failover::inspect(report.context, report.sources, report.known, &args.flow, &args.group)?;
     if args.answers.stored().is_some() || args.restore {
         return Ok(set_offsets(&mut report, &failover, args)?.unwrap_or(Exit::Ok));
     }
@@ -448,10 +445,7 @@ fn write_failover_headline(report: &mut MirrorReport<'_>, failover: &Failover<'_
     output::verdict::write(report.out, style, mirror::failover_headline(flow, status))?;
     let source = &flow.name.source;
     if !report.known.facts.clusters.contains_key(source) {
-        let text = format!(
-            "To count them, add its log dirs: --cluster {source}=DIR[,DIR]",
-            source = shell::quote_display(&source)
-        );
+        let text = format!("To count them, add its log dirs: --cluster {}=DIR[,DIR]", shell::quote(source));
         output::paragraph(report.out, 0, text)?;
     }
     if let Some(text) = mirror::purged_text(flow, status) {
@@ -482,7 +476,7 @@ fn write_uncopied(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io:
     let lagging: Vec<_> = lags.filter(|lag| lag.behind != Some(0)).collect();
     for lag in &lagging {
         table.row(vec![
-            format!("{}-{}", lag.topic, lag.partition),
+            lag.name(),
             count_or_unknown(lag.behind),
             age_or_unknown(lag.newest_copied, now),
             age_or_unknown(lag.newest_written, now),
@@ -527,10 +521,9 @@ fn write_resume_offsets(report: &mut MirrorReport<'_>, failover: &Failover<'_>) 
     }
     report.section(format!("Resume offsets on {}", failover.flow.name.target))?;
     table.write(report.out)?;
-    let legend = "REPLAYED is how many records the group reads a second time.";
-    output::paragraph(report.out, 2, dim(legend))?;
+    output::paragraph(report.out, 2, dim(REPLAYED_LEGEND))?;
     if failover.positions.iter().any(|position| position.read_again.is_none()) {
-        output::paragraph(report.out, 2, dim(mirror::REPLAYED_UNKNOWN))?;
+        output::paragraph(report.out, 2, dim(REPLAYED_UNKNOWN))?;
     }
     Ok(())
 }
@@ -556,8 +549,7 @@ fn suggest_after_failover(
     args: &FailoverArgs,
 ) -> io::Result<()> {
     let flow = args.flow.to_string();
-    let mut subcommand = vec!["failover", flow.as_str()];
-    subcommand.extend(args.group.iter().flat_map(|group| ["--group", group.as_str()]));
+    let mut subcommand = failover_words(&flow, &args.group);
     let text = if failover.target_address().is_some() {
         subcommand.push("--set");
         "Stop MirrorMaker 2 and the groups' consumers, then plan to set the offsets:"
@@ -568,17 +560,14 @@ fn suggest_after_failover(
     report.suggest(text, &subcommand)
 }
 
-fn write_failover_lines(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> Result<(), OpError> {
+fn write_failover_lines(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Result<()> {
     let flow = failover.flow;
-    let line = FlowLine::new(flow, &failover.status, None, report.known.version_source(flow));
-    report.line(&MirrorLine::Flow(Box::new(line)))?;
+    report.line("flow", &FlowLine::new(flow, &failover.status, None, report.known.version_source(flow)))?;
     for lag in &failover.status.partitions {
-        let line = MirroredPartitionLine::new(flow.name.to_string(), lag);
-        report.line(&MirrorLine::MirroredPartition(Box::new(line)))?;
+        report.line("mirrored_partition", &MirroredPartitionLine::new(flow.name.to_string(), lag))?;
     }
     for position in &failover.positions {
-        let line = PositionLine::new(flow.name.to_string(), position);
-        report.line(&MirrorLine::Position(Box::new(line)))?;
+        report.line("position", &PositionLine::new(flow.name.to_string(), position))?;
     }
     Ok(())
 }
@@ -591,8 +580,7 @@ fn set_offsets(
 ) -> Result<Option<Exit>, OpError> {
     let live = failover.connect()?;
     let flow = args.flow.to_string();
-    let mut subcommand = vec!["failover", flow.as_str()];
-    subcommand.extend(args.group.iter().flat_map(|group| ["--group", group.as_str()]));
+    let mut subcommand = failover_words(&flow, &args.group);
     subcommand.push(if args.restore { "--restore" } else { "--set" });
     let json = report.json;
     let arguments = report.sources.arguments(&subcommand);
@@ -628,22 +616,15 @@ fn promote(mut report: MirrorReport<'_>, args: &PromoteArgs) -> Result<Exit, OpE
     let steps = checklist(&known.facts, flow, context.now, set_offsets);
     report.begin("mirror promote")?;
     if !report.json {
-        let source = &flow.name.source;
-        let target = &flow.name.target;
+        let FlowName { source, target } = &flow.name;
         let text = format!("Follow these steps in order to switch clients from {source} to {target}.");
         output::paragraph(report.out, 0, output::heading(text))?;
         writeln!(report.out, "This command only lists them and changes nothing.")?;
     }
     for (number, step) in (1..).zip(steps) {
         if report.json {
-            report.line(&MirrorLine::PromoteStep(PromoteStepLine {
-                flow: name.clone(),
-                number,
-                title: step.title,
-                why: step.why,
-                facts: step.facts,
-                lines: step.lines,
-            }))?;
+            let PromoteStep { title, why, facts, lines } = step;
+            report.line("promote_step", &PromoteStepLine { flow: name.clone(), number, title, why, facts, lines })?;
         } else {
             write_promote_step(&mut report, number, &step)?;
         }

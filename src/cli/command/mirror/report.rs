@@ -9,18 +9,18 @@ use serde::Serialize;
 
 use super::args::MirrorArgs;
 use crate::cli::output::{self, Align, Style, Table, dim, group_by, name_some};
-use crate::cli::report::time;
+use crate::cli::report::{JsonReport, time};
 use crate::mirror::rate::{FlowRate, LagTrend};
 use crate::mirror::{
-    FailoverPosition, Flow, FlowConfigOrigin, FlowState, FlowStatus, MirrorClusterFacts, PartitionLag, Translated,
-    Translation, TranslationReason, VersionSource,
+    FailoverPosition, Flow, FlowConfigOrigin, FlowState, FlowStatus, MirrorClusterFacts, PartitionLag, PositionNote,
+    PositionSource, Translated, Translation, TranslationReason, VersionSource,
 };
 use crate::ops::mirror::MirrorSources;
 use crate::ops::mirror::sources::MirrorInspection;
 use crate::ops::{Context, Exit, OpError};
 use crate::present::mirror::{FindingLevel, MirrorFinding, read_problems};
 use crate::present::text::{age, capitalized, count, finding_sentence};
-use crate::terms::{Offset, Order, Timestamp};
+use crate::terms::{Offset, Order};
 
 /// Facts older than this, in ms, are shown with their age even without `--verbose`.
 const STALE_MS: i64 = 60_000;
@@ -50,28 +50,27 @@ impl<'a> MirrorReport<'a> {
     }
 
     /// Prints the first JSON line. Text output has none.
-    pub(super) fn begin(&mut self, command: &'static str) -> Result<(), OpError> {
+    pub(super) fn begin(&mut self, command: &'static str) -> io::Result<()> {
         if !self.json {
             return Ok(());
         }
         let facts = &self.known.facts;
-        let clusters = facts.clusters.iter();
-        self.line(&MirrorLine::Run(MirrorRunLine {
+        let run = MirrorRunLine {
             schema: 1,
             krescue_version: env!("CARGO_PKG_VERSION"),
             command,
             now: self.context.now.rfc3339(),
             host: self.context.host.clone(),
             mm2: facts.properties.as_ref().map(|properties| properties.file.clone()),
-            clusters: clusters.map(|(alias, cluster)| cluster_line(alias, cluster)).collect(),
-        }))
+            clusters: facts.clusters.iter().map(|(alias, cluster)| cluster_line(alias, cluster)).collect(),
+        };
+        self.line("run", &run)
     }
 
-    pub(super) fn line(&mut self, line: &MirrorLine) -> Result<(), OpError> {
-        serde_json::to_writer(&mut *self.out, line).map_err(io::Error::from)?;
-        self.out.write_all(b"\n")?;
+    /// Prints one JSON line.
+    pub(super) fn line(&mut self, kind: &str, fields: &impl Serialize) -> io::Result<()> {
         self.lines += 1;
-        Ok(())
+        JsonReport::new(self.out).line_of(kind, fields)
     }
 
     /// Prints an empty line and a heading.
@@ -89,12 +88,11 @@ impl<'a> MirrorReport<'a> {
     }
 
     /// Prints the findings as JSON lines, or as text grouped by severity and flow.
-    pub(super) fn findings(&mut self, mut findings: Vec<MirrorFinding>) -> Result<(), OpError> {
+    pub(super) fn findings(&mut self, mut findings: Vec<MirrorFinding>) -> io::Result<()> {
         let is_problem = |finding: &&MirrorFinding| finding.severity != FindingLevel::Routine;
         self.problems += findings.iter().filter(is_problem).count() as u64;
         if self.json {
-            let mut lines = findings.into_iter().map(MirrorLine::Finding);
-            return lines.try_for_each(|line| self.line(&line));
+            return findings.iter().try_for_each(|finding| self.line("finding", finding));
         }
         findings.order_by_key(|finding| finding.severity);
         for ((level, flow), section) in group_by(findings, |finding| (finding.severity, finding.flow.clone())) {
@@ -140,10 +138,10 @@ impl<'a> MirrorReport<'a> {
     }
 
     /// Prints `findings`, the problems with reading the clusters, and the sources.
-    pub(super) fn findings_and_sources(&mut self, mut findings: Vec<MirrorFinding>) -> Result<(), OpError> {
+    pub(super) fn findings_and_sources(&mut self, mut findings: Vec<MirrorFinding>) -> io::Result<()> {
         findings.extend(read_problems(&self.known.facts));
         self.findings(findings)?;
-        Ok(self.print_sources()?)
+        self.print_sources()
     }
 
     /// Prints where the facts come from, with `--verbose` or if some of them are old.
@@ -159,15 +157,9 @@ impl<'a> MirrorReport<'a> {
         fields.extend(facts.properties.iter().map(|properties| ("configuration", properties.file.clone())));
         for (alias, cluster) in &facts.clusters {
             for source in &cluster.sources {
-                let broker = source.node_id.map(|id| format!(" (broker {id})"));
-                let text = format!(
-                    "{} on {}{}, read {}",
-                    source.places.join(", "),
-                    source.host,
-                    broker.unwrap_or_default(),
-                    age(source.read_at, now)
-                );
-                fields.push((alias.as_str(), text));
+                let broker = source.node_id.map_or_default(|id| format!(" (broker {id})"));
+                let places = source.places.join(", ");
+                fields.push((alias, format!("{places} on {}{broker}, read {}", source.host, age(source.read_at, now))));
             }
         }
         self.section("Read from")?;
@@ -190,26 +182,10 @@ impl<'a> MirrorReport<'a> {
         if self.json {
             let summary =
                 MirrorSummaryLine { exit: exit.code(), findings: self.problems, lines: self.lines, cause: None };
-            self.line(&MirrorLine::Summary(summary))?;
+            self.line("summary", &summary)?;
         }
         Ok(exit)
     }
-}
-
-/// One JSON line of a `mirror` command.
-#[derive(Debug, Clone, PartialEq, Serialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
-pub(crate) enum MirrorLine {
-    Run(MirrorRunLine),
-    Flow(Box<FlowLine>),
-    MirroredTopic(MirroredTopicLine),
-    MirroredPartition(Box<MirroredPartitionLine>),
-    Translation(TranslationLine),
-    Position(Box<PositionLine>),
-    Finding(MirrorFinding),
-    Silent(SkippedCheckLine),
-    PromoteStep(PromoteStepLine),
-    Summary(MirrorSummaryLine),
 }
 
 /// The first line, with the clusters that krescue read.
@@ -300,7 +276,6 @@ impl FlowLine {
     pub(crate) fn new(flow: &Flow, status: &FlowStatus, rate: Option<FlowRate>, source: VersionSource) -> Self {
         let (behind, unknown) = status.behind();
         let is_known = status.partitions.len() > unknown;
-        let rfc = |at: Option<Timestamp>| at.and_then(time);
         Self {
             flow: flow.name.to_string(),
             source: flow.name.source.clone(),
@@ -318,9 +293,9 @@ impl FlowLine {
             partitions: status.partitions.len() as u64,
             behind: is_known.then_some(behind),
             behind_unknown: unknown as u64,
-            last_sync: rfc(status.last_sync),
-            last_checkpoint: rfc(status.last_checkpoint),
-            heartbeat: rfc(status.heartbeat),
+            last_sync: status.last_sync.and_then(time),
+            last_checkpoint: status.last_checkpoint.and_then(time),
+            heartbeat: status.heartbeat.and_then(time),
             task_state: status.task_state().map(|task| task.state.to_ascii_lowercase()),
             workers: status.workers.map(|count| count as u64),
             hops: status.hops.clone(),
@@ -500,7 +475,6 @@ pub(crate) struct PositionLine {
 
 impl PositionLine {
     pub(crate) fn new(flow: String, position: &FailoverPosition) -> Self {
-        use crate::mirror::{PositionNote, PositionSource};
         let number = |offset: Option<Offset>| offset.map(|offset| offset.0);
         Self {
             flow,
@@ -520,21 +494,21 @@ impl PositionLine {
                 PositionSource::AllSyncs => "all_syncs",
             }),
             read_again: position.read_again,
-            notes: position
-                .notes
-                .iter()
-                .map(|note| match note {
-                    PositionNote::Active => "active",
-                    PositionNote::Rewound => "rewound",
-                    PositionNote::TargetAhead => "target_ahead",
-                    PositionNote::BeyondEnd => "beyond_end",
-                    PositionNote::BeforeStart => "before_start",
-                    PositionNote::TargetReset => "target_reset",
-                    PositionNote::FilterUnknown => "filter_unknown",
-                    PositionNote::NotOnTarget => "not_on_target",
-                })
-                .collect(),
+            notes: position.notes.iter().copied().map(note_code).collect(),
         }
+    }
+}
+
+fn note_code(note: PositionNote) -> &'static str {
+    match note {
+        PositionNote::Active => "active",
+        PositionNote::Rewound => "rewound",
+        PositionNote::TargetAhead => "target_ahead",
+        PositionNote::BeyondEnd => "beyond_end",
+        PositionNote::BeforeStart => "before_start",
+        PositionNote::TargetReset => "target_reset",
+        PositionNote::FilterUnknown => "filter_unknown",
+        PositionNote::NotOnTarget => "not_on_target",
     }
 }
 

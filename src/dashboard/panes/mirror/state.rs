@@ -66,7 +66,6 @@ pub enum MirrorColumn {
 }
 
 impl MirrorColumn {
-    /// The columns of flows.
     pub(crate) const FLOWS: [Self; 8] = [
         Self::Flow,
         Self::State,
@@ -77,7 +76,6 @@ impl MirrorColumn {
         Self::Tasks,
         Self::Topics,
     ];
-    /// The columns of partitions.
     pub const PARTITIONS: [Self; 6] =
         [Self::Partition, Self::Behind, Self::CopiedTo, Self::SourceEnd, Self::Headroom, Self::NewestCopied];
     /// The columns that only groups have.
@@ -177,9 +175,7 @@ impl MirrorColumn {
 /// The order of a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MirrorSort {
-    /// The column that decides the order.
     pub column: MirrorColumn,
-    /// The direction of the order.
     pub direction: Direction,
 }
 
@@ -228,29 +224,20 @@ impl MirrorItem {
     }
 
     /// Returns the names that a filter is matched against.
-    fn names(self, world: &MirrorState) -> Vec<String> {
-        let position = match self {
-            Self::Group(_, index) => self.flow(world).and_then(|flow| flow.positions.get(index)),
-            _ => None,
-        };
-        match (self.row(world), position) {
-            (_, Some(position)) => {
+    fn names(self, world: &MirrorState) -> Option<Vec<String>> {
+        Some(match self {
+            Self::Flow(_) => vec![self.flow(world)?.name.to_string()],
+            Self::Partition(_, index) => vec![self.flow(world)?.status.partitions.get(index)?.name()],
+            Self::Group(_, index) => {
+                let position = self.flow(world)?.positions.get(index)?;
                 vec![position.group.clone(), format!("{}-{}", position.remote_topic, position.partition)]
             }
-            (Some(MirrorRow::Flow(name)), _) => vec![name.to_string()],
-            (Some(MirrorRow::Partition(topic, number)), _) => vec![format!("{topic}-{number}")],
-            (Some(MirrorRow::Lint(code, flow, place)), _) => {
-                let lint = match self {
-                    Self::Lint(index) => world.lints.get(index),
-                    _ => None,
-                };
-                let title = lint.map(title);
-                let flow = flow.map(|flow| flow.to_string());
-                let names = [Some(code.to_owned()), title, flow, place];
-                names.into_iter().flatten().collect()
+            Self::Lint(index) => {
+                let lint = world.lints.get(index)?;
+                let flow = lint.flow.as_ref().map(ToString::to_string);
+                [lint.code.to_owned(), title(lint)].into_iter().chain(flow).chain(lint.place.clone()).collect()
             }
-            _ => Vec::new(),
-        }
+        })
     }
 }
 
@@ -361,8 +348,10 @@ pub struct MirrorView {
     items: Vec<MirrorItem>,
     /// The cursor's place in `items`.
     place: usize,
-    figures: Vec<FlowFigures>,
-    lint_counts: (usize, usize),
+    /// The sums of each flow.
+    pub(super) figures: Vec<FlowFigures>,
+    /// The numbers of errors and of warnings.
+    pub(super) lint_counts: (usize, usize),
     is_fresh: bool,
 }
 
@@ -379,16 +368,6 @@ impl MirrorView {
 
     pub(crate) fn selected_item(&self) -> Option<MirrorItem> {
         self.items.get(self.place).copied()
-    }
-
-    /// Returns the sums of each flow.
-    pub(crate) fn figures(&self) -> &[FlowFigures] {
-        &self.figures
-    }
-
-    /// Returns the numbers of errors and of warnings.
-    pub(crate) fn lint_counts(&self) -> (usize, usize) {
-        self.lint_counts
     }
 
     /// Returns the rows of one table, and the cursor's place if it is in that table.
@@ -464,8 +443,7 @@ impl MirrorView {
         self.lint_counts = world.lint_counts();
         let mut shown = self.page.items(world);
         if self.filter.is_active() {
-            let filter = &self.filter;
-            shown.retain(|item| filter.lets_pass(item.names(world).iter().map(String::as_str)));
+            shown.retain(|item| self.filter.lets_pass(item.names(world).unwrap_or_default().iter().map(String::as_str)));
         }
         shown.order_by(|a, b| self.compare(world, *a, *b).then(a.cmp(b)));
         self.items = shown;
@@ -559,22 +537,15 @@ impl MirrorView {
         true
     }
 
-    /// Shows where all groups of the [active flow](Self::active_flow) resume.
-    ///
-    /// # Errors
-    ///
-    /// Returns the reason if there is no such flow.
+    /// Shows where all groups of the [active flow](Self::active_flow) resume, or returns why there is no such flow.
     pub fn failover(&mut self, world: &MirrorState) -> Result<(), String> {
         let name = self.active_flow(world)?;
         self.open(MirrorPage::Groups(name, None), None);
         Ok(())
     }
 
-    /// Returns the flow that is open or selected, or else the first one that copies records.
-    ///
-    /// # Errors
-    ///
-    /// Returns the reason if that flow copies no records, or if none does.
+    /// Returns the flow that is open or selected, or else the first one that copies records. An error is the reason
+    /// why that flow has no failover.
     pub(crate) fn active_flow(&self, world: &MirrorState) -> Result<FlowName, String> {
         let chosen = self.page.flow().or(self.selected_flow.as_ref());
         let mut active = world.flows.iter().filter(|flow| flow.state == FlowState::Active);

@@ -8,17 +8,11 @@ use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
 use crate::dashboard::state::State;
 use crate::mirror::{FailoverPosition, FlowState, Lint, LintSeverity};
 use crate::present::mirror::{
-    FailoverLoss, FlowFigures, MirrorFlow, MirrorState, partition_text, position_text, version_text,
+    FailoverLoss, FlowFigures, MirrorFlow, MirrorState, UNKNOWN, flow_state, partition_text, position_text, version_text,
 };
 use crate::present::text::{age, count, offset, plural, recent_age, sentence};
 use crate::terms::command_line::CommandWord;
-use crate::terms::{CommandLine, Offset, Placeholder};
-
-pub(crate) const UNKNOWN: &str = "unknown";
-
-pub(crate) fn offset_label(known: Option<Offset>) -> String {
-    known.map_or_else(|| UNKNOWN.to_owned(), offset)
-}
+use crate::terms::{CommandLine, Placeholder};
 
 pub(crate) fn loss_label(loss: FailoverLoss) -> TonedText {
     match loss {
@@ -39,21 +33,13 @@ pub(crate) fn severity_label(lint: &Lint) -> TonedText {
 
 /// Returns what a failover of `flow` loses, without a final period.
 fn loss_phrase(flow: &MirrorFlow, loss: FailoverLoss) -> TonedText {
-    let records = |number| plural(number, "record", "records");
-    let amount = match loss {
-        FailoverLoss::Exactly(0) => "no records".to_owned(),
-        FailoverLoss::Exactly(number) => records(number),
-        FailoverLoss::AtLeast(number) => format!("at least {}", records(number)),
-        FailoverLoss::Unknown => "an unknown number of records".to_owned(),
-    };
-    let target = &flow.name.target;
-    loss_label(loss).tone.note(format!("failover to {target} loses {amount}"))
+    loss_label(loss).tone.note(format!("failover to {} loses {}", flow.name.target, loss.records_text()))
 }
 
 /// Returns the loss of the open flow, or else of the flow that loses the most.
 pub(crate) fn headline(world: &MirrorState, view: &MirrorView) -> Option<TonedText> {
     let open = view.page.flow();
-    let flows = world.flows.iter().zip(view.figures());
+    let flows = world.flows.iter().zip(&view.figures);
     let active =
         flows.filter(|(flow, _)| flow.state == FlowState::Active && open.is_none_or(|name| flow.name == *name));
     let (flow, figures) = active.rev().max_by_key(|(_, figures)| figures.loss.rank())?;
@@ -82,9 +68,7 @@ fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>)
         let source = &name.source;
         let result = &loss.text;
         let text = match stalled {
-            Some(age) => {
-                format!("The last heartbeat from {source} arrived {age}. A {result}.{purged}")
-            }
+            Some(age) => format!("The last heartbeat from {source} arrived {age}. A {result}.{purged}"),
             None => format!("If {source} fails, a {result}.{purged}"),
         };
         notes.push(loss.tone.note(text));
@@ -94,16 +78,13 @@ fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>)
             )));
         }
         if !matches!(figures.loss, FailoverLoss::Exactly(_)) {
-            notes.push(TextTone::Next.note(format!(
-                    "Some partitions could not be counted. Name both clusters: {}",
-                    CommandLine::mirror()
-                        .cluster(CommandWord::pair(&name.source, Placeholder::Dir))
-                        .cluster(CommandWord::pair(&name.target, Placeholder::Address))
-                )));
+            let command = CommandLine::mirror()
+                .cluster(CommandWord::pair(&name.source, Placeholder::Dir))
+                .cluster(CommandWord::pair(&name.target, Placeholder::Address));
+            notes.push(TextTone::Next.note(format!("Some partitions could not be counted. Name both clusters: {command}")));
         }
-    }
-    if flow.state != FlowState::Active {
-        notes.push(TextTone::Plain.note(format!("The flow {}.", flow.state_text())));
+    } else {
+        notes.push(TextTone::Plain.note(format!("The flow {}.", flow_state(flow.state))));
     }
     let failure = flow.status.task_state().and_then(|task| task.cause.as_ref());
     notes.extend(failure.map(|cause| TextTone::Danger.note(format!("A task failed: {cause}"))));
@@ -111,10 +92,9 @@ fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>)
 }
 
 fn group_notes(failover: &FailoverPosition, loss: FailoverLoss) -> Vec<TonedText> {
-    let records = |number| plural(number, "record", "records");
     let replayed = match failover.read_again {
         Some(0) => "Replays no records".to_owned(),
-        Some(number) => format!("Replays up to {}", records(number)),
+        Some(number) => format!("Replays up to {}", plural(number, "record", "records")),
         None => "Replays an unknown number of records".to_owned(),
     };
     let amount = match loss {
@@ -168,15 +148,14 @@ pub(crate) fn place(lint: &Lint) -> String {
 /// Returns the name of the selected row and the full text about it.
 pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, Vec<TonedText>)> {
     let view = &state.view.mirror;
-    let flow = |index: usize| world.flows.get(index).zip(view.figures().get(index));
+    let flow = |index: usize| world.flows.get(index).zip(view.figures.get(index));
     Some(match view.selected_item()? {
         MirrorItem::Flow(index) => {
             let (flow, figures) = flow(index)?;
             let now = world.clock.unwrap_or(state.now);
             let stalled = world.stalled_since(flow).map(|since| age(since, now));
             let mut notes = flow_notes(flow, figures, stalled);
-            let unreached = world.unreached.iter();
-            notes.extend(unreached.map(|problem| TextTone::Warn.note(format!("Cluster {problem}."))));
+            notes.extend(world.unreached.iter().map(|problem| TextTone::Warn.note(format!("Cluster {problem}."))));
             (flow.name.to_string(), notes)
         }
         MirrorItem::Lint(index) => {
@@ -189,8 +168,7 @@ pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, V
         MirrorItem::Partition(of, index) => {
             let lag = flow(of)?.0.status.partitions.get(index)?;
             let text = partition_text(lag, world.clock.unwrap_or(state.now));
-            let name = format!("{}-{}", lag.topic, lag.partition);
-            (name, vec![TextTone::Plain.note(text)])
+            (lag.name(), vec![TextTone::Plain.note(text)])
         }
         MirrorItem::Group(of, index) => {
             let (flow, figures) = flow(of)?;

@@ -16,7 +16,7 @@ use ratatui::layout::{Constraint, Layout, Rect, Spacing};
 use ratatui::text::Span;
 
 use super::state::{MirrorColumn, MirrorItem, MirrorPage, MirrorSection, MirrorView, title};
-use super::text::{self, UNKNOWN, loss_label, offset_label, place, severity_label};
+use super::text::{self, loss_label, place, severity_label};
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::{Cell, Column, DataTable, KeyHint, PaneFrame, Rows, TableRow, Theme, cells, gauge};
 use crate::dashboard::panes::replicas::text::{TextTone, TonedText};
@@ -25,8 +25,10 @@ use crate::dashboard::screen::keymap::{self, Binding, NEXT_COLUMN, PREVIOUS_COLU
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::mirror::{FailoverPosition, FlowState, PartitionLag, PositionNote};
-use crate::present::mirror::{FailoverLoss, FlowFigures, MirrorFlow, MirrorState, replayed};
-use crate::present::text::{age, count, offset, plural, until};
+use crate::present::mirror::{
+    FailoverLoss, FlowFigures, MirrorFlow, MirrorState, UNKNOWN, age_or_unknown, offset_or_unknown, replayed,
+};
+use crate::present::text::{count, offset, plural, until};
 use crate::terms::Timestamp;
 
 /// From this width on, the findings are beside the groups.
@@ -142,8 +144,7 @@ impl Pane for MirrorPane {
             }
             (MirrorPage::Groups(_, None), _) => &[("f", "Write offset files"), CHECKLIST, BACK],
         };
-        let hint = |&(key, label)| KeyHint::new(key, label);
-        hints.iter().map(hint).collect()
+        hints.iter().map(|&(key, label)| KeyHint::new(key, label)).collect()
     }
 }
 
@@ -161,7 +162,7 @@ fn frame(view: &MirrorView) -> PaneFrame {
 
 /// Returns the numbers of findings and of skipped checks.
 fn findings_headline(tables: MirrorTables<'_>) -> TonedText {
-    let (errors, warnings) = tables.view.lint_counts();
+    let (errors, warnings) = tables.view.lint_counts;
     let tone = match (errors, warnings) {
         (0, 0) => TextTone::Plain,
         (0, _) => TextTone::Warn,
@@ -184,8 +185,9 @@ impl MirrorPane {
             MirrorSection::Groups => (&mut self.groups, "No commit or checkpoint of a group was found."),
             MirrorSection::Findings => (&mut self.findings, "No problems found."),
         };
-        if !tables.view.rows(section).0.is_empty() {
-            return tables.render(table, section, area, buf);
+        let (items, cursor) = tables.view.rows(section);
+        if !items.is_empty() {
+            return tables.render(table, items, cursor, area, buf);
         }
         let reason = if tables.view.filter.is_active() { "No row matches the filter." } else { if_empty };
         notes::render(&[TextTone::Plain.note(reason)], tables.theme, area, buf);
@@ -229,19 +231,11 @@ impl MirrorPane {
         ];
         let inner = parts.map(|(section, frame, area)| (section, frame.render(theme, area, buf)));
         let lag = PaneFrame::titled("Records Not Copied").render(theme, lag, buf);
-        let preview = SectionRows { items: &worst, cursor: None };
-        tables.render_items(&mut DataTable::default(), preview, lag, buf);
+        tables.render(&mut DataTable::default(), &worst, None, lag, buf);
         for (section, area) in inner {
             self.render_section(tables, section, area, buf);
         }
     }
-}
-
-/// The rows of one table.
-#[derive(Clone, Copy)]
-struct SectionRows<'a> {
-    items: &'a [MirrorItem],
-    cursor: Option<usize>,
 }
 
 /// Draws the tables of one read.
@@ -254,17 +248,12 @@ struct MirrorTables<'a> {
 }
 
 impl<'a> MirrorTables<'a> {
-    fn render(self, table: &mut DataTable, section: MirrorSection, area: Rect, buf: &mut Buffer) {
-        let (items, cursor) = self.view.rows(section);
-        self.render_items(table, SectionRows { items, cursor }, area, buf);
-    }
-
     /// Returns the worst partitions of the selected flow.
     fn worst_partitions(self) -> Vec<MirrorItem> {
         let Ok(name) = self.view.active_flow(self.world) else {
             return Vec::new();
         };
-        let flows = self.world.flows.iter().zip(self.view.figures()).enumerate();
+        let flows = self.world.flows.iter().zip(&self.view.figures).enumerate();
         let selected = flows.filter(|(_, (flow, _))| flow.name == name);
         let worst = selected
             .flat_map(|(of, (_, figures))| figures.worst.iter().map(move |&index| MirrorItem::Partition(of, index)));
@@ -272,13 +261,7 @@ impl<'a> MirrorTables<'a> {
     }
 
     /// Draws rows of one kind.
-    fn render_items(
-        self,
-        table: &mut DataTable,
-        SectionRows { items, cursor }: SectionRows<'_>,
-        area: Rect,
-        buf: &mut Buffer,
-    ) {
+    fn render(self, table: &mut DataTable, items: &[MirrorItem], cursor: Option<usize>, area: Rect, buf: &mut Buffer) {
         let Some(section) = items.first().map(|item| item.section()) else {
             return;
         };
@@ -321,7 +304,7 @@ impl<'a> MirrorTables<'a> {
     }
 
     fn cells(self, item: MirrorItem) -> Option<Vec<Cell<'a>>> {
-        let flow = |of: usize| self.world.flows.get(of).zip(self.view.figures().get(of));
+        let flow = |of: usize| self.world.flows.get(of).zip(self.view.figures.get(of));
         let cells = |labels: Vec<TonedText>| -> Vec<Cell<'a>> {
             labels.into_iter().map(|label| notes::cell(label, self.theme)).collect()
         };
@@ -355,8 +338,7 @@ impl<'a> MirrorTables<'a> {
     }
 
     fn age(self, at: Option<Timestamp>) -> TonedText {
-        let at = at.filter(|at| at.0 >= 0);
-        plain(at.map_or_else(|| UNKNOWN.to_owned(), |at| age(at, self.now)))
+        plain(age_or_unknown(at, self.now))
     }
 
     fn flow(self, flow: &MirrorFlow, figures: &FlowFigures) -> Vec<TonedText> {
@@ -397,13 +379,13 @@ impl<'a> MirrorTables<'a> {
     fn partition(self, lag: &PartitionLag) -> Vec<TonedText> {
         let about = if lag.retention.is_assumed() { "~" } else { "" };
         vec![
-            plain(format!("{}-{}", lag.topic, lag.partition)),
+            plain(lag.name()),
             loss_label(FailoverLoss::of_partition(lag)),
             match (lag.copied, lag.behind) {
                 (None, Some(_)) => plain("-"),
-                (copied, _) => plain(offset_label(copied)),
+                (copied, _) => plain(offset_or_unknown(copied)),
             },
-            plain(offset_label(lag.source.map(|(_, end)| end))),
+            plain(offset_or_unknown(lag.source.map(|(_, end)| end))),
             match lag.retention.first() {
                 _ if lag.headroom.is_some_and(|offsets| offsets < 0) => TextTone::Danger.note("deleted"),
                 Some((at, _)) => plain(format!("{about}{}", until(at, self.now))),
@@ -433,7 +415,7 @@ fn group_labels(failover: &FailoverPosition, loss: FailoverLoss) -> Vec<TonedTex
     vec![
         plain(&failover.group),
         plain(format!("{}-{}", failover.remote_topic, failover.partition)),
-        plain(offset_label(failover.upstream)),
+        plain(offset_or_unknown(failover.upstream)),
         failover.position.map_or_else(|| TextTone::Warn.note(UNKNOWN), |at| plain(offset(at))),
         failover.read_again.map_or_else(|| TextTone::Warn.note(UNKNOWN), |records| plain(replayed(Some(records)))),
         loss_label(loss),

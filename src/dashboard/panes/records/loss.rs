@@ -4,6 +4,7 @@
 //! that of the broker's next startup.
 
 use super::state::Viewer;
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::state::State;
 use crate::plan::AdminAction;
 use crate::plan::loss::{LossAccount, LossEntry};
@@ -30,7 +31,10 @@ impl Viewer {
 
     /// Returns the producer whose transaction the plan aborts. The records of other producers in its range stay.
     fn aborted_producer(&self) -> Option<i64> {
-        match &self.covered.last()?.as_plan()?.single_change()?.act {
+        let Overlay::Plan(dialog) = self.covered.last()? else {
+            return None;
+        };
+        match &dialog.single_change()?.act {
             AdminAction::AbortTransaction(abort) => Some(abort.producer_id.0),
             _ => None,
         }

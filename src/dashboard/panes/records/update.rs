@@ -33,7 +33,7 @@ use crate::terms::{Offset, Order, Timestamp};
 const READ_AHEAD_ROWS: usize = 60;
 
 /// Opens the viewer in place of the pane and its dialogs.
-fn open(state: &mut State, partition: PartitionDir, (anchor, grain): (WindowAnchor, Grain), effects: &mut Effects) {
+fn open(state: &mut State, partition: PartitionDir, anchor: WindowAnchor, grain: Grain, effects: &mut Effects) {
     if state.setup.subject == ScreenSource::Recording {
         return state.view.tell(NoticeLevel::Warn, "A recording holds no records.", state.now);
     }
@@ -75,7 +75,7 @@ pub(crate) fn open_at(state: &mut State, partition: PartitionDir, place: &str, e
         place => parse_place(place, state.now, &state.setup.zone),
     };
     match anchor {
-        Ok(anchor) => open(state, partition, (anchor, Grain::Records), effects),
+        Ok(anchor) => open(state, partition, anchor, Grain::Records, effects),
         Err(why) => state.view.tell(NoticeLevel::Warn, why, state.now),
     }
     if let Some(viewer) = &mut state.view.viewer {
@@ -86,7 +86,7 @@ pub(crate) fn open_at(state: &mut State, partition: PartitionDir, place: &str, e
 /// Opens the viewer at an offset, and asks for the file to export to.
 pub(crate) fn open_export(state: &mut State, partition: PartitionDir, from: Offset, effects: &mut Effects) {
     let file = TextField::proposed(format!("{}.jsonl", partition.name));
-    open(state, partition, (WindowAnchor::Offset(from), Grain::Records), effects);
+    open(state, partition, WindowAnchor::Offset(from), Grain::Records, effects);
     if let Some(viewer) = &mut state.view.viewer {
         viewer.sought = (from > Offset::ZERO).then_some(Sought::Typed(from));
         viewer.input = Some((InputKind::Export, file));
@@ -111,26 +111,26 @@ pub(crate) fn open_selected(state: &mut State, effects: &mut Effects) {
 
 /// Opens the selected finding at its records, or the selected segment at its `rows`. Returns `false` on any other row.
 pub(crate) fn open_row(state: &mut State, rows: Grain, effects: &mut Effects) -> bool {
-    let view = &state.view;
-    let world = state.shown();
-    let place = || {
-        let row = selection::selected_partition(state)?;
-        let (offset, grain) = match (view.pane, &view.detail) {
-            (PaneId::Recovery, Some(detail)) => match *PartitionDetail::items(world, row).get(detail.cursor)? {
-                DetailItem::Finding(index) => {
-                    let finding = row.findings.get(index)?;
-                    let base = || finding.file.as_ref()?.split('.').next()?.parse().ok().map(Offset);
-                    (finding.offset.or_else(base).unwrap_or_default(), Grain::Records)
-                }
-                DetailItem::Segment(_) => (selection::selected_offset(state)?, rows),
-            },
-            (PaneId::Volumes, _) => (selection::selected_offset(state)?, Grain::Records),
-            _ => (selection::selected_offset(state)?, rows),
-        };
-        Some((PartitionDir::of_row(&world.logs, row)?, (WindowAnchor::Offset(offset), grain)))
+    let Some((partition, offset, grain)) = selected_place(state, rows) else {
+        return false;
     };
-    let place = place();
-    place.map(|(partition, place)| open(state, partition, place, effects)).is_some()
+    open(state, partition, WindowAnchor::Offset(offset), grain, effects);
+    true
+}
+
+fn selected_place(state: &State, rows: Grain) -> Option<(PartitionDir, Offset, Grain)> {
+    let world = state.shown();
+    let row = selection::selected_partition(state)?;
+    let partition = PartitionDir::of_row(&world.logs, row)?;
+    if let (PaneId::Recovery, Some(detail)) = (state.view.pane, &state.view.detail)
+        && let DetailItem::Finding(index) = *PartitionDetail::items(world, row).get(detail.cursor)?
+    {
+        let finding = row.findings.get(index)?;
+        let base = || finding.file.as_ref()?.split('.').next()?.parse().ok().map(Offset);
+        return Some((partition, finding.offset.or_else(base).unwrap_or_default(), Grain::Records));
+    }
+    let grain = if state.view.pane == PaneId::Volumes { Grain::Records } else { rows };
+    Some((partition, selection::selected_offset(state)?, grain))
 }
 
 /// Returns the losses whose offsets are known: the plan's own first, and larger ones before smaller ones.
@@ -156,7 +156,7 @@ fn open_loss(state: &mut State, account: &LossAccount, from: usize, effects: &mu
     let Some((index, partition, first)) = found else {
         return false;
     };
-    open(state, partition, (WindowAnchor::Offset(first), Grain::Records), effects);
+    open(state, partition, WindowAnchor::Offset(first), Grain::Records, effects);
     if let Some(viewer) = &mut state.view.viewer {
         (viewer.loss_index, viewer.sought) = (index, Some(Sought::Loss(first)));
     }
@@ -350,11 +350,8 @@ fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Ef
             let next = viewer.loss_index + 1;
             let loss = viewer.plan_loss.as_ref().or(state.world.logs.start_loss()).cloned();
             if !loss.is_some_and(|account| open_loss(state, &account, next, effects)) {
-                state.view.tell(
-                    NoticeLevel::Note,
-                    "No loss is known. :verify also reads the segments that startup skips.",
-                    state.now,
-                );
+                let text = "No loss is known. :verify also reads the segments that startup skips.";
+                state.view.tell(NoticeLevel::Note, text, state.now);
             }
         }
         Action::OpenForm(FormKind::Truncate) => truncate::open_truncate(state, Some(name), effects),
